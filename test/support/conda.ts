@@ -14,7 +14,10 @@ const VERSIONS = {
   traefik: '3.7.1',
 } as const;
 /** The other packages have the name of their program. */
-type Program = Exclude<keyof typeof VERSIONS, 'kubernetes-server'> | 'kube-apiserver';
+type Program =
+  | Exclude<keyof typeof VERSIONS, 'kubernetes-server'>
+  | 'kube-apiserver'
+  | 'kube-controller-manager';
 const PACKAGES = Object.entries(VERSIONS).map(([name, version]) => `${name}=${version}`);
 const STAMP = join(HOME, 'installed.txt');
 

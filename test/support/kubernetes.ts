@@ -1,5 +1,5 @@
 /** Kubernetes' own API server, with a Muster member in the place of its etcd. */
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Agent, fetch } from 'undici';
@@ -9,7 +9,7 @@ import { Child } from './child.ts';
 import { type MusterCluster, startMuster } from './muster.ts';
 import { freePorts } from './ports.ts';
 
-const ADMIN_TOKEN = 'token-of-the-administrator';
+export const ADMIN_TOKEN = 'token-of-the-administrator';
 
 type TokenSpec = {
   /** Default: the API server's own. */
@@ -20,7 +20,7 @@ type TokenSpec = {
   readonly pod?: string;
 };
 
-/** It has RBAC and no controllers, so a test creates even the service account `default` itself. */
+/** It has RBAC. Without `startControllers`, a test creates even the service account `default` itself. */
 export class KubeApiServer {
   readonly url: string;
   /** The `iss` of its tokens. As in real clusters, that is not the address which it advertises. */
@@ -28,13 +28,14 @@ export class KubeApiServer {
   /** Its `cert` is what clients must trust. */
   readonly authority = new CertificateAuthority('kubernetes');
   readonly #program: string;
-  readonly #store: MusterCluster;
+  #store: MusterCluster;
   readonly #folder = temporaryDirectory('kubernetes');
   readonly #agent = new Agent({ connect: { ca: readFileSync(this.authority.cert) } });
   /** The files of the published keys. The first one signs. */
   #keys: readonly string[] = [];
   #keyCount = 0;
   #child: Child | undefined;
+  #controllers: Child | undefined;
 
   /** `program` is `condaProgram('kube-apiserver')`. */
   static async create(program: string): Promise<KubeApiServer> {
@@ -72,13 +73,58 @@ export class KubeApiServer {
       `--tls-cert-file=${cert}`,
       `--tls-private-key-file=${key}`,
       `--token-auth-file=${join(this.#folder, 'tokens.csv')}`,
+      `--client-ca-file=${this.authority.cert}`,
       '--authorization-mode=RBAC',
-      '--service-cluster-ip-range=10.96.0.0/16',
+      '--service-cluster-ip-range=10.96.0.0/16,fd00:96::/112',
       `--service-account-issuer=${this.issuer}`,
       `--service-account-signing-key-file=${this.#keys[0]}`,
       ...this.#keys.map((file) => `--service-account-key-file=${file}`),
     ]);
     await this.#child.ready(() => this.call('GET', '/readyz'), 120_000);
+  }
+
+  /** Starts the controllers that write EndpointSlices, or starts them anew. `program` is `condaProgram('kube-controller-manager')`. */
+  async startControllers(program: string): Promise<void> {
+    await this.#controllers?.stop('SIGKILL');
+    this.#controllers = new Child(program, [
+      `--kubeconfig=${this.writeKubeconfig()}`,
+      '--secure-port=0',
+      '--leader-elect=false',
+      '--controllers=endpointslice,endpointslicemirroring,serviceaccount',
+    ]);
+    await this.#controllers.ready(
+      () => this.call('GET', '/api/v1/namespaces/default/serviceaccounts/default'),
+      120_000,
+    );
+  }
+
+  /** Returns the path of a new kubeconfig, by default the administrator's. */
+  writeKubeconfig(user: object = { token: ADMIN_TOKEN }, cluster: object = {}): string {
+    const file = join(this.#folder, `${randomUUID()}.json`);
+    const config = {
+      'current-context': 'test',
+      contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
+      clusters: [
+        {
+          name: 'test',
+          cluster: { server: this.url, 'certificate-authority': this.authority.cert, ...cluster },
+        },
+      ],
+      users: [{ name: 'test', user }],
+    };
+    writeFileSync(file, JSON.stringify(config));
+    return file;
+  }
+
+  /** Sends SIGTERM, and does not wait. */
+  beginShutdown(): void {
+    this.#child?.process.kill();
+  }
+
+  /** Stops it and its controllers. The next start has an empty store. */
+  async wipe(): Promise<void> {
+    await Promise.all([this.stop(), this.#controllers?.stop('SIGKILL'), this.#store.close()]);
+    this.#store = await startMuster(1);
   }
 
   /** Kills it, because after SIGTERM it would wait a minute for its watches. The data stays. */
@@ -88,7 +134,12 @@ export class KubeApiServer {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.stop(), this.#store.close(), this.#agent.destroy()]);
+    await Promise.all([
+      this.stop(),
+      this.#controllers?.stop('SIGKILL'),
+      this.#store.close(),
+      this.#agent.destroy(),
+    ]);
   }
 
   /** Sends a request without any credentials but those in `headers`. */
