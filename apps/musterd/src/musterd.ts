@@ -7,7 +7,7 @@ import { HELP } from './help.ts';
 const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
   run: async (args) => (await import('./run.ts')).run(args),
   proxy: async (args) => (await import('./proxy-command.ts')).runProxy(args),
-  sync: async (args) => (await import('./sync/command.ts')).runSync(args),
+  sync: async (args) => (await import('./sync-command.ts')).runSync(args),
   url: async (args) => (await import('./url.ts')).url(args),
   ctl: async (args) => (await import('./ctl.ts')).ctl(args),
   doctor: async (args) => (await import('./ctl.ts')).runDoctor(args),

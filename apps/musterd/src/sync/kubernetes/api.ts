@@ -2,8 +2,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { abridged, orElse } from '@muster/base';
 import { Client, type Dispatcher } from 'undici/index.js';
-import { Failure } from '../../failure.ts';
-import type { Kubeconfig } from './kubeconfig.ts';
+import { type Kubeconfig, LoginError } from './kubeconfig.ts';
 import type { Kind, KubeObject } from './objects.ts';
 
 const PAGE_SIZE = 500;
@@ -31,7 +30,7 @@ type CollectionOptions = {
   onObject(object: KubeObject, isDeleted: boolean): void;
 };
 
-/** Its methods reject with a `Failure` if the login fails or is refused. After any error, list again. */
+/** Its methods reject with a `LoginError` if the login fails or is refused. After any error, list again. */
 export class Collection {
   readonly #options: CollectionOptions;
   #version = '';
@@ -134,6 +133,6 @@ export class Collection {
       orElse(() => JSON.parse(text).message.trim(), text),
       250,
     )}`;
-    throw REMEDIES[statusCode] ? new Failure(`${REMEDIES[statusCode]} (${answer})`) : new Error(answer);
+    throw REMEDIES[statusCode] ? new LoginError(`${REMEDIES[statusCode]} (${answer})`) : new Error(answer);
   }
 }

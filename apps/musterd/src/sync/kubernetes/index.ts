@@ -2,10 +2,9 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { onAbort } from '@muster/base';
-import { Failure } from '../../failure.ts';
 import type { Source } from '../source.ts';
 import { Collection } from './api.ts';
-import { Kubeconfig, type KubeconfigOptions } from './kubeconfig.ts';
+import { Kubeconfig, type KubeconfigOptions, LoginError } from './kubeconfig.ts';
 import { KINDS } from './objects.ts';
 import { Translator } from './translator.ts';
 
@@ -22,7 +21,7 @@ export type KubernetesOptions = KubeconfigOptions & {
   readonly watchSeconds?: number;
 };
 
-/** Throws a `Failure` if neither a valid kubeconfig nor a service account is found. */
+/** Throws a `LoginError` if neither a valid kubeconfig nor a service account is found. */
 export function createKubernetesSource(options: KubernetesOptions): Source {
   const config = new Kubeconfig(options, process.env);
   const refusedClaims = new Map<string, string>();
@@ -33,7 +32,7 @@ export function createKubernetesSource(options: KubernetesOptions): Source {
         const translator = new Translator(sink, options.all ?? false, refusedClaims);
         const { error, watchedMs } = await follow(config, options, translator, signal);
         if (signal.aborted) return;
-        const state = error instanceof Failure ? 'refused' : 'unreachable';
+        const state = error instanceof LoginError ? 'refused' : 'unreachable';
         if (watchedMs >= STABLE_MS) failures = 0;
         sink.fail(state, error.message);
         const delayMs = Math.min(RETRY_MS.first * 2 ** failures, RETRY_MS[state]);

@@ -6,13 +6,15 @@ import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { abridged, orElse } from '@muster/base';
 import { parse } from 'yaml';
-import { Failure } from '../../failure.ts';
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** Ignoring one of these would mean another route or another user than the file asks for. */
 const UNSUPPORTED = ['proxy-url', 'auth-provider', 'username', 'as'];
 const PLUGIN_TIMEOUT_MS = 60_000;
 const RENEW_BEFORE_MS = 10_000;
+
+/** The login is misconfigured or refused. The message says what mends that. */
+export class LoginError extends Error {}
 
 export type KubeconfigOptions = {
   readonly kubeconfig?: string | undefined;
@@ -40,18 +42,18 @@ export class Kubeconfig {
   #credential: Promise<Credential> | undefined;
   #renewAtMs = 0;
 
-  /** Throws a `Failure` unless there is a valid kubeconfig or a service account. */
+  /** Throws a `LoginError` unless there is a valid kubeconfig or a service account. */
   constructor({ kubeconfig, context }: KubeconfigOptions, env: NodeJS.ProcessEnv) {
     const usual = env.KUBECONFIG || join(env.HOME ?? homedir(), '.kube', 'config');
     this.#files = kubeconfig ? [kubeconfig] : usual.split(delimiter).filter(existsSync);
     this.#context = context;
     this.#env = env;
     if (this.#files.length === 0 && (env.KUBECONFIG || context || !env.KUBERNETES_SERVICE_HOST))
-      throw new Failure(`there is no kubeconfig at ${usual}: name one with --kubeconfig`);
+      throw new LoginError(`there is no kubeconfig at ${usual}: name one with --kubeconfig`);
     this.#read();
   }
 
-  /** `tls` has options of `tls.connect`. Rejects with a `Failure` if a file or the exec plugin fails. */
+  /** `tls` has options of `tls.connect`. Rejects with a `LoginError` if a file or the exec plugin fails. */
   async load(signal: AbortSignal): Promise<{ server: string; tls: object; token?: string | undefined }> {
     const { server, tls, token, user, cluster } = this.#read();
     // No credential is sent without TLS. `kubectl proxy` needs none.
@@ -80,12 +82,14 @@ export class Kubeconfig {
     const [cluster, user] = this.#files.length > 0 ? this.#findSections() : describePod(this.#env);
     const unsupported = UNSUPPORTED.find((name) => cluster[name] || user[name]);
     if (unsupported)
-      throw new Failure(
+      throw new LoginError(
         `"${unsupported}" in a kubeconfig is not supported: use a context without it, or one for kubectl proxy`,
       );
     const server = String(cluster.server).replace(/\/+$/, '');
     if (!/^https?:\/\/./.test(server))
-      throw new Failure(`expected a server such as https://10.0.0.1:6443 in the kubeconfig, got ${server}`);
+      throw new LoginError(
+        `expected a server such as https://10.0.0.1:6443 in the kubeconfig, got ${server}`,
+      );
     const tls = {
       ca: readSetting(cluster, 'certificate-authority'),
       cert: readSetting(user, 'client-certificate'),
@@ -103,7 +107,7 @@ export class Kubeconfig {
       // The parser's message would quote the file, which holds secrets.
       const content = orElse(() => parse(text, { merge: true, logLevel: 'error' }) ?? {}, undefined);
       if (typeof content !== 'object')
-        throw new Failure(`${file} is not a kubeconfig: check it with kubectl config view`);
+        throw new LoginError(`${file} is not a kubeconfig: check it with kubectl config view`);
       return { ...content, folder: dirname(file) };
     });
     const find = (kind: string, name: string | undefined): Section => {
@@ -113,11 +117,13 @@ export class Kubeconfig {
       const found = all.find((one) => one.name === name);
       if (found) return { ...found[kind], folder: found.folder };
       const known = all.map((one) => one.name).join(', ') || 'none';
-      throw new Failure(`there is no ${kind} "${name}" in ${this.#files.join(', ')}, which has: ${known}`);
+      throw new LoginError(`there is no ${kind} "${name}" in ${this.#files.join(', ')}, which has: ${known}`);
     };
     this.#context ||= documents.map((one) => one['current-context']).find(Boolean);
     if (!this.#context)
-      throw new Failure(`there is no current-context in ${this.#files.join(', ')}: name one with --context`);
+      throw new LoginError(
+        `there is no current-context in ${this.#files.join(', ')}: name one with --context`,
+      );
     const { cluster, user } = find('context', this.#context);
     return [find('cluster', cluster), user ? find('user', user) : { folder: '' }];
   }
@@ -126,7 +132,9 @@ export class Kubeconfig {
 function describePod(env: NodeJS.ProcessEnv): [cluster: Section, user: Section] {
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = 443 } = env;
   if (!existsSync(SERVICE_ACCOUNT))
-    throw new Failure('this pod has no token: set automountServiceAccountToken to true, or use --kubeconfig');
+    throw new LoginError(
+      'this pod has no token: set automountServiceAccountToken to true, or use --kubeconfig',
+    );
   const server = `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
   return [
     { folder: SERVICE_ACCOUNT, server, 'certificate-authority': 'ca.crt' },
@@ -144,7 +152,7 @@ function readText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {
-    throw new Failure(`cannot read ${file}: ${(error as NodeJS.ErrnoException).code}`);
+    throw new LoginError(`cannot read ${file}: ${(error as NodeJS.ErrnoException).code}`);
   }
 }
 
@@ -191,9 +199,11 @@ async function runPlugin(
     const { code, stderr } = error as { code?: unknown; stderr?: string };
     const why =
       code === 'ENOENT' ? (installHint ?? 'install it') : stderr?.trim() || 'see whether kubectl can log in';
-    throw new Failure(
+    throw new LoginError(
       `the exec plugin ${command} failed (${code ?? 'no exit status'}): ${abridged(why, 300)}`,
     );
   }
-  throw new Failure(`the exec plugin ${command} printed no ExecCredential: see whether kubectl can log in`);
+  throw new LoginError(
+    `the exec plugin ${command} printed no ExecCredential: see whether kubectl can log in`,
+  );
 }

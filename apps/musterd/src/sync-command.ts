@@ -15,14 +15,15 @@ import {
 import { type Client, connect, MusterError, rawCodec } from '@muster/sdk';
 import { getSyncStatus, send } from '@muster/sdk/admin';
 import { createTlsReader, nodeClock, readAuth } from '@muster/sdk/subscription';
-import { Failure } from '../failure.ts';
-import { describeRefusal, formatClientName, openRegistry, parseFlags } from '../registry-client.ts';
-import { onStop } from '../stop-signals.ts';
-import { createClusterSource } from './cluster.ts';
-import { Copies, joinWrites, TXN } from './copies.ts';
-import { importWhileLeading } from './importer.ts';
-import { createKubernetesSource } from './kubernetes/index.ts';
-import type { Source } from './source.ts';
+import { Failure } from './failure.ts';
+import { describeRefusal, formatClientName, openRegistry, parseFlags } from './registry-client.ts';
+import { onStop } from './stop-signals.ts';
+import { createClusterSource } from './sync/cluster.ts';
+import { Copies, joinWrites, TXN } from './sync/copies.ts';
+import { importWhileLeading } from './sync/importer.ts';
+import { createKubernetesSource } from './sync/kubernetes/index.ts';
+import { LoginError } from './sync/kubernetes/kubeconfig.ts';
+import type { Source } from './sync/source.ts';
 
 /** After a crash of the elected importer, its work rests for this long. */
 const TTL = '5s';
@@ -156,6 +157,7 @@ export async function runSync([word = '', ...args]: readonly string[]): Promise<
   try {
     await subcommand.run({ muster, ns, values });
   } catch (error) {
+    if (error instanceof LoginError) throw new Failure(error.message);
     throw error instanceof MusterError ? new Failure(await explain(error)) : error;
   } finally {
     await muster.close();
