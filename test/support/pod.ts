@@ -13,6 +13,8 @@ import { until } from './until.ts';
 const RESTART_MS = 200;
 
 type Container = {
+  /** It begins with `musterd`. Default: the image's entry point. */
+  readonly command?: readonly string[];
   readonly args: readonly string[];
   readonly env: readonly {
     readonly name: string;
@@ -99,6 +101,8 @@ function writeSecrets(folder: string): void {
 /** One pod's container, which is started again whenever it ends, as Kubernetes does it. */
 export class Pod {
   readonly env: Readonly<Record<string, string>>;
+  /** Whether a Job's container has ended well. */
+  hasSucceeded = false;
   readonly #container: Container;
   readonly #addresses: ReadonlyMap<number, string>;
   #child: Child | undefined;
@@ -115,10 +119,10 @@ export class Pod {
     this.#addresses = addresses;
   }
 
-  create(): void {
+  create(restartPolicy: 'Always' | 'OnFailure' = 'Always'): void {
     this.#isWanted = true;
     this.#output = '';
-    this.#start();
+    this.#start(restartPolicy === 'OnFailure');
   }
 
   /** Resolves when the container has ended. */
@@ -142,14 +146,18 @@ export class Pod {
     });
   }
 
-  #start(): void {
-    const child = new Child(process.execPath, [MUSTERD, 'container', ...this.#container.args], {
+  #start(isJob: boolean): void {
+    const { command = ['musterd', 'container'], args } = this.#container;
+    assert.equal(command[0], 'musterd');
+    const child = new Child(process.execPath, [MUSTERD, ...command.slice(1), ...args], {
       env: this.env,
     });
     this.#child = child;
-    void child.exited.then(() => {
+    void child.exited.then((how) => {
       this.#output += child.output;
-      if (this.#isWanted) setTimeout(() => this.#isWanted && this.#start(), RESTART_MS);
+      this.hasSucceeded = isJob && how === 'exit code 0';
+      if (this.hasSucceeded) return;
+      if (this.#isWanted) setTimeout(() => this.#isWanted && this.#start(isJob), RESTART_MS);
     });
   }
 }

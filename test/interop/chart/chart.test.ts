@@ -17,7 +17,6 @@ const PROGRAMS = fileURLToPath(new URL('../../../docs/operating/programs.md', im
 type Variable = {
   readonly name: string;
   readonly value?: string;
-  readonly valueFrom?: { readonly secretKeyRef?: { readonly name: string; readonly key: string } };
 };
 type Resource = { readonly kind: string; readonly metadata: { readonly name: string } };
 
@@ -123,7 +122,8 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
           )
           .flatMap(({ from }) => from ?? 'everybody');
       assert.deepEqual(listSources(2380), [{ podSelector: members }]);
-      for (const port of [53, 2379, 2381, 8502, 8600]) assert.deepEqual(listSources(port), ['everybody']);
+      for (const port of [53, 2379, 2381, 8500, 8502, 8600])
+        assert.deepEqual(listSources(port), ['everybody']);
       assert.deepEqual(listSources(8600, 'UDP'), ['everybody']);
     }
   });
@@ -169,18 +169,21 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
   });
 
   it('gives the containers of others what they need to reach it, the README with the same words', () => {
-    const { notes, resources } = rendered();
-    const block = (text: string) => /^( *)env:\n(?:\1 +.*\n)+/m.exec(text)?.[0] ?? '';
+    const { notes } = rendered();
+    const block = (text: string, field = 'env') =>
+      new RegExp(`^( *)${field}:\\n(?:\\1 +.*\\n)+`, 'm').exec(text)?.[0] ?? '';
     const env = parse(block(notes)).env as readonly Variable[];
     const value = (name: string) => env.find((one) => one.name === name);
     assert.equal(value('MUSTER_ENDPOINTS')?.value, 'http://my-muster.default.svc.cluster.local:2379');
-    const reference = value('MUSTER_PASSWORD')?.valueFrom?.secretKeyRef;
-    const secret = resources.find(isPassword) as Resource & { readonly data: object };
-    assert.equal(reference?.name, secret.metadata.name);
-    assert.ok(Object.hasOwn(secret.data, reference?.key ?? ''));
-    for (const path of [`${CHART}/README.md`, PROGRAMS]) {
-      assert.deepEqual(parse(block(readFileSync(path, 'utf8'))).env, env, path);
-    }
+    assert.doesNotMatch(block(notes), /root|PASSWORD/);
+    assert.equal(value('MUSTER_TOKEN_FILE')?.value, '/var/run/secrets/muster/token');
+    for (const path of [`${CHART}/README.md`, PROGRAMS])
+      for (const field of ['env', 'volumeMounts', 'volumes'])
+        assert.deepEqual(
+          parse(block(readFileSync(path, 'utf8'), field))[field],
+          parse(block(notes, field))[field],
+          path,
+        );
     const open = rendered('auth.rbac.create=false').notes;
     assert.deepEqual(
       parse(block(open)).env.map(({ name }: Variable) => name),
@@ -195,12 +198,49 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
       ['auth.client.secureTransport=true', /auth\.client\.existingSecret/],
       ['auth.peer.enableAuthentication=true,auth.peer.secureTransport=false', /auth\.peer\.secureTransport/],
       ['auth.rbac.allowNoneAuthentication=false,auth.rbac.create=false', /one of them has to be true/],
+      ['adapters.dns.enabled=true', /adapters\.dns\.calls/],
+      ['adapters.xds.enabled=true,adapters.xds.port=2380', /2380, which is taken/],
+      ['access.serviceAccounts.shop/a.service=a', /add it to access\.services/],
+      ['access.users.ann.role=admin,auth.rbac.create=false', /access\.users needs/],
+      ['sync.kubernetes.enabled=true,sync.clusters.kubernetes.from={a}', /rename one/],
+      [
+        'sync.kubernetes.enabled=true,serviceAccount.automountServiceAccountToken=false',
+        /to check the logins/,
+      ],
+      ['ingress.enabled=true', /needs ingress\.hostname/],
+      ['backup.enabled=true,persistence.enabled=false', /backup\.existingClaim/],
     ] as const;
     for (const [set, expected] of refused) {
       const { status, stderr } = template(set);
       assert.notEqual(status, 0, set);
       assert.match(stderr, expected);
     }
+  });
+
+  it('makes a new Job when the access file or its pod changes', () => {
+    const names = ['logLevel=info', 'logLevel=warn', 'access.users.ann.role=admin', 'image.tag=next'].map(
+      (set) =>
+        rendered('access.prune=true,auth.peer.existingSecret=a', set).resources.find(
+          ({ kind }) => kind === 'Job',
+        )?.metadata.name,
+    );
+    assert.deepEqual(
+      names.map((name) => names.indexOf(name)),
+      [0, 0, 2, 3],
+    );
+  });
+
+  it('leads importers and the ingress to the gateways if there are no members', () => {
+    const { resources, notes } = rendered(
+      'gateway.enabled=true,gateway.cluster.endpoints={a:1},sync.kubernetes.enabled=true',
+      'ingress.enabled=true,ingress.hostname=a.example',
+    );
+    const print = (wanted: string) => JSON.stringify(resources.filter(({ kind }) => kind === wanted));
+    assert.match(print('Ingress'), /"service":\{"name":"my-muster-gateway"/);
+    assert.match(print('Deployment'), /"MUSTER_ENDPOINTS","value":"http:..my-muster-gateway[^"]*:2390"/);
+    assert.match(print('Deployment'), /HOST_WHITELIST","value":"[^"]*,a\.example"/);
+    assert.equal(print('Job'), '[]');
+    assert.match(notes, /system:serviceaccount:default:my-muster-sync-kubernetes/);
   });
 
   it('tells the members if they may not run without authentication', () => {

@@ -51,7 +51,7 @@ auth:
     caFilename: ""
 
 # Not Bitnami's. Without logins and TLS, or if this is set, HTTP clients may call the members only by the names of the
-# services and pods, by localhost, and by these names or addresses, such as that of an ingress. "*" allows all.
+# services and pods, by localhost, by ingress.hostname, and by these names or addresses. "*" allows all.
 hostWhitelist: []
 
 autoCompactionMode: periodic
@@ -215,6 +215,11 @@ sync:
     namespaces: []
     # The origin of the instances. Each Kubernetes cluster of one registry needs its own.
     name: kubernetes
+  # Other Muster clusters by name, such as eu: { from: [https://eu.example.com:2379] }. The README has the fields.
+  clusters: {}
+  tls:
+    # Has tls.crt and tls.key, if this registry requires a certificate of its clients.
+    existingSecret: ""
   # Muster's namespace for the instances.
   namespace: default
   # The copies of an importer elect one, which does the work.
@@ -226,3 +231,45 @@ sync:
       memory: 128Mi
   nodeSelector: {}
   tolerations: []
+
+# Not Bitnami's. An adapter listens in members and gateways. DNS gets Services of its own. With auth.rbac.create,
+# calls lists the services that the members show there without a login, as in the access file.
+adapters:
+  dns: { enabled: false, port: 8600, calls: [] }
+  consul: { enabled: false, port: 8500, calls: [] }
+  xds: { enabled: false, port: 8502, calls: [] }
+
+# Not Bitnami's. A Job applies this at each install and upgrade.
+access:
+  # These three are the access file.
+  services: {}
+  users: {}
+  issuers: []
+  # What each service account logs in as, such as shop/orders: { service: orders } or ops/prometheus: { role: viewer }.
+  serviceAccounts: {}
+  # The issuer of their tokens.
+  kubernetes:
+    # What `kubectl get --raw /.well-known/openid-configuration` calls the issuer. Hosted clusters have their own.
+    url: https://kubernetes.default.svc.cluster.local
+    jwksUrl: https://kubernetes.default.svc/openid/v1/jwks
+    audience: muster
+  # Removes the services, users and issuers of earlier access files that are not listed here.
+  prune: false
+
+# Not Bitnami's. Serves the console and the HTTP API outside the cluster.
+ingress:
+  enabled: false
+  hostname: ""
+  ingressClassName: ""
+  # Has the certificate for the host name, and turns TLS on.
+  existingSecret: ""
+  annotations: {}
+
+# Not Bitnami's. Each member saves backups.
+backup:
+  enabled: false
+  interval: 24h
+  # How many each member keeps.
+  retention: 7
+  # A ReadWriteMany claim, in which each member has a directory. Default: the member's own volume.
+  existingClaim: ""

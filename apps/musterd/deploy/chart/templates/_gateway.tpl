@@ -26,6 +26,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- $name := include "muster.gateway.fullname" . -}}
 {{- $long := printf "%s.%s" $name .Release.Namespace -}}
 {{- $own := list "localhost" "127.0.0.1" "$(POD_IP)" $name $long (printf "%s.svc" $long) (printf "%s.svc.%s" $long .Values.clusterDomain) -}}
+{{- if .Values.ingress.enabled }}{{ $own = append $own .Values.ingress.hostname }}{{ end -}}
 {{- concat $own .Values.gateway.hostWhitelist | join "," -}}
 {{- end -}}
 

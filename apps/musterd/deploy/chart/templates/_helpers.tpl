@@ -108,7 +108,25 @@ and with it the pods that run.
 {{- $long := printf "%s.%s" $name $.Release.Namespace -}}
 {{- $hosts = concat $hosts (list $name $long (printf "%s.svc" $long) (printf "%s.svc.%s" $long $.Values.clusterDomain)) -}}
 {{- end -}}
+{{- if .Values.ingress.enabled }}{{ $hosts = append $hosts .Values.ingress.hostname }}{{ end -}}
 {{- concat $hosts .Values.hostWhitelist | join "," -}}
+{{- end -}}
+
+{{/* How `musterd ctl` reaches the members, in a pod that has their certificate. */}}
+{{- define "muster.ctlEnv" -}}
+{{- $auth := .Values.auth -}}
+- name: MUSTER_ENDPOINTS
+  value: {{ (include "muster.server" . | fromYaml).url }}
+{{- if $auth.client.secureTransport }}
+- name: MUSTER_CACERT
+  value: /etc/muster/client/{{ default "ca.crt" $auth.client.caFilename }}
+{{- if $auth.client.enableAuthentication }}
+- name: MUSTER_CERT
+  value: /etc/muster/client/{{ $auth.client.certFilename }}
+- name: MUSTER_KEY
+  value: /etc/muster/client/{{ $auth.client.certKeyFilename }}
+{{- end }}
+{{- end }}
 {{- end -}}
 
 {{- define "muster.passwordSecret" -}}

@@ -101,6 +101,7 @@ spec:
                   name: {{ $cluster.existingSecret }}
                   key: {{ $cluster.existingSecretPasswordKey }}
             {{- end }}
+            {{- with include "muster.adapterEnv" (dict "adapters" .Values.adapters "prefix" "MUSTER_GATEWAY" "scheme" $scheme) }}{{ trim . | nindent 12 }}{{ end }}
             {{- with $gateway.extraEnvVars }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -109,6 +110,7 @@ spec:
               containerPort: 2390
             - name: peer
               containerPort: 2391
+            {{- with include "muster.adapterPorts" (dict "adapters" .Values.adapters "field" "containerPort") }}{{ trim . | nindent 12 }}{{ end }}
           # Liveness does not depend on the cluster, whose outage no restart of a gateway would mend.
           livenessProbe:
             {{- if $tls.enableAuthentication }}
@@ -184,6 +186,7 @@ spec:
     - name: client
       port: {{ $gateway.service.port }}
       targetPort: client
+    {{- with include "muster.adapterPorts" (dict "adapters" (omit .Values.adapters "dns") "field" "port") }}{{ trim . | nindent 4 }}{{ end }}
 {{- if .Values.pdb.create }}
 ---
 apiVersion: policy/v1

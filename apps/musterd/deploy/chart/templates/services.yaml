@@ -17,6 +17,7 @@ spec:
       port: 2380
     - name: metrics
       port: 2381
+    {{- with include "muster.adapterPorts" (dict "adapters" (omit .Values.adapters "dns") "field" "port") }}{{ trim . | nindent 4 }}{{ end }}
 ---
 # Where clients connect.
 apiVersion: v1
@@ -54,4 +55,5 @@ spec:
       {{- with .Values.service.nodePorts.client }}
       nodePort: {{ . }}
       {{- end }}
+    {{- with include "muster.adapterPorts" (dict "adapters" (omit .Values.adapters "dns") "field" "port") }}{{ trim . | nindent 4 }}{{ end }}
 {{- end }}

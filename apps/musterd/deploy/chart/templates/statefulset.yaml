@@ -2,6 +2,7 @@
 {{- include "muster.check" . -}}
 {{- $global := default dict .Values.global -}}
 {{- $auth := .Values.auth -}}
+{{- $backupClaim := and .Values.backup.enabled .Values.backup.existingClaim -}}
 {{- $secrets := dict "client" (ternary $auth.client.existingSecret "" $auth.client.secureTransport) "peer" (include "muster.peerSecret" .) -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -145,18 +146,7 @@ spec:
               value: "true"
             {{- end }}
             # For `musterd ctl` in the pod, and for the member itself when it asks the others to take it.
-            - name: MUSTER_ENDPOINTS
-              value: {{ include "muster.clientScheme" . }}://{{ include "muster.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:{{ .Values.service.ports.client }}
-            {{- if $auth.client.secureTransport }}
-            - name: MUSTER_CACERT
-              value: /etc/muster/client/{{ default "ca.crt" $auth.client.caFilename }}
-            {{- if $auth.client.enableAuthentication }}
-            - name: MUSTER_CERT
-              value: /etc/muster/client/{{ $auth.client.certFilename }}
-            - name: MUSTER_KEY
-              value: /etc/muster/client/{{ $auth.client.certKeyFilename }}
-            {{- end }}
-            {{- end }}
+            {{- include "muster.ctlEnv" . | nindent 12 }}
             {{- if $auth.rbac.create }}
             - name: ETCD_ROOT_PASSWORD
               valueFrom:
@@ -171,6 +161,23 @@ spec:
               value: root
             - name: MUSTER_PASSWORD
               value: $(ETCD_ROOT_PASSWORD)
+            {{- if or .Values.access.serviceAccounts (include "muster.importers" . | fromYaml) }}
+            {{- if not .Values.serviceAccount.automountServiceAccountToken }}
+            {{- fail "the members need serviceAccount.automountServiceAccountToken to check the logins of service accounts" }}
+            {{- end }}
+            # The API server shows its keys only to service accounts.
+            - name: MUSTER_ISSUER_TOKEN_FILE
+              value: {{ .Values.access.kubernetes.url }}=/var/run/secrets/kubernetes.io/serviceaccount/token
+            {{- end }}
+            {{- end }}
+            {{- with include "muster.adapterEnv" (dict "adapters" .Values.adapters "prefix" "MUSTER" "scheme" (include "muster.clientScheme" .) "hasUsers" true) }}{{ trim . | nindent 12 }}{{ end }}
+            {{- if .Values.backup.enabled }}
+            - name: MUSTER_BACKUP_DIR
+              value: {{ if $backupClaim }}/var/backups/muster/$(ETCD_NAME){{ else }}/var/lib/muster/backups{{ end }}
+            - name: MUSTER_BACKUP_INTERVAL
+              value: {{ .Values.backup.interval | quote }}
+            - name: MUSTER_BACKUP_RETENTION
+              value: {{ .Values.backup.retention | quote }}
             {{- end }}
             {{- with .Values.extraEnvVars }}
             {{- toYaml . | nindent 12 }}
@@ -193,6 +200,7 @@ spec:
               containerPort: 2380
             - name: metrics
               containerPort: 2381
+            {{- with include "muster.adapterPorts" (dict "adapters" .Values.adapters "field" "containerPort") }}{{ trim . | nindent 12 }}{{ end }}
           lifecycle:
             # Does nothing unless the StatefulSet is being scaled down.
             preStop:
@@ -222,6 +230,10 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /var/lib/muster
+            {{- if $backupClaim }}
+            - name: backups
+              mountPath: /var/backups/muster
+            {{- end }}
             {{- range $name, $secret := $secrets }}
             {{- if $secret }}
             - name: {{ $name }}-tls
@@ -229,8 +241,13 @@ spec:
               readOnly: true
             {{- end }}
             {{- end }}
-      {{- if or (not .Values.persistence.enabled) $secrets.client $secrets.peer }}
+      {{- if or (not .Values.persistence.enabled) $secrets.client $secrets.peer $backupClaim }}
       volumes:
+        {{- with $backupClaim }}
+        - name: backups
+          persistentVolumeClaim:
+            claimName: {{ . }}
+        {{- end }}
         {{- range $name, $secret := $secrets }}
         {{- if $secret }}
         - name: {{ $name }}-tls
