@@ -766,6 +766,7 @@ export interface paths {
         /**
          * List instances as targets for Prometheus' `http_sd_configs`
          * @description Each instance that has a host and a port is a target, whatever its status and health, unless a filter excludes it.
+         *     `cluster` is `local` by default.
          *     Without a quorum the response is the last known state, or 503 if none is known. Prometheus cannot log in, so this
          *     operation also accepts a user's name and password.
          */
