@@ -110,6 +110,11 @@ test('gRPC fails over and returns, through the resolver and the proxy', async (t
       'grpc.default_authority': 'shop.v1.muster',
     }),
     new grpc.Client('muster:///shop.v1.eu.cluster.muster', insecure),
+    // This is how a client of `xds:///shop.v1` calls the edge.
+    new grpc.Client(`127.0.0.1:${eu.proxy.port}`, insecure, {
+      'grpc.enable_http_proxy': 0,
+      'grpc.default_authority': 'shop.v1',
+    }),
   ];
   t.after(() => clients.map((client) => client.close()));
   const ask = (client: grpc.Client) =>
@@ -121,11 +126,11 @@ test('gRPC fails over and returns, through the resolver and the proxy', async (t
       for (let i = 0; i < 10; i++) assert.equal((await Promise.all(clients.map(ask))).join(), answers);
       return true;
     });
-  await expect('us,us,eu');
+  await expect('us,us,eu,eu');
   local.forceShutdown();
-  await expect('eu,eu,eu');
+  await expect('eu,eu,eu,eu');
   await start(us, 'us');
-  await expect('us,us,eu');
+  await expect('us,us,eu,eu');
 });
 
 test('the edge serves only its own names and its own namespace', async () => {

@@ -10,7 +10,7 @@ import {
   splitClusterName,
   startsWithSettings,
 } from '@muster/calls';
-import { isLoopback, isServiceName, LOCAL_CLUSTER, parseUrl } from '@muster/contract';
+import { DEFAULT_NAMESPACE, isLoopback, isServiceName, LOCAL_CLUSTER, parseUrl } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import { CALLS_OF_CLIENTS, type CallsByName } from '@muster/sdk/calls';
 import { checkPage, isPrivateName, splitAuthority } from './access.ts';
@@ -279,13 +279,12 @@ export class ServiceProxy {
    * A caller in another cluster has this proxy's URL for an instance, and names the service in a header. Returns the name of that
    * service's local instances, so that no request bounces between clusters. `label` and `zone` are what the host says.
    */
-  #readImported(
-    { known }: Exchange,
-    label: string | undefined,
-    zone: string | undefined,
-  ): string | undefined {
-    const header = known[SERVICE_HEADER];
-    const named = header && parseServiceHeader(header);
+  #readImported(exchange: Exchange, label: string | undefined, zone: string | undefined): string | undefined {
+    const { [SERVICE_HEADER]: header, host = '' } = exchange.known;
+    // A client that has dialed `xds:///orders` sends no such header, but has that name as its authority.
+    const named = header
+      ? parseServiceHeader(header)
+      : !zone && isGrpc(exchange) && isServiceName(host) && { namespace: DEFAULT_NAMESPACE, service: host };
     if (!named) return undefined;
     const { namespace, service } = named;
     // The other cluster's proxy keeps a host under `.localhost`. With any other name, a service has passed on its own header.
