@@ -7,6 +7,7 @@ import { getSyncStatus, listEvents, send } from '@muster/sdk/admin';
 import { syncSuite } from '../../suites/sync-suite.ts';
 import { applyAccess } from '../../support/access.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
+import { CertificateAuthority } from '../../support/certificates.ts';
 import { post } from '../../support/etcd-json.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
@@ -59,6 +60,33 @@ describe('with registries of their own', { concurrency: true }, () => {
     await local.start();
     await awaitState(us, 'synced');
     assert.deepEqual(await listIds(us, 'orders'), ['a@eu', 'f@eu']);
+  });
+
+  test('a source with TLS takes a certificate, and each missing flag is named', async (t) => {
+    const authority = new CertificateAuthority();
+    const { cert, key } = authority.issue({ name: 'importer' });
+    const flags = [
+      `--cert-file=${cert}`,
+      `--key-file=${key}`,
+      `--trusted-ca-file=${authority.cert}`,
+      '--client-cert-auth',
+    ];
+    const eu = await startMuster(1, { flags, clientScheme: 'https' });
+    started.push(eu);
+    const [from, trust] = [`--from=${eu.endpoints}`, `--from-cacert=${authority.cert}`];
+    const cases = [
+      [[from.replace('https', 'http')], /begin --from with https/],
+      [[from], /--from-cacert/],
+      [[from, trust], /--from-cert and --from-key/],
+      [[from, trust, `--from-cert=${cert}`, `--from-key=${key}`], /is in sync/],
+    ] as const;
+    await Promise.all(
+      cases.map(([args, expected], i) => {
+        const importer = startSync(registries.us, ['cluster', '--namespace=tls', `--name=eu${i}`, ...args]);
+        t.after(() => importer.stop('SIGKILL'));
+        return awaitOutput(importer, expected);
+      }),
+    );
   });
 
   test('each side has its own login, and a refusal removes nothing', async (t) => {

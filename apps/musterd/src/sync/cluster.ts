@@ -65,6 +65,18 @@ export const createClusterSource = (options: ClusterOptions): Source => ({
 
 type Attempt = Pick<SocketContext, 'connection'> & { close(): void };
 
+/** The SDK's own diagnoses would name the variables of the local registry. */
+function describeFailure({ lastFailure }: Attempt['connection'], cause: string): string {
+  const { endpoint = '', unreachable, opened, isLate } = lastFailure ?? {};
+  const text = `${endpoint}: ${unreachable?.message ?? cause}`;
+  if (unreachable?.message.includes('certificate'))
+    return `${text}: check --from-cacert, --from-cert and --from-key`;
+  if (unreachable || opened || isLate) return text;
+  return endpoint.startsWith('https:')
+    ? `${text}: if it asks for a certificate, give --from-cert and --from-key`
+    : `${text}: if it has TLS, begin --from with https://`;
+}
+
 class Follower {
   readonly #options: ClusterOptions;
   readonly #clusterId: string;
@@ -122,10 +134,7 @@ class Follower {
     };
     this.#attempts.add(attempt);
     connection.onStatus((status) => {
-      if (status.state === 'backoff')
-        fail(
-          `${connection.lastFailure?.endpoint}: ${connection.lastFailure?.unreachable?.message ?? status.cause}`,
-        );
+      if (status.state === 'backoff') fail(describeFailure(connection, status.cause));
       if (status.state !== 'open' || !this.#attempts.has(attempt)) return;
       for (const other of this.#attempts) if (other !== attempt) other.close();
       [this.#current, this.#paceMs] = [attempt, PACE_MS.unreachable];
