@@ -166,7 +166,7 @@ export async function runSync([word = '', ...args]: readonly string[]): Promise<
 
 async function explain(error: MusterError): Promise<string> {
   if (error.code !== 'PERMISSION_DENIED') return (await describeRefusal(error, '', 'read')) ?? error.message;
-  return 'the local registry denies the permission: this needs the role operator, or a service with `sync: true` in the access file';
+  return 'the local registry denies the permission: the status needs the role viewer, and the rest operator or a service with `sync: true` in the access file';
 }
 
 /** The login for the local registry must never go to the other cluster, so that has variables of its own. */

@@ -291,7 +291,7 @@ describe('musterd doctor', { concurrency: 3 }, () => {
     assertFindings(
       await runDoctor(env),
       /^instances: The instance a@eu of orders .* 1 more from eu\. Mend it in its origin/,
-      /^instances: The instances from us .* no importer is running\. .* sync remove us/,
+      /^instances: The instances from us .* no importer is running, .* sync remove us/,
     );
   });
 

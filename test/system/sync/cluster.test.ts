@@ -129,6 +129,7 @@ describe('with registries of their own', { concurrency: true }, () => {
       'cluster --from=x --name=local': /2: name: expected .* not local/,
       'cluster --from=ftp://x --name=eu': /2: --from: expected http/,
       'cluster --from=x --name=eu --from-user=ann': /2: .*set MUSTER_FROM_PASSWORD/,
+      [`cluster --from=${registries.us} --name=us`]: /1: .*--from names the local registry/s,
       'remove nowhere': /1: .* has no origin nowhere/,
     };
     for (const [line, said] of Object.entries(mistakes))

@@ -8,7 +8,7 @@ import {
   type ServiceEvent,
   type StatusResource,
 } from '@muster/contract';
-import type { Client } from '@muster/sdk';
+import { type Client, MusterError } from '@muster/sdk';
 import { send } from '@muster/sdk/admin';
 import {
   nodeClock,
@@ -59,7 +59,7 @@ export const createClusterSource = (options: ClusterOptions): Source => ({
   kind: 'cluster',
   async run(sink, signal) {
     const { body } = await send<StatusResource>(options.muster, { path: '/v1/status' }, { signal });
-    await new Follower(options, body.clusterId, sink, signal).run();
+    await new Follower(options, body, sink, signal).run();
   },
 });
 
@@ -79,7 +79,7 @@ function describeFailure({ lastFailure }: Attempt['connection'], cause: string):
 
 class Follower {
   readonly #options: ClusterOptions;
-  readonly #clusterId: string;
+  readonly #local: StatusResource;
   readonly #sink: Sink;
   readonly #signal: AbortSignal;
   readonly #drains: Drains;
@@ -90,10 +90,11 @@ class Follower {
   #store = '';
   #current: Attempt | undefined;
   #paceMs = PACE_MS.unreachable;
+  #isItself = false;
 
-  constructor(options: ClusterOptions, clusterId: string, sink: Sink, signal: AbortSignal) {
+  constructor(options: ClusterOptions, local: StatusResource, sink: Sink, signal: AbortSignal) {
     this.#options = options;
-    this.#clusterId = clusterId;
+    this.#local = local;
     this.#sink = sink;
     this.#signal = signal;
     this.#drains = new Drains({
@@ -106,8 +107,14 @@ class Follower {
 
   async run(): Promise<void> {
     try {
-      for (; !this.#signal.aborted; await sleep(nodeClock, this.#paceMs, this.#signal))
+      for (; !this.#signal.aborted; await sleep(nodeClock, this.#paceMs, this.#signal)) {
+        if (this.#isItself)
+          throw new MusterError(
+            'CONFLICT',
+            '--from names the local registry: give the other cluster there, and this one in MUSTER_ENDPOINTS',
+          );
         if (!this.#current) this.#connect();
+      }
     } finally {
       for (const attempt of this.#attempts) attempt.close();
     }
@@ -136,6 +143,9 @@ class Follower {
     connection.onStatus((status) => {
       if (status.state === 'backoff') fail(describeFailure(connection, status.cause));
       if (status.state !== 'open' || !this.#attempts.has(attempt)) return;
+      // In front of etcd the epoch is the cluster's id, which two clusters may share.
+      this.#isItself = status.epoch === this.#local.epoch && status.epoch !== this.#local.clusterId;
+      if (this.#isItself) return close();
       for (const other of this.#attempts) if (other !== attempt) other.close();
       [this.#current, this.#paceMs] = [attempt, PACE_MS.unreachable];
       this.#report();
@@ -170,7 +180,7 @@ class Follower {
   #report(): void {
     this.#current?.connection
       .link()
-      ?.send({ t: 'sync', cluster: this.#clusterId, services: this.#drains.services });
+      ?.send({ t: 'sync', cluster: this.#local.clusterId, services: this.#drains.services });
   }
 
   #apply({ at, changes, synced, keys }: SessionBatch<Instance>): void {

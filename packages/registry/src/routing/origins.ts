@@ -10,7 +10,10 @@ const VALUE_BYTES_MAX = 4096;
 /** Each origin is a series of `/metrics`. */
 const LISTED_MAX = 100;
 
-export const STOPPED = { state: 'stopped', reason: 'no importer is running' } as const;
+export const STOPPED = {
+  state: 'stopped',
+  reason: 'no importer is running, or its log says why it cannot write',
+} as const;
 
 export function parseOriginKey(key: string) {
   const [, ns = '', name, leased] = /^\/muster\/~sync\/([^/]+)\/([^/.]+)(\.running)?$/.exec(key) ?? [];
