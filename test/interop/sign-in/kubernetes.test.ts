@@ -165,7 +165,8 @@ describe('the tokens of service accounts', { skip: !PROGRAM || !FAKETIME }, () =
     );
     const watch = startMusterd(['ctl', 'watch', 'config/orders', '--rev=1'], env);
     const proxy = startMusterd(['proxy', '--listen=0', '--upstream=orders'], env);
-    t.after(() => Promise.all([run, ctl, watch, proxy].map((child) => child.stop('SIGKILL'))));
+    // The program of a killed `run` would stay, and keep this process alive by its output.
+    t.after(() => Promise.all([run.stop(), ...[ctl, watch, proxy].map((child) => child.stop('SIGKILL'))]));
     await using pod = connectAsPod();
     const own = await pod.services.register({
       name: 'orders',

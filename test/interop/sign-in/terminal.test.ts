@@ -134,7 +134,8 @@ describe('musterd login', NEEDS_CHROMIUM, () => {
     const run = startMusterd(['run', 'mine', '--', process.execPath, '-e', PROGRAM], env);
     const proxy = startMusterd(['proxy', '--listen', '0', '--upstream', 'mine'], env);
     const watch = startMusterd(['ctl', 'watch', 'b', '--rev', '1'], env);
-    t.after(() => Promise.all([run, proxy, watch].map((child) => child.stop('SIGKILL'))));
+    // The program of a killed `run` would stay, and keep this process alive by its output.
+    t.after(() => Promise.all([run.stop(), proxy.stop('SIGKILL'), watch.stop('SIGKILL')]));
     await awaitOutput(run, /is registered at/);
     const [, address] = await awaitOutput(proxy, /mine is at (\S+)\n/);
     const call = async () => (await fetch(`http://${address}/`)).text();

@@ -6,7 +6,7 @@ import { startEtcd } from '../../../support/etcd.ts';
 import { makeGateway } from '../../../support/gateway.ts';
 import { goProgram } from '../../../support/go.ts';
 import { keepOpen } from '../../../support/keep-open.ts';
-import { makeMember } from '../../../support/muster.ts';
+import { makeMember, OWN_WATCHES } from '../../../support/muster.ts';
 import { freePorts } from '../../../support/ports.ts';
 import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
@@ -76,7 +76,7 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     assert.equal(await page.getByRole('row').count(), 4);
     for (const title of ['Writes', 'Read latency']) await charted(page, title, 0, POSITIVE);
     for (const title of ['Size', 'Disk latency']) await charted(page, title, 2, POSITIVE);
-    await charted(page, 'Watchers', 1, /^2$/);
+    await charted(page, 'Watchers', 1, new RegExp(`^${2 + OWN_WATCHES}$`));
     assert.deepEqual([...hosts], [endpoints[0]]);
   });
 
@@ -141,10 +141,9 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     await elsewhere.route(`${first?.clientUrl}/ui/assets/members-page*`, (route) => route.abort());
     await elsewhere.reload();
     await elsewhere.getByText('Live', { exact: true }).waitFor();
-    // The roles are read from etcd's API, whose rules for other origins are not those of `/v1`.
     const roles = page.waitForResponse(
       (one) =>
-        one.ok() && one.url().endsWith('/v3/auth/user/get') && !one.url().startsWith(`${first?.clientUrl}/`),
+        one.ok() && one.url().endsWith('/v1/auth/user') && !one.url().startsWith(`${first?.clientUrl}/`),
       { timeout: 60_000 },
     );
     await first?.stop('SIGKILL');
