@@ -698,6 +698,13 @@ test('a route with conditions has a cluster that outlasts it, and is seen once g
   assert.ok(findSeen() < removed);
   await answerListener({ responseNonce });
   assert.equal(findSeen(), removed);
+
+  // grpc-go 1.83.2 may have dropped the cluster by now, although its request has not said so yet.
+  await putRules({ ...BETA, pathPrefix: '/shop.' }, split(0));
+  await client.news();
+  assert.deepEqual(listRoutes(client.findLast(LISTENER)), routes);
+  await client.answer({ responseNonce: client.findLast(ASSIGNMENT).nonce });
+  assert.deepEqual(listRoutes(client.findLast(LISTENER)), routes.toReversed());
 });
 
 test('Envoy gets a route only when it has its endpoints, and keeps the cluster for five minutes', async () => {

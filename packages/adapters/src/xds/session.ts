@@ -40,6 +40,8 @@ type Watch = {
   hasCluster?: boolean;
   /** The branches that calls take in the last listener that it was sent. */
   active?: readonly Branch[];
+  /** The same with those that no call takes yet. */
+  listed?: readonly Branch[];
   /** The client is known to have no endpoints, not even from an earlier stream. */
   isBlank?: boolean | undefined;
   sent?: Version | undefined;
@@ -339,6 +341,9 @@ export class AdsSession implements StreamSession<Uint8Array> {
       const { name, branches, listener } = watch.target;
       // grpc-go 1.83.2 fails the calls that take a route in the moment in which its cluster is added. It adds all at once.
       const isNew = ({ label }: Branch) => watch.active?.every((one) => one.label !== label);
+      for (const { label } of branches)
+        if (watch.listed?.every((one) => one.label !== label)) this.#offerAgain(label + name);
+      watch.listed = branches;
       const pending = this.#hasBranches(watch.target) ? [] : branches.filter(isNew);
       watch.active = pending.length > 0 ? branches.filter((one) => !pending.includes(one)) : branches;
       if (branches.length > 0) table.set(name, watch.active);
@@ -348,6 +353,14 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const { nonce, frame } = buildResponse(LISTENER, values);
     if (this.#owed.delete(LISTENER) || nonce !== this.#routes.nonce) this.#send(frame);
     this.#routes.note(nonce, table);
+  }
+
+  /** A client may be dropping the cluster of a route that has just come back, so only a new answer shows that it has it. */
+  #offerAgain(name: string): void {
+    const watch = this.#watches.get(name);
+    if (watch === undefined) return;
+    [watch.sent, watch.accepted, watch.isUnanswered] = [undefined, undefined, false];
+    this.#due.add(name);
   }
 
   /** Whether the client has accepted an assignment. */
