@@ -1,5 +1,5 @@
 import type { ComponentType } from 'preact';
-import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useLayoutEffect, useState } from 'preact/hooks';
 import { clientFor, failOver, otherMembers } from '../api/connection.ts';
 import { baseUrl, endpoint } from '../api/endpoint.ts';
 import { getErrorMessage } from '../api/errors.ts';
@@ -62,7 +62,8 @@ function Page({ path }: { readonly path: string | undefined }) {
   const [loading] = useState(() => ROUTES.find((one) => one.path === path)?.load());
   const [loaded, setLoaded] = useState<{ View?: ComponentType; error?: unknown }>({});
   const [crash] = useErrorBoundary(reportError);
-  useEffect(() => {
+  // An ordinary effect runs after a frame, by when a failed load has been reported as unhandled.
+  useLayoutEffect(() => {
     if (!(loading instanceof Promise)) return;
     loading.then(
       (View) => setLoaded({ View }),
