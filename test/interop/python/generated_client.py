@@ -93,6 +93,8 @@ call("patch_rollout", "orders", body=m.RolloutPatch(state=m.RolloutPatchState.PR
 assert call("get_rollout", "orders").state == m.RolloutState.PROMOTED
 call("put_lanes", body=m.LanesPut(allowed=True))
 assert call("list_lanes").allowed
+assert call("get_sync_status").origins == call("list_issuers").issuers == []
+call("get_user")
 
 assert call("get_cluster_status").members[0].metrics.watchers >= 0
 assert call("list_members").leader == call("get_status").member_id

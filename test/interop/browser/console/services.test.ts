@@ -254,7 +254,12 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await goTo('#/?ns=one');
     await page.getByRole('rowheader').first().getByRole('link').click();
     await page.getByText('1 to 20 of 20,000').waitFor();
-    await page.getByRole('row').nth(1).getByText('critical').waitFor();
+    await page
+      .getByRole('table', { name: 'Instances' })
+      .getByRole('row')
+      .nth(1)
+      .getByText('critical')
+      .waitFor();
     await button('Next').click();
     await page.getByText('21 to 40 of 20,000').waitFor();
   });
