@@ -1,9 +1,9 @@
 /**
- * `node test/tools/bench/overhead/main.ts --against folder [--only calls,registrations,idle,busy,rules,sync] [--quick] [--no-register]`
+ * `node test/tools/bench/overhead/main.ts --against folder [--only calls,registrations,idle,busy,rules,sync-idle,sync-change] [--quick] [--no-register]`
  *
  * Measures what events, traffic and rules cost. The first three parts compare this checkout with another installed one, each with its own
  * SDK. `busy` compares busy callers with idle ones in this checkout, and with `--no-register` those register nothing. `rules` has two rows:
- * calls without rules against the other checkout, and calls with ten routes against none. `sync` compares 20,000 imported instances with local ones. Each row takes about two and a half minutes. `--quick` only shows that it runs.
+ * calls without rules against the other checkout, and calls with ten routes against none. The last two compare 20,000 imported instances with local ones. Each row takes about two and a half minutes. `--quick` only shows that it runs.
  */
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -55,9 +55,10 @@ function prepareBoth(prepare: (setup: Setup) => Promise<Measure>): Part['prepare
 const CALLS: Part = {
   title: 'Calls by name a second',
   target: '≥ 0.97',
-  starts: 4,
-  rounds: 12,
-  seconds: 1,
+  starts: 6,
+  // A shared machine changes its speed within seconds, so the two sides alternate quickly.
+  rounds: 80,
+  seconds: 0.1,
   prepare: prepareBoth(prepareCalls),
 };
 
@@ -94,26 +95,24 @@ const PARTS: Readonly<Record<string, Part | readonly Part[]>> = {
     isConcurrent: true,
     prepare: prepareBoth(prepareIdleFleet),
   },
-  sync: [
-    {
-      title:
-        "20,000 renewing and imported instances, the members' CPU above an empty cluster's, in % of a core",
-      target: '≤ 0.05',
-      starts: 1,
-      rounds: 3,
-      seconds: 20,
-      isConcurrent: true,
-      prepare: prepareIdleImport,
-    },
-    {
-      title: 'A local and an imported change until a caller has it, in ms',
-      target: '≤ 5',
-      starts: 1,
-      rounds: 5,
-      seconds: 3,
-      prepare: prepareImportedChange,
-    },
-  ],
+  'sync-idle': {
+    title:
+      "20,000 renewing and imported instances, the members' CPU above an empty cluster's, in % of a core",
+    target: '≤ 0.05',
+    starts: 1,
+    rounds: 3,
+    seconds: 20,
+    isConcurrent: true,
+    prepare: prepareIdleImport,
+  },
+  'sync-change': {
+    title: 'A local and an imported change until a caller has it, in ms',
+    target: '≤ 5',
+    starts: 1,
+    rounds: 5,
+    seconds: 3,
+    prepare: prepareImportedChange,
+  },
   busy: {
     title: "Idle and busy callers, the members' CPU in % of a core",
     target: '≤ 2',

@@ -22,6 +22,7 @@ export type Setup = {
 
 /** Within this time all members have recorded their events, so that none of that falls into the other checkout's round. */
 const RECORDING_MS = 3200;
+const WARM_UP_SECONDS = 4;
 
 /** Only the last matches. It divides the calls between two targets, as in a rollout, and evenly over the three instances. */
 const TEN_ROUTES = [
@@ -94,7 +95,7 @@ async function startCallers(setup: Setup, members: number, callers: number, hasR
 
 export async function prepareCalls(setup: Setup, hasRules = false) {
   const { child } = await startCallers(setup, 1, 1, hasRules);
-  await child.ask(2 * setup.seconds);
+  await child.ask(WARM_UP_SECONDS);
   return () => child.ask<number>(setup.seconds);
 }
 

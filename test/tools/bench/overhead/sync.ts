@@ -37,7 +37,11 @@ export async function prepareIdleImport(setup: Setup) {
   const clients = Array.from({ length: setup.clients }, () =>
     connect({ endpoints: fleet.endpoints, ...QUIET }),
   );
-  setup.stack.defer(() => runInBatches(clients.length, async (at) => clients[at]?.close()));
+  // Deregistering them all would take minutes, so their cluster goes first.
+  setup.stack.defer(async () => {
+    await fleet.cluster.close();
+    await Promise.all(clients.map((one) => one.close()));
+  });
   await runInBatches(10 * setup.clients, async (at) =>
     clients[Math.floor(at / 10)]?.services.register({
       name: `s${Math.floor(at / 20)}`,
