@@ -137,10 +137,11 @@ test('npm consul reads through a gateway in front of etcd, with users and after 
       key: base64(`/muster/default/services/${service}/${id}`),
       value: base64('{"url":"http://10.0.0.1"}'),
     });
-  const { header } = (await put('a')) as { header: { revision: string } };
+  await put('a');
   for (const token of ['', '6a1253d2-1785-24fd-91c2-f8e78c745511', 'root:pw'])
     assert.equal(await ids({ token }), 'a', token);
-  const [blocked] = await Promise.all([ids({ index: BigInt(header.revision) }), put('b')]);
+  const { headers } = await fetch(`http://127.0.0.1:${consulPort}/v1/health/service/orders`);
+  const [blocked] = await Promise.all([ids({ index: BigInt(`${headers.get('x-consul-index')}`) }), put('b')]);
   assert.equal(blocked, 'a,b');
   assert.equal(await ids({ filter: 'Service.Port == 80 and Service.ID != "a"' }), 'b');
   await assert.rejects(consul.kv.get('a'), /does not serve Consul's KV store/);

@@ -143,7 +143,7 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     await elsewhere.getByText('Live', { exact: true }).waitFor();
     const roles = page.waitForResponse(
       (one) =>
-        one.ok() && one.url().endsWith('/v1/auth/user') && !one.url().startsWith(`${first?.clientUrl}/`),
+        one.ok() && one.url().includes('/v1/auth/user?') && !one.url().startsWith(`${first?.clientUrl}/`),
       { timeout: 60_000 },
     );
     await first?.stop('SIGKILL');
