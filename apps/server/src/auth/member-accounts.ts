@@ -24,7 +24,7 @@ export function createMemberAccounts(member: Member, api: LocalApi): Accounts {
     refresh: (options) => api.authStatus(options),
     has: (user) => member.machine.auth.enabled && member.machine.auth.user(user) !== undefined,
     findPermissions: (user) => member.machine.auth.permissionsOf(user),
-    actAs: (certificateName, options) => ({ ...options, certificateName }),
+    actAs: (certificateName, options) => Object.assign({}, options, { certificateName }),
     toStoreName: (user) => user,
   };
 }

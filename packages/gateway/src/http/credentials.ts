@@ -6,7 +6,7 @@ import { KvError } from '@muster/contract';
 import type { Credentials } from '@muster/registry';
 import { firstValue } from './node-bindings.ts';
 
-const SCHEME = /^bearer\s+(\S.*)$/is;
+const SCHEME = /^bearer\s+(?=\S)/i;
 const NO_SCHEME = /^\S+$/;
 /** Browsers cannot set a WebSocket's headers, so they send the token as a subprotocol. */
 const TOKEN_PROTOCOL = 'bearer.';
@@ -16,7 +16,9 @@ export const BEARER_PROTOCOL = 'Bearer';
 /** Accepts a token without a scheme, as etcd does. Ignores other schemes, which may be meant for a proxy. */
 export function bearerToken(authorization: string | undefined): string | undefined {
   if (authorization === undefined) return undefined;
-  return NO_SCHEME.test(authorization) ? authorization : SCHEME.exec(authorization)?.[1];
+  const scheme = SCHEME.exec(authorization)?.[0];
+  if (scheme) return authorization.slice(scheme.length);
+  return NO_SCHEME.test(authorization) ? authorization : undefined;
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { clientAddress, type Ledger, RateLimiter, type RateVerdict, type Refusals } from '@muster/admission';
-import type { Clock } from '@muster/base';
+import { type Clock, setRecent } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { type LedgerOptions, openLedger } from './ledger.ts';
 import { RATE_EXEMPT_CALLS } from './rate-exempt.ts';
@@ -47,6 +47,9 @@ export async function openRatePolicy(options: OpenOptions): Promise<RatePolicy |
 
 /** Longer tokens, such as JWTs, are stored as a digest. */
 const TOKEN_CHARS_MAX = 64;
+/** A digest would take a tenth of a lookup's time, so those of recent tokens are kept. */
+const DIGESTS_MAX = { tokens: 1024, tokenChars: 4096 };
+const digests = new Map<string, string>();
 
 /**
  * Lease renewals, heartbeats and the logins that they need are counted but never refused, or a healthy service would
@@ -144,5 +147,9 @@ function pickTighter(a: TightestVerdict, b: TightestVerdict): TightestVerdict {
 const digestKey = (key: string): string => createHash('sha256').update(key).digest('base64url');
 
 function shorten(token: string): string {
-  return token.length <= TOKEN_CHARS_MAX ? token : digestKey(token);
+  if (token.length <= TOKEN_CHARS_MAX) return token;
+  if (token.length > DIGESTS_MAX.tokenChars) return digestKey(token);
+  let digest = digests.get(token);
+  if (digest === undefined) setRecent(digests, token, (digest = digestKey(token)), DIGESTS_MAX.tokens);
+  return digest;
 }

@@ -154,6 +154,10 @@ export function queueSignature<T>(limiter: Limiter, options: CallOptions, job: (
 
 /** Returns the options without anything that names a user or skips the checks. */
 export function withoutCredentials(options: CallOptions): CallOptions {
-  const { token: _, login: __, certificateName: ___, internal: ____, ...rest } = options;
+  // Every call with a certificate or an issuer's token comes here, and a rest pattern is slow.
+  const rest: Record<string, unknown> = {};
+  for (const name in options)
+    if (name !== 'token' && name !== 'login' && name !== 'certificateName' && name !== 'internal')
+      rest[name] = options[name as keyof CallOptions];
   return rest;
 }

@@ -21,10 +21,10 @@ import { addUsers, PASSWORD } from '../../../support/users.ts';
 import { formatPairs } from '../compare.ts';
 
 const CONNECTIONS = 50;
-const ROUND_MS = 1000;
+const ROUND_MS = 300;
 
 const { values } = parseArgs({
-  options: { gateway: { type: 'boolean', default: false }, rounds: { type: 'string', default: '15' } },
+  options: { gateway: { type: 'boolean', default: false }, rounds: { type: 'string', default: '50' } },
 });
 const [plain, port, health] = (await freePorts(3)) as [number, number, number];
 const [store, url] = [`http://127.0.0.1:${plain}`, `https://127.0.0.1:${port}`];
@@ -57,6 +57,9 @@ async function openClient(options: ConnectionOptions, token?: string) {
   const open = async () => {
     const socket = connect({ host: '127.0.0.1', port, ca: readFileSync(authority.cert), ...options });
     await once(socket, 'secureConnect');
+    // In TLS 1.3 the server is still checking the certificate now, which belongs to the handshake and not to lookups.
+    socket.write(request);
+    await once(socket, 'data');
     return socket;
   };
   return async (): Promise<number> => {
@@ -107,9 +110,9 @@ try {
     await openClient({}, await issuer.sign({ sub: subject, 'kubernetes.io': pod })),
   ];
   const series: number[][] = [[], [], []];
-  for (let round = -2; round < Number(values.rounds); round++) {
+  for (let round = -6; round < Number(values.rounds); round++) {
     for (let i = 0; i < clients.length; i++) {
-      const side = (round + i + 3) % clients.length;
+      const side = (round + i + 6) % clients.length;
       const rate = await clients[side]?.();
       if (round >= 0) series[side]?.push(rate as number);
     }
