@@ -47,7 +47,7 @@ export async function openRatePolicy(options: OpenOptions): Promise<RatePolicy |
 
 /** Longer tokens, such as JWTs, are stored as a digest. */
 const TOKEN_CHARS_MAX = 64;
-/** A digest would take a tenth of a lookup's time, so those of recent tokens are kept. */
+/** A client sends the same token with each request, so the digests of recent ones are kept. */
 const DIGESTS_MAX = { tokens: 1024, tokenChars: 4096 };
 const digests = new Map<string, string>();
 
