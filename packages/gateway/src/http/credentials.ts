@@ -21,6 +21,23 @@ export function bearerToken(authorization: string | undefined): string | undefin
   return NO_SCHEME.test(authorization) ? authorization : undefined;
 }
 
+/** Hashing a shorter token anew costs less than remembering it. */
+const LONG_TOKEN_CHARS = 128;
+const lastTokens = new WeakMap<Socket, { authorization: string; token: string | undefined }>();
+
+/**
+ * Does as `bearerToken`, but returns the same string for as long as a connection repeats its header. V8 keeps the hash with
+ * the string, and would otherwise compute it over a JWT's kilobyte for each request.
+ */
+export function readBearerToken(authorization: string | undefined, socket?: Socket): string | undefined {
+  if (!socket || !authorization || authorization.length < LONG_TOKEN_CHARS) return bearerToken(authorization);
+  const last = lastTokens.get(socket);
+  if (last?.authorization === authorization) return last.token;
+  const token = bearerToken(authorization);
+  lastTokens.set(socket, { authorization, token });
+  return token;
+}
+
 /**
  * Also accepts HTTP Basic (RFC 7617), for Prometheus, which cannot log in. No response may ask for it, because a browser
  * would then prompt for a password and send it unasked from then on. Throws AUTH_FAILED if it is malformed.

@@ -9,11 +9,11 @@ import type { CallOptions } from '@muster/kv';
 import type { RatePolicy, TightestVerdict } from '../rate/rate-policy.ts';
 import type { RawHeaders } from './cors.ts';
 import {
-  bearerToken,
   etcdSocketToken,
   etcdToken,
   getCommonName,
   isForwarded,
+  readBearerToken,
   socketToken,
 } from './credentials.ts';
 import { RecentAttempts } from './duplicate-attempts.ts';
@@ -28,7 +28,7 @@ type Rules = {
   readonly certificateName?: 'user' | 'refused';
   readonly duplicates?: true;
   /** Finds the token that the rate limit charges along with the address. Without it there is no limit. */
-  readonly rateByToken?: (headers: IncomingHttpHeaders) => string | undefined;
+  readonly rateByToken?: (headers: IncomingHttpHeaders, socket?: Socket) => string | undefined;
   /** Every response reports the remaining quota. */
   readonly rateHeaders?: true;
 };
@@ -38,7 +38,7 @@ export const RULES = {
     foreignReads: true,
     certificateName: 'user',
     duplicates: true,
-    rateByToken: ({ authorization }) => bearerToken(authorization),
+    rateByToken: ({ authorization }, socket) => readBearerToken(authorization, socket),
     rateHeaders: true,
   },
   v1Preflight: { foreignReads: true },
@@ -127,7 +127,7 @@ export class RequestChecks {
     const passed = certificate === undefined ? PASSED : { certificate };
     if (rate === undefined || rules.rateByToken === undefined) return passed;
     const quota = rate.take(
-      { address: socket?.remoteAddress, token: rules.rateByToken(headers) ?? certificate },
+      { address: socket?.remoteAddress, token: rules.rateByToken(headers, socket) ?? certificate },
       path,
     );
     const reported = rules.rateHeaders && rateHeaders(quota, rate.windowMs);

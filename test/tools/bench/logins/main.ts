@@ -1,5 +1,5 @@
 /**
- * `node test/tools/bench/logins/main.ts [--gateway] [--rounds 15]`
+ * `node test/tools/bench/logins/main.ts [--gateway] [--rounds 150]`
  *
  * Measures lookups a second over TLS with a certificate and with an OIDC token, as ratios to those with a password's token, in turn on
  * one server. With `--gateway` that is a gateway in front of the member.
@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { type ConnectionOptions, connect } from 'node:tls';
+import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { parseArgs } from 'node:util';
 import { applyAccess } from '../../../support/access.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
@@ -21,10 +21,12 @@ import { addUsers, PASSWORD } from '../../../support/users.ts';
 import { formatPairs } from '../compare.ts';
 
 const CONNECTIONS = 50;
-const ROUND_MS = 300;
+/** A shared machine changes its speed within seconds, so the logins alternate quickly. */
+const ROUND_MS = 100;
+const WARM_UP_ROUNDS = 40;
 
 const { values } = parseArgs({
-  options: { gateway: { type: 'boolean', default: false }, rounds: { type: 'string', default: '50' } },
+  options: { gateway: { type: 'boolean', default: false }, rounds: { type: 'string', default: '150' } },
 });
 const [plain, port, health] = (await freePorts(3)) as [number, number, number];
 const [store, url] = [`http://127.0.0.1:${plain}`, `https://127.0.0.1:${port}`];
@@ -47,6 +49,7 @@ const gateway = makeGateway(
   [`--listen-urls=http://127.0.0.1:${health},${url}`, `--token-user=root:${PASSWORD}`, ...tls],
 );
 const issuer = await startIssuer();
+const stack = new DisposableStack();
 
 /** A client of its own, because one that parses responses would be slower than the server. */
 async function openClient(options: ConnectionOptions, token?: string) {
@@ -56,29 +59,30 @@ async function openClient(options: ConnectionOptions, token?: string) {
   );
   const open = async () => {
     const socket = connect({ host: '127.0.0.1', port, ca: readFileSync(authority.cert), ...options });
+    stack.defer(() => socket.destroy());
     await once(socket, 'secureConnect');
-    // In TLS 1.3 the server is still checking the certificate now, which belongs to the handshake and not to lookups.
-    socket.write(request);
-    await once(socket, 'data');
     return socket;
   };
+  // The connections stay open, or a round would pay for closing those of the round before.
+  const sockets = await Promise.all(Array.from({ length: CONNECTIONS }, open));
   return async (): Promise<number> => {
-    const sockets = await Promise.all(Array.from({ length: CONNECTIONS }, open));
     const startMs = performance.now();
     let done = 0;
-    for (const socket of sockets) {
-      socket.on('data', (chunk: Buffer) => {
-        const head = chunk.toString('latin1', 0, 12);
-        if (!head.startsWith('HTTP/')) return;
-        assert.equal(head, 'HTTP/1.1 200');
-        if (performance.now() - startMs >= ROUND_MS) return void socket.destroy();
-        done++;
-        socket.write(request);
+    const keepAsking = (socket: TLSSocket) =>
+      new Promise((resolve) => {
+        const take = (chunk: Buffer) => {
+          const head = chunk.toString('latin1', 0, 12);
+          if (!head.startsWith('HTTP/')) return;
+          assert.equal(head, 'HTTP/1.1 200');
+          done++;
+          if (performance.now() - startMs < ROUND_MS) socket.write(request);
+          else resolve(socket.off('data', take));
+        };
+        assert.ok(socket.writable, 'the server has closed a connection');
+        socket.on('data', take).write(request);
       });
-      socket.write(request);
-    }
-    await Promise.all(sockets.map((socket) => once(socket, 'close')));
-    return (1000 * done) / ROUND_MS;
+    await Promise.all(sockets.map(keepAsking));
+    return (1000 * done) / (performance.now() - startMs);
   };
 }
 
@@ -110,9 +114,9 @@ try {
     await openClient({}, await issuer.sign({ sub: subject, 'kubernetes.io': pod })),
   ];
   const series: number[][] = [[], [], []];
-  for (let round = -6; round < Number(values.rounds); round++) {
+  for (let round = -WARM_UP_ROUNDS; round < Number(values.rounds); round++) {
     for (let i = 0; i < clients.length; i++) {
-      const side = (round + i + 6) % clients.length;
+      const side = (round + i + WARM_UP_ROUNDS) % clients.length;
       const rate = await clients[side]?.();
       if (round >= 0) series[side]?.push(rate as number);
     }
@@ -122,5 +126,6 @@ try {
   console.log(`| certificate | ${formatPairs(password, certificate)} |`);
   console.log(`| OIDC token | ${formatPairs(password, token)} |`);
 } finally {
+  stack.dispose();
   await Promise.all([gateway.stop('SIGKILL'), muster.close()]);
 }

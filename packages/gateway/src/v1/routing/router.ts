@@ -10,7 +10,7 @@ import {
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES, withAdvice } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { type Context, Hono } from 'hono';
-import { bearerToken, withSchemeAdvice } from '../../http/credentials.ts';
+import { readBearerToken, withSchemeAdvice } from '../../http/credentials.ts';
 import { HttpCaller } from '../../http/http-caller.ts';
 import { type NodeEnv, nodeEnv } from '../../http/node-bindings.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
@@ -83,7 +83,7 @@ export class V1Request<Op extends OperationId> {
       outgoing && new HttpCaller(clientIdIn(hono), outgoing, context.budget, () => abortResponseIn(hono));
     const call = context.callOptions(
       timeout === undefined ? undefined : parseDurationMs(timeout),
-      bearerToken(hono.req.header('authorization')) ?? getEnv(hono).certificate,
+      readBearerToken(hono.req.header('authorization'), incoming?.socket) ?? getEnv(hono).certificate,
       hono.req.header('x-store-epoch'),
       incoming?.socket.remoteAddress,
       this.#caller,
