@@ -172,6 +172,7 @@ export function testIdentities(
     for (const token of [
       await other.sign(claims()),
       await issuer.sign({ ...claims(), exp: undefined as never }),
+      await issuer.sign({ ...claims(), iat: undefined as never }),
       await issuer.sign({ ...claims(), aud: undefined as never }),
       await issuer.sign({ ...claims(), nbf: now + 3000 }),
       await issuer.sign({ ...claims(), iat: now - 49 * 3600 }),

@@ -98,7 +98,7 @@ export class Identities {
   /** Whether a token claims to be a certificate's or an issuer's. All others are for the store to check. */
   covers(token: string | undefined): boolean {
     if (token === undefined) return false;
-    return token.startsWith(CERTIFICATE) || (this.#isIssued(token) && !this.accounts.takesTokens);
+    return token.startsWith(CERTIFICATE) || (!this.accounts.takesTokens && this.#isIssued(token));
   }
 
   #isIssued(token: string): boolean {
@@ -206,7 +206,7 @@ export class Identities {
     const [resolver, fingerprint] = [await keys.load(), keys.fingerprint(kid)];
     const rules = {
       algorithms: ALGORITHMS,
-      requiredClaims: ['exp'],
+      requiredClaims: ['exp', 'iat'],
       clockTolerance: SKEW_SECONDS,
       currentDate: new Date(this.#options.clock.wallMs()),
     };
@@ -251,7 +251,7 @@ export class Identities {
       const [issuer, rule] = [this.#findIssuer(proof.claims), this.#findRule(proof.claims)];
       if (!issuer || !rule || toRuleUser(rule) !== user || this.#keys.get(issuer) !== proof.keys)
         return WITHDRAWN;
-      const { exp = 0, iat = exp } = proof.claims;
+      const { exp = 0, iat = 0 } = proof.claims;
       proof.endsAtMs = Math.min(exp, iat + issuer.maxAgeSeconds) * 1000;
       proof.access = access;
     }
