@@ -26,6 +26,7 @@ import { ViewManager, type ViewManagerOptions } from './discovery/view-manager.t
 import type { Dispatch, Integration, SendFetch } from './integrations/integration.ts';
 import { releaseOlderClients } from './process/hot-reload.ts';
 import { getCurrentLane } from './process/lane-context.ts';
+import { keepNextTickFast } from './process/next-tick.ts';
 import { detached } from './process/trace-context.ts';
 
 /** For `musterd proxy`, which starts calls without the detour of a dispatcher. */
@@ -65,6 +66,7 @@ export class CallsByName {
       isConnected: () => client.status().state !== 'idle',
     };
     this.#offs = [warnOfDnsLookups(logger), releaseOlderClients(reloadable, logger)];
+    detached(keepNextTickFast);
     for (const one of integrations) one.setUp?.();
   }
 

@@ -24,6 +24,12 @@ export type Setup = {
 const RECORDING_MS = 3200;
 const WARM_UP_SECONDS = 4;
 
+/**
+ * V8 shrinks the heap of an idle process, and its calls are slower from then on. That would hit only the side that waits while
+ * the other starts.
+ */
+const STEADY = { execArgv: [...process.execArgv, '--no-memory-reducer'] };
+
 /** Only the last matches. It divides the calls between two targets, as in a rollout, and evenly over the three instances. */
 const TEN_ROUTES = [
   ...Array.from({ length: 9 }, (_, i) => ({
@@ -72,7 +78,7 @@ async function startCallers(setup: Setup, members: number, callers: number, hasR
   const services = Math.ceil(callers / INSTANCES_OF_SERVICE);
   for (const id of ['a', 'b', 'c']) {
     const server = stack.adopt(
-      fork(new URL('../calls/server.child.ts', import.meta.url)),
+      fork(new URL('../calls/server.child.ts', import.meta.url), STEADY),
       (one) => void one.kill(),
     );
     const [port] = await once(server, 'message');
@@ -88,7 +94,7 @@ async function startCallers(setup: Setup, members: number, callers: number, hasR
     services,
     registers,
   };
-  const child = stack.use(await forkClients(new URL('callers.child.ts', import.meta.url), settings));
+  const child = stack.use(await forkClients(new URL('callers.child.ts', import.meta.url), settings, STEADY));
   await child.ask('start');
   return { cluster, send, child };
 }

@@ -1,11 +1,11 @@
-import { fork, type Serializable } from 'node:child_process';
+import { type ForkOptions, fork, type Serializable } from 'node:child_process';
 import { once } from 'node:events';
 
 const TIMEOUT_MS = 300_000;
 
 /** A process full of clients. It sends one message when it has loaded, and one in answer to each that it gets. */
-export async function forkClients(script: URL, settings: object) {
-  const child = fork(script, [JSON.stringify(settings)]);
+export async function forkClients(script: URL, settings: object, options: ForkOptions = {}) {
+  const child = fork(script, [JSON.stringify(settings)], options);
   const exited = once(child, 'exit');
   const next = async <T>(): Promise<T> => {
     const [message] = await Promise.race([
