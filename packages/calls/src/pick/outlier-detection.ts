@@ -148,7 +148,9 @@ export class Target {
     const queued = this.#queued;
     const index = queued.indexOf(sinceMs);
     if (index < 0) return true;
-    queued.copyWithin(index, index + 1).pop();
+    // `copyWithin` has no fast path for plain arrays, and `splice` allocates.
+    for (let i = index + 1; i < queued.length; i++) queued[i - 1] = queued[i] as number;
+    queued.pop();
     const longBeforeMs = isAnswered ? sinceMs - getLongMs(this.latencyMs ?? 0) : Number.NEGATIVE_INFINITY;
     while ((queued[0] as number) < longBeforeMs) queued.shift();
     return false;
