@@ -10,12 +10,14 @@ const VERSIONS = {
   actionlint: '1.7.12',
   caddy: '2.11.2',
   consul: '1.7.3',
+  'kubernetes-helm': '3.19.0',
   'kubernetes-server': '1.34.3',
   traefik: '3.7.1',
 } as const;
 /** The other packages have the name of their program. */
 type Program =
-  | Exclude<keyof typeof VERSIONS, 'kubernetes-server'>
+  | Exclude<keyof typeof VERSIONS, `kubernetes-${string}`>
+  | 'helm'
   | 'kube-apiserver'
   | 'kube-controller-manager';
 const PACKAGES = Object.entries(VERSIONS).map(([name, version]) => `${name}=${version}`);
@@ -36,7 +38,7 @@ export function installCondaPrograms(): void {
   );
   if (installer === undefined)
     throw new Error(
-      'actionlint, Caddy, Consul, Kubernetes and Traefik come from conda-forge: install micromamba, and try again.',
+      'actionlint, Caddy, Consul, Helm, Kubernetes and Traefik come from conda-forge: install micromamba, and try again.',
     );
   console.log(`Installing with ${installer}: ${PACKAGES.join(' ')}`);
   rmSync(HOME, { recursive: true, force: true });

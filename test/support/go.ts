@@ -24,7 +24,6 @@ const PROGRAMS = {
   'shop-orders': 'go build -C apps/examples/polyglot-shop/orders -buildvcs=false -o "$1" .',
   h2spec:
     'GOBIN="$1.bin" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && mv "$1.bin/h2spec" "$1" && rmdir "$1.bin"',
-  'helm-chart': 'test/tools/foreign/helm-chart/build.sh 3.19.0 "$1"',
 } as const;
 
 type Name = keyof typeof PROGRAMS;

@@ -1,15 +1,19 @@
-/** The Helm chart, by Helm itself and by Kubernetes' own types. Its StatefulSet runs in test/system/musterd/container.test.ts. */
+/** The Helm chart, by Helm itself and by Kubernetes' API server. Its StatefulSet runs in test/system/musterd/container.test.ts. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { describe, it } from 'node:test';
+import { after, afterEach, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parse, parseAllDocuments } from 'yaml';
-import { goProgram } from '../../support/go.ts';
-import { CHART, MANIFESTS, manifests } from './manifests.ts';
+import { condaProgram } from '../../support/conda.ts';
+import { KubeApiServer } from '../../support/kubernetes.ts';
+import { CHART, HELM, renderChart, runHelm } from './helm.ts';
+import { MANIFESTS, renderManifests } from './manifests.ts';
+import { createNamespace, type Manifest, validateObjects } from './release.ts';
 
-const helm = goProgram('helm-chart') ?? '';
+let kube: KubeApiServer;
+/** The API server validates these after each test. */
+const unchecked: Manifest[] = [];
 
 /** What the operator's guide says to those who write programs. */
 const PROGRAMS = fileURLToPath(new URL('../../../docs/operating/programs.md', import.meta.url));
@@ -22,16 +26,18 @@ type Resource = { readonly kind: string; readonly metadata: { readonly name: str
 
 const isPassword = ({ kind, metadata }: Resource) => kind === 'Secret' && !metadata.name.endsWith('-tls');
 
-const template = (...set: readonly string[]) =>
-  spawnSync(helm, [CHART, 'my', 'default', ...set.flatMap((one) => ['--set', one])], { encoding: 'utf8' });
-
-/** What is rendered, without a fault that Helm finds or a field that Kubernetes does not know. */
 function rendered(...set: readonly string[]) {
-  const { status, stdout, stderr } = template(...set);
-  assert.equal(status, 0, stderr);
+  const flags = set.map((one) => `--set=${one}`);
+  const resources = parseAllDocuments(renderChart(flags), { version: '1.1' }).map(
+    (document) => document.toJS() as Resource,
+  );
+  unchecked.push(...resources);
   return {
-    resources: parseAllDocuments(stdout).map((document) => document.toJS() as Resource),
-    notes: stderr,
+    resources,
+    get notes(): string {
+      const how = ['--dry-run', '--disable-openapi-validation', `--kubeconfig=${kube.writeKubeconfig()}`];
+      return JSON.parse(runHelm('install', 'my', CHART, '--output=json', ...how, ...flags)).info.notes;
+    },
   };
 }
 
@@ -43,7 +49,14 @@ function variables(...set: readonly string[]): Readonly<Record<string, string | 
   return Object.fromEntries(spec.template.spec.containers[0].env.map(({ name, value }) => [name, value]));
 }
 
-describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () => {
+describe('the chart', { skip: !HELM }, () => {
+  before(async () => {
+    kube = await KubeApiServer.create(condaProgram('kube-apiserver') ?? '');
+    await createNamespace(kube, 'muster', 'restricted');
+  });
+  afterEach(() => validateObjects(kube, unchecked.splice(0)));
+  after(() => kube?.close());
+
   it('makes objects that Kubernetes knows, with few values and with many', () => {
     const kinds = (...set: readonly string[]) =>
       rendered(...set)
@@ -106,7 +119,7 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
   });
 
   it('lets only members reach the peer port, and everybody the others', () => {
-    for (const text of [template().stdout, readFileSync(MANIFESTS, 'utf8')]) {
+    for (const text of [renderChart([]), readFileSync(MANIFESTS, 'utf8')]) {
       const objects = parseAllDocuments(text).map((document) => document.toJS());
       const members = objects.find(({ kind }) => kind === 'StatefulSet').spec.selector;
       const { podSelector, policyTypes, ingress } = objects.find(({ kind }) => kind === 'NetworkPolicy').spec;
@@ -132,7 +145,7 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
     const env = variables();
     assert.equal(env.ETCD_LISTEN_PEER_URLS, 'https://0.0.0.0:2380');
     assert.equal(env.ETCD_PEER_CLIENT_CERT_AUTH, 'true');
-    const objects = parseAllDocuments(template().stdout).map((document) => document.toJS());
+    const objects = parseAllDocuments(renderChart([])).map((document) => document.toJS());
     const { volumes, containers } = objects.find(({ kind }) => kind === 'StatefulSet').spec.template.spec;
     const [{ name, secret }] = volumes;
     const { mountPath } = containers[0].volumeMounts.find((mount: Variable) => mount.name === name);
@@ -210,11 +223,7 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
       ['ingress.enabled=true', /needs ingress\.hostname/],
       ['backup.enabled=true,persistence.enabled=false', /backup\.existingClaim/],
     ] as const;
-    for (const [set, expected] of refused) {
-      const { status, stderr } = template(set);
-      assert.notEqual(status, 0, set);
-      assert.match(stderr, expected);
-    }
+    for (const [set, expected] of refused) assert.throws(() => rendered(set), expected, set);
   });
 
   it('makes a new Job when the access file or its pod changes', () => {
@@ -274,9 +283,10 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
   it('is what musterd init kubernetes writes', () => {
     const objects = (text: string) => parseAllDocuments(text).map((document) => document.toJS());
     const written = objects(readFileSync(MANIFESTS, 'utf8'));
+    unchecked.push(...written);
     assert.deepEqual(
       written,
-      objects(manifests(helm)),
+      objects(renderManifests()),
       'node test/interop/chart/manifests.ts writes them anew',
     );
   });

@@ -12,13 +12,16 @@ import { parseAllDocuments } from 'yaml';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
+import { condaProgram } from '../../support/conda.ts';
 import { goProgram } from '../../support/go.ts';
+import { KubeApiServer } from '../../support/kubernetes.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
-import { CHART } from './manifests.ts';
+import { HELM, renderChart } from './helm.ts';
+import { type Manifest, validateObjects } from './release.ts';
 
-const [helm = '', etcd = ''] = [goProgram('helm-chart'), goProgram('etcd-3.7.5')];
+const etcd = goProgram('etcd-3.7.5') ?? '';
 const GUIDE = new URL('../../../docs/operating/deploying-gateways.md', import.meta.url);
 const ENABLED = '--set gateway.enabled=true'.split(' ');
 const password = 'long enough';
@@ -32,10 +35,12 @@ const TLS_SECRET: Readonly<Record<string, string>> = {
   'tls.key': key,
 };
 
+const allRendered: Manifest[] = [];
+
 function render(base: readonly string[], ...set: readonly string[]) {
-  const args = [CHART, 'my', 'default', ...base, ...set.flatMap((one) => ['--set', one])];
-  const text = execFileSync(helm, args, { encoding: 'utf8', stdio: 'pipe' });
+  const text = renderChart([...base, ...set.map((one) => `--set=${one}`)]);
   const resources = parseAllDocuments(text).map((document) => document.toJS());
+  allRendered.push(...resources);
   return { resources, pod: resources.find(({ kind }) => kind === 'Deployment').spec.template };
 }
 
@@ -115,7 +120,7 @@ async function registerAsRoot(url: string): Promise<void> {
   assert.equal((await root.services.discover('orders')).instances.length, 1);
 }
 
-describe("the chart's gateways", { skip: !helm || !etcd }, () => {
+describe("the chart's gateways", { skip: !HELM || !etcd }, () => {
   it('serve an outside etcd with the values of the guide, with or without certificates of clients', async (t) => {
     const store = await startStore(t, etcd, '--client-cert-auth', `--trusted-ca-file=${authority.cert}`);
     const values = join(temporaryDirectory('values'), 'values.yaml');
@@ -125,7 +130,7 @@ describe("the chart's gateways", { skip: !helm || !etcd }, () => {
         `gateway.cluster.endpoints={${store.url}}`,
         `gateway.tls.enableAuthentication=${isStrict}`,
       ];
-      const { resources, pod } = render([values], ...set);
+      const { resources, pod } = render(['-f', values], ...set);
       assert.deepEqual(resources.map(({ kind }) => kind).sort(), [
         'Deployment',
         'PodDisruptionBudget',
@@ -179,5 +184,11 @@ describe("the chart's gateways", { skip: !helm || !etcd }, () => {
       'gateway.replicas=3': /replicas.* not allowed/,
     }))
       assert.throws(() => render(ENABLED, set), expected);
+  });
+
+  it('are objects that the API server accepts, with all the values above', async (t) => {
+    const kube = await KubeApiServer.create(condaProgram('kube-apiserver') ?? '');
+    t.after(() => kube.close());
+    await validateObjects(kube, allRendered);
   });
 });

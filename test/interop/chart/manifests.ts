@@ -1,10 +1,8 @@
 /** The manifests of `musterd init kubernetes` are the chart, rendered. `node test/interop/chart/manifests.ts` writes them anew. */
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { goProgram } from '../../support/go.ts';
+import { HELM, renderChart } from './helm.ts';
 
-export const CHART = fileURLToPath(new URL('../../../apps/musterd/deploy/chart', import.meta.url));
 export const MANIFESTS = fileURLToPath(
   new URL('../../../apps/musterd/deploy/kubernetes.yaml', import.meta.url),
 );
@@ -22,13 +20,10 @@ const HEAD = `# Three members as a StatefulSet, in the namespace muster. The sec
 # MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY name. It registers the address of its pod (status.podIP), never localhost.
 `;
 
-export function manifests(helm: string): string {
-  const text = execFileSync(helm, [CHART, 'muster', 'muster', VALUES], { encoding: 'utf8', stdio: 'pipe' });
+export function renderManifests(): string {
+  const text = renderChart(['-f', VALUES], { release: 'muster', namespace: 'muster' });
   // What tells who made them is not so here.
   return HEAD + text.replace(/^ *(helm\.sh\/chart|app\.kubernetes\.io\/managed-by): .*\n/gm, '');
 }
 
-if (import.meta.main) {
-  const helm = goProgram('helm-chart');
-  if (helm !== undefined) writeFileSync(MANIFESTS, manifests(helm));
-}
+if (import.meta.main && HELM) writeFileSync(MANIFESTS, renderManifests());

@@ -14,15 +14,14 @@ import { leaveOnScaleDown } from '../../../apps/server/src/container/scale-down.
 import { overXds } from '../../suites/conformance/scoped-tokens/protocols.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { condaProgram } from '../../support/conda.ts';
-import { goProgram } from '../../support/go.ts';
 import { KubeApiServer } from '../../support/kubernetes.ts';
 import type { Pod } from '../../support/pod.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
-import { CHART } from './manifests.ts';
+import { CHART } from './helm.ts';
 import { createNamespace, createObject, type Manifest, Release } from './release.ts';
 
-const [helm = '', apiServer = ''] = [goProgram('helm-chart'), condaProgram('kube-apiserver')];
+const apiServer = condaProgram('kube-apiserver') ?? '';
 
 const readBlocks = (path: string | URL) => [
   ...(readFileSync(path, 'utf8').match(/(?<=```yaml\n)[^`]*/g) ?? []),
@@ -43,7 +42,7 @@ async function get(address: string, path: string, headers = {}) {
   return { status: statusCode, text: await body.text() };
 }
 
-describe('the chart as a registry', { skip: !helm || !apiServer }, () => {
+describe('the chart as a registry', { skip: !apiServer }, () => {
   const stack = new AsyncDisposableStack();
   const tls = issue('nobody');
   let kube: KubeApiServer;
@@ -67,7 +66,7 @@ describe('the chart as a registry', { skip: !helm || !apiServer }, () => {
     await createTlsSecret('us', 'eu-login', 'us');
     const files = { existingSecret: 'members', certFilename: 'tls.crt', certKeyFilename: 'tls.key' };
     const rbac = { rootPassword: password };
-    await eu.install(helm, {
+    await eu.install({
       auth: { rbac, client: { secureTransport: true, enableAuthentication: true, ...files } },
       sync: {
         kubernetes: { enabled: true, all: true },
@@ -79,7 +78,7 @@ describe('the chart as a registry', { skip: !helm || !apiServer }, () => {
       backup: { enabled: true },
     });
     const clusters = parse(CLUSTERS.replace('eu.example.com:2379', eu.locate('my-muster', 2379)));
-    await us.install(helm, parse(VALUES), clusters, {
+    await us.install(parse(VALUES), clusters, {
       auth: { rbac },
       commonLabels: { team: 'a' },
       commonAnnotations: { team: 'a' },

@@ -1,6 +1,5 @@
 /** Installs the chart on a real API server, and does a kubelet's work with processes on the loopback interface. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
@@ -8,7 +7,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import type { KubeApiServer } from '../../support/kubernetes.ts';
 import { Pod } from '../../support/pod.ts';
 import { freePorts } from '../../support/ports.ts';
-import { CHART } from './manifests.ts';
+import { renderChart } from './helm.ts';
 
 /** A Kubernetes object, or a part of one. The API server checks its shape. */
 export type Manifest = ReturnType<typeof JSON.parse>;
@@ -17,12 +16,18 @@ const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const ROOT_CA = 'kube-root-ca.crt';
 
 /** Creates an object. Rejects if it has an unknown field, or if admission refuses it. */
-export function createObject(kube: KubeApiServer, object: Manifest): Promise<Manifest> {
+export function createObject(kube: KubeApiServer, object: Manifest, query = ''): Promise<Manifest> {
   const { apiVersion = 'v1', kind, metadata } = object;
   const plural = `${kind.toLowerCase().replace(/s$/, 'se').replace(/y$/, 'ie')}s`;
   const scope = metadata.namespace ? `/namespaces/${metadata.namespace}` : '';
   const path = `/${apiVersion === 'v1' ? 'api' : 'apis'}/${apiVersion}${scope}/${plural}`;
-  return kube.call('POST', `${path}?fieldValidation=Strict`, { ...object, apiVersion });
+  return kube.call('POST', `${path}?fieldValidation=Strict${query}`, { ...object, apiVersion });
+}
+
+/** Rejects if the API server would not create one of the objects. It does not know Prometheus's kinds. */
+export async function validateObjects(kube: KubeApiServer, objects: readonly Manifest[]): Promise<void> {
+  for (const object of new Map(objects.map((one) => [JSON.stringify(one), one])).values())
+    if (!object.apiVersion.startsWith('monitoring.')) await createObject(kube, object, '&dryRun=All');
 }
 
 /** Creates a namespace with what the controllers would put there. `level` is a Pod Security Standard. */
@@ -49,15 +54,15 @@ export class Release {
   }
 
   /** Later values override earlier ones. */
-  async install(helm: string, ...values: readonly object[]): Promise<void> {
+  async install(...values: readonly object[]): Promise<void> {
     const kubernetes = { url: this.#kube.issuer, jwksUrl: `${this.#kube.url}/openid/v1/jwks` };
     const files = [{ replicaCount: 1, access: { kubernetes } }, ...values].map((one) => {
       const file = join(temporaryDirectory('values'), 'values.yaml');
       writeFileSync(file, JSON.stringify(one));
-      return file;
+      return `--values=${file}`;
     });
-    const text = execFileSync(helm, [CHART, 'my', this.#namespace, ...files], { stdio: 'pipe' });
-    for (const document of parseAllDocuments(String(text), { version: '1.1' })) {
+    const text = renderChart(files, { namespace: this.#namespace });
+    for (const document of parseAllDocuments(text, { version: '1.1' })) {
       const object = await createObject(this.#kube, document.toJS());
       this.objects.push(object);
       const ports: Manifest[] | undefined = object.spec?.template?.spec.containers[0].ports;

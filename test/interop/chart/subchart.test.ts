@@ -1,16 +1,12 @@
 /** The Helm chart as a dependency of another chart, in the place of Bitnami's etcd. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { parseAllDocuments, stringify } from 'yaml';
 import { temporaryDirectory } from '../../support/at-exit.ts';
-import { goProgram } from '../../support/go.ts';
+import { CHART, HELM, renderChart } from './helm.ts';
 
-const helm = goProgram('helm-chart');
-const CHART = fileURLToPath(new URL('../../../apps/musterd/deploy/chart', import.meta.url));
 const PARENT = {
   apiVersion: 'v2',
   name: 'shop',
@@ -24,16 +20,12 @@ function statefulSet(values: object) {
   cpSync(CHART, join(parent, 'charts/muster'), { recursive: true });
   writeFileSync(join(parent, 'Chart.yaml'), stringify(PARENT));
   writeFileSync(join(parent, 'values.yaml'), stringify(values));
-  const { status, stdout, stderr } = spawnSync(helm as string, [parent, 'my', 'default'], {
-    encoding: 'utf8',
-  });
-  assert.equal(status, 0, stderr);
-  return parseAllDocuments(stdout)
+  return parseAllDocuments(renderChart([], { chart: parent }))
     .map((document) => document.toJS())
     .find(({ kind }) => kind === 'StatefulSet');
 }
 
-describe('the chart as a dependency', { skip: helm === undefined }, () => {
+describe('the chart as a dependency', { skip: !HELM }, () => {
   it('is switched on and off by `enabled`', () => {
     assert.equal(statefulSet({ etcd: { enabled: true } }).metadata.name, 'my-etcd');
     assert.equal(statefulSet({ etcd: { enabled: false } }), undefined);

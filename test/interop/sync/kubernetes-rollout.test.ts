@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { Child } from '../../support/child.ts';
 import { missing } from '../../support/missing.ts';
 import { NO_PROXY_VARIABLES } from '../../support/musterd-proxy.ts';
-import { skipWithoutHelm, skipWithoutKubernetes } from './workloads.ts';
+import { skipWithoutKubernetes } from './workloads.ts';
 
 const NAMESPACES = [
   '--user',
@@ -21,7 +21,7 @@ const canIsolate =
   spawnSync('unshare', [...NAMESPACES, 'ip', 'link']).status === 0 || missing('ip (with user namespaces)');
 
 test('a caller outside Kubernetes fails no call through a rollout, changed ports, a restart of the API server and a killed importer', {
-  skip: skipWithoutKubernetes || skipWithoutHelm || !canIsolate,
+  skip: skipWithoutKubernetes || !canIsolate,
 }, async (t) => {
   const script = fileURLToPath(new URL('rollout.child.ts', import.meta.url));
   const child = new Child('unshare', [...NAMESPACES, process.execPath, script], { env: NO_PROXY_VARIABLES });

@@ -16,7 +16,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { ADMIN_TOKEN } from '../../support/kubernetes.ts';
 import { listen } from '../../support/musterd-proxy.ts';
 import { until } from '../../support/until.ts';
-import { CORE, skipWithoutHelm, skipWithoutKubernetes, startWorkloads, type Workloads } from './workloads.ts';
+import { CORE, skipWithoutKubernetes, startWorkloads, type Workloads } from './workloads.ts';
 
 const SLICES = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
 const [A, B] = ['192.0.2.1', '192.0.2.2'];
@@ -343,7 +343,7 @@ describe('the Kubernetes source', { skip: skipWithoutKubernetes }, () => {
       }
     });
 
-    test("single namespaces with the chart's roles for them", { skip: skipWithoutHelm }, async (t) => {
+    test("single namespaces with the chart's roles for them", async (t) => {
       const namespaces = ['kube-public', 'default'];
       const { account } = await kube.installRole('narrow', { namespaces });
       const kubeconfig = kube.server.writeKubeconfig({

@@ -1,18 +1,15 @@
 /** Does to a real API server what users and a kubelet would. */
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { condaProgram } from '../../support/conda.ts';
-import { goProgram } from '../../support/go.ts';
 import { KubeApiServer } from '../../support/kubernetes.ts';
-import { CHART } from '../chart/manifests.ts';
+import { renderChart } from '../chart/helm.ts';
 
-const [APISERVER = '', HELM = ''] = [condaProgram('kube-apiserver'), goProgram('helm-chart')];
+const APISERVER = condaProgram('kube-apiserver') ?? '';
 export const CONTROLLERS = condaProgram('kube-controller-manager') ?? '';
 export const skipWithoutKubernetes = !APISERVER && 'Kubernetes is missing';
-export const skipWithoutHelm = !HELM && 'Helm is missing';
 export const CORE = '/api/v1/namespaces/default';
 
 type PodOptions = { labels?: object; spec?: object; ports?: object[]; isReady?: boolean };
@@ -64,7 +61,7 @@ export async function startWorkloads() {
     async installRole(release: string, values: object = {}): Promise<{ account: string; args: string[] }> {
       const file = join(temporaryDirectory('values'), 'values.yaml');
       writeFileSync(file, JSON.stringify({ sync: { kubernetes: { enabled: true, ...values } } }));
-      const text = execFileSync(HELM, [CHART, release, 'default', file], { encoding: 'utf8', stdio: 'pipe' });
+      const text = renderChart(['-f', file], { release });
       const objects = parseAllDocuments(text)
         .map((one) => one.toJS())
         .filter((one) => one?.metadata?.name.includes('-sync-'));
