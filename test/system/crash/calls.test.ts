@@ -134,7 +134,7 @@ test('calls go on while the registry is away', async (t) => {
 
 test('of an instance that is killed only calls that must not be repeated fail, and nobody asks it again', async (t) => {
   const [killed] = shops as [Shop];
-  let asked = 0;
+  const asked: string[] = [];
   let [killedAtMs, goneAtMs] = [0, 0];
   const { calls, perSecond, failures } = await callWhile(halfPosts, async () => {
     await delay(1_000);
@@ -142,8 +142,8 @@ test('of an instance that is killed only calls that must not be repeated fail, a
     await end(killed, 'SIGKILL');
     goneAtMs = performance.now();
     await delay(200);
-    const ghost = createServer((_, response) => {
-      asked++;
+    const ghost = createServer(({ method, url }, response) => {
+      asked.push(`${method} ${url}`);
       response.end();
     }).listen(killed.port, '127.0.0.1');
     await once(ghost, 'listening');
@@ -160,7 +160,7 @@ test('of an instance that is killed only calls that must not be repeated fail, a
     [],
   );
   assert.ok(failures.length > 0, 'the kill interrupted a POST');
-  assert.equal(asked, 0);
+  assert.deepEqual(asked, []);
 });
 
 test("a deploy while the callers' member is frozen does not wait for a missed heartbeat", async (t) => {

@@ -101,6 +101,16 @@ test('while nothing queues, no call waits, and one instance gets a probe now and
   assert.ok(probes.length <= 11, `${probes.length} probes in 20 s`);
 });
 
+test('those probes go elsewhere when their instance is ejected', () => {
+  const { pool, clock, run } = setUp(10, () => ({ waitMs: 0 }));
+  const [sampled] = run(30).probes;
+  const targets = Array.from({ length: 200 }, () => pool.choose({}));
+  const target = targets.find((one) => one?.instance.id === `i${sampled}`) ?? assert.fail();
+  pool.record(target, 'unreachable', clock.nowMs());
+  const { probes } = run(50);
+  assert.ok(probes.length > 0 && probes.every((one) => one !== sampled), String(probes));
+});
+
 test('a caller that would read the answers late does not ask', () => {
   const { caller, run } = setUp(4, () => ({}));
   caller.isSaturated = true;

@@ -137,7 +137,11 @@ export class LoadProbes {
   /** Finds out in the background whether the service has begun to queue. */
   #sample(chosen: Target, nowMs: number): void {
     const former = this.#sampled && nowMs < this.#sampled.untilMs && this.#probed.get(this.#sampled.identity);
-    const isKept = former && former.askedAtMs === undefined && Number.isFinite(former.roundTripMs);
+    const isKept =
+      former &&
+      !former.target.isEjected(nowMs) &&
+      former.askedAtMs === undefined &&
+      Number.isFinite(former.roundTripMs);
     const probed = isKept ? former : this.#find(chosen, nowMs);
     if (!probed) return;
     if (!isKept) this.#sampled = { identity: chosen.identity, untilMs: nowMs + SAMPLED_MS };
