@@ -1,8 +1,9 @@
 /** The programs that tests take from conda-forge, because Debian lacks them or has them too old. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { missing } from './missing.ts';
 
 const HOME = fileURLToPath(new URL('../../node_modules/.cache/muster-test/conda', import.meta.url));
@@ -30,8 +31,8 @@ export function condaProgram(name: Program): string | undefined {
   return isInstalled() ? join(HOME, 'bin', name) : missing(name);
 }
 
-/** Installs the pinned versions, unless they are there. Throws if that fails. */
-export function installCondaPrograms(): void {
+/** Installs the pinned versions, unless they are there. Rejects if that fails. */
+export async function installCondaPrograms(): Promise<void> {
   if (isInstalled()) return;
   const installer = ['micromamba', 'mamba', 'conda'].find(
     (name) => spawnSync(name, ['--version']).status === 0,
@@ -43,6 +44,6 @@ export function installCondaPrograms(): void {
   console.log(`Installing with ${installer}: ${PACKAGES.join(' ')}`);
   rmSync(HOME, { recursive: true, force: true });
   const options = ['--yes', '--quiet', '--prefix', HOME, '--override-channels', '--channel', 'conda-forge'];
-  execFileSync(installer, ['create', ...options, ...PACKAGES], { stdio: 'inherit' });
+  await promisify(execFile)(installer, ['create', ...options, ...PACKAGES]);
   writeFileSync(STAMP, PACKAGES.join(' '));
 }

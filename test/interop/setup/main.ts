@@ -1,5 +1,6 @@
 /** `npm run setup:interop` installs the packages of Debian, PyPI and conda-forge, and builds the programs in Go and Java that the slower tiers use. */
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { installCondaPrograms } from '../../support/conda.ts';
 import { missingPackages } from '../../support/debian.ts';
 import { buildGoPrograms } from '../../support/go.ts';
@@ -7,7 +8,7 @@ import { buildJavaPrograms } from '../../support/java.ts';
 import { grpcJsXdsProject } from '../../support/npm.ts';
 import { installPythonPrograms } from '../../support/python.ts';
 
-function aptGet(...args: readonly string[]): void {
+async function aptGet(...args: readonly string[]): Promise<void> {
   const command = [
     'DEBIAN_FRONTEND=noninteractive',
     'apt-get',
@@ -16,10 +17,11 @@ function aptGet(...args: readonly string[]): void {
     'DPkg::Lock::Timeout=120',
     ...args,
   ];
-  spawnSync(process.getuid?.() === 0 ? 'env' : 'sudo', command, { stdio: 'inherit' });
+  const child = spawn(process.getuid?.() === 0 ? 'env' : 'sudo', command, { stdio: 'inherit' });
+  await once(child, 'exit').catch(() => {});
 }
 
-function installPackages(): void {
+async function installPackages(): Promise<void> {
   const packages = missingPackages();
   if (packages.length === 0) return;
   console.log(`Installing with apt-get: ${packages.join(' ')}`);
@@ -27,8 +29,8 @@ function installPackages(): void {
     'Debian starts the servers among them as services. The tests start their own, so you can disable those.',
   );
   // One broken source fails the update, so only the result counts.
-  aptGet('update');
-  aptGet('install', '-y', '--no-install-recommends', ...packages);
+  await aptGet('update');
+  await aptGet('install', '-y', '--no-install-recommends', ...packages);
   const left = missingPackages().join(' ');
   if (left !== '')
     throw new Error(
@@ -36,31 +38,19 @@ function installPackages(): void {
     );
 }
 
-// Maven mostly waits for the network, so it runs beside Go.
-async function buildPrograms(): Promise<void> {
-  for (const built of await Promise.allSettled([buildJavaPrograms(), buildGoPrograms()]))
-    if (built.status === 'rejected') report(built.reason);
-}
-
 function report(error: unknown): void {
   console.error((error as Error).message);
   process.exitCode = 1;
 }
 
-// npm mostly waits for the network, so it runs beside the other steps.
-const installing = grpcJsXdsProject();
-installing.catch(() => {});
-for (const step of [
-  installPackages,
-  installPythonPrograms,
-  installCondaPrograms,
-  buildPrograms,
-  () => installing,
-]) {
-  try {
-    await step();
-  } catch (error) {
-    report(error);
-  }
-}
+// The steps overlap, because most wait for the network or use one core. Python and Maven come from Debian.
+const debian = installPackages().catch(report);
+const steps = [
+  debian.then(installPythonPrograms),
+  debian.then(buildJavaPrograms),
+  installCondaPrograms(),
+  buildGoPrograms(),
+  grpcJsXdsProject(),
+];
+await Promise.all(steps.map((step) => step.catch(report)));
 if (!process.exitCode) console.log('Everything that the tests need is installed.');
