@@ -11,6 +11,8 @@ const POSTGRESQL = '/usr/lib/postgresql/*/bin';
 /** Each entry has the package, and the file if that is not a command of the entry's name. */
 const PROGRAMS = {
   chromium: ['chromium'],
+  // It spares the browser's own interface. The tests of foreign pages and proxies use the whole browser.
+  'chromium-headless-shell': ['chromium-headless-shell'],
   curl: ['curl'],
   dig: ['bind9-dnsutils'],
   dnsperf: ['dnsperf'],

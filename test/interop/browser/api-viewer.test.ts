@@ -6,7 +6,7 @@ import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { startNginx } from '../../support/proxies.ts';
 
-const CHROMIUM = debianProgram('chromium');
+const CHROMIUM = debianProgram('chromium-headless-shell');
 const NGINX = debianProgram('nginx');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 

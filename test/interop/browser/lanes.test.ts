@@ -28,7 +28,7 @@ const SERVICE = `
 const PLAIN = `http.createServer(async (_, response) => response.end('bob > ' + (await (await fetch(process.env.STOCK_URL)).text()))).listen(process.env.PORT)`;
 
 test("Chromium reaches each lane's copy, and none of 10,000 ordinary calls does", {
-  skip: skipWithout('chromium'),
+  skip: skipWithout('chromium-headless-shell'),
 }, async (t) => {
   const cluster = await startMuster(1, { flags: ['--allow-lanes'] });
   const children: Child[] = [];
@@ -47,7 +47,7 @@ test("Chromium reaches each lane's copy, and none of 10,000 ordinary calls does"
   const service = ['--input-type=module', '-e', SERVICE];
   const [browser, { port, child }] = await Promise.all([
     chromium.launch({
-      executablePath: debianProgram('chromium') ?? '',
+      executablePath: debianProgram('chromium-headless-shell') ?? '',
       args: ['--no-sandbox', '--disable-gpu', '--disable-background-networking'],
     }),
     startProxy(endpoint),

@@ -19,7 +19,7 @@ import { until } from '../../support/until.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../../apps/examples/react/', import.meta.url));
-const CHROMIUM = debianProgram('chromium');
+const CHROMIUM = debianProgram('chromium-headless-shell');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 
 /** Records each event that the example's client gets, on the socket of its hooks. */

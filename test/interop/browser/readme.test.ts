@@ -20,7 +20,9 @@ const USUAL_PORTS = ['2379', '2381', '2383'];
 const find = (pattern: RegExp): string =>
   pattern.exec(README)?.[1] ?? assert.fail(`the README has nothing like ${pattern}`);
 
-describe('the README', { skip: skipWithout('chromium', 'curl', 'dig', 'jq', 'python3') }, () => {
+describe('the README', {
+  skip: skipWithout('chromium-headless-shell', 'curl', 'dig', 'jq', 'python3'),
+}, () => {
   const cwd = join(temporaryDirectory('readme'), 'hello');
   const children: Child[] = [];
   let plan: StartPlan;
@@ -107,7 +109,10 @@ describe('the README', { skip: skipWithout('chromium', 'curl', 'dig', 'jq', 'pyt
     await server.ready(async () => {
       url = await run(find(/`(npx musterd url \w+)`/));
     }, 60_000);
-    const browser = await chromium.launch({ executablePath: debianProgram('chromium') ?? '', args: FLAGS });
+    const browser = await chromium.launch({
+      executablePath: debianProgram('chromium-headless-shell') ?? '',
+      args: FLAGS,
+    });
     t.after(() => browser.close());
     const page = await browser.newPage();
     await page.goto(url);

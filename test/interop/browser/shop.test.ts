@@ -15,7 +15,7 @@ import { until } from '../../support/until.ts';
 
 const SHOP = fileURLToPath(new URL('../../../apps/examples/shop/', import.meta.url));
 const README = readFileSync(join(SHOP, 'README.md'), 'utf8');
-const CHROMIUM = debianProgram('chromium');
+const CHROMIUM = debianProgram('chromium-headless-shell');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 /** The oldest that the README lets in, for the frameworks of the shop. */
 const OLDEST = '22.12.0';

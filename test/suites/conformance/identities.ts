@@ -153,6 +153,7 @@ export function testIdentities(
     aud: AUDIENCE,
     sub: 'orders',
     groups: ['admin'],
+    iat: now,
     exp: now + 3600,
   });
   const BAD_TOKENS: Readonly<Record<string, () => Promise<string> | string>> = {

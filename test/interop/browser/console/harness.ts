@@ -7,7 +7,7 @@ import { DASHBOARD } from '../../../support/dashboard.ts';
 import { debianProgram } from '../../../support/debian.ts';
 import { startMuster } from '../../../support/muster.ts';
 
-const CHROMIUM = debianProgram('chromium');
+const CHROMIUM = debianProgram('chromium-headless-shell');
 export const DESKTOP = { width: 1280, height: 800 };
 export const PHONE = { width: 390, height: 844 };
 const PASSWORD = 'secret';

@@ -1,6 +1,7 @@
 /** Sends a request with a token over each protocol, and returns the first thing that the server says. */
 import { once } from 'node:events';
 import { connect } from 'node:http2';
+import { createSecureContext } from 'node:tls';
 import { create, type DescMethod, toJson } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { Agent, request } from 'undici';
@@ -17,7 +18,9 @@ export type ClientTls = { readonly ca: Buffer; readonly cert?: Buffer; readonly 
 const agents = new Map<ClientTls, Agent>();
 
 function getAgent(tls: ClientTls): Agent {
-  return agents.get(tls) ?? (agents.set(tls, new Agent({ connect: tls })).get(tls) as Agent);
+  // Without a context of its own, each connection would parse the certificates and the key.
+  if (!agents.has(tls)) agents.set(tls, new Agent({ connect: { secureContext: createSecureContext(tls) } }));
+  return agents.get(tls) as Agent;
 }
 
 const readable = (value: unknown): string =>
@@ -58,10 +61,9 @@ export async function overGrpc(
   token: string,
   tls?: ClientTls,
 ): Promise<string> {
-  const credentials = tls
-    ? grpc.credentials.createSsl(tls.ca, tls.key, tls.cert)
-    : grpc.credentials.createInsecure();
-  const client = clients.get(tls ?? url) ?? new grpc.Client(new URL(url).host, credentials);
+  const createCredentials = () =>
+    tls ? grpc.credentials.createSsl(tls.ca, tls.key, tls.cert) : grpc.credentials.createInsecure();
+  const client = clients.get(tls ?? url) ?? new grpc.Client(new URL(url).host, createCredentials());
   clients.set(tls ?? url, client);
   const answer = await firstAnswer(client, rpc, asked, token || undefined);
   return `${'code' in answer ? 'failed ' : ''}${readable(answer)}`;

@@ -19,11 +19,14 @@ if (values.planted !== undefined) {
   if (!planted) throw new Error(`--planted: expected one of ${CALL_BUGS.map(({ id }) => id).join(', ')}`);
   plantWhileLoading(planted);
 }
-const { runCallsSeed } = await import('./run.ts');
+const { runCallsSeed, SCENE_EVERY } = await import('./run.ts');
+const { SCENE_INVARIANTS } = await import('./scenes.ts');
+const needsScene = SCENE_INVARIANTS.some((invariant) => invariant === planted?.invariant);
 
 const [from, seeds] = [Number(values.from), Number(values.seeds)];
 let total = 0;
 for (let seed = from; seed < from + seeds; seed++) {
+  if (needsScene && seed % SCENE_EVERY !== 0) continue;
   const { calls, violation, timeline } = await runCallsSeed(seed);
   total += calls;
   if (!violation || (planted && violation.invariant !== planted.invariant)) continue;

@@ -45,7 +45,7 @@ export type Result = {
 };
 
 /** A scene with queues takes as long as fifty outages, so only one seed in so many also has one. */
-const SCENE_EVERY = 20;
+export const SCENE_EVERY = 20;
 const RUN_MS = 120_000;
 const STEP_MS = 250;
 /** This is shorter than the SDK's timeout for connecting. */

@@ -7,7 +7,8 @@ import { type Measured, runScene, type Setting } from './queues.ts';
  * - `shares`: an instance's part of the calls was far from its part of the weights.
  * - `probes`: an instance was probed that does not answer probes, or many calls were although nothing queued.
  */
-export type SceneInvariant = 'slow' | 'shares' | 'probes';
+export type SceneInvariant = (typeof SCENE_INVARIANTS)[number];
+export const SCENE_INVARIANTS = ['slow', 'shares', 'probes'] as const;
 type Violation = { readonly invariant: SceneInvariant; readonly text: string };
 
 export const BUSY_SCENES = ['even', 'uneven', 'noisy', 'blocking'] as const;
