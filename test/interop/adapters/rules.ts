@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { ObserverList, RouteRule } from '@muster/contract';
-import { IS_STRESS } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import type { Instance, World } from './world.ts';
 
@@ -16,9 +15,7 @@ type RoutedCaller = {
 
 type Version = 'one' | 'nine';
 
-const CALLS = IS_STRESS ? 10_000 : 1_500;
-/** In percentage points. A client that draws at random exceeds it about once in 100,000 runs. */
-const TOLERANCE = 100 / Math.sqrt(CALLS);
+const CALLS = 10_000;
 const SAMPLE_CALLS = 10;
 
 const toBeta = (version: string): RouteRule => ({ headers: { 'x-beta': '1' }, to: [{ version }] });
@@ -74,7 +71,8 @@ export async function followRules(
       const share =
         (100 * (await check(caller, 'call', CALLS)).filter((id) => id.startsWith(version)).length) / CALLS;
       t.diagnostic(`${caller.name} sent ${share} % to the version ${version}`);
-      assert.ok(Math.abs(share - 5) <= TOLERANCE, `${caller.name}: ${share} %`);
+      // A client that draws at random leaves these bounds once in about 200,000 runs.
+      assert.ok(Math.abs(share - 5) <= 1, `${caller.name}: ${share} %`);
     };
     await Promise.all(callers.map(measure));
   }

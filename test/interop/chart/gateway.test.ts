@@ -189,6 +189,7 @@ describe("the chart's gateways", { skip: !HELM || !etcd }, () => {
   it('are objects that the API server accepts, with all the values above', async (t) => {
     const kube = await KubeApiServer.create(condaProgram('kube-apiserver') ?? '');
     t.after(() => kube.close());
+    render(ENABLED);
     await validateObjects(kube, allRendered);
   });
 });
