@@ -1,4 +1,5 @@
 /** Real Muster processes for whole-system tests. */
+import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -190,3 +191,14 @@ export async function statusOf(
 
 /** A member or a gateway has these watches of its own: two for events, and one for traffic rules. */
 export const OWN_WATCHES = 3;
+
+/** Returns the number of watches at a member of Muster or etcd. */
+export async function countWatches(clientUrl: string): Promise<number> {
+  const metrics = await (await fetch(`${clientUrl}/metrics`)).text();
+  return Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(metrics)?.[1]);
+}
+
+/** Waits until a member has this many watches. A server may open its own only after it is ready. */
+export function waitForWatches(clientUrl: string, count: number): Promise<void> {
+  return until(async () => assert.equal(await countWatches(clientUrl), count));
+}

@@ -7,7 +7,7 @@ import { connect } from '@muster/sdk';
 import { startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
-import { OWN_WATCHES, startMuster } from '../../support/muster.ts';
+import { countWatches, OWN_WATCHES, startMuster, waitForWatches } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
 
@@ -49,11 +49,8 @@ async function start(t: TestContext, url: string) {
     };
     return Object.assign(stream, { ended: read().catch(() => {}) });
   };
-  const watchers = async () =>
-    Number(
-      /^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(await (await fetch(`${url}/metrics`)).text())?.[1],
-    );
-  const settlesAt = (count: number) => until(async () => assert.equal(await watchers(), count));
+  const watchers = () => countWatches(url);
+  const settlesAt = (count: number) => waitForWatches(url, count);
   return { gateway, api, startWithUsers, login, put, subscribe, watchers, settlesAt };
 }
 

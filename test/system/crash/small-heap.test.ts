@@ -6,7 +6,7 @@ import { connect } from 'node:http2';
 import { after, before, type TestContext, test } from 'node:test';
 import { WebSocket } from 'ws';
 import { Child } from '../../support/child.ts';
-import { type MusterCluster, OWN_WATCHES, startMuster } from '../../support/muster.ts';
+import { type MusterCluster, OWN_WATCHES, startMuster, waitForWatches } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
 
@@ -25,6 +25,7 @@ before(async () => {
     startMuster(1, { env: { NODE_OPTIONS: '--max-old-space-size=4096' } }),
   ]);
   url = cluster.endpoints[0] as string;
+  await waitForWatches(url, OWN_WATCHES);
 });
 after(() => Promise.all([cluster?.close(), roomy?.close()]));
 
@@ -111,6 +112,7 @@ test('a stand-alone gateway lowers its limits too', { timeout: 120_000 }, async 
   const gateway = new Child(process.execPath, [GATEWAY, ...flags], { env });
   t.after(() => gateway.stop('SIGKILL'));
   await gateway.ready(async () => assert.match(gateway.output, /ready to serve/), 120_000);
+  await waitForWatches(roomy.endpoints[0] as string, 2 * OWN_WATCHES);
   assert.equal(await refusedWatches(t, at), beyond(829));
   await assertOtherIsServed(at);
   assert.deepEqual(loweredIn(gateway.output), {

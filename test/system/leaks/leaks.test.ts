@@ -235,6 +235,9 @@ test('a server gets back all that it held for a client', { skip, concurrency: tr
       ]);
       t.after(() => gateway.stop('SIGKILL'));
       await ask(url, 'GET /health');
+      await until(
+        async () => ((await holdings(member)).etcd_debugging_mvcc_watcher_total ?? 0) >= 2 * OWN_WATCHES,
+      );
       // Long input behind a quiet request takes the body timeout, for which a gateway has no flag.
       await sweep(
         { url, pid: gateway.process.pid as number },

@@ -7,9 +7,10 @@ import { type Client, connect } from '@muster/sdk';
 import { WebSocket } from 'ws';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { makeGateway } from '../../support/gateway.ts';
-import { type MusterMember, makeMember, OWN_WATCHES, statusOf } from '../../support/muster.ts';
+import { countWatches, type MusterMember, makeMember, OWN_WATCHES, statusOf } from '../../support/muster.ts';
 import { PeerRelays } from '../../support/peer-relays.ts';
 import { freePorts } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
 
 const ELECTION_MS = 500;
 const relays = new PeerRelays();
@@ -50,19 +51,25 @@ async function isolate(url: string): Promise<void> {
   relays.cut(BigInt((await statusOf(url))?.header.member_id as string));
 }
 
-/** Returns the number of watches at a member beside its own. */
-async function watchersAt(url: string): Promise<number> {
-  const metrics = await (await fetch(`${url}/metrics`)).text();
-  return Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(metrics)?.[1]) - OWN_WATCHES;
+/** Waits until the members together have this many watches beside their own and the gateway's. */
+function waitForClientWatches(count: number): Promise<void> {
+  return until(async () => {
+    const counts = await Promise.all(members.map((member) => countWatches(member.clientUrl)));
+    assert.equal(
+      counts.reduce((sum, one) => sum + one),
+      count + (members.length + 1) * OWN_WATCHES,
+    );
+  });
 }
 
-/** Returns a watch through a gateway that the member at `url` serves. */
+/** Returns a watch through a gateway that the member at `url` serves. One other client watches already. */
 async function watchThrough(client: Client, url: string): Promise<ReturnType<Client['watch']>> {
   for (;;) {
-    const before = await watchersAt(url);
+    await waitForClientWatches(1);
+    const before = await countWatches(url);
     const watch = client.watch('k/', { snapshot: false });
     await watch.ready;
-    if ((await watchersAt(url)) === before + 1) return watch;
+    if ((await countWatches(url)) === before + 1) return watch;
     // The gateway had learned of the other members already, and chose one of them.
     await watch.close();
   }
@@ -120,7 +127,8 @@ test('watches there end with a reason, and clients go on at another member with 
       .catch(String)
       .then((text) => (early = text));
     // A watch that is still opening when its member is cut off times out instead.
-    while ((await watchersAt(alone)) < 2 + streams.length) assert.equal(early, undefined);
+    await waitForClientWatches(2 + streams.length);
+    assert.equal(early, undefined);
     await writer.kv.put('k/0', '0');
     await isolate(alone);
     for (let i = 1; i < 20; i++) await writer.kv.put(`k/${i}`, String(i));
