@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -199,12 +198,12 @@ describe('musterd from npm', () => {
   });
 
   it('leaves nothing behind when it is ephemeral, not even when it is killed', async () => {
-    const before = readdirSync(tmpdir());
-    const left = () =>
-      readdirSync(tmpdir()).filter((name) => /^musterd-/.test(name) && !before.includes(name));
+    // Other tests start ephemeral registries meanwhile.
+    const temporary = temporaryDirectory('own');
+    const left = () => readdirSync(temporary).filter((name) => name.startsWith('musterd-'));
     for (const signal of ['SIGINT', 'SIGKILL'] as const) {
       const cwd = temporaryDirectory('project');
-      const child = musterd('--ephemeral', cwd);
+      const child = terminal(`env TMPDIR=${temporary} ${project}/node_modules/.bin/musterd --ephemeral`, cwd);
       const { url } = await banner(child);
       assert.equal(left().length, 1);
       child.process.kill(signal);
