@@ -15,7 +15,6 @@ import {
 import { basename, delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { packPackage } from '../../apps/dev/src/release/pack.ts';
 import { NAMES, PUBLISHED } from '../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from './at-exit.ts';
 
@@ -45,6 +44,8 @@ export async function packed(name: string): Promise<string> {
   const home = join(KEPT, hashOfSources(), name.replace('/', '-'));
   const kept = existsSync(home) ? readdirSync(home)[0] : undefined;
   if (kept !== undefined) return join(home, kept);
+  // The bundler is slow to load, and most tests find their tarball packed.
+  const { packPackage } = await import('../../apps/dev/src/release/pack.ts');
   const tarball = await packPackage(what, temporaryDirectory('packed'));
   for (const old of existsSync(KEPT) ? readdirSync(KEPT) : []) {
     if (!home.startsWith(join(KEPT, old))) rmSync(join(KEPT, old), { recursive: true });

@@ -13,10 +13,10 @@ import { Child } from '../../support/child.ts';
 import { goProgram } from '../../support/go.ts';
 import { javaProgram } from '../../support/java.ts';
 import { grpcJsXdsProject } from '../../support/npm.ts';
+import { MUSTERD } from '../../support/programs.ts';
 import { pythonProgram } from '../../support/python.ts';
 import type { Consumer, Served } from './world.ts';
 
-const MUSTERD = fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url));
 const SOURCES = fileURLToPath(new URL('../../tools/foreign/xds-client/', import.meta.url));
 const [go, python] = [goProgram('grpc-xds-1.83.2'), pythonProgram('python')];
 const java = javaProgram('XdsCaller');

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { it } from 'node:test';
-import { fileURLToPath } from 'node:url';
-
-const MAIN = fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url));
+import { MUSTERD } from '../../support/programs.ts';
 
 it('says what is wrong with the file of a password', () => {
   for (const [file, expected] of [
@@ -11,7 +9,7 @@ it('says what is wrong with the file of a password', () => {
     ['/dev/null', /^MUSTER_PASSWORD_FILE: \/dev\/null is empty: expected a password$/m],
   ] as const) {
     const env = { ...process.env, MUSTER_USER: 'ann', MUSTER_PASSWORD_FILE: file };
-    const { status, stderr } = spawnSync(process.execPath, [MAIN, 'ctl', 'version'], {
+    const { status, stderr } = spawnSync(process.execPath, [MUSTERD, 'ctl', 'version'], {
       encoding: 'utf8',
       env,
     });
@@ -22,7 +20,7 @@ it('says what is wrong with the file of a password', () => {
 
 it('names itself as it is called, and completes the one word that stands for it', () => {
   const ctl = (...args: string[]) =>
-    spawnSync(process.execPath, [MAIN, 'ctl', ...args], { encoding: 'utf8' }).stdout;
+    spawnSync(process.execPath, [MUSTERD, 'ctl', ...args], { encoding: 'utf8' }).stdout;
   assert.match(ctl('--help'), /musterd ctl/);
   assert.match(ctl('completion', 'bash'), /^complete .* musterctl$/m);
 });

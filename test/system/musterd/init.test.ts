@@ -6,19 +6,17 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { connect } from 'node:tls';
-import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { readEnvFile } from '../../support/env-file.ts';
 import { startOf } from '../../support/member-config.ts';
 import { freePorts } from '../../support/ports.ts';
-
-const MAIN = fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url));
+import { MUSTERD } from '../../support/programs.ts';
 
 function written(target: string): string {
   const cwd = temporaryDirectory('init');
-  execFileSync(process.execPath, [MAIN, 'init', target], { cwd });
+  execFileSync(process.execPath, [MUSTERD, 'init', target], { cwd });
   return cwd;
 }
 
@@ -44,7 +42,7 @@ it('writes a compose file whose peer port admits the certificate in its volume, 
   assert.deepEqual(maker.volumes, ['peer-tls:/var/lib/muster']);
   const makeCertificate = (volume: string) => {
     const args = maker.command.map((word) => word.replace('/var/lib/muster', volume));
-    execFileSync(process.execPath, [MAIN, 'container', ...args]);
+    execFileSync(process.execPath, [MUSTERD, 'container', ...args]);
     return { cert: readFileSync(join(volume, 'cert.pem')), key: readFileSync(join(volume, 'key.pem')) };
   };
   const volume = temporaryDirectory('volume');
@@ -61,7 +59,7 @@ it('writes a compose file whose peer port admits the certificate in its volume, 
         .replace(/m(\d):2379/g, (_, n) => `127.0.0.1:${ports[n - 1]}`)
         .replace(/m(\d):2380/g, (_, n) => `localhost:${ports[Number(n) + 2]}`);
     const env = Object.fromEntries(Object.entries(environment).map(([name, text]) => [name, localize(text)]));
-    return new Child(process.execPath, [MAIN, 'container', '--data-dir', temporaryDirectory('data')], {
+    return new Child(process.execPath, [MUSTERD, 'container', '--data-dir', temporaryDirectory('data')], {
       env,
     });
   });
@@ -137,7 +135,7 @@ it('writes manifests, or the chart that they are made of, beside the image that 
 it('says how to get the package where this one is not from npm', () => {
   for (const target of ['compose', 'systemd', 'kubernetes', 'helm']) {
     const cwd = temporaryDirectory('init');
-    const said = execFileSync(process.execPath, [MAIN, 'init', target], { cwd, encoding: 'utf8' });
+    const said = execFileSync(process.execPath, [MUSTERD, 'init', target], { cwd, encoding: 'utf8' });
     assert.match(
       said,
       /^This musterd is not from npm: `npm run release`.* makes musterd-[\d.]+\.tgz\.$/m,
@@ -150,7 +148,7 @@ it('says how to get the package where this one is not from npm', () => {
 it('overwrites nothing, and says what it can write', () => {
   const cwd = written('compose');
   const again = (...args: string[]) =>
-    spawnSync(process.execPath, [MAIN, 'init', ...args], { cwd, encoding: 'utf8' });
+    spawnSync(process.execPath, [MUSTERD, 'init', ...args], { cwd, encoding: 'utf8' });
   const kubernetes = again('kubernetes');
   assert.equal(kubernetes.status, 1);
   assert.match(kubernetes.stderr, /^nothing was written: Dockerfile would be overwritten$/m);
@@ -169,7 +167,7 @@ it('writes a bootstrap file for xDS, and says what is wrong with an address', ()
   // Without a locality, @grpc/grpc-js-xds 1.14.1 fails every call.
   assert.deepEqual([xds_servers[0].server_uri, node.locality], ['127.0.0.1:8502', {}]);
   const said = (...args: string[]) => {
-    const { status, stderr } = spawnSync(process.execPath, [MAIN, 'init', 'xds', ...args], {
+    const { status, stderr } = spawnSync(process.execPath, [MUSTERD, 'init', 'xds', ...args], {
       cwd,
       encoding: 'utf8',
     });
@@ -186,7 +184,7 @@ it('writes a bootstrap file for Envoy, and says what is wrong with its arguments
   assert.deepEqual(node.metadata, { listen: '127.0.0.1:10000', namespace: 'default' });
   const run = (...args: string[]) => {
     const options = { cwd, encoding: 'utf8', env: { ...process.env, MUSTER_CACERT: '' } } as const;
-    const { status, stderr } = spawnSync(process.execPath, [MAIN, 'init', 'envoy', ...args], options);
+    const { status, stderr } = spawnSync(process.execPath, [MUSTERD, 'init', 'envoy', ...args], options);
     return `${status} ${stderr}`;
   };
   assert.match(run('--listen', '[::]:80', '[::1]:8502'), /^1 nothing was written: envoy.yaml would be/);

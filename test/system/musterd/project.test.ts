@@ -14,7 +14,6 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeEach, it } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
 import { findRegistry, holderFile } from '@muster/sdk/project';
@@ -23,6 +22,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
+import { MUSTERD } from '../../support/programs.ts';
 
 const USUAL = 'http://127.0.0.1:2379';
 const OURS = 'http://127.0.0.1:2399';
@@ -222,10 +222,7 @@ it('is found by programs that are started along with it, before it serves', asyn
     `--initial-advertise-peer-urls=${own}`,
     `--initial-cluster=m1=${own},m2=http://127.0.0.1:${other}`,
   ];
-  const musterd = new Child(process.execPath, [
-    fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url)),
-    ...flags,
-  ]);
+  const musterd = new Child(process.execPath, [MUSTERD, ...flags]);
   t.after(() => musterd.stop('SIGKILL'));
   await musterd.ready(async () => assert.equal(await asked(), url));
   new Project().leave();

@@ -1,7 +1,7 @@
 /** Sends a request with a token over each protocol, and returns the first thing that the server says. */
 import { once } from 'node:events';
 import { connect } from 'node:http2';
-import { createSecureContext } from 'node:tls';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { create, type DescMethod, toJson } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { Agent, request } from 'undici';
@@ -16,10 +16,16 @@ import type { EtcdRequest, HttpRequest } from './table.ts';
 export type ClientTls = { readonly ca: Buffer; readonly cert?: Buffer; readonly key?: Buffer };
 
 const agents = new Map<ClientTls, Agent>();
+const contexts = new Map<ClientTls, SecureContext>();
+
+/** Without a shared context, each connection would parse the certificates and the key. */
+function getTlsOptions(tls: ClientTls): ClientTls & { secureContext: SecureContext } {
+  if (!contexts.has(tls)) contexts.set(tls, createSecureContext(tls));
+  return { ...tls, secureContext: contexts.get(tls) as SecureContext };
+}
 
 function getAgent(tls: ClientTls): Agent {
-  // Without a context of its own, each connection would parse the certificates and the key.
-  if (!agents.has(tls)) agents.set(tls, new Agent({ connect: { secureContext: createSecureContext(tls) } }));
+  if (!agents.has(tls)) agents.set(tls, new Agent({ connect: getTlsOptions(tls) }));
   return agents.get(tls) as Agent;
 }
 
@@ -80,7 +86,7 @@ export async function overSocket(
   wanted = /^(?!.*"welcome")/,
   tls?: ClientTls,
 ): Promise<string> {
-  const socket = new WebSocket(url.replace('http', 'ws'), protocols, tls);
+  const socket = new WebSocket(url.replace('http', 'ws'), protocols, tls && getTlsOptions(tls));
   try {
     await once(socket, 'open');
     for (const frame of frames) socket.send(JSON.stringify(frame));
@@ -94,7 +100,7 @@ export async function overSocket(
 }
 
 export async function overXds(url: string, target: string, token: string, tls?: ClientTls): Promise<string> {
-  const session = connect(url, tls).on('error', () => {});
+  const session = connect(url, tls && getTlsOptions(tls)).on('error', () => {});
   try {
     const call = new RawCall(
       session,
