@@ -33,7 +33,7 @@ public class XdsCaller {
 
   static final AtomicLong burst = new AtomicLong();
 
-  static void call(String target, boolean isFirst) {
+  static void call(String target, boolean isFirst, boolean isRepetition) {
     var parts = target.split("#");
     var headers = new Metadata();
     if (parts.length > 1) headers.put(Metadata.Key.of(parts[1], Metadata.ASCII_STRING_MARSHALLER), "1");
@@ -50,12 +50,20 @@ public class XdsCaller {
         answer = "! " + error.getStatus().getCode().value() + " " + error.getMessage().replace('\n', ' ');
       }
       System.out.println(target + " " + answer);
-      if (!isFirst || burst.decrementAndGet() < 0) LockSupport.parkNanos(20_000_000);
+      while (!isFirst || burst.decrementAndGet() < 0) {
+        LockSupport.parkNanos(20_000_000);
+        if (!isRepetition) break;
+      }
     }
   }
 
   public static void main(String[] targets) {
-    for (var target : targets) new Thread(() -> call(target, target.equals(targets[0]))).start();
+    for (int i = 0; i < targets.length; i++) {
+      var target = targets[i];
+      var isFirst = target.equals(targets[0]);
+      var isRepetition = isFirst && i > 0;
+      new Thread(() -> call(target, isFirst, isRepetition)).start();
+    }
     for (var input = new Scanner(System.in); input.hasNextLong(); ) burst.set(input.nextLong());
   }
 }

@@ -7,14 +7,18 @@ register();
 const clients = {};
 let burst = 0;
 process.stdin.on('data', (line) => (burst = Number(line)));
-for (const target of process.argv.slice(2)) {
+for (const [index, target] of process.argv.slice(2).entries()) {
   const [name, header] = target.split('#');
   const metadata = Metadata.fromHttp2Headers(header ? { [header]: '1' } : {});
   const client = (clients[name] ??= new Client(name, credentials.createInsecure()));
   const report = (error, answer) => {
     console.log(target, error ? `! ${error.code} ${JSON.stringify(error.details)}` : answer);
-    if (target === process.argv[2] && burst-- > 0) call();
-    else setTimeout(call, 20);
+    proceed();
+  };
+  const isFirst = target === process.argv[2];
+  const proceed = () => {
+    if (isFirst && burst-- > 0) call();
+    else setTimeout(isFirst && index > 0 ? proceed : call, 20);
   };
   const call = () =>
     client.makeUnaryRequest(

@@ -9,7 +9,7 @@ import grpc
 burst = 0
 
 
-def call(target):
+def call(index, target):
     global burst
     name, _, header = target.partition("#")
     metadata = [(header, "1")] if header else []
@@ -20,13 +20,15 @@ def call(target):
         except grpc.RpcError as error:
             answer = f"! {error.code().value[0]} {error.details()!r}"
         os.write(1, f"{target} {answer}\n".encode())
+        while index > 0 and target == sys.argv[1] and burst <= 0:
+            time.sleep(0.02)
         if target == sys.argv[1] and burst > 0:
             burst -= 1
         else:
             time.sleep(0.02)
 
 
-threads = [threading.Thread(target=call, args=(target,)) for target in sys.argv[1:]]
+threads = [threading.Thread(target=call, args=args) for args in enumerate(sys.argv[1:])]
 for thread in threads:
     thread.start()
 for line in sys.stdin:

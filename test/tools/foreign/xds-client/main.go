@@ -1,6 +1,6 @@
 // Calls each target among its arguments over and over, and prints the target and who answered, or "!" and the error.
 // A target that ends in "#NAME" is called with the header "NAME: 1". A number on standard input makes that many calls of
-// the first target without a pause.
+// the first target without a pause. A repetition of the first target is called once, and then only helps with those.
 package main
 
 import (
@@ -28,7 +28,7 @@ func (text) Name() string                       { return "text" }
 
 var burst atomic.Int64
 
-func call(target string) {
+func call(target string, isRepetition bool) {
 	name, header, hasHeader := strings.Cut(target, "#")
 	channel, err := grpc.NewClient(name, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
@@ -45,15 +45,18 @@ func call(target string) {
 		}
 		cancel()
 		fmt.Println(target, answer)
-		if target != os.Args[1] || burst.Add(-1) < 0 {
+		for target != os.Args[1] || burst.Add(-1) < 0 {
 			time.Sleep(20 * time.Millisecond)
+			if !isRepetition {
+				break
+			}
 		}
 	}
 }
 
 func main() {
-	for _, target := range os.Args[1:] {
-		go call(target)
+	for i, target := range os.Args[1:] {
+		go call(target, i > 0 && target == os.Args[1])
 	}
 	for count := int64(0); ; burst.Store(count) {
 		if _, err := fmt.Scan(&count); err != nil {
