@@ -254,6 +254,8 @@ export class World implements AsyncDisposable {
 
 async function serveId(id: string, host: string): Promise<Served> {
   const server = createServer((_, response) => response.end(id)).listen(0, host);
+  // Closing an idle connection could cross a proxy's next request on it.
+  server.keepAliveTimeout = 0;
   const sockets: Socket[] = [];
   await once(
     server.on('connection', (socket) => sockets.push(socket)),

@@ -68,11 +68,14 @@ async function enableUsers(url: string) {
 
 // The tests wait for clients most of the time.
 describe('xDS', { concurrency: 3 }, () => {
-  test('callers fail over to another cluster, and return', { skip }, async () => {
+  test('callers fail over to another cluster, and return', { skip }, async (t) => {
     await using world = await World.start({ flags, serve: serveGrpc, register: { ttl: '10m' } });
     const named = 'xds:///orders.eu.cluster.muster';
     await using callers = await startCallers(urlOf(world.port), { targets: [ORDERS, named] });
-    await world.failOver(callers);
+    await world.failOver(callers).catch((error) => {
+      for (const { name, failures } of callers) t.diagnostic(`${name} last failed with ${failures.at(-1)}`);
+      throw error;
+    });
     await untilAllSee(callers, ['edge'], named);
     assert.equal(await metricOf(world.member.clientUrl, 'muster_xds_nacks_total'), 0);
   });
