@@ -3,7 +3,7 @@
  *
  * Measures what events, traffic and rules cost. The first three parts compare this checkout with another installed one, each with its own
  * SDK. `busy` compares busy callers with idle ones in this checkout, and with `--no-register` those register nothing. `rules` has two rows:
- * calls without rules against the other checkout, and calls with ten routes against none. The last two compare 20,000 imported instances with local ones. Each row takes about two and a half minutes. `--quick` only shows that it runs.
+ * calls without rules against the other checkout, and calls with ten routes against none. The last two compare 20,000 imported instances with local ones. Registrations take eight minutes, and each other row about two and a half. `--quick` only shows that it runs.
  */
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -81,9 +81,10 @@ const PARTS: Readonly<Record<string, Part | readonly Part[]>> = {
   registrations: {
     title: 'Registrations a second on three members',
     target: '≥ 0.9',
-    starts: 2,
-    rounds: 3,
-    seconds: 5,
+    starts: 6,
+    // One pair varies by more than the target allows. A round still spans four of the leader's writes of events.
+    rounds: 10,
+    seconds: 2,
     prepare: prepareBoth(prepareRegistrations),
   },
   idle: {

@@ -20,8 +20,8 @@ export type Setup = {
   readonly registers: boolean;
 };
 
-/** Within this time all members have recorded their events, so that none of that falls into the other checkout's round. */
-const RECORDING_MS = 3200;
+/** Within these times the leader has recorded its events, and the others have seen that. */
+const RECORDING_MS = { leader: 700, all: 3200 };
 const WARM_UP_SECONDS = 4;
 
 /**
@@ -109,13 +109,14 @@ export async function prepareRegistrations(setup: Setup) {
   const { send } = await startMembers(setup, 3);
   let next = 0;
   const register = async () => void (await send(MUSTER.register(next++)[0] as Request));
-  const measure = async () => {
-    const rate = await measureRate(register, setup.seconds);
-    await sleep(RECORDING_MS);
+  const measure = async (seconds: number) => {
+    const rate = await measureRate(register, seconds);
+    // Otherwise the last events would be written in the other checkout's round.
+    await sleep(RECORDING_MS.leader);
     return rate;
   };
-  await measure();
-  return measure;
+  await measure(2 * WARM_UP_SECONDS);
+  return () => measure(setup.seconds);
 }
 
 export async function prepareIdleFleet(setup: Setup) {
@@ -126,7 +127,7 @@ export async function prepareIdleFleet(setup: Setup) {
     await forkFleet({ connection, clients, ttlSeconds: TTL_SECONDS, sdk: findSdk(setup) }),
   );
   await fleet.start();
-  await sleep(RECORDING_MS);
+  await sleep(RECORDING_MS.all);
   return async () => {
     const cpu = await measureCpu(cluster, seconds);
     await fleet.check();
