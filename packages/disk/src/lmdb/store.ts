@@ -13,8 +13,11 @@ import type { ReadTransaction } from './view.ts';
  */
 const LAYER_CHANGES_MAX = 4096;
 export const LAYER_BYTES_MAX: number = 1024 * 1024;
-/** A layer that is not full waits this long for more: fewer, larger transactions write fewer pages. */
-const FLUSH_DELAY_MS = 50;
+/**
+ * A layer that is not full waits this long for more, because each transaction costs two syncs and a copy of every table's
+ * upper pages. No write waits for it: the log has made it durable.
+ */
+const FLUSH_DELAY_MS = 250;
 /** The delay between retries while the disk is full. */
 const RETRY_DELAY_MS = 1000;
 
