@@ -42,21 +42,20 @@ export function readText(reader: ByteReader): string {
   return text;
 }
 
-/** Starts a frame, leaving room for its header. */
-export function beginFrame(type: number, capacity = 256): ByteWriter {
-  const writer = new ByteWriter({ capacity });
+/** Starts a frame, leaving room for its header. A `writer` must be between two records. */
+export function beginFrame(type: number, writer: ByteWriter = new ByteWriter()): ByteWriter {
   writer.u32le(0);
   writer.u32le(0);
   writer.u8(type);
   return writer;
 }
 
-/** Fills in length and checksum. The writer must not be used afterwards. */
+/** Fills in length and checksum. The writer is then ready for another frame. */
 export function endFrame(writer: ByteWriter): Uint8Array {
   const body = writer.peek(FRAME_HEADER_BYTES);
   writer.setU32le(0, body.length);
   writer.setU32le(4, crc32(body));
-  return writer.peek();
+  return writer.take();
 }
 
 export function buildFrame(type: number, fill?: (writer: ByteWriter) => void): Uint8Array {

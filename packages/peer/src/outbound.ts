@@ -1,4 +1,4 @@
-import { assert, type ByteWriter, backoffDelayMs, idText, type Timer } from '@muster/base';
+import { assert, ByteWriter, backoffDelayMs, idText, type Timer } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { encodePeerMessage, peerMessageBytes } from './codec.ts';
@@ -54,7 +54,8 @@ type State =
 type Queue = {
   bytes: number;
   messages: number;
-  batch: ByteWriter | undefined;
+  /** Its frames share buffers, because most are so small that allocating one costs more than filling it. */
+  readonly batch: ByteWriter;
   batchMessages: number;
   flushing: boolean;
 };
@@ -141,8 +142,9 @@ export class Outbound {
     if (bound + 16 > limits.frameBytes) return this.#drop();
     if (queue.messages >= limits.queueMessages || queue.bytes + bound > limits.queueBytes)
       return this.#drop();
-    queue.batch ??= beginFrame(FRAME.batch, bound + 512);
     const writer = queue.batch;
+    if (queue.batchMessages === 0) beginFrame(FRAME.batch, writer);
+    writer.reserve(bound);
     const start = writer.length;
     writer.u32le(0);
     encodePeerMessage(writer, message);
@@ -215,12 +217,11 @@ export class Outbound {
   #flush(): void {
     if (this.#state.at !== 'up') return;
     const { link, queue } = this.#state;
-    if (queue.batch === undefined) return;
+    if (queue.batchMessages === 0) return;
     const frame = endFrame(queue.batch);
     const messages = queue.batchMessages;
     // `send` did not count the frame's header, so it is not subtracted either.
     const bytes = frame.length - BATCH_OVERHEAD;
-    queue.batch = undefined;
     queue.batchMessages = 0;
     this.#totals.sentBytes += frame.length;
     this.#totals.sentMessages += messages;
@@ -327,7 +328,8 @@ export class Outbound {
     if (this.#routes.listed.includes(url)) this.#unanswered = '';
     this.#duplicateSinceMs = undefined;
     link.trust();
-    const queue: Queue = { bytes: 0, messages: 0, batch: undefined, batchMessages: 0, flushing: false };
+    const batch = new ByteWriter({ pooling: true });
+    const queue: Queue = { bytes: 0, messages: 0, batch, batchMessages: 0, flushing: false };
     const { version: protocol, processId } = welcome;
     this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, protocol, processId };
     this.#problem = '';

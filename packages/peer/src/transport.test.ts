@@ -86,6 +86,25 @@ describe('the peer transport', () => {
     });
   });
 
+  it('keeps frames of all sizes intact while they wait for the socket', async () => {
+    await withStations([await Station.open(1n), await Station.open(2n)], async (a, b) => {
+      assert.ok(a && b);
+      await introduce(a, b);
+      const sizes = [6 << 20, ...Array.from({ length: 200 }, (_, i) => 2 ** (i % 17) + i)];
+      const bodies = sizes.map((size, i) => new Uint8Array(size).fill(i));
+      for (const [id, body] of bodies.entries()) {
+        assert.equal(a.transport.send(2n, { type: 'request', id, body }), true);
+        // This ends the frame, and gives the receiver no turn to read.
+        await Promise.resolve();
+      }
+      await b.until(() => b.count('message') === bodies.length);
+      for (const event of b.events)
+        if (event.type === 'message' && event.message.type === 'request')
+          assert.equal(Buffer.compare(event.message.body, bodies.shift() as Uint8Array), 0);
+      assert.equal(bodies.length, 0);
+    });
+  });
+
   it('carries entries larger than a socket buffer', async () => {
     await withStations([await Station.open(1n), await Station.open(2n)], async (a, b) => {
       await introduce(a as Station, b as Station);
