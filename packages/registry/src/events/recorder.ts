@@ -7,7 +7,6 @@ import {
   deferred,
   onAbort,
   type Steps,
-  setRecent,
   sleep,
   sortInSteps,
   type Timer,
@@ -50,7 +49,7 @@ const BACKLOG = { revisions: 1000, ms: 300_000 };
 /** The bounds of one transaction. Stores allow 128 operations and 1.5 MiB unless they are told otherwise. */
 const TXN = { operations: 64, events: 1000 };
 const CHUNK_EVENTS_MAX = 100;
-/** An instance is flapping from this many events on. So many instances are counted. */
+/** An instance is flapping from this many events on. After so many instances, the counting starts over. */
 const FLAPPING = { events: 10, instances: 10_000 };
 /** The times of servers whose clocks differ by less than this are put in order. */
 const SKEW_MS = 5000;
@@ -242,13 +241,15 @@ export class Recorder {
 
   /** Gives each event its index, its time and its stream. */
   #number(findings: readonly Timed[], lastMs: number): Entry[] {
-    let [index, revision, previousMs] = [0, 0, lastMs];
+    let [index, revision, previousMs, time] = [0, 0, lastMs, ''];
     return findings.map(({ ns, event, timeMs }) => {
       index = event.revision === revision ? index + 1 : 0;
       revision = event.revision;
-      previousMs = previousMs - timeMs < SKEW_MS ? Math.max(previousMs, timeMs) : timeMs;
+      const orderedMs = previousMs - timeMs < SKEW_MS ? Math.max(previousMs, timeMs) : timeMs;
+      if (orderedMs !== previousMs || !time) time = new Date(orderedMs).toISOString();
+      previousMs = orderedMs;
       const stream = `${ns}/${event.service ?? ''}/${this.#classify(ns, event)}`;
-      return { stream, event: { time: new Date(previousMs).toISOString(), ...event, index } as StoredEvent };
+      return { stream, event: { time, ...event, index } as StoredEvent };
     });
   }
 
@@ -257,7 +258,7 @@ export class Recorder {
     if (instance === undefined || type === 'override' || (user ?? address) !== undefined) return 'operators';
     const name = `${ns}/${service}/${instance}`;
     const count = (this.#eventCounts.get(name) ?? 0) + 1;
-    setRecent(this.#eventCounts, name, count, FLAPPING.instances);
+    if (this.#eventCounts.set(name, count).size > FLAPPING.instances) this.#eventCounts.clear();
     return count > FLAPPING.events ? 'flapping' : 'instances';
   }
 
