@@ -89,6 +89,7 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
     ...options,
     api: entry ? gateways.serve(entry, api) : api,
     allowsLanes: runtime.policy.allowsLanes,
+    isMember: isLeader !== undefined,
     catchUp: (question) => gateways.catchUp(question, registry.routing.watch),
     async askOthers(question) {
       const [members, others] = await Promise.all([askMembers?.(question), gateways.ask(question)]);

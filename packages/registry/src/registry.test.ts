@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { deferred, Prng } from '@muster/base';
-import type { ServiceEvent } from '@muster/contract';
+import { KvError, type ServiceEvent } from '@muster/contract';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { StoreApi } from '../../kv/test/store-api.ts';
 import { Registry } from './registry.ts';
@@ -57,6 +57,38 @@ test('an instance is registered, read, renewed and removed', async (t) => {
   await assert.rejects(other.getInstance(A, {}), { code: 'NOT_FOUND' });
   await assert.rejects(other.pick({ ...ORDERS, filter: { zone: 'eu' } }, {}), { code: 'NO_INSTANCE' });
   await assert.rejects(registry.heartbeat(A, {}, {}), { code: 'INSTANCE_EXPIRED' });
+});
+
+test('a member registers a new instance without a linearizable read, and no stale read misleads it', async (t) => {
+  const { api, other } = setup(t);
+  const member = new Registry({ ...other.context, isMember: true });
+  t.after(() => member.close());
+  const range = api.range.bind(api);
+  let [linearizable, isDenied] = [0, false];
+  // This member never gets beyond the empty store.
+  api.range = async (request) => {
+    if (!request.serializable) linearizable++;
+    else if (isDenied) throw new KvError('PERMISSION_DENIED');
+    return range(request.serializable ? { ...request, revision: 1 } : request);
+  };
+  const fields = { url: 'http://10.0.0.1', ttl: '1m' };
+  const first = await member.register(A, fields, {});
+  assert.deepEqual([first.created, linearizable], [true, 0]);
+
+  const again = await member.register(A, fields, {});
+  assert.deepEqual([again.written, again.lease], [false, first.lease]);
+  assert.equal((await api.leaseLeases()).leases.length, 1);
+  await member.register(A, fields, {}, ({ kv }) => assert.ok(kv));
+
+  await other.patchOverride(A, { status: 'draining' }, {});
+  await api.leaseRevoke({ id: first.lease });
+  assert.equal((await member.register(A, fields, {})).created, true);
+  assert.equal((await other.getInstance(A, {})).instance.status, 'draining');
+
+  await other.register(B, { url: 'http://10.0.0.2', permanent: true }, {});
+  await assert.rejects(member.register(B, fields, {}), { code: 'CONFLICT' });
+  isDenied = true;
+  assert.equal((await member.register({ ...ORDERS, id: 'c' }, fields, {})).created, true);
 });
 
 test('no caller can register bad fields', async (t) => {

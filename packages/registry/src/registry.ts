@@ -65,6 +65,8 @@ export type RegistryOptions = StoreOptions &
     readonly limits?: RegistryLimits;
     /** Calls with the server's own permissions, if `api` cannot do that with `internal`. */
     readonly ownApi?: EtcdApi;
+    /** Whether the store is in this process, so that a serializable read costs no round trip. */
+    readonly isMember?: boolean;
     /** The most rows of traffic for each ten seconds. With 0, callers send no reports. */
     readonly trafficRows?: number;
     /** Whether lanes are allowed in the namespaces that have no setting of their own. */
@@ -111,6 +113,7 @@ export class Registry {
   readonly rollouts: Rollouts;
   readonly #events: Events;
   readonly #user: string | undefined;
+  readonly #isMember: boolean;
   readonly #surveys: Surveys;
   readonly #trafficReader: TrafficReader;
   readonly #callers: Callers;
@@ -134,6 +137,7 @@ export class Registry {
     this.traffic = new TrafficTable(context.clock, trafficRows);
     this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);
     this.#user = options.user;
+    this.#isMember = options.isMember ?? false;
     this.#surveys = new Surveys(context.scheduler, options.askOthers);
     const { catalog, rules, traffic } = this;
     this.rollouts = new Rollouts({
@@ -161,7 +165,7 @@ export class Registry {
    * const { lease, ttlSeconds } = await registry.register(name, { url: 'http://10.0.0.7:8080' }, { token });
    */
   register(name: InstanceId, fields: InstancePut, call: CallOptions, precondition?: Precondition) {
-    return register(this.#begin(name, call, precondition), fields);
+    return register(this.#begin(name, call, precondition), fields, this.#isMember);
   }
 
   /** Says why a registration may get no calls: nobody runs its check, or its address is local. It never rejects. */

@@ -37,8 +37,11 @@ export type Transaction = {
 /** A compare-and-set is tried this often before the call fails with CONFLICT. */
 export const CAS_ATTEMPTS = 8;
 
-export async function readInstance({ context, key, call }: Change): Promise<InstanceRecord> {
-  const { header, kvs } = await context.api.range({ key }, call);
+export async function readInstance(
+  { context, key, call }: Change,
+  serializable = false,
+): Promise<InstanceRecord> {
+  const { header, kvs } = await context.api.range({ key, serializable }, call);
   await context.yieldToDecode(kvs[0], call);
   return { header, kv: kvs[0] };
 }

@@ -43,9 +43,12 @@ type StoredOverride = {
   readonly unchanged: readonly Compare[];
 };
 
-export async function readOverride({ context, name, call }: Change): Promise<StoredOverride> {
+export async function readOverride(
+  { context, name, call }: Change,
+  serializable = false,
+): Promise<StoredOverride> {
   const key = overrideKey(name);
-  const read = (as: CallOptions) => unless('PERMISSION_DENIED', context.api.range({ key }, as));
+  const read = (as: CallOptions) => unless('PERMISSION_DENIED', context.api.range({ key, serializable }, as));
   const own = await read(call);
   // The override also binds a caller who cannot read it. A remote cluster denies this second read too.
   const found = own ?? (await read({ ...call, internal: true }));

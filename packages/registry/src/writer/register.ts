@@ -6,6 +6,7 @@ import {
   decodeStored,
   type Heartbeat,
   type InstancePut,
+  KvError,
   leaseIdFromHex,
   parseRegistration,
   type StoredInstance,
@@ -45,6 +46,7 @@ const NO_LEASE: Lease = { lease: 0n, ttlSeconds: 0 };
 export async function register(
   change: Change,
   fields: InstancePut,
+  isMember: boolean,
 ): Promise<Registered & Pick<KeyValue, 'createRevision'> & { readonly written: boolean }> {
   const { context, name, key, call } = change;
   const { put, ttlSeconds, lease: wanted } = parseRegistration(fields);
@@ -56,7 +58,11 @@ export async function register(
   let used: Lease | undefined;
   try {
     for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
-      const { header, kv, lasting, listed } = await readForOwner(change, wanted);
+      const read = isMember && attempt === 0 ? readLocallyIfNew(change) : readForOwner(change);
+      // A repeated registration may be its owner's only renewal. Unless it names its lease, it may be another client's.
+      const { header, kv, lasting, listed } = await (wanted === undefined
+        ? read
+        : renewIfLate(change, wanted, read));
       const before = withOverride(listed, lasting);
       // Otherwise the declared instance would be gone when that lease ends.
       if (listed?.permanent && kv?.lease === 0n && !put.permanent) throw takesNoLease(name);
@@ -139,21 +145,35 @@ export async function heartbeat(change: Change, beat: Heartbeat): Promise<Regist
   throw conflict();
 }
 
-/** A repeated registration may be its owner's only renewal. Unless it names its lease, it may be another client's. */
-function readForOwner(change: Change, wanted: bigint | undefined) {
+/**
+ * Spares a new instance the round trip of a linearizable read. A stale state does no harm there, because a write follows and
+ * compares both keys. Whatever would be decided without such a compare, be it a refusal, needs the current state.
+ */
+async function readLocallyIfNew(change: Change): ReturnType<typeof readForOwner> {
+  if (change.precondition) return readForOwner(change);
+  try {
+    const { header, kv } = await readInstance(change, true);
+    const lasting = kv ? undefined : await readOverride(change, true);
+    if (lasting?.unchanged.length) return { header, kv, lasting, listed: undefined };
+  } catch (error) {
+    if (KvError.from(error).row.http >= 429) throw error;
+  }
+  return readForOwner(change);
+}
+
+function readForOwner(change: Change) {
   const { context, call, precondition } = change;
   // The two reads share one read index. If both fail, the error about the instance is the one to report.
   const instance = readInstance(change);
   const override = readOverride(change);
   override.catch(() => {});
-  const read = instance.then(async (current) => {
+  return instance.then(async (current) => {
     const { header, kv } = current;
     precondition?.(current);
     const lasting = await override;
     await context.yieldToParse(kv, call);
     return { header, kv, lasting, listed: kv && decodeStored(kv.value) };
   });
-  return wanted === undefined ? read : renewIfLate(change, wanted, read);
 }
 
 /**
