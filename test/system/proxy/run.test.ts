@@ -100,7 +100,9 @@ describe('musterd run', () => {
   });
 
   test('a program that only calls is told that it need not listen', async () => {
-    const child = run(['--upstream', 'orders'], ['sleep', '60']);
+    // The system could give a port of its own choice to another test's server, which would then answer there.
+    const [port] = await freePorts(1);
+    const child = run(['--upstream', 'orders', '--port', `${port}`], ['sleep', '60']);
     const [notice] = await awaitOutput(child, /is not registered yet.*nothing answers.*\n/);
     assert.match(notice, /That is fine if it only calls/);
   });
