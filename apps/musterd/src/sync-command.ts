@@ -15,9 +15,9 @@ import {
 import { type Client, connect, MusterError, rawCodec } from '@muster/sdk';
 import { getSyncStatus, send } from '@muster/sdk/admin';
 import { createTlsReader, nodeClock, readAuth } from '@muster/sdk/subscription';
-import { Failure } from './failure.ts';
-import { describeRefusal, formatClientName, openRegistry, parseFlags } from './registry-client.ts';
-import { onStop } from './stop-signals.ts';
+import { describeRefusal, formatClientName, openRegistry, parseFlags } from './client/registry-client.ts';
+import { Failure } from './process/failure.ts';
+import { onStop } from './process/stop-signals.ts';
 import { createClusterSource } from './sync/cluster.ts';
 import { Copies, joinWrites, TXN } from './sync/copies.ts';
 import { importWhileLeading } from './sync/importer.ts';

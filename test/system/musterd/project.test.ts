@@ -17,7 +17,7 @@ import { beforeEach, it } from 'node:test';
 import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
 import { findRegistry, holderFile } from '@muster/sdk/project';
-import { endpoints, Project } from '../../../apps/musterd/src/project.ts';
+import { endpoints, Project } from '../../../apps/musterd/src/client/project.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';

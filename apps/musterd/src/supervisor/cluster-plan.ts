@@ -2,9 +2,9 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CommandLine, readCommandLine } from '@muster/server/command-line';
-import { Failure } from './failure.ts';
-import { freePort } from './ports.ts';
-import { describePortUser, readJson, writeJson } from './project.ts';
+import { describePortUser, readJson, writeJson } from '../client/project.ts';
+import { Failure } from '../process/failure.ts';
+import { freePort } from '../process/ports.ts';
 
 export const USUAL_PORT = 2379;
 const PORTS_TRIED = 500;

@@ -4,14 +4,14 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { nearest } from '@muster/base';
 import { MUSTER_VERSION } from '@muster/server/version';
+import { readJson } from '../client/project.ts';
+import { Failure } from '../process/failure.ts';
 import { describeCommands, runClusterCommand } from './cluster/commands.ts';
 import { readExampleEnvironment, readUnit, TARBALL } from './cluster/templates.ts';
 import { ENVOY_HELP, initEnvoy } from './envoy-bootstrap.ts';
-import { Failure } from './failure.ts';
-import { readJson } from './project.ts';
 import { initXds, XDS_HELP } from './xds-bootstrap.ts';
 
-const OWN = new URL('../deploy/', import.meta.url);
+const OWN = new URL('../../deploy/', import.meta.url);
 
 /** The argument of `npm install` for this version, and the instructions if that is a local tarball. */
 const PACKAGE = isFromNpm() ? `musterd@${MUSTER_VERSION}` : `./${TARBALL}`;

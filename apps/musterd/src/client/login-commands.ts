@@ -9,8 +9,8 @@ import type { CurrentUser, IssuerList } from '@muster/contract';
 import { type Client, MusterError } from '@muster/sdk';
 import { send } from '@muster/sdk/admin';
 import { beginSignIn, finishSignIn, type Issuer, revokeSignIn, type SignIn } from '@muster/sign-in';
-import { Failure } from './failure.ts';
-import { findLogins, findOtherCredentials, removeLogin, saveLogin } from './login/store.ts';
+import { Failure } from '../process/failure.ts';
+import { findLogins, findOtherCredentials, removeLogin, saveLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 import { describeTlsFailure, openRegistry, parseFlags } from './registry-client.ts';
 

@@ -5,7 +5,7 @@ import { LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/service-flags';
 import { INSTANCE_FILTERS, type InstanceFilter, isInstanceUrl, NAME_FIELDS } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { getRules, send } from '@muster/sdk/admin';
-import { Failure } from './failure.ts';
+import { Failure } from '../process/failure.ts';
 import { describeForeign, endpoints } from './project.ts';
 import {
   checkPermission,

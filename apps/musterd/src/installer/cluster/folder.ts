@@ -26,7 +26,7 @@ import { formatCluster, formatUrl, REMOVED_IDS, readHost, replaceFile, setVariab
 import { Refusal } from './refusal.ts';
 import { readUnit, TARBALL } from './templates.ts';
 
-const TEMPLATES = new URL('../../deploy/host/', import.meta.url);
+const TEMPLATES = new URL('../../../deploy/host/', import.meta.url);
 const ADMIN = 'admin';
 const CLIENTS = 'clients';
 const USER = /^\w[\w.@-]*(\/\w[\w.-]*)?$/;

@@ -7,20 +7,20 @@ import { DEFAULT_NAMESPACE, describeLanesOff, isLoopback, parseSeconds } from '@
 import { type Check, type Client, MusterError, type Registration } from '@muster/sdk';
 import { listLanes, send } from '@muster/sdk/admin';
 import { createHealthCheck } from '@muster/sdk/health-check';
-import { Failure } from './failure.ts';
-import { addressTowards, answers, freePort, isFinishing, waitForConnections } from './ports.ts';
-import { Program } from './process-group.ts';
-import { describeForeign, endpoints } from './project.ts';
-import { addProxyVariables, formatUpstreamVariables } from './proxy/options.ts';
+import { describeForeign, endpoints } from '../client/project.ts';
 import {
   checkPermission,
   describeRefusal,
   formatClientName,
   type OpenRegistry,
   openRegistry,
-} from './registry-client.ts';
+} from '../client/registry-client.ts';
+import { Failure } from '../process/failure.ts';
+import { addressTowards, answers, freePort, isFinishing, waitForConnections } from '../process/ports.ts';
+import { onStop } from '../process/stop-signals.ts';
+import { addProxyVariables, formatUpstreamVariables } from '../proxy/options.ts';
+import { Program } from './process-group.ts';
 import { parseRunOptions, type RunOptions } from './run-options.ts';
-import { onStop } from './stop-signals.ts';
 
 const LOOK_EVERY_MS = 100;
 /** A notice is printed if the registry has not responded after this long, as in `connect()`. */
@@ -105,7 +105,7 @@ async function startProxy(
   { upstreams, setsProxy, port }: RunOptions,
 ): Promise<NodeJS.ProcessEnv> {
   if (upstreams.length === 0 && !setsProxy) return process.env;
-  const proxy = new (await import('./proxy/proxy.ts')).ServiceProxy(muster, say);
+  const proxy = new (await import('../proxy/proxy.ts')).ServiceProxy(muster, say);
   const env = { ...process.env };
   try {
     for (const one of upstreams) {

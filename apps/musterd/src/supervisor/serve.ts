@@ -13,6 +13,10 @@ import {
 } from '@muster/server/command-line';
 import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
+import { describePortUser, Project } from '../client/project.ts';
+import { Failure } from '../process/failure.ts';
+import { onStop } from '../process/stop-signals.ts';
+import { PROXY_PORT } from '../proxy/port.ts';
 import {
   type MemberPlan,
   OWN_FLAGS,
@@ -21,13 +25,9 @@ import {
   type ServeOptions,
   USUAL_PORT,
 } from './cluster-plan.ts';
-import { Failure } from './failure.ts';
 import { HELP } from './help.ts';
 import { Member } from './member-process.ts';
-import { describePortUser, Project } from './project.ts';
 import { openProjectProxy, type ProjectProxy } from './project-proxy.ts';
-import { PROXY_PORT } from './proxy/port.ts';
-import { onStop } from './stop-signals.ts';
 
 const SLOW_START_MS = 10_000;
 

@@ -8,8 +8,8 @@ import {
   leaveContainer,
   runContainer,
 } from '@muster/server/container';
-import { ctl } from './ctl.ts';
-import { Failure } from './failure.ts';
+import { ctl } from '../client/ctl.ts';
+import { Failure } from '../process/failure.ts';
 
 const gatewayApp = () => import('@muster/gateway-app/container');
 

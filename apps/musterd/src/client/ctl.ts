@@ -3,8 +3,8 @@ import { credentialsFrom, readPassword, reloading } from '@muster/base';
 import { main } from '@muster/cli/main';
 import { isLoopback, parseUrlPort } from '@muster/contract';
 import { findHolder, findRegistry, type Registry } from '@muster/sdk/project';
-import { Failure } from './failure.ts';
-import { dropInheritedLogin, useLogin } from './login/store.ts';
+import { Failure } from '../process/failure.ts';
+import { dropInheritedLogin, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 
 const LOGIN = ['user', 'password', 'token'] as const;

@@ -10,9 +10,9 @@ import {
   REGISTRATION_FIELDS,
   readVariables,
 } from '@muster/contract';
-import { endpoints } from './project.ts';
-import { PROXY_FIELDS, parseUpstreams } from './proxy/options.ts';
-import { parseCommand } from './registry-client.ts';
+import { endpoints } from '../client/project.ts';
+import { parseCommand } from '../client/registry-client.ts';
+import { PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
 
 const SECONDS = {
   type: 'number',

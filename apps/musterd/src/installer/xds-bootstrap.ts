@@ -1,7 +1,7 @@
 /** `musterd init xds`: writes the file that tells gRPC clients where Muster's xDS listener is. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
-import { Failure } from './failure.ts';
+import { Failure } from '../process/failure.ts';
 
 const FILE = 'xds-bootstrap.json';
 export const DEFAULT_XDS_URL = 'http://127.0.0.1:8502';

@@ -11,8 +11,8 @@ import {
 } from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
 import { findRegistry, type Registry } from '@muster/sdk/project';
-import { Failure } from './failure.ts';
-import { dropInheritedLogin, findOtherCredentials, useLogin } from './login/store.ts';
+import { Failure } from '../process/failure.ts';
+import { dropInheritedLogin, findOtherCredentials, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 
 /** Each stands for the variable of its name, such as MUSTER_CACERT. */

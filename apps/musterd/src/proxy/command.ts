@@ -2,13 +2,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { createFieldFlags, LANE_FIELD, readFieldFlags, resolveLane } from '@muster/cli/service-flags';
 import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
-import { Failure } from './failure.ts';
-import { splitAuthority } from './proxy/access.ts';
-import { PROXY_FIELDS, parseUpstreams } from './proxy/options.ts';
-import { PROXY_PORT } from './proxy/port.ts';
-import { ServiceProxy } from './proxy/proxy.ts';
-import { formatClientName, openRegistry, parseFlags } from './registry-client.ts';
-import { onStop } from './stop-signals.ts';
+import { formatClientName, openRegistry, parseFlags } from '../client/registry-client.ts';
+import { Failure } from '../process/failure.ts';
+import { onStop } from '../process/stop-signals.ts';
+import { splitAuthority } from './access.ts';
+import { PROXY_FIELDS, parseUpstreams } from './options.ts';
+import { PROXY_PORT } from './port.ts';
+import { ServiceProxy } from './proxy.ts';
 
 /** After SIGTERM the proxy serves until it has been unused for `quietMs`, which outlasts a drain. Docker kills it after ten seconds. */
 const OUTLIVE = { quietMs: 3_500, mostMs: 9_000 } as const;

@@ -1,8 +1,8 @@
 /** The proxy of plain `musterd`. It is loaded at its first connection, so an unused one costs neither time nor memory. */
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { openPort, PROXY_PORT } from '../proxy/port.ts';
 import type { MemberPlan } from './cluster-plan.ts';
-import { openPort, PROXY_PORT } from './proxy/port.ts';
 
 const PORTS_TRIED = 100;
 
@@ -17,8 +17,8 @@ export async function openProjectProxy(plans: readonly MemberPlan[], wanted: num
   let loaded: Promise<(() => Promise<void>) | undefined> | undefined;
   const load = async () => {
     const [{ ServiceProxy }, { formatClientName, openRegistry }] = await Promise.all([
-      import('./proxy/proxy.ts'),
-      import('./registry-client.ts'),
+      import('../proxy/proxy.ts'),
+      import('../client/registry-client.ts'),
     ]);
     // The option `endpoints` would keep the client from reading a login from the environment.
     process.env.MUSTER_ENDPOINTS = plans.map(({ url }) => url).join();

@@ -15,8 +15,8 @@ import {
   type Running,
   runningFor,
 } from '@muster/sdk/project';
-import { Failure } from './failure.ts';
-import { answers } from './ports.ts';
+import { Failure } from '../process/failure.ts';
+import { answers } from '../process/ports.ts';
 
 export class Project {
   /** Holds the data, the logs and the note. */

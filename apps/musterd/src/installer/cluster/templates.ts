@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { MUSTER_VERSION } from '@muster/server/version';
 
 /** These templates are written for a checkout of the repository. */
-const SERVER = new URL('../../../server/deploy/', import.meta.url);
+const SERVER = new URL('../../../../server/deploy/', import.meta.url);
 
 export const TARBALL = `musterd-${MUSTER_VERSION}.tgz`;
 

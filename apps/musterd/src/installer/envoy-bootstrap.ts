@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { basename } from 'node:path';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
-import { Failure } from './failure.ts';
+import { Failure } from '../process/failure.ts';
 import { DEFAULT_XDS_URL, findTlsFiles, parseXdsUrl } from './xds-bootstrap.ts';
 
 const FILE = 'envoy.yaml';
