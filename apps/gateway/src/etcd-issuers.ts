@@ -106,7 +106,7 @@ export class EtcdIssuers implements Issuers {
       const wanted = new Set<string>();
       const done = this.#idle.then(() => {
         this.#next = undefined;
-        return this.#look(wanted).catch(withSetupAdvice);
+        return this.#readUsers(wanted).catch(withSetupAdvice);
       });
       this.#next = { names: wanted, done };
       this.#idle = done.catch(() => {}).then(() => sleep(this.#clock, PAUSE_MS));
@@ -141,7 +141,7 @@ export class EtcdIssuers implements Issuers {
     return name;
   }
 
-  async #look(wanted: ReadonlySet<string>): Promise<void> {
+  async #readUsers(wanted: ReadonlySet<string>): Promise<void> {
     const status = await unless('UNIMPLEMENTED', this.reader.authStatus(OWN));
     const header = (this.#header = status?.header ?? this.#header);
     // etcd 3.4 tells no auth revision. NaN equals nothing, so every look reads the users again.

@@ -16,6 +16,8 @@ const RULES: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/\bstrangers?\b/gi, 'say "unknown client"'],
   [/\bshort way\b/gi, 'say "fast path"'],
   [/\bupkeep\b/gi, 'say "maintenance"'],
+  [/\b(witness(es)?|testimony|accus(e[sdr]?|ing))\b/gi, 'say "sample" or "evidence"'],
+  [/#look\(/g, 'name what the method does, such as "evaluate"'],
   [
     /(\/\*\*[\s*]+|\/\/ )(Of|Whose|Whom|Who|Whoever|Told|So (many|much|long))\b/g,
     'start the comment with its subject or with a verb',

@@ -9,7 +9,7 @@ const HELD_MAX = 64;
  */
 export class HeldResponses {
   readonly #sink: WatchSink;
-  readonly #look: () => Promise<void>;
+  readonly #checkIssuer: () => Promise<void>;
   readonly #resumeSource: () => void;
   #held: WatchResponse[] = [];
   /** This many of the held responses have passed their look. */
@@ -21,7 +21,7 @@ export class HeldResponses {
   /** `look` never rejects, and calls `clear` if the watch has to end. */
   constructor(sink: WatchSink, look: () => Promise<void>, resumeSource: () => void) {
     this.#sink = sink;
-    this.#look = look;
+    this.#checkIssuer = look;
     this.#resumeSource = resumeSource;
   }
 
@@ -74,7 +74,7 @@ export class HeldResponses {
     if (this.#isLooking) return;
     this.#isLooking = true;
     const last = this.#held.at(-1) as WatchResponse;
-    await this.#look();
+    await this.#checkIssuer();
     this.#isLooking = false;
     this.#cleared = this.#held.indexOf(last) + 1;
     this.#release();

@@ -138,7 +138,8 @@ class ScopedWatch implements WatchHandle {
     if (refusal) throw refusal;
     const deliver: WatchSink = (response) => this.#take(response);
     const resume = () => this.#handle?.resume();
-    const held = this.verified && issuers.refresh && new HeldResponses(deliver, () => this.#look(), resume);
+    const held =
+      this.verified && issuers.refresh && new HeldResponses(deliver, () => this.#checkIssuer(), resume);
     this.#held = held;
     const take: WatchSink = held ? (response) => held.take(response) : deliver;
     const readAs = this.verified && issuers.readAs(this.verified.name, withoutCredentials(options));
@@ -183,7 +184,7 @@ class ScopedWatch implements WatchHandle {
     this.#handle?.requestProgress();
   }
 
-  async #look(): Promise<void> {
+  async #checkIssuer(): Promise<void> {
     await this.#all.issuers.refresh?.([]).catch((error) => this.end(KvError.from(error)));
   }
 

@@ -73,7 +73,7 @@ export class KeyCounts {
       const stretch = this.#stretches[next];
       if (stretch === undefined || compareBytes(at, stretch.from) < 0) {
         const end = lowest(stretch?.from, to);
-        const found = this.#look(engine, at, end);
+        const found = this.#scan(engine, at, end);
         if (found === undefined) return 'too long';
         // A stretch that ends at this request's own bound is of no use to others, so it is not cached.
         const isUseful = to === undefined || found.to !== to;
@@ -87,7 +87,7 @@ export class KeyCounts {
       const isWhole =
         equalBytes(at, stretch.from) && (to === undefined || (stretch.to && !isBelow(to, stretch.to)));
       const end = lowest(stretch.to, to);
-      const part = isWhole ? stretch : this.#look(engine, at, end, Number.POSITIVE_INFINITY);
+      const part = isWhole ? stretch : this.#scan(engine, at, end, Number.POSITIVE_INFINITY);
       if (part === undefined) return 'too long';
       sum += part.live;
       at = end;
@@ -95,7 +95,7 @@ export class KeyCounts {
     return sum;
   }
 
-  #look(
+  #scan(
     engine: EngineReader,
     from: Uint8Array,
     to: Uint8Array | undefined,

@@ -119,7 +119,10 @@ export class PasswordVerifier {
     if (isCacheAsked && !isKnown) addMiss(this.#unknownMisses, name, digest);
     const look = async (): Promise<boolean> => {
       try {
-        const right = await this.#look({ name, password, hashed, digest, from, isKnown, client }, attempt);
+        const right = await this.#queueVerification(
+          { name, password, hashed, digest, from, isKnown, client },
+          attempt,
+        );
         dropMiss(this.#ownMisses, both, digest);
         // The failure of a known source does not count among those of unknown sources, so their miss has to stay.
         if (right || !isKnown) dropMiss(this.#unknownMisses, name, digest);
@@ -141,7 +144,7 @@ export class PasswordVerifier {
     return answer;
   }
 
-  #look(question: Question, attempt: Sent): Promise<boolean> {
+  #queueVerification(question: Question, attempt: Sent): Promise<boolean> {
     const { name, password, hashed, digest, from, isKnown, client } = question;
     const isAbandoned = () =>
       (attempt.times === 1 && client?.aborted) || this.#clock.nowMs() - attempt.lastMs > WANTED_MS;

@@ -231,7 +231,7 @@ export class Lessor {
     if (!this.#primary) return;
     this.#expiries.retry();
     const now = this.#nowMs();
-    const due = this.#look(now);
+    const due = this.#collectDue(now);
     if (due.length > 0) this.#checkpoint(due, now);
   }
 
@@ -258,7 +258,7 @@ export class Lessor {
   }
 
   /** Moves expired leases to `#expiries`, and returns those that need a checkpoint now. */
-  #look(now: number): Deadline[] {
+  #collectDue(now: number): Deadline[] {
     const most =
       this.#isLogStuck(now) || this.#checkpointing ? 0 : this.#member.limits.leaseCheckpointBatchMax;
     const due: Deadline[] = [];

@@ -1,37 +1,37 @@
 /** Collects the callers' reports during one step of a rollout, and decides what follows from those of all servers. */
 import type { ReportRow, Rollout, TrafficCounts } from '@muster/contract';
 import { Counters, type Counts } from '../traffic/counters.ts';
-import { addEvidence, NO_EVIDENCE, weighEvidence } from './sequential-test.ts';
-import { type Testimony, Witness } from './witness.ts';
+import { CallerSample, type Evidence } from './caller-sample.ts';
+import { addLogRatios, mixLogRatios, NO_LOG_RATIOS } from './sequential-test.ts';
 
 /** A server tells this many callers apart. Further ones share their places. */
-const WITNESSES_MAX = 32;
+const SAMPLES_MAX = 32;
 /** The chance that a version which is no worse is rolled back, at most. */
 const ALPHA = 0.01;
-/** Without the caller who accuses most, the evidence must still reach `corroborated`. A step lasts up to twice as long from `suspicious` on. */
+/** Without the caller that has the strongest evidence against the new version, the evidence must still reach `corroborated`. A step lasts up to twice as long from `suspicious` on. */
 const EVIDENCE = { corroborated: 100, suspicious: 3 };
 /** A step needs this many calls to each side. */
 const CALLS_MIN = 30;
 /**
- * An accuser decides alone if the others have compared fewer `calls` than these. They get `ms` to report, and the whole step if
- * they make enough `callsPerSecond` to be expected to reach the new version.
+ * The evidence of a single caller decides if the other callers have compared fewer `calls` than this. The other callers get `ms` to
+ * report, and the whole step if they make enough `callsPerSecond` to be expected to reach the new version.
  */
-const HEARING = { calls: 5, ms: 2500, callsPerSecond: 2 };
+const SINGLE_CALLER = { calls: 5, ms: 2500, callsPerSecond: 2 };
 
 /** One server's part. `intervalMs` is how often its callers report. */
 export type Findings = {
   readonly canary: Counts;
   readonly baseline: Counts;
-  readonly witnesses: readonly Testimony[];
+  readonly callers: readonly Evidence[];
   readonly intervalMs: number;
 };
 
 export class Analysis {
   readonly #step: Pick<Rollout, 'version' | 'share'>;
   readonly #totals = { canary: new Counters(), baseline: new Counters() };
-  readonly #witnesses: Witness[] = [];
+  readonly #samples: CallerSample[] = [];
   readonly #places = new WeakMap<object, number>();
-  #callers = 0;
+  #callersSeen = 0;
 
   constructor(step: Pick<Rollout, 'version' | 'share'>) {
     this.#step = step;
@@ -39,23 +39,23 @@ export class Analysis {
 
   /** Adds the rows of one service from one report. */
   add(caller: object, rows: readonly ReportRow[]): void {
-    const place = this.#places.get(caller) ?? this.#callers++ % WITNESSES_MAX;
+    const place = this.#places.get(caller) ?? this.#callersSeen++ % SAMPLES_MAX;
     this.#places.set(caller, place);
-    const witness = (this.#witnesses[place] ??= new Witness(this.#step.share / 100));
+    const sample = (this.#samples[place] ??= new CallerSample(this.#step.share / 100));
     for (const { instance, version, remote, calls, errors, latency = [] } of rows) {
       if (instance === undefined || remote) continue;
       const side = version === this.#step.version ? 'canary' : 'baseline';
       const counts = { calls, errors, noInstance: 0, latency };
-      witness.add(side, counts);
+      sample.add(side, counts);
       this.#totals[side].add(counts);
     }
-    witness.endReport();
+    sample.endReport();
   }
 
   report(intervalMs: number): Findings {
     const { canary, baseline } = this.#totals;
-    const witnesses = this.#witnesses.map(({ testimony }) => ({ ...testimony }));
-    return { canary: canary.toCounts(), baseline: baseline.toCounts(), witnesses, intervalMs };
+    const callers = this.#samples.map(({ evidence }) => ({ ...evidence }));
+    return { canary: canary.toCounts(), baseline: baseline.toCounts(), callers, intervalMs };
   }
 }
 
@@ -73,13 +73,16 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
     const figures = `${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;
     return { action, reason: `${finding}: at ${share} %, ${figures}`, canary, baseline };
   };
-  const hearingMs = HEARING.ms + Math.max(0, ...findings.map(({ intervalMs }) => intervalMs - 1000));
-  const witnesses = findings.flatMap((one) => one.witnesses);
-  const areSilent = (others: readonly Testimony[]) => {
-    const areBusy = count(others, 'reported') >= (HEARING.callsPerSecond * elapsedMs) / 1000;
-    return count(others, 'compared') < HEARING.calls && elapsedMs >= hearingMs + (areBusy ? every * 1000 : 0);
+  const reportsDueMs = SINGLE_CALLER.ms + Math.max(0, ...findings.map(({ intervalMs }) => intervalMs - 1000));
+  const callers = findings.flatMap((one) => one.callers);
+  const areSilent = (others: readonly Evidence[]) => {
+    const areBusy = count(others, 'reported') >= (SINGLE_CALLER.callsPerSecond * elapsedMs) / 1000;
+    return (
+      count(others, 'compared') < SINGLE_CALLER.calls &&
+      elapsedMs >= reportsDueMs + (areBusy ? every * 1000 : 0)
+    );
   };
-  const { verdict, of, ratio } = hear(witnesses, steps.length / ALPHA, areSilent);
+  const { verdict, of, ratio } = testCallers(callers, steps.length / ALPHA, areSilent);
   if (verdict === 'worse')
     return conclude('roll back', `${version} ${of === 'errors' ? 'fails more often' : 'is slower'}`);
   if (verdict === 'disputed')
@@ -89,7 +92,7 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
       'wait',
       `waiting, because there are too few calls to compare (${CALLS_MIN} on each side are needed)`,
     );
-  if (count(witnesses, 'compared') < CALLS_MIN)
+  if (count(callers, 'compared') < CALLS_MIN)
     return conclude(
       'wait',
       'waiting, because too few calls come from callers that steadily reach both sides',
@@ -104,34 +107,34 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
   );
 }
 
-const count = (witnesses: readonly Testimony[], calls: 'reported' | 'compared') =>
-  witnesses.reduce((sum, one) => sum + one[calls], 0);
+const count = (callers: readonly Evidence[], calls: 'reported' | 'compared') =>
+  callers.reduce((sum, one) => sum + one[calls], 0);
 
 /** `without` has the ratio that remains if each one is left out. */
-function weigh(witnesses: readonly Testimony[]) {
-  const sum = witnesses.reduce((total, { evidence }) => addEvidence(total, evidence), NO_EVIDENCE);
-  const without = witnesses.map(({ evidence }) => weighEvidence(addEvidence(sum, evidence, -1)).ratio);
-  return { ...weighEvidence(sum), without, isCorroborated: Math.min(...without) >= EVIDENCE.corroborated };
+function weigh(callers: readonly Evidence[]) {
+  const sum = callers.reduce((total, { logRatios }) => addLogRatios(total, logRatios), NO_LOG_RATIOS);
+  const without = callers.map(({ logRatios }) => mixLogRatios(addLogRatios(sum, logRatios, -1)).ratio);
+  return { ...mixLogRatios(sum), without, isCorroborated: Math.min(...without) >= EVIDENCE.corroborated };
 }
 
-/** No single caller decides while others are heard: neither by accusing, nor by drowning their accusations. */
-function hear(
-  witnesses: readonly Testimony[],
+/** No single caller decides while other callers report: it can neither cause a rollback, nor mask the evidence of the other callers. */
+function testCallers(
+  callers: readonly Evidence[],
   threshold: number,
-  areSilent: (others: readonly Testimony[]) => boolean,
+  areSilent: (others: readonly Evidence[]) => boolean,
 ) {
-  const all = weigh(witnesses);
-  const leaveOut = (ratio: number) => witnesses.toSpliced(all.without.indexOf(ratio), 1);
+  const all = weigh(callers);
+  const leaveOut = (ratio: number) => callers.toSpliced(all.without.indexOf(ratio), 1);
   const [least, most] = [Math.min(...all.without), Math.max(...all.without)];
-  const isAccused = all.ratio >= threshold;
-  // Choosing whom to leave out is a further look at the same calls.
-  const isDrowned = most >= threshold * witnesses.length;
-  if (!isAccused && !isDrowned) return { ...all, verdict: 'fine' };
+  const isSignificant = all.ratio >= threshold;
+  // Each choice of a caller to leave out is a further test of the same calls, so the threshold grows with the number of callers.
+  const isMasked = most >= threshold * callers.length;
+  if (!isSignificant && !isMasked) return { ...all, verdict: 'fine' };
   const others = leaveOut(least);
-  if (isAccused && (all.isCorroborated || areSilent(others))) return { ...all, verdict: 'worse' };
+  if (isSignificant && (all.isCorroborated || areSilent(others))) return { ...all, verdict: 'worse' };
   const rest = weigh(leaveOut(most));
-  if (isDrowned && rest.isCorroborated) return { ...rest, verdict: 'worse' };
-  // An accuser is outvoted by others that have made enough calls and found nothing, even without any one of them.
+  if (isMasked && rest.isCorroborated) return { ...rest, verdict: 'worse' };
+  // A single caller is outvoted if the other callers have made enough calls and found nothing, whichever of them is left out.
   const { ratio, without } = weigh(others);
   const calls = count(others, 'compared') - Math.max(0, ...others.map(({ compared }) => compared));
   const isOutvoted = calls >= CALLS_MIN && Math.max(ratio, ...without) < 1;

@@ -23,9 +23,9 @@ import type { TrafficTable } from '../traffic/traffic-table.ts';
 import { Analysis, decide, type Findings } from './analysis.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
 
-const LOOK_EVERY_MS = 500;
+const EVALUATE_EVERY_MS = 500;
 /** This reads a service's instances, and is not urgent. */
-const UNPIN_EVERY_LOOKS = 10;
+const UNPIN_EVERY_ROUNDS = 10;
 
 /** Another cluster has rollouts of its own. */
 const isLocal = ({ cluster }: Instance) => cluster === undefined;
@@ -63,16 +63,22 @@ export class Rollouts {
     const hasWork = () => this.#analyses.size > 0 || hasPinned;
     const run = async () => {
       this.#isDriving = true;
-      for (let round = 0; hasWork() && !signal.aborted; await sleep(context.clock, LOOK_EVERY_MS, signal)) {
-        const pinned = ++round % UNPIN_EVERY_LOOKS === 0 ? table.listPinned() : [];
-        const looks = isElected()
+      for (
+        let round = 0;
+        hasWork() && !signal.aborted;
+        await sleep(context.clock, EVALUATE_EVERY_MS, signal)
+      ) {
+        const pinned = ++round % UNPIN_EVERY_ROUNDS === 0 ? table.listPinned() : [];
+        const evaluations = isElected()
           ? [
-              ...table.listRunningRollouts().map((one) => this.#look(one, one.rollout)),
+              ...table.listRunningRollouts().map((one) => this.#evaluate(one, one.rollout)),
               ...pinned.map((one) => this.#unpin(one, one.rollout)),
             ]
           : [];
         await Promise.all(
-          looks.map((look) => look.catch((error) => session.failed('cannot advance a rollout', error))),
+          evaluations.map((evaluation) =>
+            evaluation.catch((error) => session.failed('cannot advance a rollout', error)),
+          ),
         );
       }
       this.#isDriving = false;
@@ -145,7 +151,7 @@ export class Rollouts {
     return { header, result: document.rollout as Rollout };
   }
 
-  async #look(name: ServiceId, rollout: Rollout): Promise<void> {
+  async #evaluate(name: ServiceId, rollout: Rollout): Promise<void> {
     const { session } = this.#host;
     const verdict = await this.#decide(name, rollout, {});
     if (verdict.action === 'wait') return;

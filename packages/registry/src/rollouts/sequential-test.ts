@@ -3,7 +3,7 @@
  * alternatives (Robbins, 1970). It may be looked at as often as one likes: if the new version is no worse, the evidence ever
  * reaches `x` with a probability of at most `1 / x`.
  *
- * The calls of one caller in a short time (`Witness`) form a stratum, in which the test asks only on which side the failures fell. So an
+ * The calls of one caller in a short time (`CallerSample`) form a stratum, in which the test asks only on which side the failures fell. So an
  * outage that hits both versions, a slow network at one caller and a changing share are no evidence.
  */
 import { LATENCY_SKETCH } from '@muster/contract';
@@ -19,23 +19,23 @@ const STRATUM_CALLS_MAX = 2000;
 const LOG_GAMMA = Math.log((1 + LATENCY_SKETCH.relativeAccuracy) / (1 - LATENCY_SKETCH.relativeAccuracy));
 
 /** The logarithms of the likelihood ratios, first for errors and then for each quantile. Those of several strata add up. */
-export type Evidence = readonly number[];
+export type LogRatios = readonly number[];
 
-export const NO_EVIDENCE: Evidence = Array((1 + QUANTILES.length) * ODDS_RATIOS.length).fill(0);
+export const NO_LOG_RATIOS: LogRatios = Array((1 + QUANTILES.length) * ODDS_RATIOS.length).fill(0);
 
-export const addEvidence = (a: Evidence, b: Evidence, sign = 1): Evidence =>
+export const addLogRatios = (a: LogRatios, b: LogRatios, sign = 1): LogRatios =>
   a.map((one, at) => one + sign * (b[at] ?? 0));
 
 /** Returns how much likelier the calls are if the new version is worse, and in what it most likely is. */
-export function weighEvidence(evidence: Evidence): {
+export function mixLogRatios(logRatios: LogRatios): {
   readonly ratio: number;
   readonly of: 'errors' | 'latency';
 } {
-  const ratio = evidence.reduce((sum, one) => sum + Math.exp(one), 0) / evidence.length;
-  return { ratio, of: evidence.indexOf(Math.max(...evidence)) < ODDS_RATIOS.length ? 'errors' : 'latency' };
+  const ratio = logRatios.reduce((sum, one) => sum + Math.exp(one), 0) / logRatios.length;
+  return { ratio, of: logRatios.indexOf(Math.max(...logRatios)) < ODDS_RATIOS.length ? 'errors' : 'latency' };
 }
 
-export function testStratum(canary: Counts, baseline: Counts): Evidence {
+export function testStratum(canary: Counts, baseline: Counts): LogRatios {
   const [fresh, old] = [listLatencies(canary, true), listLatencies(baseline, false)];
   const countAbove = (latencies: Latencies, least: number) =>
     latencies.reduce((sum, [microseconds, count]) => sum + (microseconds > least ? count : 0), 0);

@@ -77,7 +77,7 @@ export class LockSession {
     switch (event.type) {
       case 'entered':
         this.#createRevision = event.createRevision;
-        return event.isAlone ? this.#first() : this.#look();
+        return event.isAlone ? this.#first() : this.#findPredecessor();
       case 'looked':
         if (!event.isThere) return this.#lose('expired');
         if (!event.before) return this.#first();
@@ -89,7 +89,7 @@ export class LockSession {
         this.#state = 'waiting';
         return [{ type: 'awaitPlace' }];
       case 'moved':
-        return this.#state === 'waiting' ? this.#look() : NONE;
+        return this.#state === 'waiting' ? this.#findPredecessor() : NONE;
       case 'deleted':
         return this.#lose('expired');
       case 'time':
@@ -97,7 +97,7 @@ export class LockSession {
     }
   }
 
-  #look(): readonly LockAction[] {
+  #findPredecessor(): readonly LockAction[] {
     this.#state = 'looking';
     return [{ type: 'look', createRevision: this.#createRevision }];
   }

@@ -31,7 +31,7 @@ export type Scene = {
 
 const [OLD, NEW] = ['1.0.0', '2.0.0'];
 const TICK_MS = 5;
-const [REPORT_MS, LOOK_MS] = [1000, 500];
+const [REPORT_MS, EVALUATE_MS] = [1000, 500];
 const SERVERS = 3;
 const RETRIES_MAX = 10;
 /** The standard deviation of a latency's logarithm. The 99th percentile is five times the median. */
@@ -94,7 +94,7 @@ class Simulation {
       const caller = this.#callers[reporter];
       if (caller) this.#analyses[reporter % SERVERS]?.add(caller, caller.meter.take());
       if (liar && this.nowMs % REPORT_MS === 0) this.#lie(liar);
-      if (this.nowMs % LOOK_MS === 0) reason = this.#look();
+      if (this.nowMs % EVALUATE_MS === 0) reason = this.#evaluate();
     }
     return { ...this.rollout, reason };
   }
@@ -104,7 +104,7 @@ class Simulation {
     this.#analyses = Array.from({ length: SERVERS }, () => new Analysis(this.rollout));
   }
 
-  #look(): string {
+  #evaluate(): string {
     const findings = this.#analyses.map((analysis) => analysis.report(REPORT_MS));
     const verdict = decide(this.rollout, findings, this.nowMs - Date.parse(this.rollout.changedAt));
     if (verdict.action === 'wait') return verdict.reason;

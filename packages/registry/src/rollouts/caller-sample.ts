@@ -1,6 +1,6 @@
 /** Cuts one caller's reports into strata, and adds up their evidence. */
 import { Counters, type Counts } from '../traffic/counters.ts';
-import { addEvidence, type Evidence, NO_EVIDENCE, testStratum } from './sequential-test.ts';
+import { addLogRatios, type LogRatios, NO_LOG_RATIOS, testStratum } from './sequential-test.ts';
 
 /**
  * A stratum ends with the report that brings it to this many calls, on whichever side. If it waited for a call to the new version,
@@ -10,16 +10,16 @@ const STRATUM_CALLS_MIN = 10;
 /** A count is unusual if it lies this many standard deviations from what the caller's earlier strata suggest. */
 const UNUSUAL = { errors: 2, share: 2.5 };
 
-export type Testimony = {
+export type Evidence = {
   /** The calls to both sides. */
   reported: number;
   /** The calls that had a counterpart on the other side in their stratum. */
   compared: number;
-  evidence: Evidence;
+  logRatios: LogRatios;
 };
 
-export class Witness {
-  readonly testimony: Testimony = { reported: 0, compared: 0, evidence: NO_EVIDENCE };
+export class CallerSample {
+  readonly evidence: Evidence = { reported: 0, compared: 0, logRatios: NO_LOG_RATIOS };
   readonly #share: number;
   readonly #past = { canary: 0, baseline: 0, baselineErrors: 0 };
   #open = { canary: new Counters(), baseline: new Counters() };
@@ -32,7 +32,7 @@ export class Witness {
 
   add(side: 'canary' | 'baseline', counts: Counts): void {
     this.#open[side].add(counts);
-    this.testimony.reported += counts.calls;
+    this.evidence.reported += counts.calls;
   }
 
   /** Call this after the last `add` of a report. */
@@ -41,18 +41,18 @@ export class Witness {
     if (canary.calls + baseline.calls < STRATUM_CALLS_MIN) return;
     this.#open = { canary: new Counters(), baseline: new Counters() };
     const isSteady = this.#isSteady(canary, baseline);
-    const mayAccuse = isSteady && this.#wasSteady;
+    const isComparable = isSteady && this.#wasSteady;
     this.#wasSteady = isSteady;
     this.#past.canary += canary.calls;
     this.#past.baseline += baseline.calls;
     this.#past.baselineErrors += Math.min(baseline.errors, baseline.calls);
     if (canary.calls === 0 || baseline.calls === 0) return;
     const found = testStratum(canary.toCounts(), baseline.toCounts());
-    const { testimony } = this;
-    if (mayAccuse) testimony.compared += Math.min(canary.calls, baseline.calls);
-    testimony.evidence = addEvidence(
-      testimony.evidence,
-      mayAccuse ? found : found.map((one) => Math.min(one, 0)),
+    const { evidence } = this;
+    if (isComparable) evidence.compared += Math.min(canary.calls, baseline.calls);
+    evidence.logRatios = addLogRatios(
+      evidence.logRatios,
+      isComparable ? found : found.map((one) => Math.min(one, 0)),
     );
   }
 
