@@ -34,7 +34,7 @@ import { failingReadiness } from './readiness-gate.ts';
 import { SecurePrng } from './secure-prng.ts';
 import { openStaticFiles } from './static-files.ts';
 
-export { type AskOthers, GATEWAYS_SPAN } from '@muster/registry';
+export { GATEWAYS_SPAN, type QueryPeers } from '@muster/registry';
 
 /** What all parts of one server share. */
 export type Runtime = Readonly<ReturnType<typeof createRuntime>>;
@@ -66,14 +66,14 @@ type FrontendOptions = Omit<
   /** The port of a proxy on this machine, for the console's links. */
   readonly proxyPort?: number;
   readonly identify: AuditOptions['identify'];
-  /** A member has `isLeader` and `askOthers`, and a stand-alone gateway has `entry` and `ownApi`. */
+  /** A member has `isLeader` and `queryPeers`, and a stand-alone gateway has `entry` and `ownApi`. */
   readonly isLeader?: () => boolean;
   readonly entry?: GatewayEntry;
 };
 
 /** Builds the registry, with the layers that it puts around the store. `api` is what all other protocols are to use. */
 function openRegistry(runtime: Runtime, options: FrontendOptions) {
-  const { askOthers: askMembers, entry, isLeader } = options;
+  const { queryPeers: askMembers, entry, isLeader } = options;
   const compact: typeof options.api.compact = (...args) =>
     registry.events.guardCompaction(() => audited.compact(...args));
   const identify: AuditOptions['identify'] = async (call) => (await findCurrentUser(options, call)).name;
@@ -91,7 +91,7 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
     allowsLanes: runtime.policy.allowsLanes,
     isMember: isLeader !== undefined,
     catchUp: (question) => gateways.catchUp(question, registry.routing.watch),
-    async askOthers(question) {
+    async queryPeers(question) {
       const [members, others] = await Promise.all([askMembers?.(question), gateways.ask(question)]);
       return members ? [...members, ...(others ?? [])] : others;
     },

@@ -28,7 +28,7 @@ export {
   serviceSpan,
 } from './store/instances.ts';
 export type { Credentials } from './store/login.ts';
-export type { AskOthers } from './store/surveys.ts';
+export type { QueryPeers } from './store/peer-queries.ts';
 export type { VersionTotal } from './traffic/traffic-table.ts';
 export { noProberWarning } from './writer/checks.ts';
 export type { Precondition } from './writer/compare-and-set.ts';

@@ -21,7 +21,7 @@ function setup(t: TestContext) {
   let onAsked = () => {};
   const registry = new Registry({
     ...shared,
-    async askOthers(question) {
+    async queryPeers(question) {
       const answer = await other.answerMember(question);
       onAsked();
       return [{ server: 'member other', answer }];

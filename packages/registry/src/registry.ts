@@ -36,7 +36,7 @@ import {
   type InstanceId,
   instanceKey,
 } from './store/instances.ts';
-import { Surveys } from './store/surveys.ts';
+import { PeerQueries } from './store/peer-queries.ts';
 import { type TrafficQuery, TrafficReader } from './traffic/traffic.ts';
 import { TrafficTable } from './traffic/traffic-table.ts';
 import { noProberWarning } from './writer/checks.ts';
@@ -114,7 +114,7 @@ export class Registry {
   readonly #events: Events;
   readonly #user: string | undefined;
   readonly #isMember: boolean;
-  readonly #surveys: Surveys;
+  readonly #peerQueries: PeerQueries;
   readonly #trafficReader: TrafficReader;
   readonly #callers: Callers;
   readonly #feeds: ServiceFeeds;
@@ -138,7 +138,7 @@ export class Registry {
     this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);
     this.#user = options.user;
     this.#isMember = options.isMember ?? false;
-    this.#surveys = new Surveys(context.scheduler, options.askOthers);
+    this.#peerQueries = new PeerQueries(context.scheduler, options.queryPeers);
     const { catalog, rules, traffic } = this;
     this.rollouts = new Rollouts({
       context,
@@ -147,10 +147,10 @@ export class Registry {
       table,
       rules,
       traffic,
-      surveys: this.#surveys,
+      peerQueries: this.#peerQueries,
     });
-    this.#trafficReader = new TrafficReader(context, this.traffic, this.#surveys);
-    this.#callers = new Callers(context, this.observers, this.#surveys, options);
+    this.#trafficReader = new TrafficReader(context, this.traffic, this.#peerQueries);
+    this.#callers = new Callers(context, this.observers, this.#peerQueries, options);
     this.#feeds = new ServiceFeeds(context, limits);
     this.#history = new HistoryReader(context, this.catalog, limits);
   }
@@ -369,9 +369,9 @@ export class Registry {
     throw new KvError('NOT_CAPABLE', { detail: `the origins cannot be read: ${ROUTING_REMEDY}` });
   }
 
-  /** Answers what another server has sent with `askOthers`, or resolves with `undefined` if it cannot. */
+  /** Answers what another server has sent with `queryPeers`, or resolves with `undefined` if it cannot. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.#surveys.answer(question);
+    return this.#peerQueries.answer(question);
   }
 
   /** Lists the changes of instances around a revision. `result` is a `History`. Rejects with COMPACTED or FUTURE_REVISION. */

@@ -139,7 +139,7 @@ before(async () => {
   cwd = await installExample('opentelemetry');
   writeFileSync(join(cwd, 'caller.js'), CALLER);
   writeFileSync(join(cwd, 'bare.js'), BARE);
-  registry = await serveV1({ deps: { askOthers: async () => [] } });
+  registry = await serveV1({ deps: { queryPeers: async () => [] } });
   await once(collector.listen(0, '127.0.0.1'), 'listening');
   const endpoints = [`http://127.0.0.1:${registry.port}`];
   env = {

@@ -20,7 +20,7 @@ import { collectGarbage } from '../../support/garbage.ts';
 let registry: TestServer;
 let muster: Client;
 before(async () => {
-  registry = await serveV1({ deps: { askOthers: async () => [] } });
+  registry = await serveV1({ deps: { queryPeers: async () => [] } });
   muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
 });
 after(async () => {
@@ -235,8 +235,8 @@ test('a failed deregistration is reported without a logger too', async (t) => {
 
 test('a drain does not give up on the callers of a member that is silent for a while', async (t) => {
   let asked = 0;
-  const askOthers = async () => (++asked < 5 ? [{ server: 'member cut off', answer: undefined }] : []);
-  const own = await serveV1({ deps: { askOthers } });
+  const queryPeers = async () => (++asked < 5 ? [{ server: 'member cut off', answer: undefined }] : []);
+  const own = await serveV1({ deps: { queryPeers } });
   t.after(() => own.stop());
   await using client = connect({ endpoints: `127.0.0.1:${own.port}` });
   const registration = await client.services.register({ name: 'patient', url: 'http://a/' });
@@ -302,7 +302,7 @@ test('more instances than a socket may watch are all restored, and leave room fo
 test('an instance that stays lost says so, even if its member still answers', {
   timeout: 20_000,
 }, async (t) => {
-  const cutOff = await serveV1({ deps: { askOthers: async () => [] } });
+  const cutOff = await serveV1({ deps: { queryPeers: async () => [] } });
   t.after(() => cutOff.stop());
   const warned = deferred<string>();
   t.mock.method(console, 'warn', (text: string) => text.includes('alone/a') && warned.resolve(text));

@@ -20,7 +20,7 @@ let registry: TestServer;
 let muster: Client;
 let servers = 0;
 before(async () => {
-  registry = await serveV1({ deps: { askOthers: async () => [] } });
+  registry = await serveV1({ deps: { queryPeers: async () => [] } });
   muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
 });
 after(async () => {

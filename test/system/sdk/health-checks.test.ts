@@ -20,7 +20,7 @@ const tls = { cert: readFileSync(pair.cert), key: readFileSync(pair.key) };
 let registry: TestServer;
 let count = 0;
 before(async () => {
-  registry = await serveV1({ deps: { askOthers: async () => [] } });
+  registry = await serveV1({ deps: { queryPeers: async () => [] } });
 });
 after(() => registry?.stop());
 

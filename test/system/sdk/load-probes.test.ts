@@ -20,7 +20,7 @@ const authority = new CertificateAuthority();
 let registry: TestServer;
 let muster: Client;
 before(async () => {
-  registry = await serveV1({ deps: { askOthers: async () => [] } });
+  registry = await serveV1({ deps: { queryPeers: async () => [] } });
   muster = connect({
     endpoints: `127.0.0.1:${registry.port}`,
     instanceTls: { ca: readFileSync(authority.cert) },

@@ -15,7 +15,7 @@ import { until } from '../../support/until.ts';
 
 let registry: TestServer;
 before(async () => {
-  registry = await serveV1({ deps: { askOthers: async () => [] } });
+  registry = await serveV1({ deps: { queryPeers: async () => [] } });
 });
 after(() => registry?.stop());
 

@@ -14,7 +14,7 @@ import { openClientPorts } from './client-ports.ts';
 import { COUNTS } from './count-limits.ts';
 import type { OpenMember } from './member.ts';
 import { ownMetrics } from './member-metrics.ts';
-import { askOthers, withAskMembers } from './other-gateways.ts';
+import { queryPeers, withAskMembers } from './other-gateways.ts';
 import type { Startup } from './startup.ts';
 
 export type Clients = Readonly<Awaited<ReturnType<typeof serveClients>>>;
@@ -41,7 +41,7 @@ export async function serveClients(startup: Startup, opened: OpenMember, tls: Tl
     findUser: (token) => api.findUser(token) ?? identities.recall(token)?.user,
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
     memberHealth: (id) => id === member.id || member.isConnected(id),
-    askOthers: askOthers(member),
+    queryPeers: queryPeers(member),
     isLeader: () => member.isLeader,
     identify: async (call) => (local.authEnabled ? local.asUser(call, (name) => name) : undefined),
     ownMetrics: () => ownMetrics(metrics, member),

@@ -1,5 +1,5 @@
 import { KvError } from '@muster/contract';
-import { type AskOthers, GATEWAYS_SPAN } from '@muster/daemon/frontend';
+import { GATEWAYS_SPAN, type QueryPeers } from '@muster/daemon/frontend';
 import type { EtcdApi } from '@muster/kv';
 import type { Member } from '@muster/member';
 
@@ -8,7 +8,7 @@ const ANSWER_MS = 500;
 const QUESTION_BYTES_MAX = 64 * 1024;
 
 /** Lets this member's gateway query the other members' gateways over the peer connections. */
-export function askOthers(member: Member): AskOthers {
+export function queryPeers(member: Member): QueryPeers {
   return (question) => {
     const others = member.machine.members().filter(({ id }) => id !== member.id);
     return Promise.all(
@@ -34,7 +34,7 @@ export function withAskMembers<Api extends EtcdApi>(
     const name = member.machine.members().find(({ id }) => id === member.id)?.name;
     const answers = [
       { server: `member ${name}`, answer: own },
-      ...((await askOthers(member)(question)) ?? []),
+      ...((await queryPeers(member)(question)) ?? []),
     ];
     return { header, answers: answers.map(({ server, answer = new Uint8Array() }) => ({ server, answer })) };
   };

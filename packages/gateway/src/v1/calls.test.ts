@@ -10,7 +10,7 @@ import { json, serveV1, type TestOptions, type TestServer, Watcher } from '../..
 const servers: TestServer[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));
 
-async function serve(options: TestOptions = { deps: { askOthers: async () => [] } }) {
+async function serve(options: TestOptions = { deps: { queryPeers: async () => [] } }) {
   const server = await serveV1(options);
   servers.push(server);
   return server;
@@ -71,7 +71,7 @@ test('the reports of members are added up, and what is not known is said', async
   const other = await serve();
   const server = await serve({
     deps: {
-      askOthers: async (question) => [
+      queryPeers: async (question) => [
         { server: 'member m2', answer: await other.v1.answerMember(question) },
         { server: 'member m3', answer: undefined },
       ],
@@ -106,7 +106,7 @@ test('a user learns no name of a service that it may not read', async () => {
       get: (_, name) => (name === 'range' ? range : Reflect.get(api, name).bind(api)),
     });
   };
-  const server = await serve({ wrap, deps: { askOthers: async () => [] } });
+  const server = await serve({ wrap, deps: { queryPeers: async () => [] } });
   await connect(server, { registers: ['secret', 'web'], calls: ['orders'] });
   await connect(server, { registers: ['orders'], calls: ['secret', 'web'] });
   const init = { headers: { authorization: 'Bearer limited' } };

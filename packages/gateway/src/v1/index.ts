@@ -33,7 +33,7 @@ export type V1 = {
   readonly document: OpenApiDocument;
   /** Counts the adapters' long polls with those of `/v1`, and has `drain` answer them. */
   readonly longPolls: Pick<V1Context, 'takeStream' | 'onRelease'>;
-  /** Answers a question that another member's gateway sent with `V1Deps.askOthers`. */
+  /** Answers a question that another member's gateway sent with `V1Deps.queryPeers`. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined>;
   /** `streams` includes long polls. */
   stats(): { readonly sockets: number; readonly streams: number };

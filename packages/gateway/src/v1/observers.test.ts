@@ -22,7 +22,7 @@ class StandingClock extends RealClock {
 }
 
 async function serve(options: TestOptions = {}) {
-  const server = await serveV1({ deps: { askOthers: async () => [] }, ...options });
+  const server = await serveV1({ deps: { queryPeers: async () => [] }, ...options });
   servers.push(server);
   const set = async (status: string, id = 'a', service = 'orders') =>
     assert.ok((await server.ask(`/v1/services/${service}/instances/${id}`, putJson({ status }))).ok);
@@ -172,7 +172,7 @@ test('what is not known is said, and then nobody claims that all have seen it', 
   const one = await serve();
   const two = await serve({
     deps: {
-      askOthers: async (question) => [
+      queryPeers: async (question) => [
         { server: 'member one', answer: await one.server.v1.answerMember(question) },
         { server: 'member old', answer: undefined },
       ],
@@ -204,7 +204,7 @@ test('many questions go to the other members in few messages, one at a time', as
   let underWay = 0;
   const { server } = await serve({
     deps: {
-      askOthers: async (question) => {
+      queryPeers: async (question) => {
         messages++;
         assert.equal(++underWay, 1);
         await nextTurn();
@@ -245,10 +245,10 @@ test('a caller that moves, gives up on the member or is closed by it still count
 
 test('what several members do not know is said once, with the sum of their counts', async () => {
   const one = await serve();
-  const askOthers: V1Deps['askOthers'] = async (question) => [
+  const queryPeers: V1Deps['queryPeers'] = async (question) => [
     { server: 'member one', answer: await one.server.v1.answerMember(question) },
   ];
-  const two = await serve({ deps: { askOthers } });
+  const two = await serve({ deps: { queryPeers } });
   const streams = [];
   for (const { server } of [one, two]) {
     server.registry.observers.expectCallers();
@@ -341,7 +341,7 @@ test('neither one service nor one user can take all slots for waiting requests',
     'tokens that are invented while authentication is off': (i) => [`s${i}`, `invented${i}`],
   };
   for (const [kind, flood] of Object.entries(floods)) {
-    const deps = { askOthers: async () => [], findUser: (token: string) => /^(\w+)\./.exec(token)?.[1] };
+    const deps = { queryPeers: async () => [], findUser: (token: string) => /^(\w+)\./.exec(token)?.[1] };
     const { server } = await serve({ deps });
     server.registry.observers.expectCallers();
     const ask = async (service: string, token: string, wait = '60s') => {

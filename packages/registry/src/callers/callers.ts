@@ -5,14 +5,14 @@ import { KvError } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { checkAccess } from '../store/instances.ts';
+import { describeUnknown, identify, type PeerQueries, type QueryPeers } from '../store/peer-queries.ts';
 import { ReadAccess } from '../store/read-access.ts';
-import { type AskOthers, describeUnknown, identify, type Surveys } from '../store/surveys.ts';
 import { type CallsQuestion, mergeCalls, reportCalls } from './calls.ts';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
 
 /** What only a server can offer, and `musterctl` lacks. */
 export type ServerOptions = {
-  readonly askOthers?: AskOthers;
+  readonly queryPeers?: QueryPeers;
   /** The watches of a stand-alone gateway hear of a revision that changes nothing for them only if they ask. It never rejects. */
   readonly catchUp?: (question: ObserverQuestion) => Promise<void> | undefined;
   /** A member has this. It lets limits count all tokens of a user together, and lists find a token's roles. */
@@ -38,23 +38,25 @@ const SILENT_CHANCES = 2;
 export class Callers {
   readonly #context: StoreContext;
   readonly #table: Observers;
-  readonly #observerSurvey;
-  readonly #callSurvey;
+  readonly #observerQuery;
+  readonly #callQuery;
   readonly #options: ServerOptions;
   /** Waiting requests count against both, so that neither one service nor one user can take all slots. */
   readonly #heldByService: Limiter;
   readonly #heldByAsker = new Limiter({ capacity: LIMITS.observerWaits.capacity });
 
-  constructor(context: StoreContext, table: Observers, surveys: Surveys, options: ServerOptions) {
+  constructor(context: StoreContext, table: Observers, peerQueries: PeerQueries, options: ServerOptions) {
     this.#context = context;
     this.#table = table;
     this.#options = options;
-    this.#observerSurvey = surveys.add({
+    this.#observerQuery = peerQueries.add({
       name: 'observers',
       questionsMax: 32,
       report: this.#report.bind(this),
     });
-    this.#callSurvey = surveys.addSingle('calls', (question: CallsQuestion) => reportCalls(table, question));
+    this.#callQuery = peerQueries.addSingle('calls', (question: CallsQuestion) =>
+      reportCalls(table, question),
+    );
     this.#heldByService = new Limiter(LIMITS.observerWaits, context.clock);
   }
 
@@ -93,7 +95,7 @@ export class Callers {
     // Only the first check has to wait for the member to catch up.
     for (const service of rest)
       ({ header } = await checkAccess(context.api, { ns, service, serializable: true }, call));
-    const answers = await this.#callSurvey.ask({ ns, services }, identify(call));
+    const answers = await this.#callQuery.ask({ ns, services }, identify(call));
     const reports = [await context.inSlices(call, reportCalls(this.#table, { ns, services }))];
     for (const { report } of answers ?? []) if (report) reports.push(report);
     const named = () =>
@@ -166,7 +168,7 @@ export class Callers {
   }
 
   async #collect(question: ObserverQuestion, clientId: ClientId) {
-    const others = await this.#observerSurvey.ask(question, clientId);
+    const others = await this.#observerQuery.ask(question, clientId);
     const { scheduler } = this.#context;
     await scheduler.yield(clientId);
     const reports = await scheduler.run(this.#report([question]), clientId);

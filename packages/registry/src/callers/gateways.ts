@@ -6,7 +6,7 @@ import { campaign } from '../election/election.ts';
 import { Session } from '../election/session.ts';
 import { REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
-import type { AskOthers, ServerAnswer } from '../store/surveys.ts';
+import type { QueryPeers, ServerAnswer } from '../store/peer-queries.ts';
 import type { ObserverQuestion } from './observers.ts';
 
 /** The gateways stand in this election. Whoever may read their keys may ask them, so the prefix is that of secrets. */
@@ -62,7 +62,7 @@ export class Gateways {
   };
 
   /** Asks the other gateways. A gateway asks Muster's members too. */
-  readonly ask: AskOthers = async (question) => {
+  readonly ask: QueryPeers = async (question) => {
     const { api } = this.#session.context;
     await this.#enter();
     // A member that is cut off still knows the gateways, and must not hold up a drain.

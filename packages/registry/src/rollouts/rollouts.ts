@@ -18,7 +18,7 @@ import type { RulesDocument, ServiceId } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 import { type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.ts';
 import { decodeInstance, serviceSpan } from '../store/instances.ts';
-import { identify, type Surveys } from '../store/surveys.ts';
+import { identify, type PeerQueries } from '../store/peer-queries.ts';
 import type { TrafficTable } from '../traffic/traffic-table.ts';
 import { Analysis, decide, type Findings } from './analysis.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
@@ -40,19 +40,23 @@ type RolloutHost = {
   readonly table: RoutingTable;
   readonly rules: RulesStore;
   readonly traffic: TrafficTable;
-  readonly surveys: Surveys;
+  readonly peerQueries: PeerQueries;
 };
 
 export class Rollouts {
   readonly #host: RolloutHost;
-  readonly #survey;
+  readonly #query;
   /** By `<ns>/<service>`. */
   #analyses = new Map<string, { readonly changedAt: string; readonly analysis: Analysis }>();
   #isDriving = false;
 
   constructor(host: RolloutHost) {
     this.#host = host;
-    this.#survey = host.surveys.add({ name: 'rollouts', questionsMax: 8, report: this.#report.bind(this) });
+    this.#query = host.peerQueries.add({
+      name: 'rollouts',
+      questionsMax: 8,
+      report: this.#report.bind(this),
+    });
     host.traffic.onReport = (ns, caller, rows) => this.#take(ns, caller, rows);
   }
 
@@ -194,7 +198,7 @@ export class Rollouts {
 
   async #decide({ ns, service }: ServiceId, rollout: Rollout, call: CallOptions) {
     const step = { ns, service, changedAt: rollout.changedAt };
-    const answers = (await this.#survey.ask(step, identify(call))) ?? [];
+    const answers = (await this.#query.ask(step, identify(call))) ?? [];
     const findings = [this.#find(step), ...answers.map(({ report }) => report)].filter((one) => one != null);
     return decide(rollout, findings, this.#host.context.clock.wallMs() - Date.parse(rollout.changedAt));
   }

@@ -3,8 +3,8 @@ import { type Steps, sortInSteps } from '@muster/base';
 import type { Traffic, TrafficBy, TrafficRow } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
+import { describeUnknown, identify, type PeerQueries } from '../store/peer-queries.ts';
 import { ReadAccess } from '../store/read-access.ts';
-import { describeUnknown, identify, type Surveys } from '../store/surveys.ts';
 import { Counters } from './counters.ts';
 import {
   compareRows,
@@ -30,12 +30,12 @@ export type TrafficQuery = {
 export class TrafficReader {
   readonly #context: StoreContext;
   readonly #table: TrafficTable;
-  readonly #survey;
+  readonly #query;
 
-  constructor(context: StoreContext, table: TrafficTable, surveys: Surveys) {
+  constructor(context: StoreContext, table: TrafficTable, peerQueries: PeerQueries) {
     this.#context = context;
     this.#table = table;
-    this.#survey = surveys.addSingle('traffic', (question: TrafficQuestion) => table.read(question));
+    this.#query = peerQueries.addSingle('traffic', (question: TrafficQuestion) => table.read(question));
   }
 
   /** See `Registry.readTraffic`. */
@@ -45,7 +45,7 @@ export class TrafficReader {
     const toMs = context.clock.wallMs();
     const fromMs = Math.floor((toMs - Math.min(windowMs, WINDOW_MS)) / SLOT_MS) * SLOT_MS;
     const question = { ...query, fromMs, points };
-    const answers = await this.#survey.ask(question, identify(call));
+    const answers = await this.#query.ask(question, identify(call));
     const own = await context.inSlices(call, this.#table.read(question));
     const parts = [own, ...(answers ?? []).map(({ report = [] }) => report)].flat();
     const findCaller = ({ label }: PartialRow) =>

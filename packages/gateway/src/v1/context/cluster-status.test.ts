@@ -34,7 +34,7 @@ function serverOf(
 }
 
 const asking = (...others: ReturnType<typeof serverOf>[]): Partial<V1Deps> => ({
-  askOthers: (question) =>
+  queryPeers: (question) =>
     Promise.all(
       others.map(async ({ v1 }) => ({ server: 'member ', answer: await v1.answerMember(question) })),
     ),
@@ -69,11 +69,11 @@ test('without a leader in the newest term there is no lag, and without a quorum 
 test('any number of clients cause one sample a second', async () => {
   const clock = new ManualClock();
   let samples = 0;
-  const askOthers = async () => {
+  const queryPeers = async () => {
     samples++;
     return [];
   };
-  const { ask } = serverOf(1n, {}, { askOthers }, clock);
+  const { ask } = serverOf(1n, {}, { queryPeers }, clock);
   await Promise.all([ask(PATH), ask(PATH), ask(PATH)]);
   clock.advance(999);
   assert.deepEqual([(await json<ClusterStatus>(ask(PATH))).ageMs, samples], [999, 1]);

@@ -13,7 +13,7 @@ import { getRevision, type V1Context, type V1Deps } from './context.ts';
 
 type Report = { readonly status: StatusResource; readonly metrics?: MemberMetrics | undefined };
 type Sample = { readonly atMs: number; readonly reports: readonly Report[]; readonly readMs: number | null };
-type Sources = Pick<V1Deps, 'askOthers' | 'ownMetrics' | 'inspect'>;
+type Sources = Pick<V1Deps, 'queryPeers' | 'ownMetrics' | 'inspect'>;
 
 /** The time for the members to answer, and again for the timed read. */
 const TIMEOUT_MS = 1000;
@@ -116,7 +116,7 @@ export class StatusSampler {
   }
 
   async #others(): Promise<Report[]> {
-    const answers = (await this.#sources.askOthers?.(QUESTION)) ?? [];
+    const answers = (await this.#sources.queryPeers?.(QUESTION)) ?? [];
     return answers.flatMap(({ answer }) => (answer ? [JSON.parse(utf8Text(answer)) as Report] : []));
   }
 

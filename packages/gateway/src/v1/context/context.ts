@@ -2,7 +2,7 @@ import { getClientAddress, LIMITS, Limiter, type Release } from '@muster/admissi
 import { formatEpoch, KvError, type MemberMetrics, permitted } from '@muster/contract';
 import { StoreContext, type StoreOptions } from '@muster/etcd';
 import type { Caller, CallOptions, ResponseHeader, StatusResult, WithHeader } from '@muster/kv';
-import type { AskOthers, Registry } from '@muster/registry';
+import type { QueryPeers, Registry } from '@muster/registry';
 import type { Identities } from '../../identity/identities.ts';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
 import type { RatePolicy } from '../../rate/rate-policy.ts';
@@ -16,7 +16,7 @@ export type V1Deps = StoreOptions & {
   /** Resolves with the user of a token that the store checks itself, or with `undefined` if there are no users. */
   readonly identify?: (call: CallOptions) => Promise<string | undefined>;
   /** Asks the other members. A standalone gateway has `inspect` instead. */
-  readonly askOthers?: AskOthers;
+  readonly queryPeers?: QueryPeers;
   /** Counts the renewals on sockets, which pass no middleware. */
   readonly rate?: Pick<RatePolicy, 'take'> | undefined;
   /** Reports whether a member is up. If it returns `undefined`, `probe` decides. */
@@ -25,7 +25,7 @@ export type V1Deps = StoreOptions & {
   readonly probe?: (clientUrl: string) => Promise<boolean | undefined>;
   /** Reads this member's own metrics. */
   readonly ownMetrics?: () => Promise<MemberMetrics>;
-  /** Asks the member at these URLs, or rejects. A standalone gateway has this instead of `askOthers` and `ownMetrics`. */
+  /** Asks the member at these URLs, or rejects. A standalone gateway has this instead of `queryPeers` and `ownMetrics`. */
   readonly inspect?: (
     clientUrls: readonly string[],
     call: CallOptions,

@@ -7,7 +7,7 @@ import { serveV1 } from '../../../../gateway/test/v1-harness.ts';
 import { connect } from '../connect.ts';
 
 test("an owner's check says why it fails, until it passes again", async (t) => {
-  const server = await serveV1({ deps: { askOthers: async () => [] } });
+  const server = await serveV1({ deps: { queryPeers: async () => [] } });
   const muster = connect({ endpoints: `127.0.0.1:${server.port}`, logger: { info() {}, warn() {} } });
   t.after(() => muster.close().then(server.stop));
   let isSick = true;

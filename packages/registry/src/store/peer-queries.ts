@@ -8,9 +8,9 @@ import type { CallOptions } from '@muster/kv';
 export type ServerAnswer = { readonly server: string; readonly answer: Uint8Array | undefined };
 
 /** Asks all other servers, which it names like `member m1`. It resolves with `undefined` if it cannot know them. */
-export type AskOthers = (question: Uint8Array) => Promise<readonly ServerAnswer[] | undefined>;
+export type QueryPeers = (question: Uint8Array) => Promise<readonly ServerAnswer[] | undefined>;
 
-type SurveyKind<Question, Report> = {
+type PeerQueryKind<Question, Report> = {
   /** A message has its questions under this name, so that later versions can add other kinds. */
   readonly name: string;
   /** Bounds one message, so that its answer comes before the member who asks gives up. */
@@ -37,19 +37,23 @@ const ANSWERING_MAX = 16;
  * Asks and answers one kind of question, so that a map of calls never delays a drain. It keeps one message in flight. Questions
  * that arrive meanwhile wait for the next ones, and their clients are served round-robin.
  */
-export class Survey<Question, Report> {
-  readonly #kind: SurveyKind<Question, Report>;
+export class PeerQuery<Question, Report> {
+  readonly #kind: PeerQueryKind<Question, Report>;
   readonly #scheduler: Scheduler;
-  readonly #askOthers: AskOthers | undefined;
+  readonly #queryPeers: QueryPeers | undefined;
   readonly #waiting = new FairQueue<PendingQuestion<Question, Report>>();
   readonly #members = { connection: {} };
   #isSending = false;
   #answering = 0;
 
-  constructor(kind: SurveyKind<Question, Report>, scheduler: Scheduler, askOthers: AskOthers | undefined) {
+  constructor(
+    kind: PeerQueryKind<Question, Report>,
+    scheduler: Scheduler,
+    queryPeers: QueryPeers | undefined,
+  ) {
     this.#kind = kind;
     this.#scheduler = scheduler;
-    this.#askOthers = askOthers;
+    this.#queryPeers = queryPeers;
   }
 
   /**
@@ -57,15 +61,15 @@ export class Survey<Question, Report> {
    * the open requests bound what waits.
    */
   ask(question: Question, client: ClientId): Promise<MemberReports<Report>> | undefined {
-    const askOthers = this.#askOthers;
-    if (askOthers === undefined) return undefined;
+    const queryPeers = this.#queryPeers;
+    if (queryPeers === undefined) return undefined;
     for (const { reject } of this.#waiting.sweep((one) => one.client.aborted === true))
       reject(new KvError('CANCELED'));
     return new Promise((resolve, reject) => {
       this.#waiting.push(client, { question, client, resolve, reject });
       if (this.#isSending) return;
       this.#isSending = true;
-      queueMicrotask(() => void this.#sendAll(askOthers));
+      queueMicrotask(() => void this.#sendAll(queryPeers));
     });
   }
 
@@ -82,13 +86,13 @@ export class Survey<Question, Report> {
     }
   }
 
-  async #sendAll(askOthers: AskOthers): Promise<void> {
+  async #sendAll(queryPeers: QueryPeers): Promise<void> {
     while (this.#waiting.size > 0) {
       const length = Math.min(this.#waiting.size, this.#kind.questionsMax);
       const batch = Array.from({ length }, () => this.#waiting.shift() as PendingQuestion<Question, Report>);
       try {
         const message = { [this.#kind.name]: batch.map(({ question }) => question) };
-        const answers = await askOthers(utf8(JSON.stringify(message)));
+        const answers = await queryPeers(utf8(JSON.stringify(message)));
         const reports = answers?.map(({ answer }) => answer && (JSON.parse(utf8Text(answer)) as Report[]));
         for (const [at, { resolve }] of batch.entries())
           resolve(answers?.map(({ server }, i) => ({ server, report: reports?.[i]?.[at] })));
@@ -101,20 +105,20 @@ export class Survey<Question, Report> {
 }
 
 /** The kinds of questions that a server asks and answers. */
-export class Surveys {
+export class PeerQueries {
   readonly #scheduler: Scheduler;
-  readonly #askOthers: AskOthers | undefined;
-  readonly #all: Pick<Survey<never, unknown>, 'answer'>[] = [];
+  readonly #queryPeers: QueryPeers | undefined;
+  readonly #all: Pick<PeerQuery<never, unknown>, 'answer'>[] = [];
 
-  constructor(scheduler: Scheduler, askOthers: AskOthers | undefined) {
+  constructor(scheduler: Scheduler, queryPeers: QueryPeers | undefined) {
     this.#scheduler = scheduler;
-    this.#askOthers = askOthers;
+    this.#queryPeers = queryPeers;
   }
 
-  add<Question, Report>(kind: SurveyKind<Question, Report>): Pick<Survey<Question, Report>, 'ask'> {
-    const survey = new Survey(kind, this.#scheduler, this.#askOthers);
-    this.#all.push(survey);
-    return survey;
+  add<Question, Report>(kind: PeerQueryKind<Question, Report>): Pick<PeerQuery<Question, Report>, 'ask'> {
+    const query = new PeerQuery(kind, this.#scheduler, this.#queryPeers);
+    this.#all.push(query);
+    return query;
   }
 
   /** Adds a kind whose reports are long, so that each message has one question. */
@@ -128,7 +132,7 @@ export class Surveys {
   /** See `Registry.answerMember`. */
   async answer(question: Uint8Array): Promise<Uint8Array | undefined> {
     const message = JSON.parse(utf8Text(question));
-    const answers = await Promise.all(this.#all.map((survey) => survey.answer(message)));
+    const answers = await Promise.all(this.#all.map((query) => query.answer(message)));
     return answers.find((answer) => answer !== undefined);
   }
 }

@@ -2,20 +2,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getScheduler } from '@muster/admission';
 import { ManualClock, utf8Text } from '@muster/base';
-import { type AskOthers, Survey } from './surveys.ts';
+import { PeerQuery, type QueryPeers } from './peer-queries.ts';
 
 const about = (service: string) => ({ ns: 'default', service, revision: 1, named: false });
 
-const createSurvey = (askOthers: AskOthers) =>
-  new Survey(
+const createPeerQuery = (queryPeers: QueryPeers) =>
+  new PeerQuery(
     { name: 'observers', questionsMax: 32, report: () => assert.fail() },
     getScheduler(new ManualClock()),
-    askOthers,
+    queryPeers,
   );
 
 function recorded() {
   const messages: string[] = [];
-  const others = createSurvey(async (question) => {
+  const others = createPeerQuery(async (question) => {
     messages.push(utf8Text(question));
     return [];
   });
@@ -31,7 +31,7 @@ test("a flood of questions does not delay another client's drain", async () => {
 });
 
 test('questions whose clients have left do not pile up behind a silent member', async () => {
-  const others = createSurvey(() => new Promise(() => {}));
+  const others = createPeerQuery(() => new Promise(() => {}));
   void others.ask(about('first'), { connection: {} });
   await new Promise(setImmediate);
   let kept = 0;
