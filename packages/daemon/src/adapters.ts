@@ -128,14 +128,14 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
     const { 'health-check-networks': networks, 'health-check-user': credentials } = values;
     const needsAddresses = values['listen-dns'].length + values['listen-xds-urls'].length > 0;
     if (!needsAddresses && values['listen-consul-urls'].length === 0) return undefined;
-    const { Reach } = await import('@muster/registry/reach');
+    const { AdapterFallbacks } = await import('@muster/registry/fallbacks');
     const warn = throttleWarnings(log, clock, NETWORK_WARNINGS.lines, NETWORK_WARNINGS.periodMs);
     const isAllowed = networks.length > 0 ? parseNetworks(networks.join()) : () => true;
     const { probe, resolve } = (await import('./network.ts')).networkWithin(isAllowed, warn);
     const options = { probe, resolve: needsAddresses ? resolve : undefined, credentials };
-    const reach = new Reach(registry.context, registry, options);
-    registry.cache.supplyWith(reach);
-    return { addresses: networks, close: async () => reach.close() };
+    const fallbacks = new AdapterFallbacks(registry.context, registry, options);
+    registry.cache.useOverlays(fallbacks);
+    return { addresses: networks, close: async () => fallbacks.close() };
   },
 
   DNS: async ({ 'listen-dns': addresses, 'dns-user': user }, host) => {

@@ -2,7 +2,7 @@
 import { isIP, type LookupFunction } from 'node:net';
 import type { Log } from '@muster/base';
 import { hostAndPort, isWildcard } from '@muster/contract';
-import type { Network } from '@muster/registry/reach';
+import type { Network } from '@muster/registry/fallbacks';
 import { sharedLookup } from '@muster/sdk/lookup';
 import { createTcpProbe } from '@muster/sdk/tcp-probe';
 import { NO_SUCH_NAME, resolve } from './probe.ts';

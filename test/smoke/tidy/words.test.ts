@@ -16,6 +16,7 @@ const RULES: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/\bstrangers?\b/gi, 'say "unknown client"'],
   [/\bshort way\b/gi, 'say "fast path"'],
   [/\bupkeep\b/gi, 'say "maintenance"'],
+  [/\bsupplement(s|ed)?\b/gi, 'say "overlay"'],
   [/\b(surveys|ask others)\b/gi, 'say "peer queries"'],
   [/\b(witness(es)?|testimony|accus(e[sdr]?|ing))\b/gi, 'say "sample" or "evidence"'],
   [/#look\(/g, 'name what the method does, such as "evaluate"'],

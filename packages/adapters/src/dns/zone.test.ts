@@ -4,7 +4,7 @@ import { LIMITS } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
 import { servicesPrefix } from '@muster/contract';
 import { type Credentials, instanceKey, Registry } from '@muster/registry';
-import { type Network, Reach } from '@muster/registry/reach';
+import { AdapterFallbacks, type Network } from '@muster/registry/fallbacks';
 import {
   type Answer,
   type DecodedPacket,
@@ -90,15 +90,17 @@ async function setup(user?: Credentials) {
     assert.deepEqual(got, table);
   };
   /** All expired instances run, and all host names have these addresses. */
-  const reach = (addresses: readonly string[]) => {
+  const addFallbacks = (addresses: readonly string[]) => {
     const probe: Network['probe'] = (_, done) => {
       const timer = cluster.clock.schedule(1, () => done('accepted'));
       return () => cluster.clock.cancel(timer);
     };
-    registry.cache.supplyWith(new Reach(context, registry, { probe, resolve: async () => addresses }));
+    registry.cache.useOverlays(
+      new AdapterFallbacks(context, registry, { probe, resolve: async () => addresses }),
+    );
     return cluster.run(200);
   };
-  return { reach, cluster, member, registry, zone, warnings, put, start, send, ask, expect };
+  return { addFallbacks, cluster, member, registry, zone, warnings, put, start, send, ask, expect };
 }
 
 const many = (count: number) => Array.from({ length: count }, (_, i) => `10.0.${i >> 8}.${i & 255}:8080`);
@@ -287,8 +289,8 @@ test('an odd instance spoils nothing, and a service of host names is an alias', 
 });
 
 test('host names that the server has resolved give addresses, which share the weight', async () => {
-  const { reach, put, expect } = await setup();
-  await reach(['10.0.0.5', 'fd00::5']);
+  const { addFallbacks, put, expect } = await setup();
+  await addFallbacks(['10.0.0.5', 'fd00::5']);
   await put('db', { url: 'tcp://db.test:5432', weight: 2 }, '10.0.0.6:5432');
   const v6 = 'fd000000000000000000000000000005-5432.addr.muster';
   await expect({
@@ -299,8 +301,8 @@ test('host names that the server has resolved give addresses, which share the we
 });
 
 test('a name falls back on expired, critical and draining instances in this order, also within a tag', async () => {
-  const { cluster, member, reach, put, expect } = await setup();
-  await reach([]);
+  const { cluster, member, addFallbacks, put, expect } = await setup();
+  await addFallbacks([]);
   const kinds = [{}, {}, { health: 'critical' }, { status: 'draining' }, { status: 'starting' }];
   const tags = kinds.map((_, i) => `t${i}`);
   await put(

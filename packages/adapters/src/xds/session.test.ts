@@ -9,7 +9,7 @@ import { Prng, utf8 } from '@muster/base';
 import { GrpcCode, type RouteRule, servicesPrefix } from '@muster/contract';
 import { type GrpcStatus, toGrpcStatus } from '@muster/etcd';
 import { type Credentials, instanceKey, Registry } from '@muster/registry';
-import { Reach } from '@muster/registry/reach';
+import { AdapterFallbacks } from '@muster/registry/fallbacks';
 import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import {
@@ -224,8 +224,11 @@ test('an empty list of names means none, and frees all that the stream held', as
 test('an assignment follows a host name, and falls back on a critical instance, or on a draining one in a deploy', async () => {
   const { registry, put, open } = await setup();
   let address = '10.0.0.5';
-  registry.cache.supplyWith(
-    new Reach(registry.context, registry, { probe: () => () => {}, resolve: async () => [address] }),
+  registry.cache.useOverlays(
+    new AdapterFallbacks(registry.context, registry, {
+      probe: () => () => {},
+      resolve: async () => [address],
+    }),
   );
   await put('orders', 'a', { url: 'grpc://db.test:1' });
   const client = open();

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { type Network, Reach } from '@muster/registry/reach';
+import { AdapterFallbacks, type Network } from '@muster/registry/fallbacks';
 import { until } from '../../../../test/support/until.ts';
 import { gatewayLimits } from '../../../gateway/src/index.ts';
 import type { StoreApi } from '../../../kv/test/store-api.ts';
@@ -36,9 +36,9 @@ test('an expired instance that runs stays in the lists, and the index rises when
     probed.resolve(done);
     return () => {};
   };
-  const reach = new Reach(registry.context, registry, { probe });
-  t.after(() => reach.close());
-  registry.cache.supplyWith(reach);
+  const fallbacks = new AdapterFallbacks(registry.context, registry, { probe });
+  t.after(() => fallbacks.close());
+  registry.cache.useOverlays(fallbacks);
   const { lease } = await registry.register(
     { ns: 'default', service: 'orders', id: 'a' },
     { url: 'http://10.0.0.1', ttl: 3600 },

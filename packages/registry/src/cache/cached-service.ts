@@ -8,8 +8,8 @@ import type { Snapshot } from '../catalog/snapshot.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { serviceSpan } from '../store/instances.ts';
 import type { Login } from '../store/login.ts';
+import type { Overlay, OverlayProvider, Sources } from './overlay.ts';
 import { RoutedSnapshots } from './routed-snapshots.ts';
-import type { Sources, Supplement, Supplier } from './supplement.ts';
 
 /** What is known of a service. The same object is returned for as long as all of this holds. */
 export type KnownService = {
@@ -83,8 +83,8 @@ export class CachedService {
   #refreshing: Promise<void> | undefined;
   #timer: Timer | undefined;
   #poll: Timer | undefined;
-  #supplement: Supplement | undefined;
-  /** How many changes the supplement and the rules have reported, and how many of them the state has. */
+  #overlay: Overlay | undefined;
+  /** How many changes the overlay and the rules have reported, and how many of them the state has. */
   #news = 0;
   #appliedNews = 0;
   #isClosed = false;
@@ -161,7 +161,7 @@ export class CachedService {
     if (this.listeners.size === 0 || this.#timer || this.#refreshing || this.#isClosed) return;
     const isCurrent = this.#known?.isCurrent === true;
     const { clock, prng } = this.#context;
-    if (isCurrent && !this.#isBehind) return this.#pollSupplement();
+    if (isCurrent && !this.#isBehind) return this.#pollOverlay();
     const pauseMs = isCurrent ? NOTIFY_MS : RETRY_MS * (1 + prng.float() / 2);
     const dueAtMs = Math.max(this.#checkedAtMs + pauseMs, this.#restUntilMs);
     this.#timer = clock.schedule(Math.max(0, dueAtMs - clock.nowMs()), () => {
@@ -170,9 +170,9 @@ export class CachedService {
     });
   }
 
-  /** See `ServiceCache.supplyWith`. */
-  supplyWith(supplier: Supplier): void {
-    this.#supplement = supplier.open(this.#name.ns, this.#name.service, this.#onNews);
+  /** See `ServiceCache.useOverlays`. */
+  useOverlays(overlays: OverlayProvider): void {
+    this.#overlay = overlays.open(this.#name.ns, this.#name.service, this.#onNews);
     if (this.#known) this.#onNews();
   }
 
@@ -187,7 +187,7 @@ export class CachedService {
   close(): void {
     this.#isClosed = true;
     for (const timer of [this.#timer, this.#poll]) if (timer) this.#context.clock.cancel(timer);
-    this.#supplement?.close();
+    this.#overlay?.close();
     this.#routed.close();
     this.unwatch();
   }
@@ -201,8 +201,8 @@ export class CachedService {
     return this.#watch === undefined || this.#reported > this.#revision || this.#news > this.#appliedNews;
   }
 
-  #pollSupplement(): void {
-    const refreshMs = this.#supplement?.refreshMs;
+  #pollOverlay(): void {
+    const refreshMs = this.#overlay?.refreshMs;
     if (refreshMs === undefined) return;
     this.#poll ??= this.#context.clock.schedule(refreshMs, () => {
       this.#poll = undefined;
@@ -236,7 +236,7 @@ export class CachedService {
       .then(async (reading) => {
         // A server that has just started must not send calls to a version that was rolled back.
         await this.#routed.table.loading;
-        this.#take(reading, await this.#supplement?.apply(reading.snapshot, reading.changedAt));
+        this.#take(reading, await this.#overlay?.apply(reading.snapshot, reading.changedAt));
       })
       .catch((error) => this.#fail(KvError.from(error)))
       .then(() => {
@@ -272,7 +272,7 @@ export class CachedService {
     }
   }
 
-  #take({ header, snapshot, changedAt, isCurrent, call }: Reading, supplemented: Snapshot | undefined): void {
+  #take({ header, snapshot, changedAt, isCurrent, call }: Reading, overlaid: Snapshot | undefined): void {
     const [known, epoch, revision] = [this.#known, formatEpoch(header), header.revision ?? 0];
     const isReplaced = known !== undefined && (epoch !== this.#epoch || revision < this.#revision);
     if (isReplaced) {
@@ -287,7 +287,7 @@ export class CachedService {
     if (isEmpty && !this.isEmpty && sinceReplacedMs < REPLACED_STORE_MS) return this.#confirm(false);
     const isSame = known?.registered.services.digest === snapshot.services.digest;
     const shown = this.#routed.apply(
-      supplemented ?? (isSame && this.#replacedAtMs === undefined ? known.registered : snapshot),
+      overlaid ?? (isSame && this.#replacedAtMs === undefined ? known.registered : snapshot),
     );
     const isShownSame = shown === known?.snapshot;
     if (isSame && isShownSame && this.#replacedAtMs === undefined) {
@@ -296,11 +296,11 @@ export class CachedService {
       return this.#confirm(isCurrent);
     }
     this.#replacedAtMs = undefined;
-    // The store does not know when a supplement or the rules have changed.
-    const isSupplemented = shown !== snapshot || known?.snapshot !== known?.registered;
+    // The store does not know when an overlay or the rules have changed.
+    const isOverlaid = shown !== snapshot || known?.snapshot !== known?.registered;
     this.#known = {
       snapshot: shown,
-      changedAt: isSupplemented ? revision : changedAt,
+      changedAt: isOverlaid ? revision : changedAt,
       registered: snapshot,
       isCurrent,
     };
@@ -321,7 +321,7 @@ export class CachedService {
     this.#confirm(false);
     // Hosts move and processes end during an outage too.
     const { registered } = this.#known;
-    const snapshot = this.#routed.apply((await this.#supplement?.apply(registered, 0)) ?? registered);
+    const snapshot = this.#routed.apply((await this.#overlay?.apply(registered, 0)) ?? registered);
     if (snapshot !== this.#known.snapshot) this.#known = { ...this.#known, snapshot };
   }
 

@@ -3,8 +3,8 @@ import { KvError } from '@muster/contract';
 import type { RegistryContext } from '../store/context.ts';
 import { type Credentials, identifyLogin, Login } from '../store/login.ts';
 import { CachedService, type KnownService, type Reader, type ServiceListener } from './cached-service.ts';
+import type { OverlayProvider, Sources } from './overlay.ts';
 import { type Readable, ReadableServices, WHOLE_NAMESPACE } from './readable-services.ts';
-import type { Sources, Supplier } from './supplement.ts';
 
 export type ServiceQuery = Reader & {
   /** Neither this nor `service` may contain a slash. */
@@ -53,7 +53,7 @@ export class ServiceCache {
   /** By namespace and login, for those who have been refused the whole namespace. */
   readonly #readable = new Map<string, ReadableServices>();
   #sweptAtMs = 0;
-  #supplier: Supplier | undefined;
+  #overlays: OverlayProvider | undefined;
 
   constructor(context: RegistryContext, sources: Sources, options: CacheOptions = {}) {
     this.#context = context;
@@ -144,15 +144,15 @@ export class ServiceCache {
   }
 
   /** From now on, snapshots also have the expired instances that still run, and the addresses of host names. */
-  supplyWith(supplier: Supplier): void {
-    this.#supplier = supplier;
-    for (const service of this.#services.values()) service.supplyWith(supplier);
+  useOverlays(overlays: OverlayProvider): void {
+    this.#overlays = overlays;
+    for (const service of this.#services.values()) service.useOverlays(overlays);
   }
 
   /** Call this for each new connection to a remote cluster, after `Catalog.reconnected`. */
   reconnected(): void {
     for (const service of this.#services.values()) service.unwatch();
-    this.#supplier?.reconnected();
+    this.#overlays?.reconnected();
   }
 
   /** Forgets everything, and ends all watches and timers. */
@@ -172,7 +172,7 @@ export class ServiceCache {
       const login = this.#findLogin(credentials);
       service = new CachedService(this.#context, this.#sources, login, ns, name, isCalled(query));
       this.#services.set(key, service);
-      if (this.#supplier) service.supplyWith(this.#supplier);
+      if (this.#overlays) service.useOverlays(this.#overlays);
     }
     service.usedAtMs = nowMs;
     return service;

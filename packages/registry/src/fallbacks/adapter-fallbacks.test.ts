@@ -8,7 +8,7 @@ import { remote } from '../../test/remote.ts';
 import type { KnownService } from '../cache/cached-service.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
 import { Registry } from '../registry.ts';
-import { type Network, Reach } from './reach.ts';
+import { AdapterFallbacks, type Network } from './adapter-fallbacks.ts';
 
 /** A trusted suspect has one mark after its id, and any other suspect has two. */
 const summarize = (snapshot: Snapshot): string =>
@@ -49,7 +49,7 @@ async function setup({ isRemote = false } = {}) {
     },
   };
   registry.routing.follow(new AbortController().signal);
-  registry.cache.supplyWith(new Reach(registry.context, registry, network));
+  registry.cache.useOverlays(new AdapterFallbacks(registry.context, registry, network));
   await cluster.run(500);
   const call = { internal: true };
   const toName = (path: string) => {

@@ -6,7 +6,7 @@ import { getScheduler } from '@muster/admission';
 import { type Steps, sleep, waitAtMost } from '@muster/base';
 import type { Instance, Probe } from '@muster/calls/retaining';
 import { hostAndPort } from '@muster/contract';
-import type { Sources, Supplement, Supplier } from '../cache/supplement.ts';
+import type { Overlay, OverlayProvider, Sources } from '../cache/overlay.ts';
 import { type ServiceState, Snapshot } from '../catalog/snapshot.ts';
 import { isSameList } from '../catalog/sorted-list.ts';
 import { Session } from '../election/session.ts';
@@ -36,8 +36,8 @@ const STEP_INSTANCES = 256;
 const SUSPECT_BYTES = 512;
 const NEEDS_NO_LOOKUP = /^(?:[\d.]+|localhost)$|:/;
 
-/** Works from its construction until `close`. Give it to `ServiceCache.supplyWith`. */
-export class Reach implements Supplier {
+/** Works from its construction until `close`. Give it to `ServiceCache.useOverlays`. */
+export class AdapterFallbacks implements OverlayProvider {
   readonly context: RegistryContext;
   readonly expired: ExpiredInstances;
   readonly hosts: HostNames | undefined;
@@ -56,8 +56,8 @@ export class Reach implements Supplier {
     void this.#follow(session);
   }
 
-  open(ns: string, service: string, onChange: () => void): Supplement {
-    return new ServiceReach(this, ns, service, onChange);
+  open(ns: string, service: string, onChange: () => void): Overlay {
+    return new FallbackOverlay(this, ns, service, onChange);
   }
 
   reconnected(): void {
@@ -90,8 +90,8 @@ type Parts = {
   readonly hosts: ReadonlyMap<string, readonly string[]>;
 };
 
-class ServiceReach implements Supplement {
-  readonly #reach: Reach;
+class FallbackOverlay implements Overlay {
+  readonly #fallbacks: AdapterFallbacks;
   readonly #ns: string;
   readonly #service: string;
   readonly #onChange: () => void;
@@ -100,10 +100,10 @@ class ServiceReach implements Supplement {
   #appliedAtMs = Number.NEGATIVE_INFINITY;
   #isAwaitingNames = false;
 
-  constructor(reach: Reach, ns: string, service: string, onChange: () => void) {
-    [this.#reach, this.#ns, this.#service, this.#onChange] = [reach, ns, service, onChange];
+  constructor(fallbacks: AdapterFallbacks, ns: string, service: string, onChange: () => void) {
+    [this.#fallbacks, this.#ns, this.#service, this.#onChange] = [fallbacks, ns, service, onChange];
     const key = `${ns}/${service}`;
-    reach.listeners.set(key, (reach.listeners.get(key) ?? new Set()).add(onChange));
+    fallbacks.listeners.set(key, (fallbacks.listeners.get(key) ?? new Set()).add(onChange));
   }
 
   get refreshMs(): number | undefined {
@@ -111,7 +111,7 @@ class ServiceReach implements Supplement {
   }
 
   async apply(registered: Snapshot, changedAt: number): Promise<Snapshot> {
-    const { context, expired } = this.#reach;
+    const { context, expired } = this.#fallbacks;
     const last = this.#last;
     const isChanged = last?.registered.services.digest !== registered.services.digest;
     if (isChanged) await this.#awaitExpiries(changedAt);
@@ -120,7 +120,7 @@ class ServiceReach implements Supplement {
     const scheduler = getScheduler(context.clock);
     const states = kept?.states ?? (await scheduler.run(addSuspects(registered.states, suspects)));
     // Only the adapters that read a single service need addresses.
-    if (!kept && this.#reach.hosts && this.#service !== '*')
+    if (!kept && this.#fallbacks.hosts && this.#service !== '*')
       this.#names = await scheduler.run(listHostNames(states));
     const hosts = await this.#resolve();
     if (kept && isSameList([...hosts.values()], [...kept.hosts.values()])) return kept.snapshot;
@@ -131,7 +131,7 @@ class ServiceReach implements Supplement {
   }
 
   close(): void {
-    const { listeners } = this.#reach;
+    const { listeners } = this.#fallbacks;
     const key = `${this.#ns}/${this.#service}`;
     listeners.get(key)?.delete(this.#onChange);
     if (listeners.get(key)?.size === 0) listeners.delete(key);
@@ -139,7 +139,7 @@ class ServiceReach implements Supplement {
 
   /** Otherwise a service whose instances have just expired would look empty for a moment. */
   async #awaitExpiries(revision: number): Promise<void> {
-    const { context, expired } = this.#reach;
+    const { context, expired } = this.#fallbacks;
     const untilMs = context.clock.nowMs() + PATIENCE_MS;
     for (let leftMs = PATIENCE_MS; leftMs > 0; leftMs = untilMs - context.clock.nowMs()) {
       const news = expired.awaitRevision(revision);
@@ -150,7 +150,7 @@ class ServiceReach implements Supplement {
 
   /** Waits for names that are new here, or were last looked up long ago. Other lookups are reported when they have ended. */
   async #resolve(): Promise<Map<string, readonly string[]>> {
-    const { context, hosts } = this.#reach;
+    const { context, hosts } = this.#fallbacks;
     if (!hosts) return new Map();
     const nowMs = context.clock.nowMs();
     const isStale = nowMs - this.#appliedAtMs > 2 * RESOLVE_MS;

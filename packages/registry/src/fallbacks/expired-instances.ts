@@ -29,7 +29,7 @@ import {
   socketAddress,
 } from '@muster/contract';
 import type { Event, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
-import type { Sources } from '../cache/supplement.ts';
+import type { Sources } from '../cache/overlay.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { isSameList } from '../catalog/sorted-list.ts';
 import type { Session } from '../election/session.ts';
