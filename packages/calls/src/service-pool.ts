@@ -129,7 +129,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     } else {
       call.prepareToWait();
       if (this.refresh(() => this.start(call))) return;
-      this.#options.meter?.record(undefined, 'absent', 0);
+      this.#options.meter?.record(undefined, 'connectionRefused', 0);
       const problem = this.#describeNoInstance(subset);
       const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
       void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
@@ -145,7 +145,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     const kept = new Set(lanes.map(instanceIdentity));
     const gone = before?.lanes.filter((instance) => !kept.has(instanceIdentity(instance))) ?? [];
     // An ordinary instance that has expired must not pass for alive because a lane's server has its port.
-    for (const instance of lanes) this.#source.reportAbsent?.(instance);
+    for (const instance of lanes) this.#source.reportConnectionRefused?.(instance);
     const removed = gone.map((instance) => ({ instance, reason: 'deregistered' as const }));
     this.#onChange({ added: [], changed: lanes.map((after) => ({ after })), removed });
   }
@@ -235,7 +235,7 @@ export class ServicePool extends Dispatcher implements Upstream {
         latencyMs ?? (nowMs ?? this.clock.nowMs()) - sinceMs,
       );
     if (target.ejectedUntilMs > ejectedUntilMs) this.#freshUntilMs = 0;
-    if (outcome === 'absent') this.#source.reportAbsent?.(target.instance);
+    if (outcome === 'connectionRefused') this.#source.reportConnectionRefused?.(target.instance);
   }
 
   getConnections(target: Target): Connections {

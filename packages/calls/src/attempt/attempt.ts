@@ -107,7 +107,7 @@ export class Attempt {
     // An instance can send headers and then hang.
     if (status === 101 || response.isLabelledStream) this.target.responded();
     this.#record(
-      this.#state === 'misdirected' ? 'absent' : status < 500 ? 'began' : 'failed',
+      this.#state === 'misdirected' ? 'connectionRefused' : status < 500 ? 'began' : 'failed',
       response.latencyMs,
       nowMs,
     );
@@ -196,7 +196,8 @@ export class Attempt {
       return this.#handOver('unread', error, reported);
     if (this.#state === 'overtaken' || (isAborted && !wasSent)) this.#record('unclear');
     else if (isAborted) this.#record(isTimeout ? 'failed' : 'aborted');
-    else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#record('absent');
+    else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED'))
+      this.#record('connectionRefused');
     else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code)) this.#record(wasSent ? 'failed' : 'unreachable');
     if (!isOwn && wasSent) this.target.isCutOff = true;
     if (!isOwn && this.#state !== 'overtaken') span?.attemptFailed(this.target.instance, reported);

@@ -22,9 +22,9 @@ const CASES: Record<string, [RawHeaders, number, number, Ending | `paused ${Endi
   'an unread body that is cut': [SIZED, 10, 60_000, 'paused cut', 'unclear'],
   'an unread body that is cancelled': [SIZED, 10, 60_000, 'paused cancelled', 'answered'],
   'a body that is cancelled at once': [SIZED, 10, 11, 'cancelled', 'answered'],
-  'a silent body that is given up': [{}, 10, 200, 'cancelled', 'abandoned'],
+  'a silent body that is given up': [{}, 10, 200, 'cancelled', 'bodyAborted'],
   'a quiet stream that is given up': [SSE, 10, 200, 'cancelled', 'answered'],
-  'a silent body of known length that is given up': [SIZED, 10, 200, 'cancelled', 'abandoned'],
+  'a silent body of known length that is given up': [SIZED, 10, 200, 'cancelled', 'bodyAborted'],
 };
 
 for (const [what, [headers, dataMs, endMs, how, expected]] of Object.entries(CASES)) {
@@ -38,5 +38,5 @@ for (const [what, [headers, dataMs, endMs, how, expected]] of Object.entries(CAS
 
 test('a quick redirect does not make an instance count as fast', () => {
   const outcomes = [200, 302, 304, 308, 404].map((status) => new ResponseProgress(status, {}, 0, 1).complete);
-  assert.deepEqual(outcomes, ['answered', 'redirected', 'answered', 'redirected', 'refused']);
+  assert.deepEqual(outcomes, ['answered', 'redirected', 'answered', 'redirected', 'clientError']);
 });

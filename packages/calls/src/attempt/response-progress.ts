@@ -59,13 +59,13 @@ export class ResponseProgress {
 
   get complete(): Outcome {
     if (this.status < 300 || this.status === 304) return 'answered';
-    return this.status < 400 ? 'redirected' : this.status === 429 ? 'throttled' : 'refused';
+    return this.status < 400 ? 'redirected' : this.status === 429 ? 'throttled' : 'clientError';
   }
 
   /** Works like `complete`, but knows that gRPC sends its failures with the status 200. */
   classifyGrpc(trailers: RawHeaders): Outcome {
     const status = readHeader(trailers, 'grpc-status') ?? this.#header('grpc-status') ?? '0';
-    return status === '0' ? this.complete : (GRPC_OUTCOMES[Number(status)] ?? 'refused');
+    return status === '0' ? this.complete : (GRPC_OUTCOMES[Number(status)] ?? 'clientError');
   }
 
   /** Whether a server of another service has refused the request unread. */
@@ -100,7 +100,7 @@ export class ResponseProgress {
     if (isStream && (ending !== 'cut' || nowMs - this.#beganMs >= STREAM_STABLE_MS)) return this.complete;
     if (ending === 'cancelled') {
       const wasWaiting = !isPaused && silentMs > Math.min(this.latencyMs, AT_ONCE_MS) + flowedMs;
-      return wasWaiting ? 'abandoned' : this.complete;
+      return wasWaiting ? 'bodyAborted' : this.complete;
     }
     if (isPaused) return 'unclear';
     return ending === 'cut' || silentMs > flowedMs ? 'broken' : 'unclear';

@@ -13,7 +13,7 @@ const COUNTS: Partial<Record<Outcome, { calls: number; errors: number; hasLatenc
   aborted: { calls: 1, errors: 0, hasLatency: true },
   failed: { calls: 1, errors: 1, hasLatency: true },
   unreachable: { calls: 1, errors: 1, hasLatency: false },
-  absent: { calls: 1, errors: 1, hasLatency: false },
+  connectionRefused: { calls: 1, errors: 1, hasLatency: false },
   broken: { calls: 0, errors: 1, hasLatency: false },
 };
 

@@ -177,7 +177,7 @@ test('an instance that turns to quick refusals does not attract calls', () => {
   for (const target of [refusing, findTarget(view, 'i-1')]) hear(target, 'answered', 50);
   for (let i = 0; i < 2_000; i++) {
     const target = choose(view);
-    if (target === refusing) hear(target, 'refused', 1);
+    if (target === refusing) hear(target, 'clientError', 1);
     else hear(target, 'answered', 50);
   }
   assert.ok((spread(view)['i-0'] ?? 0) < 1_100);
@@ -418,7 +418,7 @@ test('the first instance to recover from a common outage does not get all calls'
 test('errors that all instances have alike leave the calls spread', () => {
   for (const [outcome, chance] of [
     ['failed', 0.1],
-    ['refused', 0.5],
+    ['clientError', 0.5],
     ['throttled', 0.3],
   ] as const) {
     const view = many(5);

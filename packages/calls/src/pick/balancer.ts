@@ -220,7 +220,7 @@ export class Balancer {
     }
     if (!target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) return;
     this.#logChange(target);
-    if (!target.isRemote || (outcome !== 'absent' && outcome !== 'unreachable')) return;
+    if (!target.isRemote || (outcome !== 'connectionRefused' && outcome !== 'unreachable')) return;
     // The instances behind one edge proxy are out of reach together.
     for (const other of this.#remote)
       if (

@@ -42,7 +42,7 @@ export type Outcome =
   /** The same with a redirect. */
   | 'redirected'
   /** The same with a status from 400 to 499. */
-  | 'refused'
+  | 'clientError'
   /** The same with the status 429, by which an instance asks for fewer requests. */
   | 'throttled'
   /** The instance cut or stalled a response that had begun, or its body could not be decompressed. */
@@ -54,22 +54,22 @@ export type Outcome =
   /** No connection could be made. */
   | 'unreachable'
   /** The instance's port is closed, or a server of another service has it. */
-  | 'absent'
+  | 'connectionRefused'
   /** The application aborted the request while it was waiting for the instance. */
   | 'aborted'
   /** The same while it was waiting for the rest of a response. */
-  | 'abandoned';
+  | 'bodyAborted';
 
 /** What an outcome adds to the error rate. The others say nothing about it. */
 const ERRORS: Partial<Record<Outcome, number>> = {
   answered: 0,
   redirected: 0,
-  refused: CLIENT_ERROR_WEIGHT,
+  clientError: CLIENT_ERROR_WEIGHT,
   throttled: 1,
   broken: 1,
   failed: 1,
   unreachable: 1,
-  absent: 1,
+  connectionRefused: 1,
 };
 
 let targetsMade = 0;
@@ -238,7 +238,7 @@ export class Target {
         this.#measure(latencyMs, nowMs);
         return this.#recover(sinceMs, nowMs);
       case 'redirected':
-      case 'refused':
+      case 'clientError':
       case 'throttled':
         this.#measureNoFaster(latencyMs, nowMs);
         return this.#recover(sinceMs, nowMs);
@@ -246,7 +246,7 @@ export class Target {
         this.#measureNoFaster(latencyMs, nowMs);
         return false;
       case 'aborted':
-      case 'abandoned':
+      case 'bodyAborted':
         if (this.#isTimeout(nowMs - sinceMs, nowMs))
           return this.record(outcome === 'aborted' ? 'failed' : 'broken', sinceMs, nowMs, latencyMs);
         // An aborted request gives a lower bound for the latency.
@@ -257,9 +257,12 @@ export class Target {
       case 'failed':
         return this.#ejectIfFailing(++this.#failures, 'failures', nowMs);
       case 'unreachable':
-      case 'absent':
+      case 'connectionRefused':
         this.#failures++;
-        return this.#eject(outcome === 'absent' ? 'it was not at its address' : 'no connection', nowMs);
+        return this.#eject(
+          outcome === 'connectionRefused' ? 'it was not at its address' : 'no connection',
+          nowMs,
+        );
     }
   }
 

@@ -102,7 +102,7 @@ test('an empty target gives its share to the others, and an empty route to all i
 
 test('a dead canary gets no calls until its ejection ends', () => {
   const { pool, time, reach, findTarget } = createPool('123', split(50));
-  pool.record(findTarget('2'), 'absent', 1);
+  pool.record(findTarget('2'), 'connectionRefused', 1);
   assert.equal(reach(), '1');
   time.nowMs += 60_000;
   assert.equal(reach(), '12');
@@ -141,7 +141,7 @@ test('only requests in a lane reach its instance, even if all others are dead or
   assert.equal(reach(IN_LANE), 'a');
   assert.equal(reach(withHeaders({ baggage: 'muster-lane=bob' })), '1');
   const ordinary = findTarget('1');
-  pool.record(ordinary, 'absent', 1);
+  pool.record(ordinary, 'connectionRefused', 1);
   assert.equal(reach(), '1');
   assert.equal(pool.choose({ not: [ordinary] }), undefined);
   source.apply({ removed: [{ instance: ordinary.instance, reason: 'deregistered' }] });
@@ -154,7 +154,7 @@ test('a lane keeps its requests while its instance waits at a breakpoint, fails,
   for (let i = 0; i < 3; i++) copy.requestStarted(time.nowMs);
   time.nowMs += 500;
   assert.equal(reach(IN_LANE), 'a');
-  for (const outcome of ['failed', 'absent'] as const) {
+  for (const outcome of ['failed', 'connectionRefused'] as const) {
     for (let i = 0; i < 5; i++) pool.record(copy, outcome, 1);
     assert.equal(reach(IN_LANE), 'a');
   }

@@ -85,7 +85,7 @@ export class RetainingSource implements Source {
   }
 
   /** Records that the instance's process has ended, so that whatever accepts connections at its URL is not retained. */
-  reportAbsent(instance: Instance): void {
+  reportConnectionRefused(instance: Instance): void {
     this.#vacate(instance);
     this.#publish();
   }

@@ -24,6 +24,6 @@ export type Source = {
   readonly all: readonly Instance[];
   on(event: 'change', listener: (change: Change) => void): Off;
   /** Hears that the instance's port is closed, or that another server has it. */
-  reportAbsent?(instance: Instance): void;
+  reportConnectionRefused?(instance: Instance): void;
   close(): Promise<void>;
 };

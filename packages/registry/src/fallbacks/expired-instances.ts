@@ -276,7 +276,7 @@ export class ExpiredInstances {
     const others = read?.snapshot.at(new Set([socketAddress(url) ?? ''])).entries ?? [];
     const suspect = others.length > 0 && retaining.suspects.find((one) => one.url === url);
     if (suspect && others.some(({ value }) => !value.cluster && isSuccessor(value, suspect)))
-      retaining.reportAbsent(suspect);
+      retaining.reportConnectionRefused(suspect);
     else dropAt(followed, this.#routing.listLaneInstances(ns), url);
   }
 
@@ -322,5 +322,5 @@ function dropAt({ retaining }: Followed, inLanes: readonly Instance[], url?: str
   const taken = new Set(inLanes.flatMap((one) => socketAddress(one.url ?? '') ?? []));
   for (const suspect of [...retaining.suspects])
     if (suspect.url === (url ?? suspect.url) && taken.has(socketAddress(suspect.url ?? '') ?? ''))
-      retaining.reportAbsent(suspect);
+      retaining.reportConnectionRefused(suspect);
 }

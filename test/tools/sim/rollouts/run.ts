@@ -149,7 +149,7 @@ class Simulation {
     const finish = () => {
       target.requestEnded(sinceMs, !refuses);
       if (refuses) {
-        record('absent');
+        record('connectionRefused');
         return this.#attempt(caller, subset, [...tried, target]);
       }
       target.responded();

@@ -41,7 +41,7 @@ export function watchAddressReuse(source: RetainingSource, restClient: RestClien
             (other) => isSuccessor(other, suspect) || hasOutlived(other, suspect, atMs - sharedSinceMs),
           )
         )
-          source.reportAbsent(suspect);
+          source.reportConnectionRefused(suspect);
         asked.set(url, { atMs, sharedSinceMs: others.length > 0 ? sharedSinceMs : undefined });
       }
     }
