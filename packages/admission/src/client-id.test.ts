@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clientAddress, getClientAddress, identifyClient, inLane } from './client-id.ts';
+import { clientAddress, getClientAddress, identifyClient, inClass } from './client-id.ts';
 import { FairQueue } from './fair-queue.ts';
 import { MemoryBudget } from './memory-budget.ts';
 
@@ -45,9 +45,9 @@ test('the addresses of one IPv6 host are one client in the memory budget', () =>
   assert.deepEqual([...evicted], ['flood']);
 });
 
-test("work in a lane does not wait for the rest of its address's work", () => {
+test("work in a class does not wait for the rest of its address's work", () => {
   const queue = new FairQueue<string>();
   for (let i = 0; i < 100; i++) queue.push(from('10.0.0.1'), 'request');
-  queue.push(inLane(from('10.0.0.1'), 'health'), 'health check');
+  queue.push(inClass(from('10.0.0.1'), 'health'), 'health check');
   assert.deepEqual([queue.shift(), queue.shift()], ['request', 'health check']);
 });

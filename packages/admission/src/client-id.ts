@@ -8,12 +8,12 @@ export type ClientId = {
   readonly connection: unknown;
   /** True once the client has gone or has been evicted from the memory budget. */
   readonly aborted?: boolean;
-  /** A fair queue treats each lane of an address as a client of its own, so work in one does not wait for another. */
-  readonly lane?: Lane | undefined;
+  /** A fair queue treats each class of an address as a client of its own, so work of one class does not wait for another class. */
+  readonly workClass?: WorkClass | undefined;
 };
 
 /** The kinds of a client's work that must not wait for its ordinary requests, or must not delay them. */
-type Lane = 'accept' | 'handshake' | 'bulk' | 'reset' | 'close' | 'health' | 'known-user';
+type WorkClass = 'accept' | 'handshake' | 'bulk' | 'reset' | 'close' | 'health' | 'known-user';
 
 /** Returns an IPv4 address as it is, and the /64 network of an IPv6 address, since one host can use all of that. */
 export function clientAddress(ip = ''): string {
@@ -40,9 +40,9 @@ export function identifyClient(
   return client;
 }
 
-/** Returns the same client in another lane. */
-export function inLane({ address, connection }: ClientId, lane: Lane | undefined): ClientId {
-  return { address, connection, lane };
+/** Returns the same client in another class. */
+export function inClass({ address, connection }: ClientId, workClass: WorkClass | undefined): ClientId {
+  return { address, connection, workClass };
 }
 
 /** Returns the address that a call counts against, or `undefined` if it is the server's own. `source` is an IP address. */

@@ -141,7 +141,9 @@ class RoundRobin<T> implements Queue<T> {
 const byConnection = (client: Client): unknown => client?.connection;
 
 const byAddress = (client: Client): unknown =>
-  client?.lane === undefined ? (client?.address ?? client?.connection) : `${client.address} ${client.lane}`;
+  client?.workClass === undefined
+    ? (client?.address ?? client?.connection)
+    : `${client.address} ${client.workClass}`;
 
 /** Serves addresses round-robin, and connections within each. An address with slow tasks is served less often. */
 export class FairQueue<T> extends RoundRobin<T> {

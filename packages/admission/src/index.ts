@@ -5,7 +5,7 @@ export {
   clientAddress,
   getClientAddress,
   identifyClient,
-  inLane,
+  inClass,
 } from './client-id.ts';
 export { isWithinQuota, LARGE_PART, RESERVED_PART, UNDIVIDED_RESERVE } from './client-quota.ts';
 export { FairQueue } from './fair-queue.ts';

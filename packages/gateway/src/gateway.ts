@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { getScheduler, inLane, MemoryBudget } from '@muster/admission';
+import { getScheduler, inClass, MemoryBudget } from '@muster/admission';
 import type { Log, Prng } from '@muster/base';
 import type { ConcurrencyApi } from '@muster/kv';
 import { Hono } from 'hono';
@@ -211,7 +211,7 @@ function routeByPath(
     if (invalid !== undefined)
       return send(res, 400, PROBLEM_TYPE, JSON.stringify(toProblem(badRequest(invalid))));
     requests.add(req, res);
-    const client = URGENT.test(req.url as string) ? inLane(getClientId(req), 'health') : getClientId(req);
+    const client = URGENT.test(req.url as string) ? inClass(getClientId(req), 'health') : getClientId(req);
     const withdraw = queue.submit(client, () =>
       req.destroyed ? undefined : void rest(req, res).catch((error) => abortOnError(log, req, error)),
     );

@@ -4,7 +4,7 @@ import {
   type ClientId,
   getScheduler,
   identifyClient,
-  inLane,
+  inClass,
   type MemoryBudget,
   type Priority,
   type RunQueue,
@@ -63,12 +63,12 @@ export class ReadPacer {
   }
 
   /**
-   * Clean-ups have their own lanes, so that requests from the same address do not wait for them. Each of their two steps
+   * Clean-ups have their own classes, so that requests from the same address do not wait for them. Each of their two steps
    * has one, because a common one would finish only one connection while the address begins two.
    */
-  cleanUpLater(lane: 'reset' | 'close', client: ClientId, work: () => void): void {
+  cleanUpLater(workClass: 'reset' | 'close', client: ClientId, work: () => void): void {
     this.#gone++;
-    this.#queue.enqueue(inLane(client, lane), () => {
+    this.#queue.enqueue(inClass(client, workClass), () => {
       this.#gone--;
       work();
     });
@@ -76,14 +76,14 @@ export class ReadPacer {
 
   /** Runs `begin` when the scheduler gets to this new connection, unless the connection has been reset or destroyed by then. */
   open(socket: Socket, begin: () => void): void {
-    this.#queue.submit(inLane(identifyClient(socket), 'accept'), () => {
+    this.#queue.submit(inClass(identifyClient(socket), 'accept'), () => {
       if (!socket.destroyed && !this.#reset.has(socket)) begin();
     });
   }
 
-  /** Queues work on input that has been read already. It shares the lane of long input. Returns what withdraws it. */
+  /** Queues work on input that has been read already. It shares the class of long input. Returns what withdraws it. */
   later(socket: Socket, work: () => void): () => void {
-    return this.#queue.enqueue(inLane(identifyClient(socket), 'bulk'), work);
+    return this.#queue.enqueue(inClass(identifyClient(socket), 'bulk'), work);
   }
 
   /** Makes a socket that its client has reset wait for the scheduler before it is closed. Node has stopped reading it by then. */
@@ -300,11 +300,11 @@ class PacedInput {
   }
 
   get #queuedAs(): ClientId {
-    if (this.pacing === 'handshake') return inLane(this.#client, 'handshake');
+    if (this.pacing === 'handshake') return inClass(this.#client, 'handshake');
     // Long input queues separately, so that it does not delay health checks and heartbeats.
-    if (this.#restBytes > FIRST_BYTES) return inLane(this.#client, 'bulk');
+    if (this.#restBytes > FIRST_BYTES) return inClass(this.#client, 'bulk');
     // The renewals of a fleet's connected clients must not wait for the first requests of all the others.
-    return this.#isNew ? inLane(this.#client, 'handshake') : this.#client;
+    return this.#isNew ? inClass(this.#client, 'handshake') : this.#client;
   }
 
   #read(): void {

@@ -149,9 +149,9 @@ export class PasswordVerifier {
     const isAbandoned = () =>
       (attempt.times === 1 && client?.aborted) || this.#clock.nowMs() - attempt.lastMs > WANTED_MS;
     // A known client has its own queue, so it does not wait for an attacker behind the same address.
-    const lane = isKnown ? 'known-user' : undefined;
+    const workClass = isKnown ? 'known-user' : undefined;
     const verify = () =>
-      this.#hashing.run({ address: from, connection: name, lane }, () => {
+      this.#hashing.run({ address: from, connection: name, workClass }, () => {
         if (isAbandoned()) throw tooMany();
         // Another address may have sent the same password meanwhile. A wrong one still costs a hash and a failure.
         return this.#remembers(digest) || this.#verify(password, hashed);

@@ -3,9 +3,9 @@ import { PrefixQueue } from './prefix-queue.ts';
 
 /** Keys are queued fairly by this many of their first bytes. */
 const NAME_BYTES = 256;
-/** One iteration of the main loop sorts at most this many leases, and takes at most this many from each lane. */
+/** One iteration of the main loop sorts at most this many leases, and takes at most this many from each class. */
 const LEASES_AT_ONCE = 2048;
-/** The revokes of one lane take at most this share of the limit on pending writes. */
+/** The revokes of one class take at most this share of the limit on pending writes. */
 const PENDING_SHARE = 0.1;
 
 /** `granter` is the name of the user who granted the lease, or empty if this leader does not know it. */
@@ -18,10 +18,10 @@ type Revoker<T> = {
   revoke(lease: T, done: (again: boolean) => void): void;
 };
 
-/** The leases of one kind. The next is revoked while there is room, which each revoke in flight uses by its weight. */
-type Lane<T> = { readonly waiting: PrefixQueue<T>; room: number };
+/** The leases of one class. The next is revoked while there is room, which each revoke in flight uses by its weight. */
+type LeaseClass<T> = { readonly waiting: PrefixQueue<T>; room: number };
 
-const laneOf = <T>(room: number): Lane<T> => ({ waiting: new PrefixQueue(), room });
+const createClass = <T>(room: number): LeaseClass<T> => ({ waiting: new PrefixQueue(), room });
 
 /**
  * Decides in which order expired leases are revoked, so that nobody's leases keep another's alive. Leases without keys,
@@ -34,9 +34,9 @@ export class RevokeQueue<T extends Expired> {
   readonly #revoker: Revoker<T>;
   /** Nobody has looked yet whether these leases have keys. */
   readonly #unsorted = new PrefixQueue<T>();
-  readonly #keyless: Lane<T>;
-  readonly #light: Lane<T>;
-  readonly #slow = laneOf<T>(1);
+  readonly #keyless: LeaseClass<T>;
+  readonly #light: LeaseClass<T>;
+  readonly #slow = createClass<T>(1);
   /** Failed revokes keep their room until `retry`, or a lasting refusal would keep the main loop busy. */
   #failed: (() => void)[] = [];
 
@@ -45,8 +45,8 @@ export class RevokeQueue<T extends Expired> {
     this.#revoker = revoker;
     const { leaseExpiryWeightMax, pendingMax } = member.limits;
     const room = Math.min(leaseExpiryWeightMax, Math.ceil(pendingMax * PENDING_SHARE));
-    this.#keyless = laneOf(room);
-    this.#light = laneOf(room);
+    this.#keyless = createClass(room);
+    this.#light = createClass(room);
   }
 
   add(lease: T): void {
@@ -64,11 +64,11 @@ export class RevokeQueue<T extends Expired> {
       () => true,
       (lease) => this.#sort(lease, this.#light),
     );
-    for (const lane of [this.#light, this.#keyless, this.#slow]) {
+    for (const leaseClass of [this.#light, this.#keyless, this.#slow]) {
       this.#drain(
-        lane.waiting,
-        () => lane.room > 0,
-        (lease) => this.#revoke(lease, lane),
+        leaseClass.waiting,
+        () => leaseClass.room > 0,
+        (lease) => this.#revoke(lease, leaseClass),
       );
     }
   }
@@ -84,26 +84,26 @@ export class RevokeQueue<T extends Expired> {
     }
   }
 
-  /** Queues a lease in `lane` if it has keys, and otherwise with those that have none. */
-  #sort(lease: T, lane: Lane<T>): void {
+  /** Queues a lease in `leaseClass` if it has keys, and otherwise with those that have none. */
+  #sort(lease: T, leaseClass: LeaseClass<T>): void {
     const [key] = this.#member.machine.leases.keyBatch(lease.id, 1, undefined, NAME_BYTES).keys;
     if (key === undefined) this.#keyless.waiting.push(this.#originOf(lease), lease);
-    else lane.waiting.push(String.fromCharCode(...key.subarray(0, NAME_BYTES)), lease);
+    else leaseClass.waiting.push(String.fromCharCode(...key.subarray(0, NAME_BYTES)), lease);
   }
 
   /** The lease is weighed only now, because keys can be attached to it while it waits. */
-  #revoke(lease: T, lane: Lane<T>): void {
-    const weight = lane === this.#slow ? 1 : this.#member.machine.weighReads([{ lease: lease.id }]);
+  #revoke(lease: T, leaseClass: LeaseClass<T>): void {
+    const weight = leaseClass === this.#slow ? 1 : this.#member.machine.weighReads([{ lease: lease.id }]);
     if (!Number.isFinite(weight)) return this.#sort(lease, this.#slow);
-    lane.room -= weight;
+    leaseClass.room -= weight;
     this.#revoker.revoke(lease, (again) => {
       if (!again) {
-        lane.room += weight;
-        if (!lane.waiting.isEmpty) this.#member.wake();
+        leaseClass.room += weight;
+        if (!leaseClass.waiting.isEmpty) this.#member.wake();
         return;
       }
       this.#failed.push(() => {
-        lane.room += weight;
+        leaseClass.room += weight;
         this.add(lease);
       });
     });

@@ -10,7 +10,7 @@ const OPERATION_BYTES = 2048;
 const READING_RECORDS_MAX = 512;
 /**
  * The state may grow between the estimate of a range or a kept value and its apply. This many such reads therefore fill
- * a lane, and a write that has more counts as slow. That bounds how many wrong estimates are in flight.
+ * a class, and a write that has more counts as slow. That bounds how many wrong estimates are in flight.
  */
 const UNCERTAIN_READS_MAX = 16;
 /** One call of `release` makes at most this many estimates that find a slow write. */
@@ -33,8 +33,8 @@ type Heavy = {
   reads: readonly OpenRead[];
 };
 
-/** The writes of one kind. The next is admitted while the cost of those in flight is below `costMax`. */
-type Lane = {
+/** The writes of one class. The next is admitted while the cost of those in flight is below `costMax`. */
+type WriteClass = {
   readonly costMax: number;
   readonly waiting: FairQueue<Heavy>;
   readonly inFlight: Map<Heavy, Flight>;
@@ -43,12 +43,16 @@ type Lane = {
 /** A write that is not committed by `dueMs` counts as lost. `committed` is the commit index when that time was first seen. */
 type Flight = { readonly dueMs: number; committed?: number };
 
-const laneOf = (costMax: number): Lane => ({ costMax, waiting: new FairQueue(), inFlight: new Map() });
+const createClass = (costMax: number): WriteClass => ({
+  costMax,
+  waiting: new FairQueue(),
+  inFlight: new Map(),
+});
 
 /**
- * Limits the work that is in the log ahead of a light write. Heavy writes are of three kinds: large ones, small ones
- * that read the state, and slow ones, which an estimate shows to read much of it. Each kind has its own room, so that
- * none can starve another, and each kind has a fair queue.
+ * Limits the work that is in the log ahead of a light write. Heavy writes are of three classes: large ones, small ones
+ * that read the state, and slow ones, which an estimate shows to read much of it. Each class has its own room, so that
+ * none can starve another, and each class has a fair queue.
  *
  * This also bounds by how much the quota is exceeded. A heavy write is checked against it when it leaves the queue, and near
  * the quota every write that adds data counts as large.
@@ -56,10 +60,10 @@ const laneOf = (costMax: number): Lane => ({ costMax, waiting: new FairQueue(), 
 export class HeavyWrites {
   readonly #member: MemberState;
   readonly #pending: PendingWrites;
-  readonly #large: Lane;
-  readonly #reading = laneOf(READING_RECORDS_MAX);
-  readonly #slow = laneOf(1);
-  readonly #lanes: readonly Lane[];
+  readonly #large: WriteClass;
+  readonly #reading = createClass(READING_RECORDS_MAX);
+  readonly #slow = createClass(1);
+  readonly #classes: readonly WriteClass[];
   /** These count the bytes of waiting writes. */
   readonly #byAddress: Limiter;
   readonly #byConnection: Limiter;
@@ -76,8 +80,8 @@ export class HeavyWrites {
       member.clock,
     );
     this.#byConnection = new Limiter({ clientCapacity: CONNECTION_SHARE * capacity });
-    this.#large = laneOf(member.limits.largeBytesMax);
-    this.#lanes = [this.#reading, this.#large, this.#slow];
+    this.#large = createClass(member.limits.largeBytesMax);
+    this.#classes = [this.#reading, this.#large, this.#slow];
   }
 
   get size(): number {
@@ -86,7 +90,10 @@ export class HeavyWrites {
 
   /** Whether `release` has something to do. */
   get ready(): boolean {
-    return this.#size > 0 && this.#lanes.some((lane) => lane.waiting.size > 0 && this.#room(lane) > 0);
+    return (
+      this.#size > 0 &&
+      this.#classes.some((writeClass) => writeClass.waiting.size > 0 && this.#room(writeClass) > 0)
+    );
   }
 
   /**
@@ -122,22 +129,22 @@ export class HeavyWrites {
   release(queue: PendingWrite[], refuse: (write: PendingWrite) => void): void {
     if (this.#size === 0) return;
     const dueMs = this.#member.clock.nowMs() + this.#member.timeoutMs();
-    for (const lane of this.#lanes) {
+    for (const writeClass of this.#classes) {
       let estimates = SLOW_ESTIMATES_MAX;
-      for (let room = this.#room(lane); room > 0 && estimates > 0 && lane.waiting.size > 0; ) {
-        const heavy = this.#take(lane);
+      for (let room = this.#room(writeClass); room > 0 && estimates > 0 && writeClass.waiting.size > 0; ) {
+        const heavy = this.#take(writeClass);
         if (heavy.stores > 0 && heavy.stores >= this.#member.machine.roomBytes) {
           refuse(heavy.write);
           continue;
         }
-        if (this.#provesSlow(heavy, lane)) {
+        if (this.#provesSlow(heavy, writeClass)) {
           mark('member: slow-write-travels-alone');
           estimates--;
           this.#add(this.#slow, { ...heavy, cost: 1 });
           continue;
         }
         room -= heavy.cost;
-        lane.inFlight.set(heavy, { dueMs });
+        writeClass.inFlight.set(heavy, { dueMs });
         this.#pending.unapplied.add(heavy.write.sequence);
         queue.push(heavy.write);
       }
@@ -147,32 +154,32 @@ export class HeavyWrites {
 
   /** Forgets the waiting writes that are no longer pending. */
   dropEnded(): void {
-    for (const lane of this.#lanes) {
-      const all = Array.from({ length: lane.waiting.size }, () => this.#take(lane));
-      for (const heavy of all) if (this.#pending.has(heavy.write.sequence)) this.#add(lane, heavy);
+    for (const writeClass of this.#classes) {
+      const all = Array.from({ length: writeClass.waiting.size }, () => this.#take(writeClass));
+      for (const heavy of all) if (this.#pending.has(heavy.write.sequence)) this.#add(writeClass, heavy);
     }
   }
 
   /** Estimates what the write would read now. A small write's cost is set from that. */
-  #provesSlow(heavy: Heavy, lane: Lane): boolean {
+  #provesSlow(heavy: Heavy, writeClass: WriteClass): boolean {
     const { reads } = heavy;
     if (reads.length === 0) return false;
     heavy.reads = [];
     const uncertain = reads.filter((read) => !('isCompared' in read)).length;
     if (uncertain > UNCERTAIN_READS_MAX) return true;
     const records = this.#member.machine.weighReads(reads);
-    if (lane === this.#reading) heavy.cost = 1 + records;
-    heavy.cost += (uncertain * lane.costMax) / UNCERTAIN_READS_MAX;
+    if (writeClass === this.#reading) heavy.cost = 1 + records;
+    heavy.cost += (uncertain * writeClass.costMax) / UNCERTAIN_READS_MAX;
     return !Number.isFinite(records);
   }
 
-  #add(lane: Lane, heavy: Heavy): void {
-    lane.waiting.push(heavy.write.client, heavy);
+  #add(writeClass: WriteClass, heavy: Heavy): void {
+    writeClass.waiting.push(heavy.write.client, heavy);
     this.#count(heavy.write, 1);
   }
 
-  #take(lane: Lane): Heavy {
-    const heavy = lane.waiting.shift() as Heavy;
+  #take(writeClass: WriteClass): Heavy {
+    const heavy = writeClass.waiting.shift() as Heavy;
     this.#count(heavy.write, -1);
     return heavy;
   }
@@ -187,7 +194,7 @@ export class HeavyWrites {
     this.#byConnection.take(client?.connection, bytes);
   }
 
-  #room({ costMax, inFlight }: Lane): number {
+  #room({ costMax, inFlight }: WriteClass): number {
     let room = costMax;
     for (const [heavy, flight] of inFlight) {
       if (this.#mayBeApplied(heavy.write, flight)) room -= heavy.cost;
