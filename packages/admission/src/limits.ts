@@ -72,13 +72,6 @@ export const LIMITS = /* @__PURE__ */ named({
     counts: 'pages of snapshots that are read for one `/v1` socket or stream',
     concurrency: 1,
   },
-  // Each reads a whole namespace, or a long stretch of its history.
-  historyReads: {
-    counts: 'requests under `/v1/history`',
-    capacity: 500,
-    concurrency: 4,
-    clientConcurrency: 2,
-  },
   observerWaits: {
     counts: "requests that wait for a service's observers, by service and by user",
     capacity: 1000,

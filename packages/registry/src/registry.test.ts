@@ -171,26 +171,6 @@ test('a drain waits until a caller on another member has seen it', async (t) => 
   await assert.rejects(registry.clearOverride(A, {}), { code: 'NOT_FOUND' });
 });
 
-test('the history tells what has changed', async (t) => {
-  const { registry } = setup(t);
-  const at = (await registry.register(A, { version: '1' }, {})).modRevision;
-  await registry.register(A, { version: '2' }, {});
-  await registry.register(B, {}, {});
-  const { steps } = (await registry.listHistory(ORDERS, {})).result;
-  assert.deepEqual(
-    steps.map(({ added, changed }) => `+${added} ~${changed}`),
-    ['+1 ~0', '+0 ~1', '+1 ~0'],
-  );
-  const { changes } = (await registry.diffHistory({ ...ORDERS, at }, {})).result;
-  assert.deepEqual(
-    changes.map(({ id, before, after }) => [id, before?.version, after?.version]),
-    [
-      ['a', '1', '2'],
-      ['b', undefined, undefined],
-    ],
-  );
-});
-
 test('slow start begins whenever an instance begins to get calls, and picks follow it', async (t) => {
   const { registry } = setup(t);
   let wallMs = 0;

@@ -25,7 +25,6 @@ import { Session } from './election/session.ts';
 import { EVENT_LIMITS, type EventQuery, Events } from './events/events.ts';
 import type { EventLimits } from './events/recorder.ts';
 import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './feeds/service-feeds.ts';
-import { type HistoryQuery, HistoryReader } from './history/history.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
 import { RoutingTable } from './routing/routing-table.ts';
 import { RulesStore } from './routing/rules.ts';
@@ -118,7 +117,6 @@ export class Registry {
   readonly #trafficReader: TrafficReader;
   readonly #callers: Callers;
   readonly #feeds: ServiceFeeds;
-  readonly #history: HistoryReader;
 
   constructor(options: RegistryOptions) {
     const { limits = REGISTRY_LIMITS } = options;
@@ -152,7 +150,6 @@ export class Registry {
     this.#trafficReader = new TrafficReader(context, this.traffic, this.#peerQueries);
     this.#callers = new Callers(context, this.observers, this.#peerQueries, options);
     this.#feeds = new ServiceFeeds(context, limits);
-    this.#history = new HistoryReader(context, this.catalog, limits);
   }
 
   /**
@@ -372,16 +369,6 @@ export class Registry {
   /** Answers what another server has sent with `queryPeers`, or resolves with `undefined` if it cannot. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined> {
     return this.#peerQueries.answer(question);
-  }
-
-  /** Lists the changes of instances around a revision. `result` is a `History`. Rejects with COMPACTED or FUTURE_REVISION. */
-  listHistory(query: HistoryQuery, call: CallOptions) {
-    return this.#history.list(query, call);
-  }
-
-  /** Compares the instances at a revision with the present ones. `result` is a `HistoryDiff`. Rejects as `listHistory` does. */
-  diffHistory(query: HistoryQuery, call: CallOptions) {
-    return this.#history.diff(query, call);
   }
 
   /** Call this for each new connection to a remote cluster. Nothing else shows that etcd has been replaced meanwhile. */

@@ -81,9 +81,6 @@ assert call("list_calls").calls == []
 assert call("list_traffic").rows == call("get_traffic", "orders").rows == []
 call("delete_instance", "orders", "d")
 assert {event.service for event in call("list_events", service="orders").events} == {"orders"}
-removal = call("list_history", service="orders").steps[-1]
-assert [change.id for change in removal.changes] == ["d"]
-assert call("diff_history", at=removal.revision - 1).removed == 1
 assert call("list_services").services[0].instances == 4
 assert "10.0.0.5:80" in [target for group in call("list_prometheus_targets") for target in group.targets]
 call("put_rules", "orders", body=m.Rules([m.RouteRule(to=[m.RouteTarget(version="2.0.0", weight=5)])]))

@@ -63,8 +63,6 @@ const ROWS: readonly Row[] = [
   ['GET /v1/lanes', 200, 200],
   ['GET /v1/traffic', 200, 200],
   ['GET /v1/events', 200, 200],
-  ['GET /v1/history', 403, 200],
-  ['GET /v1/history/diff?at=1', 403, 200],
   ['GET /v1/sd/prometheus', 403, 200],
   ['GET /v1/sd/prometheus?service=s', 403, 200],
   [`DELETE ${INSTANCE}/override`, 403, 204],

@@ -1,12 +1,5 @@
 /** Reads the store's history, which the SDK's watches cannot do with previous values. */
-import {
-  type EntryResource,
-  type Instance,
-  instanceOfKey,
-  type KeyPage,
-  type StreamFrame,
-  shownInstance,
-} from '@muster/contract';
+import type { KeyPage, StreamFrame } from '@muster/contract';
 import { encodeQuery, type Query } from '@muster/sdk/admin';
 import { MusterError } from '@muster/sdk/browser';
 import { endpoint } from './endpoint.ts';
@@ -65,11 +58,4 @@ export async function* readFrames(query: Query, signal: AbortSignal): AsyncGener
   } finally {
     reader.cancel().catch(() => {});
   }
-}
-
-/** Returns the instance that a key held, as a server would have shown it, or `undefined` for any other key. */
-export function instanceOfEntry(entry: EntryResource): Instance | undefined {
-  const name = instanceOfKey(entry.key ?? '');
-  const value = new TextEncoder().encode(entry.value);
-  return name && shownInstance(name, { ...entry, value, lease: BigInt(`0x${entry.lease ?? 0}`) });
 }

@@ -12,7 +12,7 @@ const TONES = new Map<string | undefined, Tone>([
   ['down', 'bad'],
 ]);
 
-export const getStateTone = (state: string | undefined): Tone => TONES.get(state) ?? 'neutral';
+const getStateTone = (state: string | undefined): Tone => TONES.get(state) ?? 'neutral';
 
 export const SYNC_STATES: Readonly<Record<string, string>> = {
   synced: 'is in sync',

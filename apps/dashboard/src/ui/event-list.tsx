@@ -6,7 +6,7 @@ import './event-list.css';
 const DAY = new Intl.DateTimeFormat('en-US', { dateStyle: 'full' });
 const TIME = new Intl.DateTimeFormat('en-US', { timeStyle: 'medium', hourCycle: 'h23' });
 
-/** Shows events in the order given, under their days in the reader's time zone. A time leads to the services as they were. */
+/** Shows events in the order given, under their days in the reader's time zone. */
 export function EventList({ events }: { readonly events: readonly RegistryEvent[] }) {
   const days = Map.groupBy(events, ({ time }) => DAY.format(Date.parse(time)));
   const today = DAY.format(Date.now());
@@ -30,20 +30,16 @@ export function EventList({ events }: { readonly events: readonly RegistryEvent[
 }
 
 function EventRow({ event }: { readonly event: RegistryEvent }) {
-  const { time, service, instance, config, user, address, reason, revision } = event;
+  const { time, service, instance, config, user, address, reason } = event;
   const { subject, predicate, tone } = wordEvent(event);
   const path = config
     ? ['config', ...config.split('/')]
     : service && ['services', service, ...(instance ? [instance] : [])];
   return (
     <li data-tone={tone}>
-      <a
-        class="muted"
-        href={href(['history'], { service, revision, time })}
-        title="Show the services as they were"
-      >
-        <time dateTime={time}>{TIME.format(Date.parse(time))}</time>
-      </a>{' '}
+      <time class="muted" dateTime={time}>
+        {TIME.format(Date.parse(time))}
+      </time>{' '}
       <p>
         {path ? <a href={href(path)}>{subject}</a> : subject} {predicate}{' '}
         {(user ?? address) && (

@@ -58,8 +58,6 @@ describe('a server where everybody has to say who they are', () => {
     ['GET', '/v1/services/s/pick'],
     ['GET', '/v1/services/s/observers'],
     ['GET', '/v1/calls'],
-    ['GET', '/v1/history'],
-    ['GET', '/v1/history/diff'],
     ['GET', '/v1/watch?prefix=a'],
     ['GET', '/v1/watch?cluster=true'],
     ['GET', '/v1/members'],

@@ -17,7 +17,7 @@ export type CatalogLimits = ScanLimits & {
 export const CATALOG_LIMITS: CatalogLimits = { ...SCAN_LIMITS, catalogBytes: 1024 ** 3, catalogViews: 4096 };
 
 /** The timeout of a call that has none. */
-export const TIMEOUT_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 /** A view that nobody has read for this long is idle. A namespace that could not be kept is tried again after it. */
 const IDLE_MS = 60_000;
 

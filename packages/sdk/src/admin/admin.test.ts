@@ -7,7 +7,7 @@ import { tokenApi } from '../../../gateway/test/token-api.ts';
 import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
 import { createWatchClient } from '../modular/watch-client.ts';
 import { connect } from '../node/connect.ts';
-import { deregisterInstance, diffHistory, getHistory, overrideInstance, send } from './index.ts';
+import { deregisterInstance, listEvents, overrideInstance, send } from './index.ts';
 
 let server: TestServer;
 before(async () => {
@@ -17,7 +17,7 @@ after(() => server.stop());
 
 const toUrl = ({ port }: { readonly port: number }) => `http://127.0.0.1:${port}`;
 
-test("an operator overrides and removes another's instance, and reads that in the history", async () => {
+test("an operator overrides and removes another's instance", async () => {
   await using operator = connect({ endpoints: toUrl(server), namespace: 'shop' });
   const path = '/v1/services/orders/instances/a';
   await send(operator, { method: 'PUT', path, body: { url: 'http://10.0.0.1/', ttl: '5m' } });
@@ -27,10 +27,6 @@ test("an operator overrides and removes another's instance, and reads that in th
   await assert.rejects(send(operator, deregisterInstance({ ...instance, ns: 'other' })), { status: 404 });
   const { status, body } = await send(operator, deregisterInstance(instance));
   assert.deepEqual([status, body], [204, undefined]);
-
-  const at = drained.modRevision;
-  assert.equal((await send(operator, getHistory({ at }))).body.revision, at);
-  assert.match(JSON.stringify((await send(operator, diffHistory({ at }))).body), /orders/);
 });
 
 test('a 304 is an answer, text stays text, and a client without HTTP is refused', async () => {
@@ -43,7 +39,7 @@ test('a 304 is an answer, text stays text, and a client without HTTP is refused'
   await client.kv.put('greeting', 'hello');
   assert.equal((await send(client, { path: '/v1/kv/greeting' })).body, 'hello');
   await using watcher = createWatchClient({ endpoints: toUrl(server) });
-  await assert.rejects(send(watcher as never, getHistory()), /expected a client from connect\(\)/);
+  await assert.rejects(send(watcher as never, listEvents()), /expected a client from connect\(\)/);
 });
 
 test("a request carries the client's token, and another after a refusal", async (t) => {
@@ -66,10 +62,10 @@ test('a read is repeated after a broken connection, but neither a write nor a ca
   await once(flaky.listen(0, '127.0.0.1'), 'listening');
   t.after(() => flaky.close());
   await using client = connect({ endpoints: toUrl(flaky.address() as AddressInfo) });
-  await send(client, getHistory());
+  await send(client, listEvents());
   assert.equal(requests, 2);
   requests = 0;
-  await assert.rejects(send(client, getHistory(), { retry: false }), {
+  await assert.rejects(send(client, listEvents(), { retry: false }), {
     code: 'CONNECTION_LOST',
     ambiguous: false,
   });

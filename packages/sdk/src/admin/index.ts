@@ -5,8 +5,6 @@ import type {
   ClusterStatus,
   EventList,
   EventType,
-  History,
-  HistoryDiff,
   Instance,
   InstancePatch,
   Lanes,
@@ -101,9 +99,6 @@ type InstanceName = {
   readonly lane?: string | undefined;
 };
 
-/** By default it selects all services of the client's namespace, at the newest revision. */
-type HistoryQuery = { ns?: string; service?: string | undefined; at?: number | undefined };
-
 function locateInstance({ service, id, ns, lane }: InstanceName) {
   const path = `/v1/services/${encodeURIComponent(service)}/instances/${encodeURIComponent(id)}`;
   return { path, query: { ns, lane } };
@@ -124,14 +119,6 @@ export const listMembers = (): ApiRequest<ClusterState> => ({ path: '/v1/members
 
 /** Reads each member's status, lag and metrics, and the cluster's alarms. The sample is up to a second old. */
 export const getClusterStatus = (): ApiRequest<ClusterStatus> => ({ path: '/v1/members/status' });
-
-/** Reads the services as they were at a revision, with the changes before and after it. */
-export const getHistory = (query: HistoryQuery = {}): ApiRequest<History> => ({ path: '/v1/history', query });
-
-/** Compares the services at a revision with the present ones. */
-export function diffHistory(query: HistoryQuery = {}): ApiRequest<HistoryDiff> {
-  return { path: '/v1/history/diff', query };
-}
 
 /** The parameters of `GET /v1/events`. Durations are texts such as `1h`. */
 type EventQuery = {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { type History, servicesPrefix } from '@muster/contract';
+import { servicesPrefix } from '@muster/contract';
 import { type Client, type ConnectOptions, connect } from '@muster/sdk';
 import type { Page } from 'playwright-core';
 import { until } from '../../../support/until.ts';
@@ -201,7 +201,7 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
     await Promise.all([page, ...callers].map((one) => one.close()));
   });
 
-  test('the timeline follows and filters events, and leads to the services as they were', async () => {
+  test('the timeline follows and filters events', async () => {
     const page = await world.open('#/history?ns=past');
     await page.getByText('Nothing has happened yet').waitFor();
     const fields = { url: 'http://10.0.0.7:8080', ttl: '5m', version: '1.4.0', zone: 'a', health: 'passing' };
@@ -232,46 +232,14 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
     await page.getByLabel('Service', { exact: true }).selectOption('');
     await page.getByLabel('Period').selectOption('Last hour');
     await hasEvents(page, [drained]);
-    const visit = (query: string) =>
-      page.evaluate((hash) => location.assign(location.pathname + hash), `#/history?ns=past&${query}`);
-    await visit('since=2999-01-01T00:00:00Z');
+    await page.evaluate(() =>
+      location.assign(`${location.pathname}#/history?ns=past&since=2999-01-01T00:00:00Z`),
+    );
     await page.getByText('No event matches').waitFor();
-
-    await visit('type=health');
-    await page.locator('.events time').click();
-    await hasRows(page, 'Instances as they were', [
-      'o1 critical 10.0.0.7:8080 1.4.0 a 1',
-      'o2 serving 10.0.0.8:8080 1.4.0 a 1',
-    ]);
-    await hasRows(page, 'Compared with now', [
-      'orders / o1 removed was critical · 10.0.0.7:8080 · 1.4.0 · a',
-    ]);
-    assert.equal(await page.locator('del[data-tone=good]').textContent(), 'passing');
-    assert.equal(await page.locator('ins[data-tone=bad]').textContent(), 'critical');
-    await checkView(page, 'history-of-service');
-    await page.getByLabel('Service', { exact: true }).selectOption('');
-    await hasRows(page, 'Services as they were', [
-      'orders 1 of 2 1 of 1 1 removed',
-      'mail 1 of 1 1 of 1 unchanged',
-    ]);
-
-    const { revision } = await world.admin.call<History>('GET', '/v1/history?ns=past');
-    await world.admin.call('POST', '/v3/kv/compaction', { revision });
-    await page.getByText('This state is no longer retained').waitFor();
-    await page.getByRole('link', { name: 'Go to the oldest revision' }).click();
-    await page.getByText('Nothing differs').waitFor();
-    for (const [query, title] of [
-      [`revision=${revision}&epoch=wiped`, 'belongs to another store'],
-      ['revision=999999', 'The store has no revision 999,999'],
-      ['revision=-1', 'This is not a revision'],
-    ] as const) {
-      await visit(query);
-      await page.getByText(title).waitFor();
-    }
     await page.close();
   });
 
-  test('the events and the instances of a large service come in pages', async () => {
+  test('the events of a large service come in pages', async () => {
     const ids = Array.from({ length: 120 }, (_, i) => `i${100 + i}`);
     await world.admin.putAll(
       ids.map((id) => [servicesPrefix('past', 'wide') + id, '{"url":"http://10.0.0.1"}']),
@@ -284,14 +252,6 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
       await until(async () => (await page.locator('.events li').first().textContent()) !== first);
     }
     await until(async () => (await page.locator('.events li').count()) === 20);
-    await page.locator('.events time').first().click();
-    await page.getByText('20 more are counted').waitFor();
-    await page.getByRole('link', { name: 'Next' }).click();
-    await hasRows(
-      page,
-      'Instances as they were',
-      ids.slice(25, 50).map((id) => `${id} serving 10.0.0.1 1`),
-    );
     await page.close();
   });
 
@@ -312,8 +272,6 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
     await page.getByRole('link', { name: 'History' }).click();
     await page.getByText('registered').first().waitFor();
     assert.equal(await page.locator('.events').getByText('storefront').count(), 0);
-    await page.locator('.events time').first().click();
-    await until(async () => (await rowsOf(page, 'Instances as they were')).length === 1);
     await page.close();
   });
 });

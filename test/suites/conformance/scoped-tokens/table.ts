@@ -173,8 +173,6 @@ export const V1_ROWS: Readonly<Record<keyof OpenApiOperations, Row<HttpRequest>>
   findInstances: { outside: ['GET /v1/instances?url=http://10.0.0.1'] },
   listOverrides: andOutside(ofService('/v1/overrides?service=%'), '/v1/overrides'),
   listPrometheusTargets: andOutside(ofService('/v1/sd/prometheus?service=%'), '/v1/sd/prometheus'),
-  listHistory: andOutside(ofService('/v1/history?service=%'), '/v1/history'),
-  diffHistory: andOutside(ofService('/v1/history/diff?at=1&service=%'), '/v1/history/diff?at=1'),
   putInstance: {
     write: [
       [`PUT ${OWN}`, instance],

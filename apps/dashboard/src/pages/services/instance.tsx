@@ -3,7 +3,7 @@ import { keyHref } from '../../store/links.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
-import { href, namespace } from '../../ui/location.ts';
+import { namespace } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { ActionButtons, PendingAction } from './actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
@@ -96,12 +96,7 @@ function Details({ instance }: { readonly instance: Instance }) {
             ['Tags', (tags.length > 0 || 'tags' in override) && overridden('tags', tags.join(', '))],
             ['Lease', lease || 'none, so it cannot expire'],
             ['Registered', registeredAt && new Date(registeredAt).toLocaleString()],
-            [
-              'Last change',
-              <a key="change" href={href(['history'], { revision: instance.modRevision, service })}>
-                revision {number(instance.modRevision)}
-              </a>,
-            ],
+            ['Last change', `revision ${number(instance.modRevision)}`],
             [
               'Key',
               <a key="key" href={keyHref(key)}>

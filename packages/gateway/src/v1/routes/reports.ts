@@ -24,10 +24,6 @@ export const REPORT_HANDLERS = {
   listEvents,
   getSyncStatus: async (context, { ns, call }) =>
     encode(context, await context.registry.getSyncStatus(ns, call)),
-  listHistory: async (context, request) =>
-    encode(context, await context.registry.listHistory(parseHistoryQuery(request), request.call)),
-  diffHistory: async (context, request) =>
-    encode(context, await context.registry.diffHistory(parseHistoryQuery(request), request.call)),
 } satisfies Partial<Handlers>;
 
 async function listObservers(context: V1Context, request: V1Request<'listObservers'>): Promise<Reply> {
@@ -82,11 +78,6 @@ async function respondAfterWait(
 function parseTrafficQuery({ ns, query }: V1Request<'getTraffic'> | V1Request<'listTraffic'>) {
   const { by = 'version', window = '', points } = query;
   return { ns, service: '*', by, windowMs: parseDurationMs(window), points };
-}
-
-function parseHistoryQuery(request: V1Request<'listHistory'> | V1Request<'diffHistory'>) {
-  const { service = '*', at } = request.query;
-  return { ns: request.ns, service, at, signal: request.signal() };
 }
 
 export function encode(
