@@ -27,10 +27,9 @@ async function cluster(t: TestContext) {
 }
 
 describe('musterctl', { concurrency: true, timeout: 120_000 }, () => {
-  test('import and make-mirror outlast restarts under writes, but not a wipe', async (t) => {
+  test('make-mirror outlasts restarts under writes, but not a wipe', async (t) => {
     const [source, target] = await Promise.all([cluster(t), cluster(t)]);
     await source.muster.kv.put('a/first', '');
-    const importer = source.ctl('import', '--prefix=a/', target.member.clientUrl);
     const mirror = source.ctl(
       'make-mirror',
       '--prefix=a/',
@@ -38,41 +37,27 @@ describe('musterctl', { concurrency: true, timeout: 120_000 }, () => {
       '--command-timeout=1m',
       target.member.clientUrl,
     );
-    const arrives = async (key: string) => {
-      await importer.ready(async () => assert.ok(await target.muster.kv.get(`a/${key}`)), WAIT_MS);
-      await mirror.ready(async () => assert.ok(await target.muster.kv.get(`b/${key}`)), WAIT_MS);
-    };
-    await says(importer, /verified/);
+    const arrives = (key: string) =>
+      mirror.ready(async () => assert.ok(await target.muster.kv.get(`b/${key}`)), WAIT_MS);
     await arrives('first');
 
-    // This lease keeps the import asking the source.
-    await source.muster.kv.put('a/short', '', { lease: await source.muster.leases.grant('6s') });
-    await arrives('short');
-    // The import hears of the next key when it can no longer ask for its lease.
-    importer.process.kill('SIGSTOP');
-    await source.muster.kv.put('a/leased', '', { ttl: '10m' });
-    await mirror.ready(async () => assert.ok(await target.muster.kv.get('b/leased')));
     await source.member.stop('SIGKILL');
-    importer.process.kill('SIGCONT');
-    await says(importer, /waiting for the source/);
     await source.member.start();
-    await arrives('leased');
+    await source.muster.kv.put('a/second', '');
+    await arrives('second');
 
     await target.member.stop('SIGKILL');
-    await source.muster.kv.put('a/later', '', { ttl: '10m' });
-    for (const child of [importer, mirror]) await says(child, /waiting for the destination/);
+    await source.muster.kv.put('a/later', '');
+    await says(mirror, /waiting for the destination/);
     await target.member.start();
     await arrives('later');
-    assert.doesNotMatch(importer.output, /conflict/);
 
     await target.member.stop('SIGKILL');
     rmSync(target.member.dataDir, { recursive: true });
     await target.member.start();
     await source.muster.kv.put('a/last', '');
-    for (const child of [importer, mirror]) {
-      assert.equal(await child.exited, 'exit code 1');
-      await says(child, /the destination was wiped or restored/);
-    }
+    await says(mirror, /the destination was wiped or restored/);
+    assert.equal(await mirror.exited, 'exit code 1');
   });
 
   test('elect ends when a restore brings the former leader back', async (t) => {

@@ -327,6 +327,8 @@ test('service watch reports the difference after a compaction has overtaken it',
 
 test('a copy that a compaction overtakes says what to do', async () => {
   const api: Partial<EtcdApi> = { range: () => Promise.reject(new KvError('COMPACTED')) };
-  for (const name of ['make-mirror', 'import'])
-    assert.match((await command([name, '127.0.0.1:1'], api)).err, /overtook .* --auto-compaction-retention/);
+  assert.match(
+    (await command(['make-mirror', '127.0.0.1:1'], api)).err,
+    /overtook .* --auto-compaction-retention/,
+  );
 });

@@ -37,7 +37,6 @@ export { JSON_LINES } from './rpc/encoding.ts';
 export { type GrpcMethod, METHOD_ROWS, METHODS, type Method } from './rpc/methods.ts';
 export type { GrpcObserver } from './rpc/observer.ts';
 export {
-  countFittingItems,
   type Sample,
   SCAN_LIMITS,
   type ScanLimits,

@@ -101,7 +101,7 @@ export function scan(
 }
 
 /** Returns how many keys to ask for, so that a slice has about `sliceBytes`. */
-export function countFittingItems({ items, bytes }: Sample, limits: ScanLimits): number {
+function countFittingItems({ items, bytes }: Sample, limits: ScanLimits): number {
   if (items === 0) return limits.sliceItemsFirst;
   const fitting = Math.floor(limits.sliceBytes / Math.max(1, bytes / items));
   return Math.max(1, Math.min(limits.scanItems, fitting));

@@ -86,7 +86,7 @@ describe('the server process', () => {
     mkdirSync(join(dataDir, 'member/wal'), { recursive: true });
     const etcd = start(`--data-dir=${dataDir}`);
     assert.equal(await etcd.exited, 'exit code 1');
-    assert.match(etcd.output, /^data directory .* holds the data of an etcd .*musterctl import/);
+    assert.match(etcd.output, /^data directory .* holds the data of an etcd .*snapshot restore/);
     const [client] = await freePorts(1);
     const https = [`--listen-client-urls=https://127.0.0.1:${client}`, '--advertise-client-urls=https://x:1'];
     const files = [

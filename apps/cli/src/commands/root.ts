@@ -12,10 +12,10 @@ import { MEMBER_VERBS } from './cluster/member.ts';
 import { ELECT } from './concurrency/elect.ts';
 import { LOCK } from './concurrency/lock.ts';
 import { CONFIG_VERBS } from './config/config.ts';
-import { COPY_COMMANDS } from './copy/definitions.ts';
 import { DOCTOR } from './doctor/definitions.ts';
 import { KV_COMMANDS } from './kv/definitions.ts';
 import { LEASE_VERBS } from './lease/lease.ts';
+import { MAKE_MIRROR } from './mirror/definitions.ts';
 import { EVENTS, LANE, ROLLOUT, SERVICE } from './service/definitions.ts';
 import { SNAPSHOT_VERBS } from './snapshot/snapshot.ts';
 
@@ -55,7 +55,6 @@ export function rootCommand(name: string): Group {
     { name: 'role', summary: 'Role related commands', children: ROLE_VERBS },
     { name: 'snapshot', summary: 'Manages etcd node snapshots', children: SNAPSHOT_VERBS },
     { name: 'user', summary: 'User related commands', children: USER_VERBS },
-    ...COPY_COMMANDS,
     ...KV_COMMANDS,
     ...MAINTENANCE_VERBS,
     ACCESS,
@@ -66,6 +65,7 @@ export function rootCommand(name: string): Group {
     EVENTS,
     LANE,
     LOCK,
+    MAKE_MIRROR,
     ROLLOUT,
     SERVICE,
     VERSION,

@@ -30,15 +30,6 @@ export function badArgs(message: string): Failure {
   return new Failure(message, Exit.BAD_ARGS);
 }
 
-/** Explains COMPACTED to somebody who copies a store. Starting over by itself could leave deleted keys at the destination. */
-export function explainedForCopy(error: unknown): unknown {
-  if (!(error instanceof KvError) || error.code !== 'COMPACTED') return error;
-  return new Failure(
-    `a compaction overtook the copy (${error.message}): keep history for as long as the copy takes, for example ` +
-      'with a higher --auto-compaction-retention, and run it again',
-  );
-}
-
 const CODE_NAMES = new Map<number, string>(
   Object.entries(GrpcCode).map(([name, code]) => [code, camel(name)]),
 );

@@ -8,7 +8,6 @@ export function refuseEtcdData(dataDir: string): void {
   throw new StartRefused(
     `data directory ${dataDir} holds the data of an etcd (${join(dataDir, 'member')}), whose files Muster does not ` +
       'read. Take its data along with a snapshot ("etcdctl snapshot save" while etcd runs, then "musterctl snapshot ' +
-      'restore --data-dir" into a new directory for every member) or with "musterctl import" from the running ' +
-      'cluster; then start with another --data-dir',
+      'restore --data-dir" into a new directory for every member); then start with another --data-dir',
   );
 }

@@ -109,7 +109,7 @@ function findAudited(
   const { kind } = parseRoutingKey(key) ?? {};
   if (kind === 'lanes') return { action: 'changed whether lanes are allowed', key };
   const author = target.value && findAuthor(target.value);
-  // A copy of another store's document keeps the author that it has. An import compares its marker first.
+  // A copy of another store's document keeps the author that it has.
   const isNew = author && first?.target === 'mod' && equalBytes(first.key, target.key);
   if (isNew) return { action: ACTIONS[author.action], key, author };
   return kind === 'rules' ? { action: ACTIONS.rules, key } : undefined;

@@ -1,13 +1,10 @@
 import { type EtcdClient, parseLogin } from '../../client/connect.ts';
 import type { Call } from '../../parser/command.ts';
 import { badArgs } from '../../process/failure.ts';
-import type { DESTINATION_FLAGS } from './definitions.ts';
+import type { MIRROR_FLAGS } from './definitions.ts';
 
 /** `endpoints` are separated by commas. */
-export function connectDestination(
-  call: Call<typeof DESTINATION_FLAGS>,
-  endpoints: string,
-): Promise<EtcdClient> {
+export function connectDestination(call: Call<typeof MIRROR_FLAGS>, endpoints: string): Promise<EtcdClient> {
   const { flags } = call;
   const list = endpoints.split(',').filter((endpoint) => endpoint !== '');
   if (list.length === 0) throw badArgs('the destination is empty: expected host:port[,host:port]');

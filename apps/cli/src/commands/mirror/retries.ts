@@ -16,7 +16,7 @@ const isOutage = ({ row }: KvError) => OUTAGES.includes(row.grpc);
 const isOutageOfWrite = (error: KvError) => isOutage(error) && !/^(DEADLINE|TIMEOUT)/.test(error.code);
 
 /**
- * Returns a client for a command that copies a store. Once the cluster has answered, calls for keys and leases outlast
+ * Returns a client for a command that copies a store. Once the cluster has answered, reads and writes of keys outlast
  * its outages, as watches do, until their signal aborts. A write may be applied twice. They throw a `Failure` if
  * the cluster comes back with another store.
  */
@@ -62,12 +62,7 @@ export function withRetries(
       ...api,
       range: retried(api.range),
       put: retried(api.put, isOutageOfWrite),
-      deleteRange: retried(api.deleteRange, isOutageOfWrite),
       txn: retried(api.txn, isOutageOfWrite),
-      leaseGrant: retried(api.leaseGrant),
-      leaseKeepAlive: retried(api.leaseKeepAlive),
-      leaseTimeToLive: retried(api.leaseTimeToLive),
-      leaseLeases: (options) => retried(() => api.leaseLeases(options))({}, options),
     },
   };
 }

@@ -1,18 +1,21 @@
 import { rawBytes } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { SCAN_LIMITS, scan } from '@muster/etcd';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { canceledWatchText } from '../../print/kv-views.ts';
-import { badArgs, explainedForCopy, Failure, onlyArg } from '../../process/failure.ts';
+import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
 import type { MIRROR_FLAGS } from './definitions.ts';
 import { connectDestination } from './destination.ts';
-import { byKey, byRevision, toOperation } from './replay.ts';
+import { byRevision, keepLastPerKey, toOperation } from './replay.ts';
 import { withRetries } from './retries.ts';
 import { isCopied } from './server-keys.ts';
-import { pagesByKey } from './source.ts';
 
 const REPORT_MS = 30_000;
+/** etcd counts the whole range for each page, so pages are larger than a server's own. */
+const PAGE_LIMITS = { ...SCAN_LIMITS, sliceBytes: 4 * 1024 * 1024, sliceItemsFirst: 100, scanItems: 10_000 };
 
 type MirrorCall = Call<typeof MIRROR_FLAGS>;
 type Mirror = {
@@ -45,7 +48,12 @@ export const makeMirror: Run<typeof MIRROR_FLAGS> = async (call) => {
     const from = flags.rev > 0 ? flags.rev - 1 : await copyAll(mirror, call);
     await follow(mirror, flags.prefix, from + 1);
   } catch (error) {
-    throw explainedForCopy(error);
+    if (!(error instanceof KvError) || error.code !== 'COMPACTED') throw error;
+    // Starting over unasked could leave deleted keys at the destination.
+    throw new Failure(
+      `a compaction overtook the copy (${error.message}): keep history for as long as the copy takes, for example ` +
+        'with a higher --auto-compaction-retention, and run it again',
+    );
   } finally {
     clearInterval(reports);
     call.io.out(`${mirror.count}\n`);
@@ -63,7 +71,8 @@ function renamer(flags: MirrorCall['flags']): (key: Uint8Array) => Uint8Array {
 async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
   const { source, target, signal } = mirror;
   let revision = 0;
-  for await (const page of pagesByKey(source, prefixRange(flags.prefix), 0, signal)) {
+  const span = prefixRange(flags.prefix);
+  for await (const page of scan(source.api, { span }, PAGE_LIMITS, source.options(signal))) {
     revision = page.revision;
     for (const kv of page.kvs) {
       const key = mirror.rename(kv.key);
@@ -80,10 +89,8 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
   for await (const message of watchMessages(source.api, { ...prefixRange(prefix), startRevision }, signal)) {
     if (message.type === 'canceled') throw new Failure(`watch was canceled (${canceledWatchText(message)})`);
     if (message.type !== 'events') continue;
-    for (const revision of byRevision(message.batch.events)) {
-      const events = byKey(revision.events)
-        .map(({ last }) => last)
-        .filter(({ kv }) => isCopied(mirror.rename(kv.key)));
+    for (const committed of byRevision(message.batch.events)) {
+      const events = keepLastPerKey(committed).filter(({ kv }) => isCopied(mirror.rename(kv.key)));
       for (let i = 0; i < events.length; i += mirror.opsMax) {
         const part = events.slice(i, i + mirror.opsMax);
         const success = part.map((event) => toOperation(event, mirror.rename(event.kv.key)));
