@@ -8,7 +8,6 @@ import { test } from 'node:test';
 import { KvError } from '@muster/contract';
 import type { EtcdApi, PutRequest, SnapshotChunk, TxnRequest } from '@muster/kv';
 import type { EtcdClient } from './client/connect.ts';
-import { evaluate } from './commands/check/perf.ts';
 import { run } from './run.ts';
 import { memoryIo } from './testing/memory-io.ts';
 
@@ -243,26 +242,6 @@ test('the completion of bash knows the place in the tree', async () => {
   assert.equal(complete('musterctl', 'lease', 'g'), 'grant');
   assert.equal(complete('musterctl', '--hex', 'lease', 'timetolive', '--key'), '--key --keys');
   assert.equal(complete('musterctl', 'get', '-w', 'js'), 'json');
-});
-
-test('check perf evaluates throughput, the slowest request and the deviation', () => {
-  const good = { writes: 9_000, seconds: 60, slowest: 0.1, stddev: 0.01, errors: new Map<string, number>() };
-  assert.deepEqual(evaluate(good, 150), {
-    lines: [
-      'PASS: Throughput is 151 writes/s',
-      'PASS: Slowest request took 0.100000s',
-      'PASS: Stddev is 0.010000s',
-      'PASS',
-    ],
-    passed: true,
-  });
-  const bad = evaluate({ ...good, writes: 100, slowest: 2, errors: new Map([['gone', 3]]) }, 150);
-  assert.equal(bad.passed, false);
-  assert.deepEqual(bad.lines.slice(0, 3), [
-    'FAIL: too many errors',
-    'FAIL: ERROR(gone) -> 3',
-    'FAIL: Throughput too low: 2 writes/s',
-  ]);
 });
 
 test('a watch ends where the member has lost the others, instead of waiting in silence', async () => {

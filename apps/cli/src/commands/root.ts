@@ -5,7 +5,6 @@ import { ACCESS } from './access/definitions.ts';
 import { AUTH_VERBS } from './auth/auth.ts';
 import { ROLE_VERBS } from './auth/role.ts';
 import { USER_VERBS } from './auth/user.ts';
-import { CHECK } from './check/definitions.ts';
 import { ENDPOINT_VERBS } from './cluster/endpoint.ts';
 import { ALARM_VERBS, DOWNGRADE_VERBS, MAINTENANCE_VERBS } from './cluster/maintenance.ts';
 import { MEMBER_VERBS } from './cluster/member.ts';
@@ -58,7 +57,6 @@ export function rootCommand(name: string): Group {
     ...KV_COMMANDS,
     ...MAINTENANCE_VERBS,
     ACCESS,
-    CHECK,
     COMPLETION,
     DOCTOR,
     ELECT,
