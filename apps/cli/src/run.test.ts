@@ -109,7 +109,7 @@ test('an output format that a command does not have stops it before it does anyt
 
 test('help lists the output formats that a command has, and no others', async () => {
   const listed = async (...line: string[]) =>
-    /--write-out.* \((.*)\)$/m.exec((await command([...line, '--help'], {})).out)?.[1];
+    /--write-out.* \((.*); default: simple\)$/m.exec((await command([...line, '--help'], {})).out)?.[1];
   assert.equal(await listed('service', 'list'), 'simple, json, table');
   assert.equal(await listed('put'), 'simple, fields, json, protobuf');
   assert.equal(await listed(), 'simple, fields, json, protobuf, table');
@@ -144,14 +144,14 @@ test('discovery is refused in words, a password needs no terminal', async () => 
   assert.match(err, /--discovery-srv is not supported: name the cluster with --endpoints/);
 });
 
-test('help, in the layout of etcdctl', async () => {
+test('help shows the usage, then the flags of the command, then the global flags', async () => {
   const { code, out } = await command(['get', '--help'], {});
   assert.equal(code, 0);
   assert.match(
     out,
-    /^NAME:\n\tget - Gets the key or a range of keys\n\nUSAGE:\n\tmusterctl get \[options\] <key>/,
+    /^Usage: musterctl get .*\n\nGets the key or a range of keys\.\n.*^ +--limit N .*^Output:\n +-w, --write-out FORMAT /ms,
   );
-  assert.match((await command([], {})).out, /\tlease keep-alive +Keeps leases alive/);
+  assert.match((await command([], {})).out, / lease keep-alive +Keeps leases alive/);
   assert.equal((await command(['--hex', 'help', 'get'], {})).out, out);
 });
 

@@ -4,8 +4,9 @@ import type { ConnectSpec, EtcdClient, FindLogin } from './client/connect.ts';
 import { rootCommand } from './commands/root.ts';
 import type { Flags } from './flags/flag.ts';
 import { FORMATS, GLOBAL_FLAGS, type Globals, withEnvironment } from './flags/globals.ts';
-import { type Call, type Command, isGroup, type Verb } from './parser/command.ts';
+import type { Call, Command, Verb } from './parser/command.ts';
 import { parseLine } from './parser/parse.ts';
+import { isGroup } from './parser/tree.ts';
 import { checkedFormat, printerFor } from './print/printer.ts';
 import { badArgs, Exit, errorText, Failure, isRefusedLogin } from './process/failure.ts';
 import type { Io } from './process/io.ts';
@@ -52,11 +53,13 @@ export async function run(options: RunOptions): Promise<number> {
   let command = '';
   try {
     const root = rootCommand(name);
-    const parsed = parseLine(root, GLOBAL_FLAGS, argv);
+    const parsed = parseLine<Verb>(root, GLOBAL_FLAGS, argv);
     command = parsed.path[0] ?? '';
     if (parsed.help || isGroup(parsed.command)) {
-      const { helpText } = await import('./parser/help.ts');
-      io.out(helpText(root, parsed.path, parsed.command, listGlobalFlags(parsed.command)));
+      const { describeCommand } = await import('./parser/help.ts');
+      io.out(
+        describeCommand([name, ...parsed.path].join(' '), parsed.command, listGlobalFlags(parsed.command)),
+      );
       return Exit.SUCCESS;
     }
     const verb: Verb = parsed.command;

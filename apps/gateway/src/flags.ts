@@ -3,6 +3,7 @@ import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS, parseAddresses } from '@muster/daemon
 import {
   type Flag,
   flag,
+  listFlags,
   misused,
   type ParsedFlags,
   parseValue,
@@ -21,6 +22,7 @@ import {
   parseText,
 } from '@muster/daemon/flag-values';
 import { CLIENT_FLAGS } from '@muster/daemon/flags';
+import { formatHelp } from '@muster/daemon/help';
 
 const duration = (text: string): number => (parseDuration(text) === 0 ? 0 : parsePositiveDuration(text));
 
@@ -44,9 +46,13 @@ function parseHostAndPort(text: string): string | undefined {
 const balance = parseEnum(['sticky', 'round-robin']);
 const level = parseEnum(['debug', 'info', 'warn', 'error']);
 
-const FLAGS = {
+const USUAL = {
   endpoints: flag(parseNames, '127.0.0.1:2379', 'Members of the cluster, comma-separated.'),
   'listen-urls': flag(listenUrls, 'http://127.0.0.1:2390', 'Where to serve, comma-separated.'),
+  'log-level': flag(level, 'info', 'debug, info, warn or error.'),
+};
+
+const PEERS = {
   'listen-peer-address': flag(
     parseListenAddress,
     '',
@@ -57,6 +63,9 @@ const FLAGS = {
     '',
     'The host and port by which they reach it, if that differs.',
   ),
+};
+
+const UPSTREAM = {
   user: flag(parseText, '', 'User name, or name:password, for requests without a token.'),
   password: flag(parseText, '', "The user's password."),
   'token-user': flag(
@@ -74,6 +83,10 @@ const FLAGS = {
   'keepalive-time': flag(duration, '10s', 'Idle time before a member is pinged. 0 never pings.'),
   'keepalive-timeout': flag(duration, '6s', 'Time a member has to answer a ping.'),
   'auto-sync-interval': flag(duration, '0', 'Interval for refreshing the endpoints. 0 is never.'),
+  'max-request-bytes': flag(parsePositive, '1572864', "The members' own limit of a request."),
+};
+
+const TLS = {
   'cert-file': flag(parseText, '', 'PEM file of the certificate for https URLs.'),
   'key-file': flag(parseText, '', 'PEM file of its key.'),
   'trusted-ca-file': flag(parseText, '', "PEM file of callers' authorities. Implies --client-cert-auth."),
@@ -83,17 +96,18 @@ const FLAGS = {
     "Callers without a certificate are refused. If --token-user has the role root, a certificate's common name is the user.",
   ),
   'client-crl-file': flag(parseText, '', "Callers' certificates that are revoked, as PEM or DER."),
-  ...CLIENT_FLAGS,
-  ...ADAPTER_FLAGS,
-  'max-request-bytes': flag(parsePositive, '1572864', "The members' own limit of a request."),
+};
+
+const SHUTDOWN = {
   'shutdown-delay': flag(
     duration,
     '0s',
     'Time to keep serving after /readyz has begun to fail, so that load balancers can stop sending first.',
   ),
   'shutdown-timeout': flag(duration, '10s', 'How long running requests may take when the gateway stops.'),
-  'log-level': flag(level, 'info', 'debug, info, warn or error.'),
-} as const;
+};
+
+const FLAGS = { ...USUAL, ...UPSTREAM, ...TLS, ...CLIENT_FLAGS, ...ADAPTER_FLAGS, ...PEERS, ...SHUTDOWN };
 
 export type FlagValues = ParsedFlags<typeof FLAGS>;
 
@@ -151,12 +165,22 @@ function refuseUnusedTlsFlags(values: FlagValues): void {
 }
 
 export function helpText(): string {
-  const lines = [...TABLE].map(([name, { fallback, help }]) => `  --${name} '${fallback}'\n    ${help}\n`);
-  return `Usage: musterd gateway [flags]
-
-Serves Muster's REST, WebSocket and JSON interfaces in front of any etcd v3 cluster.
-Every flag is also read from the environment, such as ${toVariableName(PREFIX, 'listen-urls')}.
-
-${lines.join('')}  --help, --version
-`;
+  return formatHelp({
+    usage: 'musterd gateway [FLAGS]',
+    paragraphs: [
+      "Serves Muster's REST, WebSocket and JSON interfaces in front of any etcd v3 cluster.",
+      `Flags are shown with their defaults. Every flag is also read from the environment, such as
+${toVariableName(PREFIX, 'listen-urls')}. --version prints the version.`,
+    ],
+    examples: ['musterd gateway --endpoints 10.0.0.11:2379,10.0.0.12:2379'],
+    rows: listFlags<Flag>({
+      'Usual flags': USUAL,
+      'Connecting to the members': UPSTREAM,
+      'Serving with TLS': TLS,
+      Clients: CLIENT_FLAGS,
+      Adapters: ADAPTER_FLAGS,
+      'Other gateways': PEERS,
+      Shutdown: SHUTDOWN,
+    }),
+  });
 }

@@ -1,70 +1,169 @@
-/** The first word chooses what `musterd` does; without one it serves a member for the project it is called in. */
+/** The tree of commands. Without a command, `musterd` serves a member for the project that it is called in. */
 import { nearest, printableLines } from '@muster/base';
-import { useCompileCache } from '@muster/server/compile-cache';
+import {
+  bool,
+  type Definition,
+  describeCommand,
+  describeUnknownCommand,
+  type Group,
+  groupCommands,
+  int,
+} from '@muster/cli/command-line';
+import { FieldError } from '@muster/contract';
+import { type Command, type CommandBody, passArguments, runCommand } from './process/command.ts';
 import { Failure } from './process/failure.ts';
-import { HELP } from './supervisor/help.ts';
 
-const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
-  run: async (args) => (await import('./supervisor/run.ts')).run(args),
-  proxy: async (args) => (await import('./proxy/command.ts')).runProxy(args),
-  sync: async (args) => (await import('./sync-command.ts')).runSync(args),
-  url: async (args) => (await import('./client/url.ts')).url(args),
-  ctl: async (args) => (await import('./client/ctl.ts')).ctl(args),
-  doctor: async (args) => (await import('./client/ctl.ts')).runDoctor(args),
-  login: async (args) => (await import('./client/login-commands.ts')).logIn(args),
-  logout: async (args) => (await import('./client/login-commands.ts')).logOut(args),
-  server: async (args) => {
-    const { runMember } = await import('@muster/server/run');
-    await runMember(args, { program: 'musterd server' });
-  },
-  gateway: async (args) => (await import('@muster/gateway-app/run')).runGateway(args),
-  container: async (args) => (await import('./installer/container.ts')).container(args),
-  cluster: async (args) =>
-    (await import('./installer/cluster/commands.ts')).runClusterCommand('cluster', args),
-  cert: async (args) => (await import('./installer/cluster/commands.ts')).runClusterCommand('cert', args),
-  init: async (args) => (await import('./installer/init.ts')).init(args),
+/** The flags, the subcommands and the code of a command are loaded only when it is called. */
+type Branch = Definition & { load(): Promise<Subtree> };
+
+type Subtree = (CommandBody | Pick<Group<Command>, 'children'>) & {
+  /** Rewrites the line before it is parsed. */
+  normalize?(argv: readonly string[]): readonly string[];
 };
 
-/** Verbs of `musterd ctl` that users are likely to type without `ctl`. */
-const CTL_VERBS = [
-  'get',
-  'put',
-  'del',
-  'watch',
-  'service',
-  'config',
-  'member',
-  'endpoint',
-  'snapshot',
-  'user',
-  'role',
-  'lock',
-];
-/** Subcommands that users may guess for what plain `musterd` does. */
+const COMMANDS = groupCommands<Branch>({
+  Services: [
+    {
+      name: 'run',
+      summary: 'Runs a program as an instance of a service',
+      load: async () => (await import('./supervisor/run.ts')).RUN,
+    },
+    {
+      name: 'proxy',
+      summary: 'Balances and retries the calls of programs in any language',
+      load: async () => (await import('./proxy/command.ts')).PROXY,
+    },
+    {
+      name: 'url',
+      summary: 'Prints the URL of a healthy instance of a service',
+      load: async () => (await import('./client/url.ts')).PRINT_URL,
+    },
+    {
+      name: 'sync',
+      summary: "Imports the pods of Kubernetes, or another cluster's instances",
+      load: async () => (await import('./sync-command.ts')).SYNC,
+    },
+  ],
+  'The registry': [
+    {
+      name: 'ctl',
+      summary: "Has etcdctl's verbs and more: get, put, watch, service list",
+      load: async () => passArguments((await import('./client/ctl.ts')).ctl),
+    },
+    {
+      name: 'doctor',
+      summary: 'Checks a cluster from here, and prints a remedy for each finding',
+      load: async () => passArguments((await import('./client/ctl.ts')).runDoctor),
+    },
+    {
+      name: 'login',
+      summary: 'Signs you in with your browser, where the registry has single sign-on',
+      load: async () => (await import('./client/login-commands.ts')).LOGIN,
+    },
+    {
+      name: 'logout',
+      summary: 'Deletes your login, and has the issuer revoke its refresh token',
+      load: async () => (await import('./client/login-commands.ts')).LOGOUT,
+    },
+  ],
+  Production: [
+    {
+      name: 'init',
+      summary:
+        'Writes the files for a secured cluster, Compose, systemd, Kubernetes, Helm, alerts, xDS or Envoy',
+      load: async () => (await import('./installer/init.ts')).INIT,
+    },
+    {
+      name: 'cert',
+      summary: 'Issues and renews the certificates of a cluster that `init cluster` has written',
+      load: async () => (await import('./installer/cluster/commands.ts')).CERT,
+    },
+    {
+      name: 'cluster',
+      summary: 'Replaces or adds a member of such a cluster, or restores it from a backup',
+      load: async () => (await import('./installer/cluster/commands.ts')).CLUSTER,
+    },
+    {
+      name: 'server',
+      summary: 'Runs a single member',
+      async load() {
+        const { runMember } = await import('@muster/server/run');
+        return passArguments((args) => runMember(args, { program: 'musterd server' }));
+      },
+    },
+    {
+      name: 'gateway',
+      summary: 'Serves the registry in front of any etcd v3 cluster',
+      load: async () => passArguments((await import('@muster/gateway-app/run')).runGateway),
+    },
+    {
+      name: 'container',
+      summary: 'Is the entry point of the container image',
+      load: async () => (await import('./installer/container.ts')).CONTAINER,
+    },
+  ],
+});
+
+const ROOT: Group<Branch> = {
+  name: 'musterd',
+  summary: 'Muster, a service registry for the project in this folder',
+  usage: '[COMMAND]',
+  description: `Without a command, it serves one member with its console and a proxy, until Ctrl-C. The data is in .muster/.
+It then takes the flags below, and any flag of \`musterd server\`. \`musterd help COMMAND\` explains a command.
+
+Commands use the registry in MUSTER_ENDPOINTS, or else this project's, or else http://127.0.0.1:2379. To log in,
+set MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE), or MUSTER_TOKEN (or MUSTER_TOKEN_FILE). For TLS, set
+MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY. Programs started by \`musterd run\` inherit all of these.`,
+  examples: ['musterd', 'musterd run orders -- node server.js', 'musterd ctl service list'],
+  flags: {
+    ephemeral: bool('Keep no data.'),
+    port: int('Use this port instead of 2379, and the next one for peers.'),
+    members: int('Start a cluster of this many members, which you can kill.'),
+    'local-proxy': int('Serve http://NAME.localhost:N/ instead of port 7878. 0 turns the proxy off.'),
+  },
+  children: COMMANDS,
+};
+
+/** Commands that users may guess for what plain `musterd` does. */
 const SERVE = ['start', 'serve', 'up', 'dev'];
 
 export async function musterd(argv: readonly string[]): Promise<void> {
-  const [first = '', ...rest] = argv[0] === 'help' ? [...argv.slice(1), '--help'] : argv;
-  useCompileCache();
   try {
-    if (/^(-h|--?help)$/.test(first)) process.stdout.write(HELP);
-    else if (Object.hasOwn(COMMANDS, first)) await COMMANDS[first]?.(rest);
-    else if (first === '' || first.startsWith('-')) await (await import('./supervisor/serve.ts')).serve(argv);
-    else throw new Failure(describeUnknown(first), 2);
+    await dispatch(argv[0] === 'help' ? [...argv.slice(1), '--help'] : argv);
   } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-    // Help that was asked for is no error.
-    const stream = error.exitCode === 0 ? process.stdout : process.stderr;
-    stream.write(`${printableLines(error.message)}\n`);
-    process.exitCode = error.exitCode;
+    process.exitCode = findExitCode(error);
+    process.stderr.write(`${printableLines((error as Error).message)}\n`);
   }
 }
 
-function describeUnknown(word: string): string {
-  const own = [...Object.keys(COMMANDS), 'help'];
-  // A correctly spelt `ctl` verb matches itself.
-  const near = nearest(word, [...CTL_VERBS, ...own]);
-  const call = near && (CTL_VERBS.includes(near) ? `musterd ctl ${near}` : `musterd ${near}`);
-  const meant = SERVE.includes(word) ? 'musterd' : call;
-  return `musterd has no command ${word}. Its commands are ${own.join(', ')}.${meant ? ` Did you mean: ${meant}` : ''}`;
+async function dispatch(argv: readonly string[]): Promise<void> {
+  const [word = '', ...rest] = argv;
+  const branch = COMMANDS.find(({ name }) => name === word);
+  if (branch) {
+    const subtree = await branch.load();
+    return runCommand({ ...branch, ...subtree, name: `musterd ${word}` }, subtree.normalize?.(rest) ?? rest);
+  }
+  if (word !== '' && !word.startsWith('-'))
+    throw new Failure(describeUnknownCommand('musterd', word, await suggestCommand(word)), 2);
+  if (argv.some((arg) => /^--?h(elp)?(=|$)/.test(arg)))
+    process.stdout.write(describeCommand('musterd', ROOT));
+  else await (await import('./supervisor/serve.ts')).serve(argv);
+}
+
+/** Users also type the verbs of `musterd ctl` without `ctl`. */
+async function suggestCommand(word: string): Promise<string | undefined> {
+  if (SERVE.includes(word)) return 'musterd';
+  const own = COMMANDS.map(({ name }) => name);
+  const verbs = (await import('@muster/cli/commands')).rootCommand('ctl').children.map(({ name }) => name);
+  const near = nearest(word, [...own, 'help', ...verbs]);
+  return near && (verbs.includes(near) && !own.includes(near) ? `musterd ctl ${near}` : `musterd ${near}`);
+}
+
+/** Throws an error again if it is a bug, so that its stack is printed. A file or a program that fails is no bug. */
+function findExitCode(error: unknown): number {
+  if (error instanceof Failure) return error.exitCode;
+  if (error instanceof FieldError) return 2;
+  const { syscall, pid, status } = error as { syscall?: string; pid?: number; status?: number };
+  if (syscall === undefined && pid === undefined) throw error;
+  return status || 1;
 }

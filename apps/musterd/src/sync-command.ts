@@ -1,6 +1,6 @@
 /** `musterd sync`: imports instances from Kubernetes or from another cluster. docs/reference/sync.md has its rules. */
 import { printable, sleep } from '@muster/base';
-import { createFieldFlags, readFieldFlags } from '@muster/cli/service-flags';
+import { createFieldFlags, readFieldFlags } from '@muster/cli/command-line';
 import {
   checkValues,
   DEFAULT_NAMESPACE,
@@ -15,7 +15,8 @@ import {
 import { type Client, connect, MusterError, rawCodec } from '@muster/sdk';
 import { getSyncStatus, send } from '@muster/sdk/admin';
 import { createTlsReader, nodeClock, readAuth } from '@muster/sdk/subscription';
-import { describeRefusal, formatClientName, openRegistry, parseFlags } from './client/registry-client.ts';
+import { describeRefusal, formatClientName, openRegistry, REGISTRY_FLAGS } from './client/registry-client.ts';
+import type { Command } from './process/command.ts';
 import { Failure } from './process/failure.ts';
 import { onStop } from './process/stop-signals.ts';
 import { createClusterSource } from './sync/cluster.ts';
@@ -37,7 +38,7 @@ type Invocation = {
 };
 
 type Subcommand = {
-  readonly usage: string;
+  readonly usage?: string;
   readonly summary: string;
   readonly fields: Fields;
   readonly required?: readonly string[];
@@ -65,8 +66,7 @@ const LOGIN_FIELDS = {
 
 const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   kubernetes: {
-    usage: '[FLAGS]',
-    summary: 'Imports the pods of the Services that have the annotation muster/sync: "true".',
+    summary: 'Imports the pods of the Services that have the annotation muster/sync: "true"',
     fields: {
       kubeconfig: describeText(
         "The default is KUBECONFIG, ~/.kube/config, or else the pod's service account.",
@@ -90,8 +90,8 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       ),
   },
   cluster: {
-    usage: '--from URL --name NAME [FLAGS]',
-    summary: "Imports another Muster's own instances, which callers here use as a fallback.",
+    usage: '--from URL --name NAME',
+    summary: "Imports another Muster's own instances, which callers here use as a fallback",
     fields: {
       from: describeText("The URLs of that cluster's members or gateways, with commas between them."),
       name: NAME,
@@ -112,14 +112,13 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     run: (invocation) => runImporter(invocation, invocation.values.name as string, openCluster(invocation)),
   },
   status: {
-    usage: '[FLAGS]',
-    summary: 'Prints the state of each origin. The exit status is 1 unless all are in sync.',
+    summary: 'Prints the state of each origin. The exit status is 1 unless all are in sync',
     fields: {},
     run: printStatus,
   },
   remove: {
-    usage: 'NAME [FLAGS]',
-    summary: 'Removes the instances of an origin that is no longer in sync.',
+    usage: 'NAME',
+    summary: 'Removes the instances of an origin that is no longer in sync',
     fields: {},
     run: remove,
   },
@@ -127,31 +126,31 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
 
 const say = (text: string) => void process.stderr.write(`musterd: ${printable(text)}\n`);
 
-export async function runSync([word = '', ...args]: readonly string[]): Promise<void> {
-  const subcommand = Object.hasOwn(SUBCOMMANDS, word) && SUBCOMMANDS[word];
-  if (!subcommand) {
-    const lines = Object.entries(SUBCOMMANDS).map(
-      ([name, one]) => `musterd sync ${name} ${one.usage}\n  ${one.summary}`,
-    );
-    const isHelp = /^(-h|--help)$/.test(word);
-    throw new Failure(
-      [...(isHelp ? [] : ['expected one of these commands:']), ...lines].join('\n'),
-      isHelp ? 0 : 2,
-    );
-  }
-  const fields = { ...subcommand.fields, namespace: NAME_FIELDS.namespace };
-  const command = {
-    ...subcommand,
-    name: `musterd sync ${word}`,
-    flags: createFieldFlags(fields, { hasVariables: false }),
-  };
-  const [flags, values] = parseFlags(command, args, (words, flags) => {
-    const values: Invocation['values'] = { name: words[0], ...readFieldFlags(fields, flags) };
-    if (words.length !== Number(word === 'remove') || subcommand.required?.some((name) => !values[name]))
-      throw new Error(`expected ${command.name} ${command.usage}`);
-    checkValues({ name: NAME }, values);
-    return [flags, values] as const;
-  });
+export const SYNC = {
+  examples: ['musterd sync kubernetes', 'musterd sync cluster --from https://eu.example:2379 --name eu'],
+  children: Object.entries(SUBCOMMANDS).map(([word, subcommand]): Command => {
+    const fields = { ...subcommand.fields, namespace: NAME_FIELDS.namespace };
+    return {
+      ...subcommand,
+      name: word,
+      arity: word === 'remove' ? [1, 1] : [0, 0],
+      flags: { ...createFieldFlags(fields, { hasVariables: false }), ...REGISTRY_FLAGS },
+      run({ args: [name], flags }) {
+        const values: Invocation['values'] = { name, ...readFieldFlags(fields, flags) };
+        if (subcommand.required?.some((field) => !values[field]))
+          throw new Failure(`expected musterd sync ${word} ${subcommand.usage}`, 2);
+        return runSubcommand(subcommand, flags, values);
+      },
+    };
+  }),
+};
+
+async function runSubcommand(
+  subcommand: Subcommand,
+  flags: object,
+  values: Invocation['values'],
+): Promise<void> {
+  checkValues({ name: NAME }, values);
   const ns = (values.namespace as string) || process.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE;
   const { muster } = await openRegistry(flags, { namespace: ns, clientName: formatClientName('sync') });
   try {

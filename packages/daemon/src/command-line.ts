@@ -1,6 +1,7 @@
 /** Reads a table of flags from arguments, by the rules of Go's flag package, and from the environment. */
 import { StartRefused } from '@muster/http-server/start-refused';
 import { BadValue, type Parser } from './flag-values.ts';
+import type { HelpRow } from './help.ts';
 
 /** `fallback` is the default, written as a user would type it. */
 export type Flag<T = unknown> = {
@@ -65,6 +66,20 @@ export function parseValue(
   } catch (error) {
     throw error instanceof BadValue ? refusal(text.replace(/.*@/s, '…@'), error) : error;
   }
+}
+
+/** Lists groups of flags for the help, each flag with its default as in etcd's help. `annotate` adds to a flag's text. */
+export function listFlags<F extends Flag>(
+  groups: Readonly<Record<string, Readonly<Record<string, F>>>>,
+  annotate: (name: string, flag: F) => string = () => '',
+): HelpRow[] {
+  return Object.entries(groups).flatMap(([section, flags]) =>
+    Object.entries(flags).map(([name, flag]) => ({
+      section,
+      label: flag.fallback === '' ? `--${name} VALUE` : `--${name} '${flag.fallback}'`,
+      text: flag.help + annotate(name, flag),
+    })),
+  );
 }
 
 /** The environment variable of a flag, such as `ETCD_DATA_DIR`. */

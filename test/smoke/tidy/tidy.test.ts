@@ -136,6 +136,7 @@ const EXCEPTIONS = new Set([
   'apps/cli daemon:BadValue',
   'apps/cli daemon:parseBoolean',
   'apps/cli daemon:parseNames',
+  'apps/cli @muster/daemon/help', // all commands have one style of help
   // The prober runs the SDK's probes, which import only Node.
   'packages/daemon @muster/sdk/health-probes',
   'packages/daemon @muster/sdk/lookup',

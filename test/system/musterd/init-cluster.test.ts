@@ -97,7 +97,11 @@ test('a mistake is explained, and changes nothing', () => {
     'init cluster --out new --hosts a,10.0.0.256': /^2 .*IP address or DNS name/,
     'init cluster --out new --hosts a,b,A': /^2 a is named twice/,
     'init cluster --out new --hosts a,admin': /^2 admin is the name of another folder/,
-    'init cluster --host a': /^2 Unknown option '--host'\nUsage: musterd init cluster --hosts/,
+    'init cluster --host a':
+      /^2 unknown flag: --host, did you mean --hosts\?\nRun 'musterd init cluster --help'/,
+    'cert issue': /^2 an argument is missing\nUsage: musterd cert issue NAME/,
+    'cluster add a b': /^2 unexpected argument b\nUsage: musterd cluster add HOST/,
+    'cluster rep a': /^2 unknown command "rep" for "musterd cluster"/,
     'cert issue admin': /^1 nothing was written.*musterd cert renew admin/,
     'cert issue ../../up': /^2 .*expected a name such as orders/,
     'cert issue a --dir new': /^1 .*pass --dir/,

@@ -155,10 +155,7 @@ it('overwrites nothing, and says what it can write', () => {
   assert.deepEqual(readdirSync(cwd).sort(), ['Dockerfile', 'compose.yaml']);
   const nomad = again('nomad');
   assert.equal(nomad.status, 2);
-  assert.match(
-    nomad.stderr,
-    /^expected one of compose, systemd, kubernetes, helm, alerts, cluster, xds, envoy: musterd init compose$/m,
-  );
+  assert.match(nomad.stderr, /^unknown command "nomad" for "musterd init"\nRun 'musterd init --help'/);
 });
 
 it('writes a bootstrap file for xDS, and says what is wrong with an address', () => {

@@ -99,13 +99,16 @@ describe('musterd', () => {
 
   it('explains its commands', async () => {
     for (const [line, text] of [
-      ['run --help', /^musterd run NAME .*-- COMMAND[\s\S]*--linger SECONDS /],
-      ['help run', /^musterd run NAME /],
-      ['help url', /^musterd url NAME/],
-      ['help init', /^musterd init cluster .*^musterd init compose\|/ms],
-      ['help ctl put', /musterd ctl put \[options\] <key>/],
-      ['help server', /--listen-client-urls/],
-      ['help', /^ +musterd run NAME -- COMMAND/m],
+      ['run --help', /^Usage: musterd run NAME .*^Examples:.*^Usual flags:\n +--port N .*^ +--linger N /ms],
+      ['help run', /^Usage: musterd run NAME /],
+      ['help url', /^Usage: musterd url NAME/],
+      ['help proxy', /^Usage: musterd proxy .*^Listening:\n +--listen /ms],
+      ['help init', /^Usage: musterd init COMMAND.*^ +cluster .*^ +compose /ms],
+      ['help cert issue', /^Usage: musterd cert issue NAME.*--days N .*\(default: 365\)/s],
+      ['help ctl put', /^Usage: musterd ctl put /],
+      ['help server', /^Usage: musterd server .*--listen-client-urls/s],
+      ['help', /^Services:\n +run +Runs a program/m],
+      ['--ephemeral --help', /^Usage: musterd \[COMMAND\]/],
     ] as const) {
       const { how, output } = await musterd(...line.split(' '));
       assert.equal(how, 'exit code 0', line);
@@ -120,14 +123,14 @@ describe('musterd', () => {
       ['start', 'musterd'],
       ['xxxxxxxx', undefined],
     ] as const) {
-      const hint = meant === undefined ? '' : ` Did you mean: ${meant}`;
-      const output = `musterd has no command ${word}. Its commands are run, proxy, sync, url, ctl, doctor, login, logout, server, gateway, container, cluster, cert, init, help.${hint}\n`;
+      const hint = meant === undefined ? '' : `\n\nDid you mean this?\n\t${meant}\n`;
+      const output = `unknown command "${word}" for "musterd"${hint}\nRun 'musterd --help' for usage.\n`;
       assert.deepEqual(await musterd(word), { how: 'exit code 2', output });
     }
     const { output } = await musterd('init', 'kubernets');
-    assert.equal(
+    assert.match(
       output,
-      'expected one of compose, systemd, kubernetes, helm, alerts, cluster, xds, envoy: musterd init kubernetes\n',
+      /^unknown command "kubernets" for "musterd init"\n\nDid you mean this\?\n\tkubernetes\n/,
     );
   });
 

@@ -345,8 +345,8 @@ describe('musterd from npm', () => {
       /^exit code 1: error verifying flags, --election-timeout.* See 'musterd server --help'\.$/,
     );
     assert.match(
-      await said('sevrer'),
-      /^exit code 2: musterd has no command sevrer\. Its commands are .* Did you mean: musterd server$/,
+      (await outputOf(musterd('sevrer', cwd))).output,
+      /^unknown command "sevrer".*\tmusterd server$/ms,
     );
     assert.match(await said('--members 12'), /^exit code 2: --members: expected a number from 1 to 9/);
     assert.match(

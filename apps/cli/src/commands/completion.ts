@@ -1,19 +1,11 @@
 import type { Flag, Flags } from '../flags/flag.ts';
 import { GLOBAL_FLAGS } from '../flags/globals.ts';
-import { type Command, isGroup, type Run } from '../parser/command.ts';
-import type { COMPLETION_FLAGS } from './root.ts';
-import { rootCommand } from './root.ts';
+import type { Command, Group } from '../parser/command.ts';
+import { isGroup } from '../parser/tree.ts';
 
-type Shell = 'bash' | 'fish' | 'zsh';
-
-export function completionFor(shell: Shell): Run<typeof COMPLETION_FLAGS> {
-  return async (call) => {
-    const name = call.io.env.MUSTERCTL_NAME || 'musterctl';
-    const nodes = listNodes(name);
-    const describe = !call.flags['no-descriptions'];
-    const script = { bash, fish, zsh }[shell];
-    call.io.out(script(name, nodes, describe));
-  };
+/** Returns the script with which a shell completes the commands of `root`. With `describe`, it shows their summaries. */
+export function formatCompletion(shell: 'bash' | 'fish' | 'zsh', root: Group, describe: boolean): string {
+  return { bash, fish, zsh }[shell](root.name, listNodes(root), describe);
 }
 
 /** A command path, with the subcommands and flags that may follow it. */
@@ -23,7 +15,7 @@ type Node = {
   readonly flags: Flags;
 };
 
-function listNodes(name: string): Node[] {
+function listNodes(root: Group): Node[] {
   const walk = (command: Command, path: readonly string[]): Node[] =>
     isGroup(command)
       ? [
@@ -35,7 +27,7 @@ function listNodes(name: string): Node[] {
           ...command.children.flatMap((child) => walk(child, [...path, child.name])),
         ]
       : [{ path, words: [], flags: { ...GLOBAL_FLAGS, ...command.flags } }];
-  return walk(rootCommand(name), []);
+  return walk(root, []);
 }
 
 const HEAD = (shell: string, name: string) => `# ${shell} completion for ${name}; load with: `;

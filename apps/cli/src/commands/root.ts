@@ -1,6 +1,7 @@
 import { bool } from '../flags/flag.ts';
 import { FORMATS } from '../flags/globals.ts';
-import { type Group, verb } from '../parser/command.ts';
+import { type Command, type Group, verb } from '../parser/command.ts';
+import { groupCommands } from '../parser/tree.ts';
 import { ACCESS } from './access/definitions.ts';
 import { AUTH_VERBS } from './auth/auth.ts';
 import { ROLE_VERBS } from './auth/role.ts';
@@ -18,8 +19,6 @@ import { MAKE_MIRROR } from './mirror/definitions.ts';
 import { EVENTS, LANE, ROLLOUT, SERVICE } from './service/definitions.ts';
 import { SNAPSHOT_VERBS } from './snapshot/snapshot.ts';
 
-export const COMPLETION_FLAGS = { 'no-descriptions': bool('disable completion descriptions') };
-
 const COMPLETION: Group = {
   name: 'completion',
   summary: 'Generate the autocompletion script for the specified shell',
@@ -27,46 +26,66 @@ const COMPLETION: Group = {
     verb({
       name: shell,
       summary: `Generate the autocompletion script for ${shell}`,
-      flags: COMPLETION_FLAGS,
+      flags: { 'no-descriptions': bool('disable completion descriptions') },
       formats: FORMATS,
-      run: async (call) => (await import('./completion.ts')).completionFor(shell)(call),
+      async run({ io, flags }) {
+        const { formatCompletion } = await import('./completion.ts');
+        const root = rootCommand(io.env.MUSTERCTL_NAME || 'musterctl');
+        io.out(formatCompletion(shell, root, !flags['no-descriptions']));
+      },
     }),
   ),
 };
 
 const VERSION = verb({
   name: 'version',
-  summary: 'Prints the version of musterctl',
+  summary: 'Prints the version of this client',
   formats: FORMATS,
   run: async (call) => (await import('./version.ts')).version(call),
 });
 
-/** Everything that musterctl can do, under the name it was called by. */
-export function rootCommand(name: string): Group {
-  const children = [
-    { name: 'alarm', summary: 'Alarm related commands', children: ALARM_VERBS },
-    { name: 'auth', summary: 'Enable or disable authentication', children: AUTH_VERBS },
-    { name: 'config', summary: 'Live configuration of services, with its history', children: CONFIG_VERBS },
-    { name: 'downgrade', summary: 'Downgrade related commands', children: DOWNGRADE_VERBS },
-    { name: 'endpoint', summary: 'Endpoint related commands', children: ENDPOINT_VERBS },
-    { name: 'lease', summary: 'Lease related commands', children: LEASE_VERBS },
-    { name: 'member', summary: 'Membership related commands', children: MEMBER_VERBS },
-    { name: 'role', summary: 'Role related commands', children: ROLE_VERBS },
-    { name: 'snapshot', summary: 'Manages etcd node snapshots', children: SNAPSHOT_VERBS },
-    { name: 'user', summary: 'User related commands', children: USER_VERBS },
-    ...KV_COMMANDS,
-    ...MAINTENANCE_VERBS,
-    ACCESS,
-    COMPLETION,
-    DOCTOR,
-    ELECT,
-    EVENTS,
-    LANE,
-    LOCK,
-    MAKE_MIRROR,
-    ROLLOUT,
+const COMMANDS = groupCommands<Command>({
+  Services: [
     SERVICE,
-    VERSION,
-  ].sort((a, b) => (a.name < b.name ? -1 : 1));
-  return { name, summary: 'Command line client for Muster and etcd', children };
+    EVENTS,
+    ROLLOUT,
+    LANE,
+    { name: 'config', summary: 'Live configuration of services, with its history', children: CONFIG_VERBS },
+  ],
+  'Keys, leases and locks': [
+    ...KV_COMMANDS,
+    { name: 'lease', summary: 'Lease related commands', children: LEASE_VERBS },
+    LOCK,
+    ELECT,
+  ],
+  'The cluster': [
+    DOCTOR,
+    { name: 'endpoint', summary: 'Endpoint related commands', children: ENDPOINT_VERBS },
+    { name: 'member', summary: 'Membership related commands', children: MEMBER_VERBS },
+    { name: 'snapshot', summary: 'Manages etcd node snapshots', children: SNAPSHOT_VERBS },
+    { name: 'alarm', summary: 'Alarm related commands', children: ALARM_VERBS },
+    ...MAINTENANCE_VERBS,
+    MAKE_MIRROR,
+    { name: 'downgrade', summary: 'Downgrade related commands', children: DOWNGRADE_VERBS },
+  ],
+  'Users and permissions': [
+    ACCESS,
+    { name: 'auth', summary: 'Enable or disable authentication', children: AUTH_VERBS },
+    { name: 'user', summary: 'User related commands', children: USER_VERBS },
+    { name: 'role', summary: 'Role related commands', children: ROLE_VERBS },
+  ],
+  'This client': [COMPLETION, VERSION],
+});
+
+/** Returns everything that `musterd ctl` can do, under the name that it was called by. */
+export function rootCommand(name: string): Group {
+  return {
+    name,
+    summary: 'Command line client for Muster and etcd',
+    examples: ['service list', 'put greeting hello', 'get --prefix greet', 'endpoint status -w table'].map(
+      (line) => `${name} ${line}`,
+    ),
+    allowsPrefixes: true,
+    children: COMMANDS,
+  };
 }

@@ -14,6 +14,7 @@ export function createFieldFlags(fields: Fields, { hasVariables = true } = {}): 
             ? 'string'
             : 'strings',
       fallback: undefined,
+      ...(field.type === 'number' && { placeholder: 'N' }),
       help: hasVariables ? `${field.help} (${formatVariable(name, field)})` : `${field.help}`,
       parse: (text) => [text],
     };

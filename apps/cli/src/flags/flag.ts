@@ -8,6 +8,10 @@ export type Flag<T = unknown> = {
   readonly fallback: T;
   readonly help: string;
   readonly short?: string;
+  /** The heading under which the help lists it. */
+  readonly section?: string;
+  /** Stands for the value in the help, if the last word of the flag's name does not. */
+  readonly placeholder?: string;
   /** Shell completion offers file names. */
   readonly file?: boolean;
   readonly choices?: readonly string[];
@@ -17,7 +21,18 @@ export type Flag<T = unknown> = {
 export type Flags = Readonly<Record<string, Flag>>;
 export type FlagValues<F extends Flags> = { readonly [K in keyof F]: F[K] extends Flag<infer T> ? T : never };
 
-type Extra = Pick<Flag, 'short' | 'file' | 'choices'>;
+type Extra = Pick<Flag, 'short' | 'placeholder' | 'file' | 'choices'>;
+
+/** Orders flags for the help, under these headings. A flag that no section names comes last. */
+export function groupFlags<F extends Flags>(
+  flags: F,
+  sections: Readonly<Record<string, readonly (keyof F)[]>>,
+): F {
+  const grouped: Record<PropertyKey, unknown> = {};
+  for (const [section, names] of Object.entries({ ...sections, 'Other flags': Object.keys(flags) }))
+    for (const name of names) grouped[name] ??= { section, ...flags[name] };
+  return grouped as F;
+}
 
 export function bool(help: string, fallback = false, extra: Extra = {}): Flag<boolean> {
   const parse = (text: string) => {

@@ -2,13 +2,12 @@ import { hostname, userInfo } from 'node:os';
 import { BadValue } from '@muster/daemon/flag-values';
 import { Failure } from '../process/failure.ts';
 import type { Duration } from './duration.ts';
-import { bool, duration, type FlagValues, string, strings } from './flag.ts';
+import { bool, duration, type FlagValues, groupFlags, string, strings } from './flag.ts';
 
 export const FORMATS = ['simple', 'fields', 'json', 'protobuf', 'table'] as const;
 export type Format = (typeof FORMATS)[number];
 
-/** Flags of every command, with etcdctl's names and defaults. */
-export const GLOBAL_FLAGS = {
+const FLAGS = {
   cacert: string('verify certificates of TLS-enabled secure servers using this CA bundle', '', {
     file: true,
   }),
@@ -33,8 +32,20 @@ export const GLOBAL_FLAGS = {
   ),
   token: string('authentication token, instead of a user and a password'),
   user: string('username[:password] for authentication (prompt if password is not supplied)'),
-  'write-out': string('set the output format', 'simple', { short: 'w', choices: FORMATS }),
+  'write-out': string('set the output format', 'simple', {
+    short: 'w',
+    placeholder: 'FORMAT',
+    choices: FORMATS,
+  }),
 };
+
+/** Flags of every command, with etcdctl's names and defaults. */
+export const GLOBAL_FLAGS = groupFlags(FLAGS, {
+  Output: ['write-out', 'hex'],
+  'Cluster and login': ['endpoints', 'user', 'password', 'token'],
+  TLS: ['cacert', 'cert', 'key', 'insecure-skip-tls-verify', 'insecure-transport'],
+  Timeouts: ['command-timeout', 'dial-timeout', 'keepalive-time', 'keepalive-timeout'],
+});
 
 export type Globals = FlagValues<typeof GLOBAL_FLAGS>;
 

@@ -5,6 +5,7 @@ import type { Flags, FlagValues } from '../flags/flag.ts';
 import type { Format, Globals } from '../flags/globals.ts';
 import type { Printer, View } from '../print/printer.ts';
 import type { Io } from '../process/io.ts';
+import type { Definition, Group as GroupOf } from './tree.ts';
 
 /** What a running command is given. */
 export type Call<F extends Flags = Flags> = {
@@ -34,13 +35,7 @@ export type Call<F extends Flags = Flags> = {
 export type Run<F extends Flags = Record<never, never>> = (call: Call<F>) => Promise<View | void>;
 
 /** A verb. One with much code, or with large dependencies, imports them when it runs. */
-export type Verb<F extends Flags = Flags> = {
-  readonly name: string;
-  readonly summary: string;
-  /** Arguments as the usage line shows them. */
-  readonly usage: string;
-  readonly description?: string;
-  readonly flags: F;
+export type Verb<F extends Flags = Flags> = Definition<F> & {
   /** The supported output formats. The default is all except `table`. */
   readonly formats?: readonly Format[];
   /** The exit code of every error, for a verb at the top whose exit code 1 is a result, as with diff and grep. */
@@ -48,22 +43,11 @@ export type Verb<F extends Flags = Flags> = {
   readonly run: Run<F>;
 };
 
-/** Verbs under one name. */
-export type Group = {
-  readonly name: string;
-  readonly summary: string;
-  readonly children: readonly Command[];
-};
+export type Group = GroupOf<Verb>;
 
 export type Command = Verb | Group;
 
-export function isGroup(command: Command): command is Group {
-  return 'children' in command;
-}
-
-/** Type-checks a verb's code against its flags, then erases their type. By default it has no arguments and no flags. */
-export function verb<F extends Flags = Record<never, never>>(
-  definition: Omit<Verb<F>, 'usage' | 'flags'> & Partial<Verb<F>>,
-): Verb {
-  return { usage: '', flags: {}, ...definition } as unknown as Verb;
+/** Type-checks a verb's code against its flags, then erases their type. */
+export function verb<F extends Flags = Record<never, never>>(definition: Verb<F>): Verb {
+  return definition as unknown as Verb;
 }

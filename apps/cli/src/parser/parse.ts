@@ -2,12 +2,12 @@ import { nearest } from '@muster/base';
 import { BadValue } from '@muster/daemon/flag-values';
 import { bool, type Flag, type Flags } from '../flags/flag.ts';
 import { Exit, Failure } from '../process/failure.ts';
-import { type Command, isGroup, type Verb } from './command.ts';
+import { type Definition, type Group, isGroup } from './tree.ts';
 
-type Parsed = {
+type Parsed<Leaf extends Definition> = {
   /** Names from below the root to the command. */
   readonly path: readonly string[];
-  readonly command: Command;
+  readonly command: Leaf | Group<Leaf>;
   readonly args: readonly string[];
   readonly dashAt: number | undefined;
   /** Every flag of the verb and every global one, defaults filled in. */
@@ -23,38 +23,48 @@ const HELP: Flags = { help: bool('print this', false, { short: 'h' }) };
  * Reads a command line as Go's pflag does: flags and arguments in any order, `--flag=value` and `--flag value`, `-w=x`,
  * `-wx` and `-w x`, joined letters, a bare boolean is true and takes its value only after `=`, `--` ends the flags.
  */
-export function parseLine(root: Command, globals: Flags, argv: readonly string[]): Parsed {
-  return new LineParser(root, globals, argv).parse();
+export function parseLine<Leaf extends Definition>(
+  root: Leaf | Group<Leaf>,
+  globals: Flags,
+  argv: readonly string[],
+): Parsed<Leaf> {
+  return new LineParser<Leaf>(root, globals, argv).parse();
 }
 
-class LineParser {
+/** `where` is the words before the unknown `word`, and `meant` is the command that the user has probably meant. */
+export function describeUnknownCommand(where: string, word: string, meant: string | undefined): string {
+  const hint = meant ? `\n\nDid you mean this?\n\t${meant}\n` : '';
+  return `unknown command "${word}" for "${where}"${hint}\nRun '${where} --help' for usage.`;
+}
+
+class LineParser<Leaf extends Definition> {
   readonly #globals: Flags;
   readonly #argv: readonly string[];
-  readonly #root: Command;
+  readonly #root: Leaf | Group<Leaf>;
   readonly #texts = new Map<string, unknown>();
   readonly #path: string[] = [];
   readonly #args: string[] = [];
-  #command: Command;
+  #command: Leaf | Group<Leaf>;
   #at = 0;
   #dashAt: number | undefined;
 
-  constructor(root: Command, globals: Flags, argv: readonly string[]) {
+  constructor(root: Leaf | Group<Leaf>, globals: Flags, argv: readonly string[]) {
     this.#root = root;
     this.#command = root;
     this.#globals = globals;
     this.#argv = argv;
   }
 
-  parse(): Parsed {
+  parse(): Parsed<Leaf> {
     while (this.#at < this.#argv.length) {
       const word = this.#argv[this.#at++] as string;
-      if (this.#dashAt !== undefined) this.#args.push(word);
+      if (this.#dashAt !== undefined || this.#command.isRaw) this.#args.push(word);
       else if (word === '--') this.#dashAt = this.#args.length;
       else if (word.startsWith('--')) this.#long(word.slice(2));
       else if (word.startsWith('-') && word.length > 1) this.#short(word.slice(1));
       else this.#word(word);
     }
-    const flags: Flags = { ...this.#globals, ...listFlags(this.#command) };
+    const flags: Flags = { ...this.#globals, ...this.#command.flags };
     const values: Record<string, unknown> = {};
     for (const [name, flag] of Object.entries(flags)) {
       values[name] = this.#texts.has(name) ? this.#texts.get(name) : flag.fallback;
@@ -85,25 +95,18 @@ class LineParser {
   }
 
   /** Finds a subcommand by its name or by a unique prefix. */
-  #child(word: string, children: readonly Command[]): Command {
-    const named = children.find((one) => one.name === word);
+  #child(word: string, children: Group<Leaf>['children']): Leaf | Group<Leaf> {
+    const named = children.find(({ name }) => name === word);
     if (named) return named;
-    const begun = word === '' ? [] : children.filter((one) => one.name.startsWith(word));
+    const mayBePrefix = word !== '' && isGroup(this.#root) && this.#root.allowsPrefixes;
+    const begun = mayBePrefix ? children.filter(({ name }) => name.startsWith(word)) : [];
     const [first, second] = begun;
     if (first && !second) return first;
     const where = [this.#root.name, ...this.#path].join(' ');
-    if (first) {
-      const names = begun.map((one) => one.name).join(', ');
-      throw new Failure(`ambiguous command "${word}" for "${where}": it matches ${names}`);
-    }
-    const near = nearest(
-      word,
-      children.map((one) => one.name),
-    );
-    throw new Failure(
-      `unknown command "${word}" for "${where}"${near ? `\n\nDid you mean this?\n\t${near}\n` : ''}` +
-        `\nRun '${where} --help' for usage.`,
-    );
+    const names = (first ? begun : children).map(({ name }) => name).sort();
+    if (first)
+      throw new Failure(`ambiguous command "${word}" for "${where}": it matches ${names.join(', ')}`);
+    throw new Failure(describeUnknownCommand(where, word, nearest(word, names)));
   }
 
   #long(body: string): void {
@@ -111,7 +114,7 @@ class LineParser {
     const name = equals < 0 ? body : body.slice(0, equals);
     const flag = this.#flag(name);
     if (!flag) {
-      const near = nearest(name, Object.keys({ ...this.#globals, ...listFlags(this.#command) }));
+      const near = nearest(name, Object.keys({ ...this.#globals, ...this.#command.flags }));
       throw this.#refused(`unknown flag: --${name}${near ? `, did you mean --${near}?` : ''}`);
     }
     if (equals >= 0) this.#set(name, flag, body.slice(equals + 1), `--${name}`);
@@ -155,13 +158,13 @@ class LineParser {
   }
 
   #flag(name: string): Flag | undefined {
-    const flags = listFlags(this.#command);
-    for (const table of [flags, this.#globals, HELP]) if (Object.hasOwn(table, name)) return table[name];
+    for (const table of [this.#command.flags ?? {}, this.#globals, HELP])
+      if (Object.hasOwn(table, name)) return table[name];
     return undefined;
   }
 
   #byLetter(letter: string): readonly [string, Flag] | undefined {
-    const all = { ...HELP, ...this.#globals, ...listFlags(this.#command) };
+    const all = { ...HELP, ...this.#globals, ...this.#command.flags };
     return Object.entries(all).find(([, flag]) => flag.short === letter);
   }
 
@@ -169,8 +172,4 @@ class LineParser {
     const where = [this.#root.name, ...this.#path].join(' ');
     return new Failure(`${message}\nRun '${where} --help' for usage.`, Exit.ERROR);
   }
-}
-
-function listFlags(command: Command): Flags {
-  return isGroup(command) ? {} : (command as Verb).flags;
 }

@@ -4,49 +4,43 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { deferred, orElse, printableLines } from '@muster/base';
-import { bool, duration, int, string } from '@muster/cli/service-flags';
+import { bool, duration, type FlagValues, int, string } from '@muster/cli/command-line';
 import type { CurrentUser, IssuerList } from '@muster/contract';
 import { type Client, MusterError } from '@muster/sdk';
 import { send } from '@muster/sdk/admin';
 import { beginSignIn, finishSignIn, type Issuer, revokeSignIn, type SignIn } from '@muster/sign-in';
+import type { CommandBody } from '../process/command.ts';
 import { Failure } from '../process/failure.ts';
 import { findLogins, findOtherCredentials, removeLogin, saveLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
-import { describeTlsFailure, openRegistry, parseFlags } from './registry-client.ts';
+import { describeTlsFailure, openRegistry, REGISTRY_FLAGS } from './registry-client.ts';
 
-const LOGIN = {
-  name: 'musterd login',
-  usage: '[FLAGS]',
-  summary: "Signs you in at the registry's issuer. Commands without other credentials then use that login.",
-  flags: {
-    issuer: string('The URL of the issuer, if the registry has several.'),
-    port: int('The port of the redirect URI http://127.0.0.1:PORT/callback. By default it is any free one.'),
-    'no-browser': bool(
-      'Only prints the URL. Otherwise it is opened too, with the program in BROWSER if that is set.',
-    ),
-    timeout: duration('How long to wait for the sign-in.', '5m'),
-  },
-};
-const LOGOUT = {
-  name: 'musterd logout',
-  usage: '',
-  summary: 'Deletes your login at the registry, and has the issuer revoke its refresh token.',
-  flags: {},
+const FLAGS = {
+  issuer: string('The URL of the issuer, if the registry has several.'),
+  port: int('The port of the redirect URI http://127.0.0.1:PORT/callback. By default it is any free one.'),
+  'no-browser': bool(
+    'Only prints the URL. Otherwise it is opened too, with the program in BROWSER if that is set.',
+  ),
+  timeout: duration('How long to wait for the sign-in.', '5m'),
+  ...REGISTRY_FLAGS,
 };
 const REGISTRY_TIMEOUT_MS = 5_000;
 
-type LoginFlags = { issuer: string; port: number; 'no-browser': boolean; timeout: { ms: number } };
+type LoginFlags = FlagValues<typeof FLAGS>;
+
+export const LOGIN: CommandBody<typeof FLAGS> = {
+  arity: [0, 0],
+  description: 'Commands without other credentials then use that login.',
+  examples: ['MUSTER_ENDPOINTS=https://muster.example:2379 musterd login'],
+  flags: FLAGS,
+  run: ({ flags }) => logIn(flags),
+};
+
+export const LOGOUT: CommandBody = { arity: [0, 0], flags: REGISTRY_FLAGS, run: logOut };
 
 const say = (text: string) => void process.stderr.write(`${printableLines(text)}\n`);
 
-function takeFlags<T>(words: readonly string[], flags: T): T {
-  if (words.length > 0)
-    throw new Error(`expected only flags, got ${words[0]}: MUSTER_ENDPOINTS selects the registry`);
-  return flags;
-}
-
-export async function logIn(args: readonly string[]): Promise<void> {
-  const flags = parseFlags(LOGIN, args, takeFlags) as LoginFlags;
+async function logIn(flags: LoginFlags): Promise<void> {
   // Without `auth`, the client would use the former login or the variables.
   const registry = await openRegistry(flags, {
     auth: { token: undefined as never },
@@ -154,8 +148,7 @@ function openBrowser(url: string): void {
     .unref();
 }
 
-export async function logOut(args: readonly string[]): Promise<void> {
-  parseFlags(LOGOUT, args, takeFlags);
+async function logOut(): Promise<void> {
   const found = findLogins(endpoints(), 'some');
   if (found.length === 0) say(`You are not logged in to ${endpoints().join(', ')}.`);
   for (const { folder } of found) {

@@ -1,76 +1,29 @@
 /** Selects the registry and the credentials for `run`, `proxy` and `url` from flags, environment and project. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { type Flags, formatFlags, parseLine, string } from '@muster/cli/service-flags';
-import {
-  checkValues,
-  DEFAULT_NAMESPACE,
-  NAME_FIELDS,
-  servicesPrefix,
-  toLaneNamespace,
-} from '@muster/contract';
+import { groupFlags, string } from '@muster/cli/command-line';
+import { DEFAULT_NAMESPACE, servicesPrefix, toLaneNamespace } from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
 import { findRegistry, type Registry } from '@muster/sdk/project';
 import { Failure } from '../process/failure.ts';
 import { dropInheritedLogin, findOtherCredentials, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 
+const FILE = { file: true };
+
 /** Each stands for the variable of its name, such as MUSTER_CACERT. */
-const REGISTRY_FLAGS = {
-  user: string('The user, where the registry has users. Its password is in MUSTER_PASSWORD.'),
-  'password-file': string('The password is in this file instead.'),
-  cacert: string("The file of the authority that signed the registry's certificate."),
-  cert: string('The file of the certificate that the registry asks for.'),
-  key: string("The file of that certificate's key."),
-};
-const REGISTRY_HELP =
-  'MUSTER_ENDPOINTS selects the registry. Credentials come from `musterd login`, from MUSTER_USER and related variables, or from flags:';
-
-type Command = {
-  readonly name: string;
-  readonly usage: string;
-  readonly summary: string;
-  readonly flags: Flags;
-};
-type FlagValues = Readonly<Record<string, unknown>>;
-
-/** Works like `parseFlags`, for a command whose one argument is the name of a service. */
-export function parseCommand<T>(
-  command: Command,
-  argv: readonly string[],
-  read: (service: string, flags: FlagValues) => T,
-): T {
-  return parseFlags(command, argv, (args, flags) => {
-    if (args.length !== 1)
-      throw new Error(`expected the name of a service: ${command.name} ${command.usage}`);
-    checkValues(NAME_FIELDS, { name: args[0] });
-    return read(args[0] as string, flags);
-  });
-}
-
-/** Parses a command line as `ctl` does, and returns what `read` makes of it. A mistake, and `--help`, throw a `Failure`. */
-export function parseFlags<T>(
-  command: Command,
-  argv: readonly string[],
-  read: (args: readonly string[], flags: FlagValues) => T,
-): T {
-  const usage = `${command.name} ${command.usage}`;
-  try {
-    const { args, values, help } = parseLine({ ...command, run: async () => {} }, REGISTRY_FLAGS, argv);
-    const texts = [
-      usage,
-      command.summary,
-      '',
-      formatFlags(command.flags),
-      REGISTRY_HELP,
-      formatFlags(REGISTRY_FLAGS),
-    ];
-    if (help) throw new Failure(texts.join('\n').trimEnd(), 0);
-    return read(args, values);
-  } catch (error) {
-    throw error instanceof Failure ? error : new Failure((error as Error).message, 2);
-  }
-}
+export const REGISTRY_FLAGS = groupFlags(
+  {
+    user: string(
+      'The user. Its password is in MUSTER_PASSWORD. Without credentials, `musterd login` counts.',
+    ),
+    'password-file': string('The password is in this file instead.'),
+    cacert: string("The file of the authority that signed the registry's certificate.", '', FILE),
+    cert: string('The file of the certificate that the registry asks for.', '', FILE),
+    key: string("The file of that certificate's key.", '', FILE),
+  },
+  { 'Logging in to the registry of MUSTER_ENDPOINTS': ['user', 'password-file', 'cacert', 'cert', 'key'] },
+);
 
 /** Names a client after the service for which it works. The map leaves out what follows that name. */
 export const formatClientName = (name: string): string =>
@@ -79,7 +32,7 @@ export const formatClientName = (name: string): string =>
 export type OpenRegistry = Registry & { readonly muster: Client };
 
 /** Connects to the registry. The flags and the login are copied into the environment, so that child programs use them too. */
-export async function openRegistry(given: FlagValues, options: ConnectOptions = {}): Promise<OpenRegistry> {
+export async function openRegistry(given: object, options: ConnectOptions = {}): Promise<OpenRegistry> {
   const { env } = process;
   const flags = given as Record<keyof typeof REGISTRY_FLAGS, string>;
   if (options.namespace) env.MUSTER_NAMESPACE = options.namespace;

@@ -1,10 +1,17 @@
 /** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
 
 import { pickServing } from '@muster/calls/rules';
-import { LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/service-flags';
-import { INSTANCE_FILTERS, type InstanceFilter, isInstanceUrl, NAME_FIELDS } from '@muster/contract';
+import { LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/command-line';
+import {
+  checkValues,
+  INSTANCE_FILTERS,
+  type InstanceFilter,
+  isInstanceUrl,
+  NAME_FIELDS,
+} from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { getRules, send } from '@muster/sdk/admin';
+import type { CommandBody, Invocation } from '../process/command.ts';
 import { Failure } from '../process/failure.ts';
 import { describeForeign, endpoints } from './project.ts';
 import {
@@ -12,25 +19,24 @@ import {
   describeRefusal,
   listFirstServices,
   openRegistry,
-  parseCommand,
+  REGISTRY_FLAGS,
 } from './registry-client.ts';
 
-const COMMAND = {
-  name: 'musterd url',
-  usage: 'NAME [FLAGS]',
-  summary: 'Prints the URL of a healthy instance of service NAME.',
-  flags: LOOKUP_FLAGS,
+export const PRINT_URL: CommandBody = {
+  usage: 'NAME',
+  arity: [1, 1],
+  examples: ['curl $(musterd url payments)', "musterd url payments --zone eu-1 --version '^2'"],
+  flags: { ...LOOKUP_FLAGS, ...REGISTRY_FLAGS },
+  run: printUrl,
 };
+
 const TIMEOUT_MS = 5_000;
 const NAMES_SHOWN = 10;
 
-export async function url(args: readonly string[]): Promise<void> {
-  const { name, flags, scope, filter } = parseCommand(COMMAND, args, (name, flags) => ({
-    name,
-    flags,
-    scope: readFieldFlags({ namespace: NAME_FIELDS.namespace }, flags),
-    filter: readFieldFlags(INSTANCE_FILTERS, flags) as InstanceFilter,
-  }));
+async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void> {
+  checkValues(NAME_FIELDS, { name });
+  const scope = readFieldFlags({ namespace: NAME_FIELDS.namespace }, flags);
+  const filter = readFieldFlags(INSTANCE_FILTERS, flags) as InstanceFilter;
   // Silence the SDK's warnings: this command reports errors itself.
   const logger = { info() {}, warn() {} };
   const registry = await openRegistry(flags, { ...scope, logger });

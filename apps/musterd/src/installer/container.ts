@@ -9,29 +9,40 @@ import {
   runContainer,
 } from '@muster/server/container';
 import { ctl } from '../client/ctl.ts';
+import { type Command, passArguments } from '../process/command.ts';
 import { Failure } from '../process/failure.ts';
 
 const gatewayApp = () => import('@muster/gateway-app/container');
 
-/** Subcommands, so that `docker run IMAGE /usr/local/bin/etcdctl get key` works as with etcd's images. */
-const WORDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
-  gateway: async (args) => (await gatewayApp()).runGatewayContainer(args),
-  ready,
-  leave: () => leaveContainer(),
-  certificate,
-  etcd: (args) => runContainer(args, 'musterd container'),
-  etcdctl: ctl,
-  musterctl: ctl,
-};
+const COMMANDS: readonly Command[] = [
+  {
+    name: 'etcd',
+    summary: 'Runs a member',
+    ...passArguments((args) => runContainer(args, 'musterd container')),
+  },
+  {
+    name: 'gateway',
+    summary: 'Runs a gateway',
+    ...passArguments(async (args) => (await gatewayApp()).runGatewayContainer(args)),
+  },
+  ...['etcdctl', 'musterctl'].map((name) => ({ name, summary: 'Runs `musterd ctl`', ...passArguments(ctl) })),
+  { name: 'ready', summary: 'Checks that the server is ready', ...passArguments(ready) },
+  { name: 'leave', summary: 'Removes the member from its cluster', run: () => leaveContainer() },
+  {
+    name: 'certificate',
+    summary: 'Makes the certificate by which the members of compose.yaml know each other, unless it is there',
+    usage: 'DIRECTORY HOST ...',
+    arity: [2, Number.POSITIVE_INFINITY],
+    run: ({ args: [directory = '', ...hosts] }) => ensureCertificate(directory, hosts, 100),
+  },
+];
 
-export async function container(args: readonly string[]): Promise<void> {
-  const [word = '', ...rest] = args;
-  if (word === '' || word.startsWith('-')) return runContainer(args, 'musterd container');
-  const name = basename(word);
-  const run = Object.hasOwn(WORDS, name) ? WORDS[name] : undefined;
-  if (run === undefined) throw new Failure(`expected flags, or one of ${Object.keys(WORDS).join(', ')}`, 2);
-  return run(rest);
-}
+export const CONTAINER = {
+  children: COMMANDS,
+  /** Flags alone start a member, and `docker run IMAGE /usr/local/bin/etcdctl get key` works as with etcd's images. */
+  normalize: ([word = 'etcd', ...rest]: readonly string[]) =>
+    word.startsWith('-') ? ['etcd', word, ...rest] : [basename(word), ...rest],
+};
 
 /**
  * The image's health check. The server is the container's first process, whose command line says what it is and where it
@@ -45,10 +56,4 @@ async function ready([role]: readonly string[]): Promise<void> {
     // `docker inspect` shows it.
     throw new Failure(`not ready: ${message}`, 1);
   });
-}
-
-/** Makes the certificate by which the members of `compose.yaml` know each other, unless it is there. */
-async function certificate([directory, ...hosts]: readonly string[]): Promise<void> {
-  if (!directory || hosts.length === 0) throw new Failure('expected: certificate DIRECTORY HOST...', 2);
-  ensureCertificate(directory, hosts, 100);
 }

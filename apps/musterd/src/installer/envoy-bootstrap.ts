@@ -2,31 +2,35 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { basename } from 'node:path';
+import { string } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { defineCommand } from '../process/command.ts';
 import { Failure } from '../process/failure.ts';
 import { DEFAULT_XDS_URL, findTlsFiles, parseXdsUrl } from './xds-bootstrap.ts';
 
 const FILE = 'envoy.yaml';
 const DEFAULT_LISTEN = '127.0.0.1:10000';
-const USAGE = 'musterd init envoy [URL] [--listen ADDRESS]';
 const TYPES = 'type.googleapis.com/envoy.extensions';
 /** By default Envoy waits up to 30 s before it connects again, and drains do not wait for it meanwhile. */
 const BACKOFF = 'retry_policy: { retry_back_off: { base_interval: 0.25s, max_interval: 2s } }';
 
-export const ENVOY_HELP = `${USAGE}
-Writes ${FILE}, with which Envoy passes requests for orders.muster on to the instances of orders. It listens on ADDRESS, by
-default ${DEFAULT_LISTEN}, and serves the namespace in MUSTER_NAMESPACE. URL and certificates are as for xds.`;
+export const INIT_ENVOY = defineCommand({
+  name: 'envoy',
+  summary: `Writes ${FILE}, with which Envoy passes requests for orders.muster on to the instances of orders`,
+  usage: '[URL]',
+  description:
+    'Envoy serves the namespace in MUSTER_NAMESPACE. URL and certificates are as for `musterd init xds`.',
+  flags: { listen: string('Where Envoy listens.', DEFAULT_LISTEN, { placeholder: 'ADDRESS' }) },
+  run: ({ args, flags }) => initEnvoy(args, flags.listen),
+});
 
-export function initEnvoy(args: readonly string[]): void {
-  const rest = args.flatMap((arg) => arg.split(/(?<=^--listen)=/));
-  const at = rest.indexOf('--listen');
-  const listen = at < 0 ? DEFAULT_LISTEN : (rest.splice(at, 2)[1] ?? '');
+function initEnvoy(args: readonly string[], listen: string): void {
   const [, v6, v4, listenPort] = /^(?:\[(.+)\]|([^:]+)):(\d{1,5})$/.exec(listen) ?? [];
   if (isIP(v6 ?? v4 ?? '') === 0 || Number(listenPort) > 65_535)
     throw new Failure(`--listen ${listen}: expected an IP address and a port: --listen ${DEFAULT_LISTEN}`, 2);
-  const [url = DEFAULT_XDS_URL] = rest;
-  if (rest.length > 1 || url.includes(','))
-    throw new Failure(`expected one URL, such as a load balancer's in front of the members: ${USAGE}`, 2);
+  const [url = DEFAULT_XDS_URL] = args;
+  if (args.length > 1 || url.includes(','))
+    throw new Failure("expected one URL, such as a load balancer's in front of the members", 2);
   const { scheme, address } = parseXdsUrl(url, 'envoy');
   const [host, port] = address.replace(/[[\]]/g, '').split(/:(?=\d+$)/) as [string, string];
   const tls = scheme === 'https' ? `    transport_socket: ${JSON.stringify(describeTls(host))}\n` : '';

@@ -2,14 +2,14 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { nearest } from '@muster/base';
 import { MUSTER_VERSION } from '@muster/server/version';
 import { readJson } from '../client/project.ts';
+import type { Command } from '../process/command.ts';
 import { Failure } from '../process/failure.ts';
-import { describeCommands, runClusterCommand } from './cluster/commands.ts';
+import { INIT_CLUSTER } from './cluster/commands.ts';
 import { readExampleEnvironment, readUnit, TARBALL } from './cluster/templates.ts';
-import { ENVOY_HELP, initEnvoy } from './envoy-bootstrap.ts';
-import { initXds, XDS_HELP } from './xds-bootstrap.ts';
+import { INIT_ENVOY } from './envoy-bootstrap.ts';
+import { INIT_XDS } from './xds-bootstrap.ts';
 
 const OWN = new URL('../../deploy/', import.meta.url);
 
@@ -22,18 +22,24 @@ const HOW_TO_COPY =
   HOW_TO_MAKE && `${HOW_TO_MAKE}Copy it beside the Dockerfile, which takes it from there.\n`;
 
 type Target = {
+  readonly name: string;
+  readonly summary: string;
   /** The text of each file, or where it comes from. */
   readonly files: () => Readonly<Record<string, URL | string>>;
   readonly next: string;
 };
 
-const TARGETS: Readonly<Record<string, Target>> = {
-  compose: {
+const TARGETS: readonly Target[] = [
+  {
+    name: 'compose',
+    summary: 'Writes a Dockerfile and a compose.yaml with three members',
     files: () => ({ Dockerfile: new URL('Dockerfile', OWN), 'compose.yaml': new URL('compose.yaml', OWN) }),
     next: `${HOW_TO_COPY}Then: docker compose up --detach --build --wait
 compose.yaml has an example of a service of yours, which finds the members by MUSTER_ENDPOINTS.`,
   },
-  systemd: {
+  {
+    name: 'systemd',
+    summary: 'Writes a unit and an etcd.env, for certificates of your own',
     files: () => ({ 'muster.service': readUnit(), 'etcd.env': readExampleEnvironment() }),
     next: `${HOW_TO_MAKE}These are for certificates of your own, or an etcd.env that you have. Otherwise \`musterd init cluster\` does it all.
 Then, on each of three hosts:
@@ -46,7 +52,9 @@ Then, on each of three hosts:
 Programs find them by MUSTER_ENDPOINTS=https://10.0.0.11:2379,... and their certificates by MUSTER_CACERT, MUSTER_CERT and
 MUSTER_KEY: docs/operating/programs.md has an example.`,
   },
-  kubernetes: {
+  {
+    name: 'kubernetes',
+    summary: 'Writes a Dockerfile and manifests for Kubernetes',
     files: () => ({
       Dockerfile: new URL('Dockerfile', OWN),
       'kubernetes.yaml': new URL('kubernetes.yaml', OWN),
@@ -55,7 +63,9 @@ MUSTER_KEY: docs/operating/programs.md has an example.`,
 make the secrets that the head of that file describes (without cert-manager as in docs/reference/cluster.md of
 Muster's repository), and: kubectl apply -f kubernetes.yaml`,
   },
-  helm: {
+  {
+    name: 'helm',
+    summary: 'Writes a Dockerfile and a chart for Helm',
     files: () => ({
       Dockerfile: new URL('Dockerfile', OWN),
       ...listFilesBelow(new URL('chart/', OWN), 'muster'),
@@ -63,30 +73,25 @@ Muster's repository), and: kubectl apply -f kubernetes.yaml`,
     next: `${HOW_TO_COPY}Then: build the image, push it where your cluster finds it, and:
 helm install my ./muster --set image.registry=YOUR.REGISTRY   (muster/README.md has all values)`,
   },
-  alerts: {
+  {
+    name: 'alerts',
+    summary: 'Writes alerting rules for Prometheus',
     files: () => ({ 'muster-alerts.yaml': new URL('alerts.yaml', OWN) }),
     next: "Then: list it under rule_files in Prometheus' configuration, and scrape /metrics of every member.",
   },
+];
+
+export const INIT = {
+  examples: ['musterd init cluster --hosts 10.0.0.11,10.0.0.12,10.0.0.13', 'musterd init compose'],
+  children: [
+    INIT_CLUSTER,
+    ...TARGETS.map((target): Command => ({ ...target, arity: [0, 0], run: () => writeTarget(target) })),
+    INIT_XDS,
+    INIT_ENVOY,
+  ],
 };
 
-export async function init(args: readonly string[]): Promise<void> {
-  const isHelp = args.some((arg) => /^(-h|--?help)$/.test(arg));
-  if (args[0] === 'cluster') return runClusterCommand('init', args);
-  if (args[0] === 'xds' && !isHelp) return initXds(args.slice(1));
-  if (args[0] === 'envoy' && !isHelp) return initEnvoy(args.slice(1));
-  const target =
-    args.length === 1 && Object.hasOwn(TARGETS, args[0] ?? '') ? TARGETS[args[0] ?? ''] : undefined;
-  if (target === undefined) {
-    const names = Object.keys(TARGETS);
-    if (isHelp)
-      throw new Failure(
-        `${describeCommands('init')}\n\nmusterd init ${names.join('|')}\nWrites the files that production needs.\n\n${XDS_HELP}\n\n${ENVOY_HELP}`,
-        0,
-      );
-    names.push('cluster', 'xds', 'envoy');
-    const near = nearest(args[0] ?? '', names) ?? 'compose';
-    throw new Failure(`expected one of ${names.join(', ')}: musterd init ${near}`, 2);
-  }
+function writeTarget(target: Target): void {
   const files = target.files();
   const names = Object.keys(files);
   const there = names.filter((name) => existsSync(name));

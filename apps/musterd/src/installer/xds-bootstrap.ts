@@ -1,17 +1,22 @@
 /** `musterd init xds`: writes the file that tells gRPC clients where Muster's xDS listener is. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
+import type { Command } from '../process/command.ts';
 import { Failure } from '../process/failure.ts';
 
 const FILE = 'xds-bootstrap.json';
 export const DEFAULT_XDS_URL = 'http://127.0.0.1:8502';
-const USAGE = 'musterd init xds [URL]';
 
-export const XDS_HELP = `${USAGE}
-Writes ${FILE}, with which gRPC clients dial xds:///orders. URL is where they reach --listen-xds-urls, by default
-${DEFAULT_XDS_URL}. With https, the file names the certificates in MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY.`;
+export const INIT_XDS: Command = {
+  name: 'xds',
+  summary: `Writes ${FILE}, with which gRPC clients dial xds:///orders`,
+  usage: '[URL]',
+  description: `URL is where they reach --listen-xds-urls, by default ${DEFAULT_XDS_URL}. With https, the file names the
+certificates in MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY.`,
+  run: ({ args }) => initXds(args),
+};
 
-export function initXds(args: readonly string[]): void {
+function initXds(args: readonly string[]): void {
   const [given = DEFAULT_XDS_URL] = args;
   if (args.length > 1 || given.includes(',')) {
     const why = 'a running gRPC client does not move to a second one';

@@ -1,8 +1,16 @@
 /** `musterd proxy`: runs the proxy alone, as a sidecar or for a whole host. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { createFieldFlags, LANE_FIELD, readFieldFlags, resolveLane } from '@muster/cli/service-flags';
+import {
+  createFieldFlags,
+  type Flags,
+  groupFlags,
+  LANE_FIELD,
+  readFieldFlags,
+  resolveLane,
+} from '@muster/cli/command-line';
 import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
-import { formatClientName, openRegistry, parseFlags } from '../client/registry-client.ts';
+import { formatClientName, openRegistry, REGISTRY_FLAGS } from '../client/registry-client.ts';
+import type { CommandBody, Invocation } from '../process/command.ts';
 import { Failure } from '../process/failure.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { splitAuthority } from './access.ts';
@@ -45,12 +53,15 @@ const FIELDS = {
   },
 } satisfies Fields;
 
-const COMMAND = {
-  name: 'musterd proxy',
-  usage: '[FLAGS]',
-  summary: `Balances and retries the calls of programs in any language. Set http_proxy to its address and call http://NAME.muster/,
-open http://NAME.localhost:${PROXY_PORT}/, or give a service a port of its own with --upstream NAME=PORT.`,
-  flags: createFieldFlags(FIELDS, { hasVariables: false }),
+export const PROXY: CommandBody = {
+  description: `Set http_proxy to its address and call http://NAME.muster/, open http://NAME.localhost:${PROXY_PORT}/, or give a
+service a port of its own with --upstream NAME=PORT.`,
+  examples: ['musterd proxy', 'musterd proxy --name billing --upstream orders=7901'],
+  flags: groupFlags({ ...createFieldFlags(FIELDS, { hasVariables: false }), ...REGISTRY_FLAGS } as Flags, {
+    Listening: ['listen', 'upstream', 'allow-host', 'allow-lanes'],
+    Calling: ['name', 'namespace', 'zone', 'lane', 'cache-file'],
+  }),
+  run: runProxy,
 };
 
 type Values = Partial<Record<'listen' | 'cacheFile' | 'name' | 'namespace' | 'zone' | 'lane', string>> & {
@@ -66,14 +77,11 @@ function parseAddress(text: string): { readonly host: string; readonly port: num
 
 const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
-export async function runProxy(args: readonly string[]): Promise<void> {
-  const [flags, values] = parseFlags(COMMAND, args, (words, flags) => {
-    if (words.length > 0)
-      throw new Error(`expected only flags, got ${words[0]}: did you mean --upstream ${words[0]}=PORT?`);
-    const values = readFieldFlags(FIELDS, flags) as Values;
-    const lane = resolveLane(values.lane ?? process.env.MUSTER_LANE);
-    return [flags, { ...values, ...(lane && { lane }) }] as const;
-  });
+async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
+  if (word) throw new Failure(`expected only flags, got ${word}: did you mean --upstream ${word}=PORT?`, 2);
+  const values = readFieldFlags(FIELDS, flags) as Values;
+  const lane = resolveLane(values.lane ?? process.env.MUSTER_LANE);
+  if (lane) values.lane = lane;
   const {
     listen = String(PROXY_PORT),
     upstream,

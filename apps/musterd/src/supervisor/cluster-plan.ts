@@ -1,7 +1,7 @@
 /** Plans a project's members and ports from the flags, the free ports and the previous run. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type CommandLine, readCommandLine } from '@muster/server/command-line';
+import { type CommandLine, readCommandLine, scanFlags } from '@muster/server/command-line';
 import { describePortUser, readJson, writeJson } from '../client/project.ts';
 import { Failure } from '../process/failure.ts';
 import { freePort } from '../process/ports.ts';
@@ -55,25 +55,23 @@ const PEER_FLAGS = [
 /** Only one member can listen on these addresses, so the first one does. */
 const ADAPTER_FLAGS = ['listen-dns', 'listen-consul-urls', 'listen-xds-urls'] as const;
 
-/** The flags that are not for the members. */
-export const OWN_FLAGS = ['members', 'port', 'ephemeral'];
+/** The flags that are not for the members, and whether each takes a value. */
+const OWN_FLAGS = { members: true, port: true, ephemeral: false };
 const MEMBERS_MAX = 9;
 /** The peer port is the client port plus one. */
 const PORT_MAX = 65_534;
 
-/** Separates musterd's own flags from those for the members. */
+/** Separates musterd's own flags from those for the members. All have Go's syntax. */
 export function parseServeOptions(argv: readonly string[]): ServeOptions {
   const flags: string[] = [];
-  const own: { members?: string; port?: string } = {};
-  let ephemeral = false;
-  for (let i = 0; i < argv.length; i++) {
-    const one = argv[i] as string;
-    const [, name, value] = /^--?(members|port)(?:=(.*))?$/s.exec(one) ?? [];
-    if (name !== undefined) own[name as keyof typeof own] = value ?? argv[++i] ?? '';
-    else if (/^--?ephemeral$/.test(one)) ephemeral = true;
-    else flags.push(one);
+  const own: Partial<Record<string, string>> = {};
+  for (const [name, text] of scanFlags(argv, OWN_FLAGS)) {
+    if (Object.hasOwn(OWN_FLAGS, name)) own[name] = text;
+    else flags.push(`--${name}=${text}`);
   }
-  const { members, port } = own;
+  const { members, port, ephemeral = 'false' } = own;
+  if (!/^(true|false)$/.test(ephemeral))
+    throw new Failure(`--ephemeral: expected no value, got "${ephemeral}"`, 2);
   if (members !== undefined && !/^[1-9]$/.test(members)) {
     throw new Failure(
       `--members: expected a number from 1 to ${MEMBERS_MAX}, such as 3, got "${members}"`,
@@ -84,7 +82,7 @@ export function parseServeOptions(argv: readonly string[]): ServeOptions {
     throw new Failure(`--port: expected a number from 1 to ${PORT_MAX}, such as 2400, got "${port}"`, 2);
   }
   const toNumber = (text: string | undefined) => (text === undefined ? undefined : Number(text));
-  return { members: toNumber(members), port: toNumber(port), ephemeral, flags };
+  return { members: toNumber(members), port: toNumber(port), ephemeral: ephemeral === 'true', flags };
 }
 
 /**

@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseRunOptions } from './run-options.ts';
+import { parseLine } from '@muster/cli/command-line';
+import { parseRunOptions, RUN_DEFINITION } from './run-options.ts';
 
 test("the program's port and scheme come from --url, also if that is the scheme's default port", () => {
   const parse = (flags: string) => {
-    const { port, scheme } = parseRunOptions(['web', ...flags.split(' '), '--', 'serve']);
+    const line = parseLine(
+      { name: 'run', summary: '', ...RUN_DEFINITION },
+      {},
+      `web ${flags} -- serve`.split(' '),
+    );
+    const { port, scheme } = parseRunOptions({ ...line, flags: line.values });
     return [port, scheme];
   };
   assert.deepEqual(parse('--url https://a:8443/v1'), [8443, 'https']);

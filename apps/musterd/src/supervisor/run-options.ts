@@ -1,17 +1,28 @@
 /** Reads the flags and variables of `musterd run`. */
-import { createFieldFlags, LANE_FIELD, readFieldFlags, resolveLane } from '@muster/cli/service-flags';
 import {
+  createFieldFlags,
+  type Flags,
+  groupFlags,
+  LANE_FIELD,
+  readFieldFlags,
+  resolveLane,
+} from '@muster/cli/command-line';
+import {
+  checkValues,
   type Fields,
   formatVariable,
   INSTANCE_FIELDS,
   type InstancePut,
+  NAME_FIELDS,
   parseRegistration,
   parseUrlPort,
   REGISTRATION_FIELDS,
   readVariables,
 } from '@muster/contract';
 import { endpoints } from '../client/project.ts';
-import { parseCommand } from '../client/registry-client.ts';
+import { REGISTRY_FLAGS } from '../client/registry-client.ts';
+import type { Invocation } from '../process/command.ts';
+import { Failure } from '../process/failure.ts';
 import { PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
 
 const SECONDS = {
@@ -27,6 +38,10 @@ const FIELDS = {
     ...INSTANCE_FIELDS.port,
     flag: 'listen-port',
     help: 'The port on which the program listens. The default is --port, the port in --url, or a free one.',
+  },
+  health: {
+    ...INSTANCE_FIELDS.health,
+    help: 'A path such as /healthz that must answer with success, or else the health that the instance reports.',
   },
   scheme: {
     type: 'text',
@@ -58,14 +73,31 @@ const INHERITED = ['namespace', 'address', 'zone', 'version', 'lane'];
 /** A parsed URL no longer shows a port that is the default of its scheme. */
 const HAS_PORT = /^[^/]+\/\/[^/?#]*:\d+(?:[/?#]|$)/;
 
-const COMMAND = {
-  name: 'musterd run',
+export const RUN_DEFINITION = {
   usage: 'NAME [FLAGS] -- COMMAND ...',
-  summary: `Runs COMMAND as an instance of service NAME. It must listen on the port in the variable PORT; '$PORT' in quotes
-becomes that port in the arguments, too. It is healthy while that port is open, unless --check or --health /PATH asks for more.
+  description: `COMMAND must listen on the port in the variable PORT; '$PORT' in quotes becomes that port in the arguments, too.
+It is registered as an instance of service NAME when the port answers, and is healthy while the port is open, unless --check or
+--health /PATH asks for more.
+
 At a shutdown, callers that use Muster's SDK are waited for, for 5 s at most, and --linger SECONDS gives others time.
 The program gets the signal when its requests in flight have finished.`,
-  flags: createFieldFlags(FIELDS),
+  examples: [
+    'musterd run orders -- node server.js',
+    "musterd run files --version 2.1.0 --health / -- python3 -m http.server '$PORT'",
+    'musterd run shop --port 8080 --upstream orders -- ./shop',
+  ],
+  flags: groupFlags({ ...createFieldFlags(FIELDS), ...REGISTRY_FLAGS } as Flags, {
+    'Usual flags': ['port', 'health', 'version', 'zone', 'namespace'],
+    'Calling other services': ['upstream', 'proxy', 'cache-file'],
+    'Where callers reach the program': ['address', 'url', 'listen-port', 'scheme'],
+    'Which calls it gets': ['tag', 'meta', 'weight', 'warmup', 'lane'],
+    'Health and shutdown': ['check', 'ttl', 'linger', 'finish'],
+  }),
+  /** `npm exec` takes the dashes away. */
+  normalize: (argv: readonly string[]) =>
+    argv.includes('--') || argv.slice(0, 2).some((word) => word.startsWith('-'))
+      ? argv
+      : [...argv.slice(0, 1), '--', ...argv.slice(1)],
 };
 
 export type RunOptions = ReturnType<typeof parseRunOptions>;
@@ -81,47 +113,40 @@ type Values = InstancePut & {
   cacheFile?: string;
 };
 
-/** Throws a `Failure` for a bad value. It leaves in the environment only those variables that the program is to inherit. */
-export function parseRunOptions(args: readonly string[]) {
-  // `npm exec` takes the dashes away.
-  const dashes = args.indexOf('--');
-  const [own, command] =
-    dashes < 0 ? [args.slice(0, 1), args.slice(1)] : [args.slice(0, dashes), args.slice(dashes + 1)];
-  const isCommand = command.length > 0 && !command[0]?.startsWith('-');
-  return parseCommand(COMMAND, isCommand || dashes >= 0 ? own : args, (name, flags) => {
-    if (!isCommand)
-      throw new Error(`expected the name of a service and a command: ${COMMAND.name} ${COMMAND.usage}`);
-    const path = (flags.health as string[] | undefined)?.find((text) => text.startsWith('/'));
-    const given = readFieldFlags(FIELDS, path ? { ...flags, health: undefined } : flags);
-    if (path) given.check = { ...(given.check as object), http: path };
-    const values = { ...readVariables(FIELDS, process.env, given, endpoints()), ...given };
-    if (values.lane) values.lane = resolveLane(values.lane as string);
-    for (const [name, field] of Object.entries(FIELDS)) {
-      if (INHERITED.includes(name) && name in values)
-        process.env[formatVariable(name, field)] = String(values[name]);
-      else delete process.env[formatVariable(name, field)];
-    }
-    const {
-      namespace: _,
-      id,
-      listenPort,
-      scheme,
-      linger,
-      finish,
-      upstream,
-      proxy,
-      cacheFile,
-      ...fields
-    } = values as Values;
-    // The check is for the program's own port, which may not be known yet.
-    const { ttlSeconds } = parseRegistration({ ...fields, url: 'http://localhost' });
-    const { url = '' } = fields;
-    const port = listenPort ?? fields.port ?? (HAS_PORT.test(url) ? parseUrlPort(url) : undefined);
-    // A URL with another port may be that of a proxy, which ends TLS.
-    const spoken =
-      scheme ?? (port && port === parseUrlPort(url) ? new URL(url).protocol.slice(0, -1) : 'http');
-    const times = { lingerMs: linger && linger * 1000, finishMs: finish && finish * 1000 };
-    const calls = { upstreams: parseUpstreams(upstream), setsProxy: proxy, cacheFile };
-    return { name, command, flags, id, fields, ttlSeconds, port, scheme: spoken, ...times, ...calls };
-  });
+/** Throws a `FieldError` for a bad value. It leaves in the environment only those variables that the program is to inherit. */
+export function parseRunOptions({ args: [name = '', ...command], dashAt, flags }: Invocation) {
+  if (dashAt !== 1 || command.length === 0 || command[0]?.startsWith('-'))
+    throw new Failure(`expected the name of a service and a command: musterd run ${RUN_DEFINITION.usage}`, 2);
+  checkValues(NAME_FIELDS, { name });
+  const path = (flags.health as string[] | undefined)?.find((text) => text.startsWith('/'));
+  const given = readFieldFlags(FIELDS, path ? { ...flags, health: undefined } : flags);
+  if (path) given.check = { ...(given.check as object), http: path };
+  const values = { ...readVariables(FIELDS, process.env, given, endpoints()), ...given };
+  if (values.lane) values.lane = resolveLane(values.lane as string);
+  for (const [name, field] of Object.entries(FIELDS)) {
+    if (INHERITED.includes(name) && name in values)
+      process.env[formatVariable(name, field)] = String(values[name]);
+    else delete process.env[formatVariable(name, field)];
+  }
+  const {
+    namespace: _,
+    id,
+    listenPort,
+    scheme,
+    linger,
+    finish,
+    upstream,
+    proxy,
+    cacheFile,
+    ...fields
+  } = values as Values;
+  // The check is for the program's own port, which may not be known yet.
+  const { ttlSeconds } = parseRegistration({ ...fields, url: 'http://localhost' });
+  const { url = '' } = fields;
+  const port = listenPort ?? fields.port ?? (HAS_PORT.test(url) ? parseUrlPort(url) : undefined);
+  // A URL with another port may be that of a proxy, which ends TLS.
+  const spoken = scheme ?? (port && port === parseUrlPort(url) ? new URL(url).protocol.slice(0, -1) : 'http');
+  const times = { lingerMs: linger && linger * 1000, finishMs: finish && finish * 1000 };
+  const calls = { upstreams: parseUpstreams(upstream), setsProxy: proxy, cacheFile };
+  return { name, command, flags, id, fields, ttlSeconds, port, scheme: spoken, ...times, ...calls };
 }

@@ -15,12 +15,13 @@ import {
   type OpenRegistry,
   openRegistry,
 } from '../client/registry-client.ts';
+import type { CommandBody } from '../process/command.ts';
 import { Failure } from '../process/failure.ts';
 import { addressTowards, answers, freePort, isFinishing, waitForConnections } from '../process/ports.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { addProxyVariables, formatUpstreamVariables } from '../proxy/options.ts';
 import { Program } from './process-group.ts';
-import { parseRunOptions, type RunOptions } from './run-options.ts';
+import { parseRunOptions, RUN_DEFINITION, type RunOptions } from './run-options.ts';
 
 const LOOK_EVERY_MS = 100;
 /** A notice is printed if the registry has not responded after this long, as in `connect()`. */
@@ -43,8 +44,9 @@ const LOGIN_TIMEOUT_MS = 5_000;
 
 const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
-export async function run(args: readonly string[]): Promise<void> {
-  const options = parseRunOptions(args);
+export const RUN: CommandBody = { ...RUN_DEFINITION, run: (invocation) => run(parseRunOptions(invocation)) };
+
+async function run(options: RunOptions): Promise<void> {
   const registry = await openRegistry(options.flags, {
     clientName: formatClientName(options.name),
     ...(options.cacheFile && { cacheFile: options.cacheFile }),

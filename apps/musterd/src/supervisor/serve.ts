@@ -2,7 +2,6 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { nearest } from '@muster/base';
 import { parseUrlPort } from '@muster/contract';
 import {
   type CommandLine,
@@ -19,13 +18,11 @@ import { onStop } from '../process/stop-signals.ts';
 import { PROXY_PORT } from '../proxy/port.ts';
 import {
   type MemberPlan,
-  OWN_FLAGS,
   parseServeOptions,
   planCluster,
   type ServeOptions,
   USUAL_PORT,
 } from './cluster-plan.ts';
-import { HELP } from './help.ts';
 import { Member } from './member-process.ts';
 import { openProjectProxy, type ProjectProxy } from './project-proxy.ts';
 
@@ -34,9 +31,8 @@ const SLOW_START_MS = 10_000;
 const say = (text: string) => void process.stdout.write(`${text}\n`);
 
 export async function serve(argv: readonly string[]): Promise<void> {
-  const options = parseServeOptions(argv);
   try {
-    await serveProject(options);
+    await serveProject(parseServeOptions(argv));
   } catch (error) {
     if (!(error instanceof StartRefused)) throw error;
     throw new Failure(
@@ -48,19 +44,15 @@ export async function serve(argv: readonly string[]): Promise<void> {
 
 /** Builds a short usage error, without the member's long list of flags. */
 function describeMisuse({ message, hint }: StartRefused): string {
-  const [, unknown] = /not defined: -(\S+)$/.exec(message) ?? [];
-  const own = unknown && nearest(unknown, OWN_FLAGS);
-  const meant = own ? `Did you mean --${own}?` : hint;
-  return `${message}. ${meant && `${meant} `}See musterd --help, and musterd server --help`;
+  return `${message}. ${hint && `${hint} `}See musterd --help, and musterd server --help`;
 }
 
 async function serveProject(options: ServeOptions): Promise<void> {
   const { flags, ephemeral } = options;
-  if (process.env.ETCD_CONFIG_FILE || flags.some((flag) => /^--?config-file\b/.test(flag))) {
+  if (process.env.ETCD_CONFIG_FILE || flags.some((flag) => flag.startsWith('--config-file='))) {
     throw new Failure('a config file describes a whole member: musterd server --config-file FILE', 2);
   }
   const line = readCommandLine(flags, process.env);
-  if (line.values.help) return say(HELP);
   if (line.values.version) return say(versionText().trimEnd());
   requireNode();
   const project = new Project();

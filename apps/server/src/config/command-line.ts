@@ -114,14 +114,27 @@ function listVariables(): readonly (readonly [string, FlagName])[] {
 /** The last of a repeated flag counts. */
 function readArguments(argv: readonly string[], warnings: string[]): Source {
   const texts = new Map<FlagName, string>();
-  for (const [name, text] of scanArguments(argv, takesValue, flagsRefused)) {
+  for (const [name, text] of scanFlags(argv)) {
     if (tableName(name) !== undefined) texts.set(tableName(name) as FlagName, text);
     else if (Object.hasOwn(IGNORED, name))
       warnings.push(`flag --${name} has no effect here: ${IGNORED[name]}`);
-    else if (Object.hasOwn(REFUSED, name)) throw refusedFor(`flag --${name}`, REFUSED[name] as string);
-    else throw misused(`flag provided but not defined: -${name}`, suggestion(name, 'Did you mean --'));
+    else throw refusedFor(`flag --${name}`, REFUSED[name] as string);
   }
   return texts;
+}
+
+/**
+ * Yields the name and the text of each flag, and throws `StartRefused` at an unknown one. `extra` has the flags of a
+ * program that embeds the member, and says whether each takes a value.
+ */
+export function* scanFlags(argv: readonly string[], extra: Readonly<Record<string, boolean>> = {}) {
+  const names = [...Object.keys(extra), ...KNOWN_NAMES];
+  for (const flag of scanArguments(argv, (name) => extra[name] === true || takesValue(name), flagsRefused)) {
+    const [name] = flag;
+    if (!names.includes(name))
+      throw misused(`flag provided but not defined: -${name}`, suggestion(name, 'Did you mean --', names));
+    yield flag;
+  }
 }
 
 /** All flag names, including former, ignored and refused ones. */
@@ -170,8 +183,8 @@ function refusedFor(what: string, why: string): StartRefused {
   return new StartRefused(`${what} is not supported: ${why}`);
 }
 
-function suggestion(name: string, opening: string): string {
-  const near = nearest(name, KNOWN_NAMES);
+function suggestion(name: string, opening: string, names = KNOWN_NAMES): string {
+  const near = nearest(name, names);
   return near === undefined ? '' : `${opening}${near}?`;
 }
 

@@ -329,7 +329,7 @@ describe('flags', () => {
     assert.equal(hint('--initial-clusters=x'), 'Did you mean --initial-cluster?');
     assert.equal(hint('--election-timout=x'), 'Did you mean --election-timeout?');
     assert.equal(hint('--quota-backend-byte=x'), 'Did you mean --quota-backend-bytes?');
-    assert.equal(hint('--zzzzzzzzzzzzzzzzz=x'), 'Usage:');
+    assert.equal(hint('--zzzzzzzzzzzzzzzzz=x'), 'Usage: muster-server [FLAGS]');
   });
 
   it('turn features on by their gates or by their former flags, not by both', () => {
@@ -592,7 +592,7 @@ describe('the table', () => {
     const help = helpText();
     for (const [name, flag] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
       assert.doesNotThrow(() => flag.parse(flag.fallback), name);
-      assert.ok(help.includes(`--${name} '${flag.fallback}'`), name);
+      assert.ok(help.includes(`--${name} ${flag.fallback ? `'${flag.fallback}'` : 'VALUE'}`), name);
       assert.ok(![IGNORED, REFUSED_NAMES, FORMER_NAMES].some((table) => Object.hasOwn(table, name)), name);
       assert.match(toEnvName(name, flag.own), flag.own ? /^MUSTER_[A-Z_]+$/ : /^ETCD_[A-Z_]+$/);
     }

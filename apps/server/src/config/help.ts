@@ -1,3 +1,5 @@
+import { listFlags } from '@muster/daemon/command-line';
+import { formatHelp } from '@muster/daemon/help';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { FLAG_GROUPS, type MemberFlag, toEnvName } from './flag-table.ts';
 
@@ -10,29 +12,16 @@ export function flagsRefused(message: string): StartRefused {
 }
 
 export function helpText(program = PROGRAM): string {
-  const lines = [
-    'Usage:',
-    '',
-    `  ${program} [flags]`,
-    '    Start a Muster member.',
-    '',
-    `  ${program} --config-file FILE`,
-    '    Start one that is described by a YAML file.',
-    '',
-    `  ${program} --version`,
-    '    Show the version.',
-    '',
-    'Every flag is also read from the environment, in upper case with underscores, after ETCD_ or, where noted,',
-    'MUSTER_. A flag wins over the environment.',
-  ];
-  for (const [group, flags] of Object.entries(FLAG_GROUPS)) {
-    lines.push('', `${group}:`);
-    for (const [name, one] of Object.entries<MemberFlag<unknown>>(flags)) {
-      lines.push(
-        `  --${name} '${one.fallback}'${one.own ? `  (${toEnvName(name, true)})` : ''}`,
-        `    ${one.help}`,
-      );
-    }
-  }
-  return `${lines.join('\n')}\n`;
+  return formatHelp({
+    usage: `${program} [FLAGS]`,
+    paragraphs: [
+      'Runs a single member.',
+      `Flags are shown with their defaults. Every flag is also read from the environment, in upper case with underscores,
+after ETCD_ or, where noted, MUSTER_. A flag wins over the environment.`,
+    ],
+    examples: [`${program} --data-dir /var/lib/muster`, `${program} --config-file member.yaml`],
+    rows: listFlags<MemberFlag<unknown>>(FLAG_GROUPS, (name, { own }) =>
+      own ? ` (${toEnvName(name, true)})` : '',
+    ),
+  });
 }

@@ -4,7 +4,7 @@ import 'reflect-metadata';
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
-import { Refusal } from './refusal.ts';
+import { Failure } from '../../process/failure.ts';
 
 export type KeyPair = { readonly cert: string; readonly key: string };
 
@@ -73,7 +73,7 @@ async function sign(
   const now = Date.now();
   const endMs = Math.min(now + days * DAY_MS, issuer?.notAfter.getTime() ?? Number.POSITIVE_INFINITY);
   if (endMs <= now)
-    throw new Refusal(`the authority ${issuer?.subject} has expired, and can sign nothing more`);
+    throw new Failure(`the authority ${issuer?.subject} has expired, and can sign nothing more`);
   const subject = new x509.Name([{ CN: [{ utf8String: name }] }]);
   const pkcs8 = createPrivateKey(signer.key).export({ type: 'pkcs8', format: 'der' });
   const certificate = await x509.X509CertificateGenerator.create({

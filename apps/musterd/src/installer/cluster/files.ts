@@ -1,7 +1,7 @@
 /** What the administrator's commands and those on a host share: addresses, and files that are never half written. */
 import { closeSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isIP, isIPv6 } from 'node:net';
-import { Refusal } from './refusal.ts';
+import { Failure } from '../../process/failure.ts';
 
 export type Owner = { readonly uid: number; readonly gid: number };
 
@@ -10,7 +10,7 @@ export const REMOVED_IDS = 'removed-members';
 
 const DNS_NAME = /^(?=.{1,253}$)([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*(?!\d+$)[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/;
 
-/** Parses addresses and DNS names, separated by commas, and returns them in their canonical form. Throws `Refusal`. */
+/** Parses addresses and DNS names, separated by commas, and returns them in their canonical form. Throws `Failure`. */
 export function parseHosts(text: string): string[] {
   const hosts = text.split(',').map((given) => {
     const host = given
@@ -19,10 +19,10 @@ export function parseHosts(text: string): string[] {
       .replace(/^\[(.*)\]$/, '$1');
     const isHost = isIP(host) ? !/^(0\.0\.0\.0|[0:]+)$|%/.test(host) : DNS_NAME.test(host);
     if (isHost) return isIPv6(host) ? readHost(formatUrl(host, 2379)) : host;
-    throw new Refusal(`"${given}": expected a host's IP address or DNS name, without a scheme or a port`, 2);
+    throw new Failure(`"${given}": expected a host's IP address or DNS name, without a scheme or a port`, 2);
   });
   const twice = hosts.find((host, i) => hosts.indexOf(host) < i);
-  if (twice) throw new Refusal(`${twice} is named twice: each member needs a host of its own`, 2);
+  if (twice) throw new Failure(`${twice} is named twice: each member needs a host of its own`, 2);
   return hosts;
 }
 

@@ -15,6 +15,7 @@ import {
 import { isIP } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Failure } from '../../process/failure.ts';
 import {
   createAuthority,
   issueCertificate,
@@ -23,7 +24,6 @@ import {
   readCommonName,
 } from './certificates.ts';
 import { formatCluster, formatUrl, REMOVED_IDS, readHost, replaceFile, setVariables } from './files.ts';
-import { Refusal } from './refusal.ts';
 import { readUnit, TARBALL } from './templates.ts';
 
 const TEMPLATES = new URL('../../../deploy/host/', import.meta.url);
@@ -48,7 +48,7 @@ function writePair(base: string, { cert, key }: KeyPair): void {
 
 /** Fills a folder under another name, so that `path` is either complete or absent. */
 async function createFolder(path: string, fill: (staged: string) => Promise<void>): Promise<void> {
-  if (existsSync(path)) throw new Refusal(`nothing was written: ${path} would be overwritten`);
+  if (existsSync(path)) throw new Failure(`nothing was written: ${path} would be overwritten`);
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const staged = mkdtempSync(join(dirname(path), '.muster-'));
   try {
@@ -86,12 +86,12 @@ export class ClusterFolder {
     });
   }
 
-  /** The hosts of the members, as `admin/env` has them. Throws `Refusal` if this is no cluster's folder. */
+  /** The hosts of the members, as `admin/env` has them. Throws `Failure` if this is no cluster's folder. */
   get hosts(): string[] {
     const env = join(this.path, ADMIN, 'env');
     const urls = existsSync(env) && /MUSTER_ENDPOINTS=['"]?([^'"\s]+)/.exec(read(env))?.[1];
     if (urls) return urls.split(',').map(readHost);
-    throw new Refusal(
+    throw new Failure(
       `${env} is missing or names no member: pass --dir with the folder of \`musterd init cluster\``,
     );
   }
@@ -120,7 +120,7 @@ export class ClusterFolder {
   /** Returns the path of a host's folder. */
   findHost(host: string): string {
     if (host !== ADMIN && host !== CLIENTS) return join(this.path, host);
-    throw new Refusal(`${host} is the name of another folder: give that host's full name, or its address`, 2);
+    throw new Failure(`${host} is the name of another folder: give that host's full name, or its address`, 2);
   }
 
   /** Creates a host's folder with these variables, or gives the one that is there new certificates and this program. */
@@ -147,7 +147,7 @@ export class ClusterFolder {
     const path = this.#findClient(user);
     const variables = listVariables(path, this.hosts);
     if (existsSync(path))
-      throw new Refusal(`nothing was written: ${path} exists. To renew it: musterd cert renew ${user}`);
+      throw new Failure(`nothing was written: ${path} exists. To renew it: musterd cert renew ${user}`);
     await createFolder(path, (staged) => this.#issue(staged, 'client', user));
     return { path, variables };
   }
@@ -163,7 +163,7 @@ export class ClusterFolder {
     const known = [...hosts, ADMIN, ...users.filter((user) => USER.test(user))];
     const unknown = names.find((name) => !known.includes(name));
     if (unknown !== undefined)
-      throw new Refusal(`nothing was renewed: ${unknown} is none of ${known.join(', ')}`, 2);
+      throw new Failure(`nothing was renewed: ${unknown} is none of ${known.join(', ')}`, 2);
     const chosen = (name: string) => names.length === 0 || names.includes(name);
     const paths = [
       ...hosts.filter(chosen).map((host) => this.findHost(host)),
@@ -185,7 +185,7 @@ export class ClusterFolder {
 
   #findClient(user: string): string {
     if (!USER.test(user))
-      throw new Refusal(`"${user}": expected a name such as orders, staging/orders or ann@example.com`, 2);
+      throw new Failure(`"${user}": expected a name such as orders, staging/orders or ann@example.com`, 2);
     return user === ADMIN ? join(this.path, ADMIN) : join(this.path, CLIENTS, user.replace('/', '+'));
   }
 

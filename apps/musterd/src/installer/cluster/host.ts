@@ -8,8 +8,8 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import { orElse } from '@muster/base';
+import { Failure } from '../../process/failure.ts';
 import { formatCluster, type Owner, REMOVED_IDS, replaceFile, setVariables } from './files.ts';
-import { Refusal } from './refusal.ts';
 
 const USER = 'muster';
 const ENV_FILE = '/etc/etcd.env';
@@ -39,12 +39,12 @@ const listData = (directory: string) =>
 function run(command: string, args: readonly string[], options: SpawnSyncOptions = {}): string {
   const { status, stdout, stderr, error } = spawnSync(command, args, { ...options, encoding: 'utf8' });
   if (status === 0) return stdout.trim();
-  throw new Refusal(error?.message ?? (stderr.trim() || `${command} ${args.join(' ')} failed`));
+  throw new Failure(error?.message ?? (stderr.trim() || `${command} ${args.join(' ')} failed`));
 }
 
 function requireRoot(): void {
   if (process.getuid?.() !== 0)
-    throw new Refusal('this needs root: run it with sudo, on the host of a member');
+    throw new Failure('this needs root: run it with sudo, on the host of a member');
   process.umask(0o022);
 }
 
@@ -97,7 +97,7 @@ export async function install(folder: string, start: boolean): Promise<void> {
 }
 
 async function checkHost(folder: string, given: Environment): Promise<void> {
-  const refuse = (why: string) => new Refusal(`The member was not installed, because ${why}`);
+  const refuse = (why: string) => new Failure(`The member was not installed, because ${why}`);
   const { ETCD_NAME: name = '' } = given;
   const authority = readIfThere(join(CERTIFICATES, 'peer-ca.pem'));
   if (authority !== readIfThere(join(folder, 'peer-ca.pem'))) {
@@ -175,13 +175,13 @@ export async function restore(
   const text = readIfThere(ENV_FILE);
   const user = run('systemctl', ['show', '--value', '--property=User', 'muster']);
   if (text === undefined || user === '')
-    throw new Refusal(
+    throw new Failure(
       'no member is installed here: first run install.sh --no-start from the folder of this host',
     );
   const former = readEnvironment(ENV_FILE);
-  if (!former.ETCD_DATA_DIR) throw new Refusal(`expected ETCD_DATA_DIR in ${ENV_FILE}`);
+  if (!former.ETCD_DATA_DIR) throw new Failure(`expected ETCD_DATA_DIR in ${ENV_FILE}`);
   if (token === former.ETCD_INITIAL_CLUSTER_TOKEN)
-    throw new Refusal(
+    throw new Failure(
       `this member has the token ${token} already: choose a new one, and restore all members`,
       2,
     );
@@ -215,7 +215,7 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
   try {
     snapshot('status', backup);
   } catch (error) {
-    throw new Refusal(
+    throw new Failure(
       `${(error as Error).message}\nNothing was changed, because the backup is damaged or incomplete.`,
     );
   }
@@ -239,7 +239,7 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
   } catch (error) {
     putBack();
     if (wasActive) run('systemctl', ['start', 'muster']);
-    throw new Refusal(
+    throw new Failure(
       `${(error as Error).message}\nNothing was restored, and the former data is back in its place.`,
     );
   }
@@ -263,7 +263,7 @@ async function startMember(env: Environment): Promise<void> {
     await delay(POLL_MS);
   }
   const log = run('journalctl', ['--unit=muster', '--lines=15', '--output=cat', '--no-pager']);
-  throw new Refusal(
+  throw new Failure(
     `${log}\n${name} does not serve. Above is the end of its log, from \`journalctl -u muster\`.`,
   );
 }

@@ -4,9 +4,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { clusterAdmin } from '@muster/server/cluster-admin';
+import { Failure } from '../../process/failure.ts';
 import { formatUrl, readHost } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
-import { Refusal } from './refusal.ts';
 
 /** A change is refused until the members have been connected for five seconds, or while they elect a leader. */
 const PASSING = ['UNHEALTHY_CLUSTER', 'NO_LEADER'];
@@ -20,15 +20,15 @@ export async function addMember(folder: ClusterFolder, host: string, replaced?: 
   // The member that leaves may hang, or stop before it has answered.
   const others = folder.hosts.filter((other) => other !== replaced && other !== host);
   if (others.length === 0)
-    throw new Refusal('no other member has the data: add one first, or restore a backup');
+    throw new Failure('no other member has the data: add one first, or restore a backup');
   const MUSTER_ENDPOINTS = others.map((other) => formatUrl(other, 2379)).join(',');
   const admin = clusterAdmin({ ...folder.adminVariables, MUSTER_ENDPOINTS }, undefined);
   let members = await retry('listed', () => admin.members());
   const find = (name?: string) => members.find(({ peerUrls }) => peerUrls.map(readHost).includes(name ?? ''));
   if (replaced !== undefined && !find(replaced) && !folder.hosts.includes(replaced))
-    throw new Refusal(`${replaced} has no member: expected one of ${folder.hosts.join(', ')}`, 2);
+    throw new Failure(`${replaced} has no member: expected one of ${folder.hosts.join(', ')}`, 2);
   if (host !== replaced && find(host)?.clientUrls.length)
-    throw new Refusal(`${host} has a member already`, 2);
+    throw new Failure(`${host} has a member already`, 2);
   await folder.writeHost(host, { ETCD_INITIAL_CLUSTER_STATE: 'existing' });
   const old = find(replaced);
   if (old && (host !== replaced || old.clientUrls.length > 0)) {
@@ -55,7 +55,7 @@ async function retry<T>(what: string, call: () => Promise<T>): Promise<T> {
       if (attempt === ATTEMPTS || !PASSING.includes(code)) {
         const remedy =
           'Bring the other members up, and repeat this command. If most are lost, restore a backup.';
-        throw new Refusal(`no member could be ${what}: ${message}\n${remedy}`);
+        throw new Failure(`no member could be ${what}: ${message}\n${remedy}`);
       }
       if (attempt === 1) process.stderr.write(`Waiting for the other members: ${message}\n`);
       await delay(1000);
