@@ -1,21 +1,21 @@
-/** Watches one prefix, and keeps the changes with their times until some server has recorded them. */
-import { deferred, onAbort } from '@muster/base';
-import { formatEpoch, KvError } from '@muster/contract';
+/** Watches one prefix, and keeps the changes with their times until some server has recorded their events. */
+import { type Deferred, deferred } from '@muster/base';
 import { countEventBytes } from '@muster/etcd';
-import type { Event, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
+import type { Event, WatchRequest } from '@muster/kv';
 import type { Session } from '../election/session.ts';
+import { Follower, type Position } from '../follower/follower.ts';
 
-/** Beyond this the watch pauses, and the store's history keeps the rest. */
+/** The watch pauses when the queue holds this many bytes, and the store's history keeps the later changes. */
 const BYTES_MAX = 16 * 1024 * 1024;
 
-/** Whole revisions up to `revision`. Without `changes`, a compaction has removed them. */
+/** The changes of whole revisions, up to `revision`. `changes` is absent if a compaction has removed those revisions. */
 export type Batch = {
   readonly changes: readonly Event[] | undefined;
   /** A compaction has removed the changes or a previous value, which another server may still have. */
   readonly isIncomplete: boolean;
   readonly revision: number;
   readonly bytes: number;
-  /** When they were seen, as a time of day and on the monotonic clock. */
+  /** When this server saw the changes, as a time of day and on the monotonic clock. */
   readonly wallMs: number;
   readonly atMs: number;
 };
@@ -24,65 +24,55 @@ export class ChangeQueue {
   batches: Batch[] = [];
   readonly #session: Session;
   readonly #request: WatchRequest;
-  readonly #onNews: () => void;
+  readonly #follower: Follower;
   #revision: number;
   #bytes = 0;
-  #watch: WatchHandle | undefined;
+  /** The watch is paused until this promise resolves. */
+  #room: Deferred<void> | undefined;
 
-  /** It begins after `revision`. `onNews` is called whenever `revision` may have advanced. */
-  constructor(session: Session, request: WatchRequest, revision: number, onNews: () => void) {
+  /** The queue begins after `start`, and stays in that epoch. It calls `onNews` whenever `revision` may have advanced. */
+  constructor(session: Session, request: WatchRequest, start: Position, onNews: () => void) {
     this.#session = session;
     this.#request = request;
-    this.#revision = revision;
-    this.#onNews = onNews;
+    this.#revision = start.revision;
+    this.#follower = new Follower(session, {
+      request,
+      getCallOptions: () => ({ calls: false }),
+      // The queue holds changes and no state, so there is nothing to list.
+      list: async () => ({ epoch: start.epoch, revision: this.revision }),
+      apply: ({ events, lastRevision }) => {
+        this.#add(events, lastRevision);
+        if (this.#bytes < BYTES_MAX) return undefined;
+        onNews();
+        return (this.#room = deferred()).promise;
+      },
+      onAdvance: onNews,
+      onEnd: (error) => {
+        if (error?.code === 'COMPACTED') this.#add(undefined, Number(error.extra?.compactRevision));
+        if (error) onNews();
+      },
+    });
   }
 
   /** All changes up to this revision have been added. */
   get revision(): number {
-    return (this.#revision = Math.max(this.#revision, (this.#watch?.nextRevision ?? 0) - 1));
+    return (this.#revision = Math.max(this.#revision, this.#follower.revision));
   }
 
   requestProgress(): void {
-    this.#watch?.requestProgress();
+    if (this.#follower.hasWatched) this.#follower.watch?.requestProgress();
   }
 
   /** Forgets the batches that end at or before `revision`. */
   drop(revision: number): void {
     this.batches = this.batches.filter((batch) => batch.revision > revision);
     this.#bytes = this.batches.reduce((sum, { bytes }) => sum + bytes, 0);
-    if (this.#bytes < BYTES_MAX) this.#watch?.resume();
+    if (this.#bytes < BYTES_MAX) this.#room?.resolve();
   }
 
-  /** Resolves when the signal fires or a compaction ends the watch, and otherwise rejects. It may then be called again. */
-  async run(epoch: string, signal: AbortSignal): Promise<void> {
-    const options = await this.#session.watchOptions();
-    const ended = deferred<void>();
-    const take = (response: WatchResponse): boolean => {
-      if (response.type === 'canceled' && response.compactRevision > 0) {
-        this.#add(undefined, response.compactRevision);
-        ended.resolve();
-      } else if (response.type === 'canceled' || formatEpoch(response.header) !== epoch) {
-        const detail = `the watch ended: ${'reason' in response ? response.reason : 'the store was replaced'}`;
-        this.#watch = void watch.cancel();
-        ended.reject(new KvError('UNAVAILABLE', { detail }));
-      } else if (response.type === 'events') this.#add(response.batch.events, response.batch.lastRevision);
-      else {
-        if (response.type === 'progress')
-          this.#revision = Math.max(this.#revision, response.header.revision ?? 0);
-        this.#watch = watch;
-      }
-      this.#onNews();
-      return this.#bytes < BYTES_MAX;
-    };
-    const request = { ...this.#request, startRevision: this.#revision + 1 };
-    const watch = this.#session.context.api.watch(request, take, { ...options, calls: false });
-    const off = onAbort(signal, () => ended.resolve());
-    try {
-      await ended.promise;
-    } finally {
-      off();
-      this.#watch = void watch.cancel();
-    }
+  /** Collects the changes until the signal fires. */
+  follow(signal: AbortSignal): void {
+    void this.#follower.run('cannot record events', signal);
   }
 
   #add(changes: Batch['changes'], revision: number): void {

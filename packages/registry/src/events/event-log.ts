@@ -1,17 +1,19 @@
 /** The recorded events: their keys, and a copy of them in memory. docs/internals/decisions/0057-events.md explains the design. */
-import { getScheduler } from '@muster/admission';
 import { deferred, orElse, type Steps, sortInSteps, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { formatEpoch, KvError, type RegistryEvent } from '@muster/contract';
-import { SCAN_LIMITS, scan, startingOver } from '@muster/etcd';
-import type { KeyValue, RequestOp, WatchHandle, WatchResponse } from '@muster/kv';
+import type { KeyValue, RequestOp, WatchBatch } from '@muster/kv';
 import type { Session } from '../election/session.ts';
+import { Follower, listKeys, type Position } from '../follower/follower.ts';
 import { toSpan } from '../store/check-keys.ts';
 import { EVERYWHERE } from './derive.ts';
 
-/** It is outside the registry's prefix, so that those who may change services cannot change their history. */
+/**
+ * The events lie outside the registry's prefix, so that users who may change services cannot change the record of their
+ * changes.
+ */
 export const EVENTS_PREFIX = '/muster-events/';
 export const EVENTS_SPAN = toSpan(EVENTS_PREFIX);
-/** Says up to which position events have been recorded. Every write of events compares and moves it. */
+/** The cursor says up to which position events have been recorded. Every write of events compares and moves the cursor. */
 export const CURSOR_KEY = utf8(`${EVENTS_PREFIX}cursor`);
 
 const CHUNK_KEY = /^\/muster-events\/log\/(\d{16}\.\d{7})\/(([^/]+)\/([^/]*)\/\w+)\/(\d+)\/(\d+)$/;
@@ -20,7 +22,10 @@ const TIMEOUT_MS = 10_000;
 /** The copy is loaded again if its watch owes a change for this long. */
 const STALLED_MS = 2000;
 
-/** A revision and the number of an event within it, as a text that sorts. Without `index` it covers the whole revision. */
+/**
+ * Formats a revision and the number of an event within it as a text that sorts. Without `index` the position covers the
+ * whole revision.
+ */
 export const formatPosition = (revision: number, index = LAST_INDEX): string =>
   `${String(revision).padStart(16, '0')}.${String(index).padStart(7, '0')}`;
 
@@ -32,12 +37,12 @@ export const getCompleteRevision = (position: string): number =>
 
 export type StoredEvent = RegistryEvent & { readonly index: number };
 
-/** Some consecutive events of one stream. The key says all that is needed to find and to delete them. */
+/** Some consecutive events of one stream. The chunk's key has all fields that are needed to find and to delete the events. */
 export type Chunk = {
   /** The position and the time of the last event. */
   readonly position: string;
   readonly timeMs: number;
-  /** The events of a stream compete with each other for room. It is `<ns>/<service>/<kind>`. */
+  /** The events of a stream compete with each other for room. A stream's name is `<ns>/<service>/<kind>`. */
   readonly stream: string;
   readonly ns: string;
   readonly service: string;
@@ -51,30 +56,36 @@ export function encodeChunk(stream: string, events: readonly StoredEvent[]): Req
   return { type: 'put', put: { key: utf8(key), value: utf8(JSON.stringify(events)) } };
 }
 
-/** Leaves out what is no event, since root may write anything there. */
+/** Leaves out values that are no events, since root may write anything into a chunk's key. */
 export function decodeChunk({ value }: Chunk): StoredEvent[] {
   const events: unknown = orElse(() => JSON.parse(utf8Text(value)), []);
-  return Array.isArray(events) ? events.filter((one) => Number.isInteger(one?.revision + one?.index)) : [];
+  return Array.isArray(events)
+    ? events.filter((event) => Number.isInteger(event?.revision + event?.index))
+    : [];
 }
 
-/** A cursor that is not older than its own key has been copied from another store, and means nothing in this one. */
+/** A cursor that is not older than its own key has been copied from another store, and means nothing in this store. */
 export function decodeCursor(kv: KeyValue): { readonly position: string; readonly timeMs: number } {
   const [, position, timeMs = 0] = /^(\d{16}\.\d{7}) (\d+)$/.exec(utf8Text(kv.value)) ?? [];
   const isOwn = position !== undefined && getRevision(position) < kv.modRevision;
   return { position: isOwn ? position : formatPosition(kv.modRevision), timeMs: Number(timeMs) };
 }
 
-/** Only a server that is asked for events, or has to record some, loads them. One watch then keeps them current. */
+/** One list of the events and the watch after it. `loaded` resolves when the watch is open, and rejects if the list fails. */
+type Following = {
+  readonly follower: Follower;
+  readonly loaded: Promise<void>;
+  readonly closed: AbortController;
+};
+
+/** A server loads the events only when it is asked for events or has to record some. A watch then keeps the copy current. */
 export class EventLog {
-  /** By their keys. */
+  /** The copy of the recorded events, by the chunks' keys. */
   readonly chunks = new Map<string, Chunk>();
-  /** `chunks` has all events up to here. */
+  /** `chunks` has all events up to this position. */
   position = formatPosition(0);
   readonly #session: Session;
-  #revision = 0;
-  #epoch = '';
-  #loading: Promise<void> | undefined;
-  #watch: WatchHandle | undefined;
+  #following: Following | undefined;
   #changed = deferred<true>();
 
   constructor(session: Session) {
@@ -89,22 +100,25 @@ export class EventLog {
   /** Resolves when the copy has all events that were recorded before the call. Rejects as a read of their keys would. */
   async sync() {
     const { api, clock } = this.#session.context;
-    for (const endMs = clock.nowMs() + TIMEOUT_MS; clock.nowMs() < endMs; this.close()) {
-      await (this.#loading ??= this.#load().catch((error) => {
-        this.close();
-        throw error;
-      }));
-      const known = this.#revision;
+    for (const endMs = clock.nowMs() + TIMEOUT_MS; clock.nowMs() < endMs; ) {
+      const { follower, loaded, closed } = (this.#following ??= this.#follow());
+      await loaded;
+      const known = follower.revision;
       const { header, kvs } = await this.#session.call((call) => api.range({ key: CURSOR_KEY }, call));
-      if (formatEpoch(header) !== this.#epoch || (header.revision ?? 0) < known) continue;
-      const isBehind = () => this.#revision < (kvs[0]?.modRevision ?? 0);
-      while (this.#watch && isBehind() && (await waitAtMost(clock, STALLED_MS, this.changed)));
-      if (this.#watch && !isBehind()) return header;
+      // etcd has no epoch. A revision that has gone back shows that etcd was wiped or restored.
+      if (formatEpoch(header) !== follower.epoch || (header.revision ?? 0) < known) closed.abort();
+      const isBehind = () => follower.revision < (kvs[0]?.modRevision ?? 0);
+      while (follower.watch && isBehind() && (await waitAtMost(clock, STALLED_MS, this.changed)));
+      if (follower.watch && !isBehind()) return header;
+      closed.abort();
     }
     throw new KvError('DEADLINE', { detail: 'this server is still loading the events: try again' });
   }
 
-  /** Returns the keys to delete: those of expired events, and then the oldest of the longest streams, until `limit` remain. */
+  /**
+   * Returns the keys of the chunks to delete: expired chunks, and then the oldest chunks of the longest streams, until at
+   * most `limit` events remain.
+   */
   *findSurplus(limit: number, expiredAtMs: number): Steps<string[]> {
     const surplus: string[] = [];
     const streams = new Map<string, { count: number; chunks: [string, Chunk][] }>();
@@ -117,7 +131,7 @@ export class EventLog {
     // The chunks of a stream were loaded and added in the order of their positions.
     for (const entry of this.chunks) {
       const [, { stream: own, ns, count, timeMs }] = entry;
-      // A program may keep very many keys under `config/`, so they compete as one.
+      // A program may keep very many keys under `config/`, so their events compete as a single stream.
       const name = ns === EVERYWHERE ? ns : own;
       if (timeMs < expiredAtMs) continue;
       const stream = streams.get(name) ?? { count: 0, chunks: [] };
@@ -126,7 +140,7 @@ export class EventLog {
       stream.chunks.push(entry);
       yield;
     }
-    // Each chunk ranks by the length that its stream has when it is the oldest there.
+    // Each chunk ranks by the length that its stream has when the chunk is the stream's oldest.
     const ranked: { key: string; count: number; length: number; timeMs: number }[] = [];
     for (const stream of streams.values())
       for (const [key, { count, timeMs }] of stream.chunks) {
@@ -147,47 +161,40 @@ export class EventLog {
 
   /** Ends the watch. The next `sync` loads the events again. */
   close(): void {
-    this.#watch?.cancel();
-    this.#watch = this.#loading = undefined;
-    this.#notify();
+    this.#following?.closed.abort();
   }
 
-  async #load(): Promise<void> {
-    const { api, clock } = this.#session.context;
-    const loaded = await startingOver(SCAN_LIMITS, (sample) =>
-      this.#session.call(async (call) => {
-        const slices = [];
-        for await (const slice of scan(api, { span: EVENTS_SPAN, sample }, SCAN_LIMITS, call)) {
-          slices.push(slice);
-          await getScheduler(clock).yield({ connection: this });
-        }
-        return slices;
-      }),
-    );
-    const options = await this.#session.watchOptions();
-    this.#watch?.cancel();
+  #follow(): Following {
+    const [loaded, closed] = [deferred<void>(), new AbortController()];
+    const follower = new Follower(this.#session, {
+      request: EVENTS_SPAN,
+      list: () => this.#load(),
+      apply: (batch) => void this.#apply(batch),
+      onAdvance: loaded.resolve,
+      onEnd: (error) => {
+        if (error) loaded.reject(error);
+        else loaded.resolve();
+        this.#following = undefined;
+        this.#notify();
+      },
+    });
+    void follower.listAndWatch(closed.signal);
+    return { follower, loaded: loaded.promise, closed };
+  }
+
+  async #load(): Promise<Position> {
+    const listed = await listKeys(this.#session, { span: EVENTS_SPAN });
     this.chunks.clear();
     this.position = formatPosition(0);
-    for (const { header, revision, kvs } of loaded) {
-      [this.#epoch, this.#revision] = [formatEpoch(header), revision];
-      for (const kv of kvs) this.#put(kv);
-    }
-    this.#watch = api.watch(
-      { ...EVENTS_SPAN, startRevision: this.#revision + 1 },
-      (one) => this.#take(one),
-      options,
-    );
+    for (const kv of listed.kvs) this.#put(kv);
+    return listed;
   }
 
-  #take(response: WatchResponse): boolean {
-    if (response.type === 'canceled') this.close();
-    if (response.type !== 'events') return true;
-    for (const { type, kv } of response.batch.events)
+  #apply({ events }: WatchBatch): void {
+    for (const { type, kv } of events)
       if (type === 'put') this.#put(kv);
       else this.chunks.delete(utf8Text(kv.key));
-    this.#revision = response.batch.lastRevision;
     this.#notify();
-    return true;
   }
 
   #put(kv: KeyValue): void {

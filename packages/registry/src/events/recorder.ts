@@ -140,10 +140,11 @@ export class Recorder {
     const ended = new AbortController();
     const off = onAbort(this.#closed.signal, () => ended.abort());
     const requests = [{ ...toSpan(REGISTRY_PREFIX), prevKv: true }, toSpan(CONFIG_PREFIX)];
-    const queues = requests.map((request) => new ChangeQueue(session, request, from, this.#onNews));
+    const queues = requests.map(
+      (request) => new ChangeQueue(session, request, { epoch, revision: from }, this.#onNews),
+    );
     this.#following = { queues, epoch, startRevision, ended };
-    for (const queue of queues)
-      void session.repeat('cannot record events', ended.signal, () => queue.run(epoch, ended.signal));
+    for (const queue of queues) queue.follow(ended.signal);
     while (!ended.signal.aborted) {
       await sleep(session.context.clock, REVIEW_MS, ended.signal);
       if (!ended.signal.aborted) await this.review();

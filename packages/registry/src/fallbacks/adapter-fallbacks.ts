@@ -3,7 +3,7 @@
  * and which addresses a host name has. docs/internals/decisions/0052-adapters-fall-back-like-the-sdk.md explains the design.
  */
 import { getScheduler } from '@muster/admission';
-import { type Steps, sleep, waitAtMost } from '@muster/base';
+import { type Steps, waitAtMost } from '@muster/base';
 import type { Instance, Probe } from '@muster/calls/retaining';
 import { hostAndPort } from '@muster/contract';
 import type { Overlay, OverlayProvider, Sources } from '../cache/overlay.ts';
@@ -28,9 +28,6 @@ type Options = {
 
 /** A change is held back for at most this long, first for the news of expiries and then for new names. */
 const PATIENCE_MS = 400;
-const RETRY_MS = 1000;
-/** A server that is starting has no leader for a while, which is not worth a warning. */
-const QUIET_FAILURES = 2;
 const STEP_INSTANCES = 256;
 /** About the length of an instance as JSON. */
 const SUSPECT_BYTES = 512;
@@ -43,7 +40,6 @@ export class AdapterFallbacks implements OverlayProvider {
   readonly hosts: HostNames | undefined;
   /** The listeners of each `<namespace>/<service>`. */
   readonly listeners = new Map<string, Set<() => void>>();
-  readonly #closed = new AbortController();
 
   constructor(context: RegistryContext, sources: Sources, { probe, resolve, credentials }: Options) {
     const session = new Session(context, credentials);
@@ -53,7 +49,6 @@ export class AdapterFallbacks implements OverlayProvider {
       for (const name of [service, '*'])
         for (const listener of this.listeners.get(`${ns}/${name}`) ?? []) listener();
     });
-    void this.#follow(session);
   }
 
   open(ns: string, service: string, onChange: () => void): Overlay {
@@ -65,22 +60,7 @@ export class AdapterFallbacks implements OverlayProvider {
   }
 
   close(): void {
-    this.#closed.abort();
     this.expired.close();
-  }
-
-  async #follow(session: Session): Promise<void> {
-    const { signal } = this.#closed;
-    for (let failures = 0; !signal.aborted; ) {
-      try {
-        await this.expired.run();
-        failures = 0;
-      } catch (error) {
-        if (++failures > QUIET_FAILURES && !signal.aborted)
-          session.failed('cannot follow expiring instances', error);
-        await sleep(this.context.clock, RETRY_MS, signal);
-      }
-    }
   }
 }
 

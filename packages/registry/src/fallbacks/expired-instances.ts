@@ -1,17 +1,9 @@
 /**
- * Keeps the expired instances that still run, by the rule of the SDK's callers. It follows all namespaces with one watch, so
- * it also knows those of a service that this server has not been asked for yet.
+ * Keeps the expired instances that still run, by the rule of the SDK's callers. A single watch covers all namespaces, so
+ * this server also knows the expired instances of a service that nobody has asked it for yet.
  */
 import { getScheduler } from '@muster/admission';
-import {
-  deferred,
-  EMPTY_BYTES,
-  type Steps,
-  sleep,
-  type Timer,
-  utf8,
-  utf8TextOrUndefined,
-} from '@muster/base';
+import { EMPTY_BYTES, type Steps, sleep, type Timer, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Change,
   type Instance,
@@ -28,24 +20,25 @@ import {
   shownInstance,
   socketAddress,
 } from '@muster/contract';
-import type { Event, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
+import type { Event, WatchBatch } from '@muster/kv';
 import type { Sources } from '../cache/overlay.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { isSameList } from '../catalog/sorted-list.ts';
 import type { Session } from '../election/session.ts';
+import { Follower, type Position } from '../follower/follower.ts';
 import { parseRoutingKey } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 import { EXPIRED_KEY, REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
 import { decodeChange } from '../store/instances.ts';
 
-/** A service that has suspects, or is about to. */
+/** A service that has suspects, which are expired instances that may still run, or in which an instance is just expiring. */
 type Followed = {
   readonly ns: string;
   readonly service: string;
   readonly retaining: RetainingSource;
   /** Passes a change of the registered instances to `retaining`. */
   readonly emit: (change: Change) => void;
-  /** What readers are given. */
+  /** The suspects that readers get. */
   published: readonly Instance[];
 };
 
@@ -53,7 +46,7 @@ type InstanceEvent = { readonly ns: string; readonly service: string; readonly e
 
 const SUSPECTS_MAX = 100_000;
 const RETRY_MS = 1000;
-/** What probes find is published at most this often. */
+/** The results of probes are published at most this often. */
 const ANNOUNCE_MS = 50;
 const NO_CHANGE: Change = { added: [], changed: [], removed: [] };
 
@@ -62,22 +55,17 @@ export class ExpiredInstances {
   readonly #catalog: Catalog;
   readonly #routing: RoutingTable;
   readonly #probe: Probe;
+  readonly #follower: Follower;
+  readonly #closed = new AbortController();
   readonly #onChange: (ns: string, service: string) => void;
-  /** By namespace and service. */
+  /** The services that have suspects, by namespace and service. */
   readonly #followed = new Map<string, Map<string, Followed>>();
-  /** The services whose probes have found something that is not published yet. */
+  /** The services whose probes have a result that is not published yet. */
   readonly #probed = new Set<Followed>();
   #count = 0;
   #isAnnouncing = false;
-  #epoch = '';
-  /** All changes up to this revision have been applied. It is 0 if some were missed. */
-  #revision = 0;
-  #watch: WatchHandle | undefined;
-  #applying: Promise<void> | undefined;
-  #advanced = deferred<void>();
-  #end = (): void => {};
-  #isClosed = false;
 
+  /** Follows the store from now until `close`. */
   constructor(
     session: Session,
     { catalog, routing }: Sources,
@@ -89,70 +77,40 @@ export class ExpiredInstances {
     this.#routing = routing;
     this.#probe = probe;
     this.#onChange = onChange;
+    this.#follower = new Follower(session, {
+      request: { ...toSpan(REGISTRY_PREFIX), prevKv: true },
+      list: (previous) => this.#resume(previous),
+      apply: (batch) => this.#apply(batch),
+    });
+    void this.#follower.run('cannot follow expiring instances', this.#closed.signal);
   }
 
   /** Lists the suspects of a service, or of each service for `*`. An array stays the same object while its content does. */
   list(ns: string, service: string): (readonly Instance[])[] {
     const services = this.#followed.get(ns);
-    const followed = service === '*' ? [...(services?.values() ?? [])] : [services?.get(service)];
-    return followed.flatMap((one) => (one?.published.length ? [one.published] : []));
+    const selected = service === '*' ? [...(services?.values() ?? [])] : [services?.get(service)];
+    return selected.flatMap((followed) => (followed?.published.length ? [followed.published] : []));
   }
 
-  /** Resolves when there may be news, unless the expiries up to `revision` are known or cannot be learned at present. */
+  /**
+   * Returns a promise of the watch's next advance, or `undefined` if the expiries up to `revision` are known or no watch
+   * is open.
+   */
   awaitRevision(revision: number): Promise<void> | undefined {
-    const watch = this.#watch;
-    if (!watch || this.#revision >= revision) return undefined;
-    if (this.#applying) return this.#advanced.promise;
-    if (watch.nextRevision > revision) return undefined;
-    watch.requestProgress();
-    return this.#advanced.promise;
+    const follower = this.#follower;
+    if (!follower.watch || follower.revision >= revision) return undefined;
+    if (!follower.isApplying) follower.watch.requestProgress();
+    return follower.advanced;
   }
 
-  /** Follows the store until `close`, and rejects if a read fails or the watch ends. It may then be called again. */
-  async run(): Promise<void> {
-    await this.#resume();
-    const options = await this.#session.watchOptions();
-    if (this.#isClosed) return;
-    const ended = deferred<KvError | undefined>();
-    this.#end = () => ended.resolve(undefined);
-    const take = (response: WatchResponse): boolean => {
-      const isReplaced = response.type !== 'canceled' && formatEpoch(response.header) !== this.#epoch;
-      if (isReplaced || (response.type === 'canceled' && response.compactRevision > 0)) this.#revision = 0;
-      if (isReplaced || response.type === 'canceled') {
-        ended.resolve(new KvError('UNAVAILABLE', { detail: 'the watch ended' }));
-        return false;
-      }
-      if (response.type === 'progress') this.#advance(response.header.revision ?? 0);
-      if (response.type !== 'events') return true;
-      this.#applying = this.#apply(response.batch).then(
-        () => {
-          this.#applying = undefined;
-          this.#advance(response.batch.lastRevision);
-          watch.resume();
-        },
-        (error) => ended.resolve(KvError.from(error)),
-      );
-      return false;
-    };
-    const request = { ...toSpan(REGISTRY_PREFIX), startRevision: this.#revision + 1, prevKv: true };
-    const watch = (this.#watch = this.#session.context.api.watch(request, take, options));
-    const failure = await ended.promise;
-    watch.cancel();
-    await this.#applying;
-    this.#watch = this.#applying = undefined;
-    this.#advance(0);
-    if (failure) throw failure;
-  }
-
-  /** Ends the watch, so that `run` resolves and checks at its next call whether the store is still the same. */
+  /** Ends the watch, and checks before the next watch whether the store is still the same. */
   unwatch(): void {
-    this.#end();
+    this.#follower.restart();
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#end();
-    for (const one of this.#listFollowed()) void one.retaining.close();
+    this.#closed.abort();
+    for (const followed of this.#listFollowed()) void followed.retaining.close();
     this.#followed.clear();
   }
 
@@ -160,33 +118,31 @@ export class ExpiredInstances {
     return [...this.#followed.values()].flatMap((services) => [...services.values()]);
   }
 
-  #advance(revision: number): void {
-    this.#revision = Math.max(this.#revision, revision);
-    this.#advanced.resolve();
-    this.#advanced = deferred();
-  }
-
-  /** After a compaction, a wipe or a restore, the services are read anew, and keep their suspects. */
-  async #resume(): Promise<void> {
+  /**
+   * Returns where the watch continues. After a compaction, a wipe or a restore, the services are read anew, and keep
+   * their suspects.
+   */
+  async #resume(previous: Position | undefined): Promise<Position> {
     const { api } = this.#session.context;
     const { header } = await this.#session.call((call) => api.range({ key: utf8(EXPIRED_KEY) }, call));
     const [epoch, revision] = [formatEpoch(header), header.revision ?? 0];
-    if (epoch === this.#epoch && this.#revision > 0 && this.#revision <= revision) return;
+    // etcd has no epoch. A revision that has gone back shows that etcd was wiped or restored.
+    if (previous?.epoch === epoch && previous.revision <= revision) return previous;
     for (const old of this.#listFollowed()) {
-      const one = await this.#open(old.ns, old.service);
-      for (const suspect of old.retaining.suspects) one.retaining.retain(suspect);
+      const followed = await this.#open(old.ns, old.service);
+      for (const suspect of old.retaining.suspects) followed.retaining.retain(suspect);
       void old.retaining.close();
-      one.published = old.published;
-      this.#publish(one);
+      followed.published = old.published;
+      this.#publish(followed);
     }
-    [this.#epoch, this.#revision] = [epoch, revision];
+    return { epoch, revision };
   }
 
   async #apply({ events }: WatchBatch): Promise<void> {
     const scheduler = getScheduler(this.#session.context.clock);
     const relevant = await scheduler.run(this.#select(events));
     const missing = relevant.filter(({ ns, service }) => !this.#followed.get(ns)?.has(service));
-    const distinct = new Map(missing.map((one) => [`${one.ns}/${one.service}`, one]));
+    const distinct = new Map(missing.map((change) => [`${change.ns}/${change.service}`, change]));
     for (const { ns, service } of distinct.values()) await this.#open(ns, service);
     await scheduler.run(this.#emit(relevant));
   }
@@ -200,8 +156,8 @@ export class ExpiredInstances {
       const key = utf8TextOrUndefined(event.kv.key) ?? '';
       const inLane = parseRoutingKey(key);
       if (inLane?.kind === 'instance' && event.type === 'put')
-        for (const one of this.#followed.get(inLane.ns)?.values() ?? [])
-          dropAt(one, [shownInstance(inLane, event.kv)]);
+        for (const followed of this.#followed.get(inLane.ns)?.values() ?? [])
+          dropAt(followed, [shownInstance(inLane, event.kv)]);
       const { namespace: ns, service } = instanceOfKey(key) ?? {};
       if (inLane || ns === undefined || service === undefined) continue;
       const before = event.type === 'delete' && event.prevKv && decodeChange(event.prevKv, ns);
@@ -216,26 +172,26 @@ export class ExpiredInstances {
   *#emit(events: readonly InstanceEvent[]): Steps<undefined> {
     const touched = new Set<Followed>();
     for (const { ns, service, event } of events) {
-      const one = this.#followed.get(ns)?.get(service);
+      const followed = this.#followed.get(ns)?.get(service);
       const kv = event.type === 'put' ? event.kv : event.prevKv;
       const instance = kv && decodeChange(kv, ns);
-      if (!one || !instance) continue;
+      if (!followed || !instance) continue;
       // A deregistration sets `draining` first.
       const hasExpired = instance.status === 'up' && instance.leaseId && this.#count < SUSPECTS_MAX;
       const removed = [{ instance, reason: hasExpired ? 'expired' : 'deregistered' } as const];
-      one.emit(event.type === 'put' ? { ...NO_CHANGE, added: [instance] } : { ...NO_CHANGE, removed });
-      touched.add(one);
+      followed.emit(event.type === 'put' ? { ...NO_CHANGE, added: [instance] } : { ...NO_CHANGE, removed });
+      touched.add(followed);
       yield;
     }
-    for (const one of touched) this.#publish(one);
+    for (const followed of touched) this.#publish(followed);
     return undefined;
   }
 
-  /** The list may be ahead of the watch, whose events then lead to the same state. */
+  /** Begins to follow a service. The catalog's list may be ahead of the watch, whose events then lead to the same state. */
   async #open(ns: string, service: string): Promise<Followed> {
     const { clock, prng } = this.#session.context;
     const { snapshot } = await this.#session.call((call) => this.#catalog.read({ ns, service }, call));
-    if (this.#isClosed) throw new KvError('CANCELED');
+    if (this.#closed.signal.aborted) throw new KvError('CANCELED');
     let emit = (_: Change): void => {};
     const source = {
       all: snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value)),
@@ -248,7 +204,7 @@ export class ExpiredInstances {
     const probe: Probe = (url, done) => {
       let timer: Timer;
       const check = (): void => {
-        void this.#dropIfTaken(one, url);
+        void this.#dropIfTaken(followed, url);
         timer = clock.schedule(PROBE_INTERVAL_MS, check);
       };
       check();
@@ -262,28 +218,28 @@ export class ExpiredInstances {
       };
     };
     const retaining = new RetainingSource(source, { clock, prng, probe });
-    const one: Followed = { ns, service, retaining, emit, published: [] };
-    retaining.suspectsChanged.add(() => void this.#announce(one));
-    this.#followed.set(ns, (this.#followed.get(ns) ?? new Map()).set(service, one));
-    return one;
+    const followed: Followed = { ns, service, retaining, emit, published: [] };
+    retaining.suspectsChanged.add(() => void this.#announce(followed));
+    this.#followed.set(ns, (this.#followed.get(ns) ?? new Map()).set(service, followed));
+    return followed;
   }
 
-  /** A probe cannot tell that another service has taken the address, because that one answers too. */
+  /** A probe cannot tell that another service has taken the address, because the other service answers too. */
   async #dropIfTaken(followed: Followed, url: string): Promise<void> {
     const { ns, retaining } = followed;
     const query = { ns, service: '*', serializable: true };
     const read = await this.#session.call((call) => this.#catalog.read(query, call)).catch(() => undefined);
     const others = read?.snapshot.at(new Set([socketAddress(url) ?? ''])).entries ?? [];
-    const suspect = others.length > 0 && retaining.suspects.find((one) => one.url === url);
+    const suspect = others.length > 0 && retaining.suspects.find((instance) => instance.url === url);
     if (suspect && others.some(({ value }) => !value.cluster && isSuccessor(value, suspect)))
       retaining.reportConnectionRefused(suspect);
     else dropAt(followed, this.#routing.listLaneInstances(ns), url);
   }
 
-  #publish(one: Followed): void {
-    const { ns, service, retaining, published } = one;
+  #publish(followed: Followed): void {
+    const { ns, service, retaining, published } = followed;
     const services = this.#followed.get(ns);
-    if (services?.get(service) !== one) return;
+    if (services?.get(service) !== followed) return;
     const { suspects } = retaining;
     if (suspects.length === 0) {
       void retaining.close();
@@ -292,7 +248,7 @@ export class ExpiredInstances {
     }
     if (isSameList(suspects, published)) return;
     this.#count += suspects.length - published.length;
-    one.published = suspects;
+    followed.published = suspects;
     this.#onChange(ns, service);
   }
 
@@ -302,24 +258,27 @@ export class ExpiredInstances {
     if (!isSameList(probed.retaining.suspects, probed.published)) this.#probed.add(probed);
     if (this.#isAnnouncing) return;
     this.#isAnnouncing = true;
-    while (this.#probed.size > 0 && !this.#isClosed) {
+    while (this.#probed.size > 0 && !this.#closed.signal.aborted) {
       const due = [...this.#probed];
       this.#probed.clear();
       const put = { key: utf8(EXPIRED_KEY), value: EMPTY_BYTES };
       await this.#session.call((call) => api.put(put, call), RETRY_MS).catch(() => {});
       // A batch that is being applied counts on its services to stay.
-      while (this.#applying) await this.#advanced.promise;
-      for (const one of due) this.#publish(one);
+      while (this.#follower.isApplying) await this.#follower.advanced;
+      for (const followed of due) this.#publish(followed);
       await sleep(clock, ANNOUNCE_MS);
     }
     this.#isAnnouncing = false;
   }
 }
 
-/** An instance in a lane must get no other calls, so it displaces the suspects at its address, or only those with `url`. */
+/**
+ * An instance in a lane must get no other calls, so it displaces the suspects at its address. `url` narrows these to the
+ * suspects with that URL.
+ */
 function dropAt({ retaining }: Followed, inLanes: readonly Instance[], url?: string): void {
   if (inLanes.length === 0) return;
-  const taken = new Set(inLanes.flatMap((one) => socketAddress(one.url ?? '') ?? []));
+  const taken = new Set(inLanes.flatMap((instance) => socketAddress(instance.url ?? '') ?? []));
   for (const suspect of [...retaining.suspects])
     if (suspect.url === (url ?? suspect.url) && taken.has(socketAddress(suspect.url ?? '') ?? ''))
       retaining.reportConnectionRefused(suspect);

@@ -6,7 +6,7 @@ import { Session } from '../election/session.ts';
 import { PROBER_ELECTION } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import type { Credentials } from '../store/login.ts';
-import { Follower } from './follow.ts';
+import { CheckedInstances } from './checked-instances.ts';
 import { withHeaders } from './headers.ts';
 import { createExaminer, type Probe, Prober } from './prober.ts';
 import { answerQuestions } from './second-opinions.ts';
@@ -68,21 +68,18 @@ export class HealthChecks {
 
   #enter(lease: bigint, signal: AbortSignal): void {
     const examine = createExaminer(this.#session, this.#options.probe);
-    void this.#session.repeat("cannot read the prober's questions", signal, () =>
-      answerQuestions(this.#session, lease, examine, signal),
-    );
+    void answerQuestions(this.#session, lease, examine, signal);
   }
 
   #start(fence: readonly Compare[], lease: bigint, signal: AbortSignal): () => number {
     const prober = (this.#prober = new Prober(this.#session, this.#options.probe, fence, lease));
-    const follower = new Follower(this.#session, (name, kv) => prober.set(name, kv));
+    const instances = new CheckedInstances(this.#session, (name, kv) => prober.set(name, kv), signal);
     this.#log.info({}, 'this server now runs the health checks');
-    void this.#session.repeat('cannot read the health checks', signal, () => follower.run(signal));
     onAbort(signal, () => {
       prober.close();
       this.#prober = undefined;
       this.#log.info({}, 'this server no longer runs the health checks');
     });
-    return () => follower.revision;
+    return () => instances.revision;
   }
 }

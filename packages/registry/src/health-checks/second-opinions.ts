@@ -1,18 +1,18 @@
 /**
- * Lets the prober ask the other candidates whether they too find an instance critical, since its own network may be at
- * fault. They talk through the store, which is all that stand-alone gateways share. A question stands for as long as the
+ * Lets the prober ask the other candidates whether they too find an instance critical, since the prober's own network may
+ * be at fault. The servers talk through the store, which is all that stand-alone gateways share. A question stands for as long as the
  * prober's probes fail, and an answer is written only when it changes.
  */
-import { deferred, EMPTY_BYTES, onAbort, sleep, utf8, utf8Text } from '@muster/base';
-import { ifModRevision, KvError } from '@muster/contract';
-import { SCAN_LIMITS, scan } from '@muster/etcd';
-import type { KeyValue, RequestOp, WatchResponse } from '@muster/kv';
+import { EMPTY_BYTES, sleep, utf8, utf8Text } from '@muster/base';
+import { ifModRevision } from '@muster/contract';
+import type { KeyValue, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
+import { Follower, listKeys } from '../follower/follower.ts';
 import { OPINIONS_PREFIX, PROBER_ELECTION, toSpan } from '../store/check-keys.ts';
 import type { InstanceId } from '../store/instances.ts';
 import type { ProbeResult } from './results.ts';
 
-/** The others get this long to answer, besides the time for their probe. */
+/** The other candidates get this long to answer, besides the time for their probe. */
 const ANSWER_MS = 1000;
 const FIRST_POLL_MS = 20;
 const RETRY_MS = 1000;
@@ -21,22 +21,22 @@ const QUESTION = new RegExp(`^${OPINIONS_PREFIX}([^/]+)/([^/]+)/([^/]+)/$`);
 /** A question that has been written at `revision`. */
 export type Question = { readonly revision: number; readonly untilMs: number };
 
-/** The key of a question, which is also the prefix of its answers. */
+/** Returns the key of a question, which is also the prefix of the question's answers. */
 const toQuestionKey = ({ ns, service, id }: InstanceId): string =>
   `${OPINIONS_PREFIX}${ns}/${service}/${id}/`;
 
-/** The elected prober's side. All methods reject if the store does not answer. */
+/** Asks questions and reads their answers for the elected prober. All methods reject if the store does not answer. */
 export class SecondOpinions {
   readonly #session: Session;
   readonly #lease: bigint;
 
-  /** `lease` is that of this server's candidacy. */
+  /** `lease` is the lease of this server's candidacy. */
   constructor(session: Session, lease: bigint) {
     this.#session = session;
     this.#lease = lease;
   }
 
-  /** Resolves with `undefined` if there is nobody to ask. */
+  /** Writes a question about an instance. Resolves with `undefined` if there is no other candidate to ask. */
   async ask(name: InstanceId, timeoutMs: number): Promise<Question | undefined> {
     const { api, clock } = this.#session.context;
     if ((await this.#countOthers()) === 0) return undefined;
@@ -45,7 +45,7 @@ export class SecondOpinions {
     return { revision: header.revision ?? 0, untilMs: clock.nowMs() + timeoutMs + ANSWER_MS };
   }
 
-  /** Resolves with the result of a server that finds the instance well, unless another one agrees with the prober. */
+  /** Resolves with the result of a server that finds the instance well, unless another server agrees with the prober. */
   async findDissent(name: InstanceId, { revision, untilMs }: Question): Promise<ProbeResult | undefined> {
     const { api, clock } = this.#session.context;
     const request = { ...toSpan(toQuestionKey(name)), minModRevision: revision + 1 };
@@ -74,19 +74,18 @@ export class SecondOpinions {
   }
 }
 
-/** Probes an instance once, and says when to do so again. It may reject. */
+/** Probes an instance once, and says when to probe it again. The function may reject. */
 export type Examine = (
   name: InstanceId,
 ) => Promise<{ readonly result: ProbeResult; readonly intervalMs: number } | undefined>;
 
-/** Answers the questions of other servers until the signal fires. Rejects if a read fails or the watch ends. */
-export async function answerQuestions(
+/** Answers the questions of other servers until the signal fires. */
+export function answerQuestions(
   session: Session,
   lease: bigint,
   examine: Examine,
   signal: AbortSignal,
 ): Promise<void> {
-  const { api } = session.context;
   const open = new Map<string, AbortController>();
   const take = (kv: KeyValue, isDeleted = false): void => {
     const key = utf8Text(kv.key);
@@ -104,32 +103,23 @@ export async function answerQuestions(
       withdrawn.signal,
     );
   };
-  const ended = deferred<KvError | undefined>();
-  const sink = (response: WatchResponse): boolean => {
-    if (response.type === 'canceled')
-      ended.resolve(new KvError('UNAVAILABLE', { detail: 'the watch ended' }));
-    if (response.type === 'events')
-      for (const { type, kv } of response.batch.events) take(kv, type === 'delete');
-    return true;
-  };
-  const off = onAbort(signal, () => ended.resolve(undefined));
-  try {
-    const span = toSpan(OPINIONS_PREFIX);
-    let startRevision = 0;
-    await session.call(async (call) => {
-      for await (const { kvs, revision } of scan(api, { span }, SCAN_LIMITS, call)) {
-        startRevision = revision + 1;
-        for (const kv of kvs) take(kv);
-      }
-    });
-    const watch = api.watch({ ...span, startRevision }, sink, await session.watchOptions());
-    const failure = await ended.promise;
-    watch.cancel();
-    if (failure) throw failure;
-  } finally {
-    off();
-    for (const one of open.values()) one.abort();
-  }
+  const span = toSpan(OPINIONS_PREFIX);
+  const follower = new Follower(session, {
+    request: span,
+    async list() {
+      const listed = await listKeys(session, { span });
+      for (const kv of listed.kvs) take(kv);
+      return listed;
+    },
+    apply({ events }): undefined {
+      for (const { type, kv } of events) take(kv, type === 'delete');
+    },
+    onEnd() {
+      for (const withdrawn of open.values()) withdrawn.abort();
+      open.clear();
+    },
+  });
+  return follower.run("cannot read the prober's questions", signal);
 }
 
 async function keepAnswering(

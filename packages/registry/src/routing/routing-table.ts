@@ -1,109 +1,105 @@
-/** Keeps all rules and lanes in memory. Callers may read only their services, so the server reads these for them. */
+/** Keeps all rules and lanes in memory. Callers may read only their services, so the server reads the rules for the callers. */
 import { deferred, onAbort, utf8Text, waitAtMost } from '@muster/base';
 import { type CompiledRoute, compileRoutes } from '@muster/calls/rules';
-import {
-  formatEpoch,
-  type Instance,
-  isRefusal,
-  type Rollout,
-  type Routing,
-  shownInstance,
-} from '@muster/contract';
-import { SCAN_LIMITS, scan, startingOver, toCancelError } from '@muster/etcd';
-import type { KeyValue, WatchHandle, WatchResponse } from '@muster/kv';
+import { type Instance, isRefusal, type Rollout, type Routing, shownInstance } from '@muster/contract';
+import type { KeyValue, WatchHandle } from '@muster/kv';
 import type { Session } from '../election/session.ts';
+import { Follower, listKeys, type Position } from '../follower/follower.ts';
 import { toSpan } from '../store/check-keys.ts';
 import { decodeRules, parseRoutingKey, ROUTING_PREFIX, type RulesDocument, type ServiceId } from './keys.ts';
 import { Origins } from './origins.ts';
 
-/** Every caller of a service gets all its instances in lanes at each change of one. The oldest count. */
+/** Limits a service's instances in lanes, because every caller gets them all at each change. The oldest instances are kept. */
 const LANES_MAX = { instances: 200, chars: 256 * 1024 };
 /** A server that has just started waits this long for its rules, and then serves without them. */
 const LOAD_MS = 2000;
+const ROUTING_SPAN = toSpan(ROUTING_PREFIX);
 
 type Entry = ServiceId & {
   rules: RulesDocument | undefined;
-  /** By their keys. */
+  /** The service's instances in lanes, by their keys. */
   readonly lanes: Map<string, Instance>;
-  /** What callers get. It stays the same object while its content does. */
+  /** The routes and lanes that callers get. The object is replaced only when its content changes. */
   routing: Routing | undefined;
 };
 
 const compiled = new WeakMap<Routing['routes'], readonly CompiledRoute[]>();
 
-/** Gets the service whose routing has changed. */
+/** A listener gets the name of the service whose routing has changed. */
 type Listener = (service: string) => void;
 
 export class RoutingTable {
-  /** Called after each change. */
+  /** The table calls this after each change. */
   onChange = (): void => {};
-  /** The changes that listeners are being told lie at or after this revision. */
+  /** The changes that are being reported to the listeners lie at or after this revision. */
   changedFrom = 0;
-  /** Their keys lie beside those of rules, so the same watch follows them. */
+  /** The keys of imports' origins lie beside the keys of rules, so the same watch follows both. */
   readonly origins: Origins;
   readonly #session: Session;
+  readonly #follower: Follower;
   readonly #allowsLanes: boolean;
-  /** By `<ns>/<service>`. */
+  readonly #loaded = deferred<void>();
+  /** The services that have rules or lanes, by `<ns>/<service>`. */
   readonly #entries = new Map<string, Entry>();
   readonly #allowed = new Map<string, boolean>();
   readonly #listeners = new Map<string, Set<Listener>>();
   #revision = Number.POSITIVE_INFINITY;
-  #watch: WatchHandle | undefined;
   #loading: Promise<unknown> | undefined;
   #isLoaded = false;
-  #reload = (): void => {};
 
   /** `allowsLanes` holds for the namespaces that have no setting of their own. */
   constructor(session: Session, allowsLanes: boolean) {
     this.#session = session;
     this.origins = new Origins(session.context.clock);
     this.#allowsLanes = allowsLanes;
+    this.#follower = new Follower(session, {
+      request: ROUTING_SPAN,
+      getCallOptions: () => ({ calls: false }),
+      list: () => this.#load(),
+      apply: ({ events, lastRevision }) => void this.#apply(events, lastRevision),
+      onEnd: (error) => {
+        if (!error || !isRefusal(error)) return;
+        // Drains must not wait for a table that will never advance.
+        this.#revision = Number.POSITIVE_INFINITY;
+        this.#loaded.resolve();
+      },
+    });
   }
 
-  /** Follows the store until the signal fires. In an outage the table keeps what it has. */
+  /** Follows the store until the signal fires. In an outage the table keeps its last state. */
   follow(signal: AbortSignal): void {
-    const loaded = deferred<void>();
     this.#revision = 0;
     const done = () => (this.#loading = undefined);
-    this.#loading = waitAtMost(this.#session.context.clock, LOAD_MS, loaded.promise).then(done);
-    onAbort(signal, () => loaded.resolve());
-    void this.#session.repeat(
+    this.#loading = waitAtMost(this.#session.context.clock, LOAD_MS, this.#loaded.promise).then(done);
+    onAbort(signal, () => this.#loaded.resolve());
+    void this.#follower.run(
       'cannot read traffic rules and lanes, so callers here get no changes of them',
       signal,
-      () =>
-        this.#run(signal, loaded.resolve).catch((error) => {
-          // Drains must not wait for a table that will never advance.
-          if (isRefusal(error)) {
-            this.#revision = Number.POSITIVE_INFINITY;
-            loaded.resolve();
-          }
-          throw error;
-        }),
     );
   }
 
-  /** Await this before the first use. It is `undefined` afterwards. */
+  /** Await this promise before the table's first use. It is `undefined` once the table is loaded, or the wait is over. */
   get loading(): Promise<unknown> | undefined {
     return this.#loading;
   }
 
-  /** If not, the absence of rules says nothing. */
+  /** Whether the store has been read. Until then, a service may have rules that the table lacks. */
   get isLoaded(): boolean {
     return this.#isLoaded;
   }
 
   /** The listeners have been told of all changes up to this revision. It is infinite if the table does not follow the store. */
   get revision(): number {
-    return Math.max(this.#revision, (this.#watch?.nextRevision ?? 0) - 1);
+    return Math.max(this.#revision, (this.watch?.nextRevision ?? 0) - 1);
   }
 
   get watch(): WatchHandle | undefined {
-    return this.#watch;
+    return this.#follower.watch;
   }
 
   /** Call this when the store may have been replaced. */
   reload(): void {
-    this.#reload();
+    this.#follower.restart();
   }
 
   /** Returns `undefined` for a service that has neither rules nor lanes. */
@@ -111,7 +107,7 @@ export class RoutingTable {
     return this.#entries.get(`${ns}/${service}`)?.routing;
   }
 
-  /** `service` may be `*`. */
+  /** Lists the routing of a service, or of all services of the namespace if `service` is `*`. */
   list({ ns, service }: ServiceId): Routing[] {
     const entries = service === '*' ? [...this.#entries.values()] : [this.#entries.get(`${ns}/${service}`)];
     return entries.flatMap((entry) => (entry?.ns === ns && entry.routing) || []);
@@ -125,7 +121,7 @@ export class RoutingTable {
     return compiled.get(routes);
   }
 
-  /** Unlike `list`, this includes those that get no calls. */
+  /** Unlike `list`, this method includes the instances that get no calls. */
   listLaneInstances(ns: string): Instance[] {
     return [...this.#entries.values()].flatMap((entry) => (entry.ns === ns ? [...entry.lanes.values()] : []));
   }
@@ -146,12 +142,12 @@ export class RoutingTable {
     );
   }
 
-  /** Interprets the value of a namespace's setting, if it has one. */
+  /** Interprets the value of a namespace's setting for lanes. Without a value, the server's default holds. */
   allowsLanes(value: Uint8Array | undefined): boolean {
     return value === undefined ? this.#allowsLanes : utf8Text(value) === 'true';
   }
 
-  /** `service` may be `*`. Returns what ends the subscription. */
+  /** Subscribes to a service, or to all services if `service` is `*`. Returns a function that ends the subscription. */
   subscribe({ ns, service }: ServiceId, listener: Listener): () => void {
     const name = `${ns}/${service}`;
     const listeners = this.#listeners.get(name) ?? new Set();
@@ -159,62 +155,24 @@ export class RoutingTable {
     return () => void (listeners.delete(listener) && listeners.size === 0 && this.#listeners.delete(name));
   }
 
-  async #run(signal: AbortSignal, onLoaded: () => void): Promise<void> {
-    const { api } = this.#session.context;
-    const span = toSpan(ROUTING_PREFIX);
-    // Without a quorum, a member's own state is better than none. But it must not replace a newer one.
-    const { kvs, revision, epoch } = await this.#list(false).catch((error) =>
-      this.#isLoaded || isRefusal(error) ? Promise.reject(error) : this.#list(true),
-    );
+  async #load(): Promise<Position> {
+    // A server that has no rules yet leaves time for a second attempt, which reads its member's own state. Without a quorum
+    // that state is better than no rules, but it must not replace rules that may be newer.
+    const timeoutMs = this.#isLoaded ? undefined : LOAD_MS / 2;
+    const listed = await listKeys(this.#session, { span: ROUTING_SPAN }, timeoutMs).catch((error) => {
+      if (this.#isLoaded || isRefusal(error)) throw error;
+      return listKeys(this.#session, { span: ROUTING_SPAN, serializable: true });
+    });
     for (const entry of this.#entries.values()) {
       entry.rules = undefined;
       entry.lanes.clear();
     }
     this.#allowed.clear();
     this.#isLoaded = true;
-    this.#apply(
-      kvs.map((kv) => ({ type: 'put', kv })),
-      revision,
-      true,
-    );
-    onLoaded();
-    const ended = deferred<void>();
-    const take = (response: WatchResponse): boolean => {
-      if (response.type === 'canceled') ended.reject(toCancelError(response, epoch));
-      else if (formatEpoch(response.header) !== epoch) ended.resolve();
-      else if (response.type === 'events') this.#apply(response.batch.events, response.batch.lastRevision);
-      return true;
-    };
-    const options = { ...(await this.#session.watchOptions()), calls: false } as const;
-    const watch = (this.#watch = api.watch({ ...span, startRevision: revision + 1 }, take, options));
-    const off = onAbort(signal, (this.#reload = () => ended.resolve()));
-    try {
-      await ended.promise;
-    } finally {
-      off();
-      this.#watch = void watch.cancel();
-    }
-  }
-
-  #list(serializable: boolean) {
-    const { api } = this.#session.context;
-    // Only the first attempt has a second one to leave time for.
-    const timeoutMs = this.#isLoaded || serializable ? undefined : LOAD_MS / 2;
-    return startingOver(SCAN_LIMITS, (sample) =>
-      this.#session.call(async (call) => {
-        const found = { kvs: [] as KeyValue[], revision: 0, epoch: '' };
-        for await (const slice of scan(
-          api,
-          { span: toSpan(ROUTING_PREFIX), sample, serializable },
-          SCAN_LIMITS,
-          call,
-        )) {
-          found.kvs.push(...slice.kvs);
-          [found.revision, found.epoch] = [slice.revision, formatEpoch(slice.header)];
-        }
-        return found;
-      }, timeoutMs),
-    );
+    const puts = listed.kvs.map((kv) => ({ type: 'put', kv }));
+    this.#apply(puts, listed.revision, true);
+    this.#loaded.resolve();
+    return listed;
   }
 
   #apply(changes: readonly { type: string; kv: KeyValue }[], revision: number, isLoad = false): void {
