@@ -4,20 +4,22 @@ import { getScheduler } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
 import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
-import type { CallOptions, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
+import type { CallOptions, WatchBatch } from '@muster/kv';
+import { Session } from '../election/session.ts';
+import { Follower, type Position } from '../follower/follower.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { serviceSpan } from '../store/instances.ts';
 import { Services } from './services.ts';
 import type { Snapshot } from './snapshot.ts';
 
-/** What the store held of a service at a revision: how many keys, and when the newest of them was written. */
+/** Summarises a service's keys at a revision: their number, and the revision at which the newest key was written. */
 type Fingerprint = {
   readonly revision: number;
   readonly keys: number;
   readonly modRevision: number;
 };
 
-/** A service as it was at `revision`. It has not changed from `changedAt` until then. */
+/** A service as it was at `revision`. The service has not changed between `changedAt` and `revision`. */
 export type Reading = { readonly snapshot: Snapshot; readonly revision: number; readonly changedAt: number };
 
 type ViewOptions = {
@@ -25,7 +27,7 @@ type ViewOptions = {
   /** `*` stands for all services. */
   readonly service: string;
   readonly epoch: string;
-  /** The view reads with the server's own permissions, and with this token if a remote cluster refuses those. */
+  /** The view reads with the server's own permissions, and with this token if a remote cluster refuses those permissions. */
   readonly token: string | undefined;
   readonly limits: ScanLimits;
   /** Called when the view has been loaded, has changed its size, or has been closed. */
@@ -44,38 +46,45 @@ export class View {
   readonly options: ViewOptions;
   /** When a reader last asked for this view. */
   usedAtMs = 0;
-  /** The estimate of its memory that `onChange` has been told. */
+  /** The estimate of the view's memory, as last reported to `onChange`. */
   bytes = 0;
-  /** Why the view was closed, if a new one is likely to meet the same fate. */
+  /** Why the view was closed, if a new view is likely to fail for the same reason. */
   failure: KvError | undefined;
-  /** Whether the store has accepted the watch. A member that is cut off does not. */
-  hasWatched = false;
   readonly #context: RegistryContext;
+  readonly #follower: Follower;
+  readonly #closed = new AbortController();
   #services: Services;
-  #call: CallOptions = { internal: true, timeoutMs: CALL_TIMEOUT_MS };
-  #watch: WatchHandle | undefined;
+  /** Holds the reader's token once a remote cluster has refused the server's own permissions. */
+  #login: Pick<CallOptions, 'token'> = {};
   /** A slice of the list counts as the view's memory while it is read, and is given up with the view. */
-  readonly #caller = { connection: {}, aborted: false, hold: (bytes: number) => this.#changed(bytes) };
+  readonly #caller = { connection: {}, aborted: false, hold: (bytes: number) => this.#reportChange(bytes) };
   #loadedAt = 0;
-  #applied = 0;
-  #isApplying = false;
   #isClosed = false;
   readonly #fingerprints = new Map<string, Fingerprint>();
   /** The services whose fingerprints are being read. */
   readonly #comparing = new Set<string>();
-  /** Since when the watch has owed events, without delivering any. */
+  /** The time since which a fingerprint has shown changes that the watch has not delivered. */
   #owesSinceMs: number | undefined;
-  /** Each belongs to an open request, which bounds their number. */
+  /** The readers that wait for a change. Each waiter belongs to an open request, which bounds their number. */
   readonly #waiters = new Set<() => void>();
 
   constructor(context: RegistryContext, options: ViewOptions) {
     this.#context = context;
     this.options = options;
     this.#services = new Services(options.ns);
+    this.#follower = new Follower(new Session(context, undefined), {
+      request: serviceSpan(options.ns, options.service),
+      getCallOptions: () => ({ calls: false, ...this.#login }),
+      list: () => this.#load(),
+      apply: (batch) => this.#apply(batch),
+      onAdvance: () => this.#noteAdvance(),
+      // Whatever ends the watch, such as a compaction or a restore, ends the view. The next reader loads a new view.
+      onEnd: (error) => this.close(this.isLoaded ? undefined : error),
+    });
   }
 
   start(): void {
-    this.#load().catch((error) => this.close(KvError.from(error)));
+    void this.#follower.listAndWatch(this.#closed.signal);
   }
 
   get isLoaded(): boolean {
@@ -86,19 +95,23 @@ export class View {
     return this.#isClosed;
   }
 
+  /** Whether the store has accepted the watch. A member that is cut off does not. */
+  get hasWatched(): boolean {
+    return this.#follower.hasWatched;
+  }
+
   get largestService(): string | undefined {
     return this.#services.largest;
   }
 
   /** All changes up to this revision are in the view. A member's watch advances also when other keys change. */
   get revision(): number {
-    if (this.#watch === undefined || this.#isApplying) return this.#applied;
-    return Math.max(this.#applied, this.#watch.nextRevision - 1);
+    return this.#follower.revision;
   }
 
-  /** Returns the service as of `least` or later, if the view is known to have it. */
+  /** Returns the service as of `least` or later, if the view is known to have reached that revision. */
   read(service: string, least: number): Reading | undefined {
-    if (!this.isLoaded || this.#isApplying) return undefined;
+    if (!this.isLoaded || this.#follower.isApplying) return undefined;
     const revision = this.revision >= least ? least : this.#findConfirmedRevision(service);
     if (revision < least) return undefined;
     const changedAt = Math.max(this.#loadedAt, this.#services.changedAt(service));
@@ -120,22 +133,22 @@ export class View {
       const nowMs = clock.nowMs();
       if (reading || this.#isClosed || nowMs >= deadlineMs || call.caller?.aborted) return reading;
       let pauseMs = STALLED_MS;
-      if (this.isLoaded && !this.#isApplying) {
+      if (this.isLoaded && !this.#follower.isApplying) {
         if ((this.#fingerprints.get(service)?.revision ?? 0) >= least) {
           pauseMs -= nowMs - (this.#owesSinceMs ??= nowMs);
           if (pauseMs <= 0) return void this.close();
         } else if (nowMs < compareAtMs) {
-          this.#watch?.requestProgress();
+          this.#follower.watch?.requestProgress();
           pauseMs = compareAtMs - nowMs;
         } else if (!this.#comparing.has(service)) {
-          await this.#fingerprint(service, serializable, {
+          await this.#readFingerprint(service, serializable, {
             ...call,
             timeoutMs: Math.ceil(deadlineMs - nowMs),
           });
           continue;
         }
       }
-      await this.#nextChange(Math.min(pauseMs, deadlineMs - nowMs));
+      await this.#awaitChange(Math.min(pauseMs, deadlineMs - nowMs));
     }
   }
 
@@ -144,16 +157,16 @@ export class View {
     if (this.#isClosed) return;
     this.#isClosed = this.#caller.aborted = true;
     this.failure = failure;
-    this.#watch?.cancel();
-    this.#watch = undefined;
+    this.#closed.abort();
     this.#services = new Services(this.options.ns);
     this.#fingerprints.clear();
-    this.#changed();
+    this.#reportChange();
   }
 
   /**
-   * A remote watch says nothing while only other keys change. But once it has passed the newest key of a fingerprint, the
-   * view has every key of it. If the view has no other keys either, it is the store's state at that revision.
+   * A remote watch says nothing while only other keys change. But once the watch has passed the newest key of a fingerprint,
+   * the view has every key that the fingerprint counts. If the view has no other keys, it equals the store's state at the
+   * fingerprint's revision.
    */
   #findConfirmedRevision(service: string): number {
     const print = this.#fingerprints.get(service);
@@ -161,8 +174,8 @@ export class View {
     return this.#services.keys(service) === print.keys ? print.revision : 0;
   }
 
-  /** Other readers wait for this read, so it does not queue behind the work of the client that began it. */
-  async #fingerprint(
+  /** Other readers wait for this read, so the read does not queue behind the other work of the client that began it. */
+  async #readFingerprint(
     service: string,
     serializable: boolean,
     { caller: _, ...call }: CallOptions,
@@ -183,7 +196,7 @@ export class View {
     }
   }
 
-  #nextChange(timeoutMs: number): Promise<void> {
+  #awaitChange(timeoutMs: number): Promise<void> {
     const { clock } = this.#context;
     return new Promise((resolve) => {
       const wake = (): void => {
@@ -200,36 +213,25 @@ export class View {
     for (const wake of this.#waiters) wake();
   }
 
-  #changed(sliceBytes = 0): void {
+  #reportChange(sliceBytes = 0): void {
     const addedBytes = (this.#isClosed ? 0 : this.#services.bytes + sliceBytes) - this.bytes;
     this.bytes += addedBytes;
     this.options.onChange(this, addedBytes);
-    if (this.#isClosed || (this.isLoaded && !this.#isApplying)) this.#wake();
+    if (this.#isClosed || (this.isLoaded && !this.#follower.isApplying)) this.#wake();
   }
 
-  /** The list need not be current, since the watch follows it. So a member that is cut off can make one too. */
-  async #load(serializable = true): Promise<void> {
-    const { ns, service, token, limits } = this.options;
+  /** The list need not be current, since the watch follows it. So a member that is cut off can load a view too. */
+  async #load(serializable = true): Promise<Position> {
+    const { epoch, token, limits } = this.options;
     try {
-      this.#loadedAt = this.#applied = await startingOver(limits, (sample) =>
-        this.#list(sample, serializable),
-      );
+      return { epoch, revision: await startingOver(limits, (sample) => this.#list(sample, serializable)) };
     } catch (thrown) {
-      // A later slice has reached a member that lags behind the one that gave the first.
+      // A later slice has reached a member that lags behind the member that gave the first slice.
       if (KvError.from(thrown).code === 'FUTURE_REVISION' && serializable) return this.#load(false);
-      if (!isRefusal(thrown) || token === undefined || this.#call.token !== undefined) throw thrown;
-      this.#call = { ...this.#call, token };
+      if (!isRefusal(thrown) || token === undefined || this.#login.token !== undefined) throw thrown;
+      this.#login = { token };
       return this.#load(serializable);
     }
-    if (this.#isClosed) return;
-    const { timeoutMs: _, ...call } = this.#call;
-    const request = { ...serviceSpan(ns, service), startRevision: this.#applied + 1 };
-    this.#watch = this.#context.api.watch(request, (response) => this.#take(response), {
-      ...call,
-      requireLeader: 'lasting',
-      calls: false,
-    });
-    this.#changed();
   }
 
   /** Returns the revision of the list. */
@@ -238,55 +240,40 @@ export class View {
     const options = { span: serviceSpan(ns, service), serializable, sample };
     this.#services = new Services(ns);
     let revision = 0;
-    for await (const slice of scan(this.#context.api, options, limits, {
-      ...this.#call,
-      caller: this.#caller,
-    })) {
+    const call = { ...this.#login, internal: true, timeoutMs: CALL_TIMEOUT_MS, caller: this.#caller };
+    for await (const slice of scan(this.#context.api, options, limits, call)) {
       if (formatEpoch(slice.header) !== epoch) this.close();
-      await getScheduler(this.#context.clock).run(this.#each(slice.kvs, (kv) => this.#services.add(kv)));
+      await getScheduler(this.#context.clock).run(
+        this.#applyInSteps(slice.kvs, (kv) => this.#services.add(kv)),
+      );
       if (this.#isClosed) break;
       revision = slice.revision;
     }
     return revision;
   }
 
-  /** Whatever ends the watch, such as a compaction or a restore, ends the view. The next reader loads a new one. */
-  #take(response: WatchResponse): boolean {
-    if (response.type === 'canceled' || formatEpoch(response.header) !== this.options.epoch) this.close();
-    else if (response.type === 'events') return this.#apply(response.batch);
-    else if (response.type === 'progress') this.#reached(response.header.revision ?? 0);
-    else this.hasWatched = true;
-    return true;
+  /** Returns a promise if the batch takes several slices. Nobody reads meanwhile, so that no revision is seen in part. */
+  #apply({ events }: WatchBatch): Promise<void> | undefined {
+    const steps = this.#applyInSteps(events, (event) => this.#services.apply(event));
+    return getScheduler(this.#context.clock)
+      .run(steps)
+      ?.catch((error) => this.close(KvError.from(error)));
   }
 
-  /** Returns false if the batch takes several slices. Nobody reads meanwhile, so that no revision is seen in part. */
-  #apply({ events, lastRevision }: WatchBatch): boolean {
-    this.#isApplying = true;
-    const rest = getScheduler(this.#context.clock).run(
-      this.#each(events, (event) => this.#services.apply(event)),
-    );
-    const finish = (): void => {
-      this.#isApplying = false;
-      this.#reached(lastRevision);
-      if (rest) this.#watch?.resume();
-    };
-    if (rest) rest.then(finish, (error) => this.close(KvError.from(error)));
-    else finish();
-    return !rest;
-  }
-
-  #reached(revision: number): void {
-    this.#applied = Math.max(this.#applied, revision);
+  /** The first advance is the opening of the watch, which completes the load. */
+  #noteAdvance(): void {
     this.#owesSinceMs = undefined;
-    this.#wake();
+    if (this.#loadedAt > 0) return this.#wake();
+    this.#loadedAt = this.revision;
+    this.#reportChange();
   }
 
-  *#each<T>(items: readonly T[], take: (item: T) => void): Steps<undefined> {
+  *#applyInSteps<T>(items: readonly T[], take: (item: T) => void): Steps<undefined> {
     for (const [i, item] of items.entries()) {
       if (i > 0) yield;
       if (this.#isClosed) return;
       take(item);
-      this.#changed();
+      this.#reportChange();
     }
   }
 }
