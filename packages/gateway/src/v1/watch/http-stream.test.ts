@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryBudget } from '@muster/admission';
+import { getScheduler, MemoryBudget } from '@muster/admission';
 import { ManualClock, utf8 } from '@muster/base';
 import { KvError, type StreamFrame } from '@muster/contract';
+import { StoppedClock } from '../../../../../test/support/stopped-clock.ts';
+import { until } from '../../../../../test/support/until.ts';
 import { type TestV1, testV1 } from '../../../test/v1-harness.ts';
 
 const EPOCH = 'abcdef0123456789';
@@ -301,11 +303,28 @@ test('a stream whose last frame exceeds the budget is cut, and the server goes o
 
 test('a stream that the budget cuts in the middle of a batch is not charged for the rest of it', async () => {
   const budget = new MemoryBudget(25_000);
-  const made = testV1({ deps: { budget } });
+  // While the clock stands still, no time slice ends, so the whole batch is encoded and delivered at once.
+  const made = testV1({ clock: new StoppedClock(), deps: { budget } });
   // Each character takes three bytes, so the encoded batch fits in the budget and its first frame does not.
   for (const key of ['k1', 'k2']) await put(made, key, '€'.repeat(10_000));
   const lines = new Lines(await made.ask(`/v1/watch?prefix=k&since=${EPOCH}.1`));
-  while (made.v1.stats().streams > 0) await new Promise(setImmediate);
+  await until(() => made.v1.stats().streams === 0);
   await lines.close();
   assert.equal(budget.used, 0);
+});
+
+test('a batch that exceeds the budget while it waits for a time slice is replaced by a gap', async (t) => {
+  const budget = new MemoryBudget(25_000);
+  const clock = new StoppedClock();
+  const made = testV1({ clock, deps: { budget } });
+  t.mock.method(getScheduler(clock).queues.feed, 'hasTime', () => false);
+  for (const key of ['k1', 'k2']) await put(made, key, '€'.repeat(10_000));
+  const lines = new Lines(await made.ask(`/v1/watch?prefix=k&since=${EPOCH}.1`));
+  const kinds: string[] = [];
+  while (kinds.length < 3) {
+    const frame = await lines.frame();
+    if (frame.t !== 'bm') kinds.push(frame.t);
+  }
+  assert.deepEqual(kinds, ['subd', 'gap', 'end']);
+  assert.deepEqual([made.v1.stats().streams, budget.used], [0, 0]);
 });
