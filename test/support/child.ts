@@ -59,7 +59,7 @@ export class Child {
   }
 
   /** Retries `probe` until it succeeds. Rejects if the process ends or the time runs out. */
-  async ready(probe: () => Promise<unknown>, timeoutMs = 15_000): Promise<void> {
+  async ready(probe: () => Promise<unknown>, timeoutMs = 50_000): Promise<void> {
     const deadline = performance.now() + timeoutMs;
     let ended: string | undefined;
     this.exited.then((how) => {

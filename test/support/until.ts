@@ -1,14 +1,14 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
 
-/** The limit only ends a test that would hang, so it is generous enough for a busy machine. */
-const TIMEOUT_MS = 60_000;
+/** The limit is generous enough for a busy machine, and ends a wait before the runner ends the test's file. */
+const TIMEOUT_MS = 50_000;
 /** What happens inside this process needs only a few iterations of the event loop. */
 const EAGER_POLLS = 20;
 const PAUSE_MS_MAX = 25;
 
 /**
  * Polls `probe` until it neither returns `false` nor throws, and resolves with its result. Use it only where there is no
- * event to await. After a minute it rejects with the probe's source, and with its last error as the cause.
+ * event to await. After 50 seconds it rejects with the probe's source, and with its last error as the cause.
  */
 export async function until<T>(probe: () => T | false | Promise<T | false>): Promise<T> {
   const deadline = performance.now() + TIMEOUT_MS;

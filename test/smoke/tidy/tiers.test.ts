@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { findImporters, testFiles } from '../../../apps/dev/src/test-runner/tiers.ts';
+import { findImporters, getTestLimitMs, testFiles } from '../../../apps/dev/src/test-runner/tiers.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 
 test('npm test uses no program that has to be installed or downloaded', () => {
@@ -48,3 +48,34 @@ test('a file that ends the process of its package fails the run, even with statu
   assert.match(stderr, /ended during .*exits\.mjs/);
   assert.equal(status, 1);
 });
+
+test('a test of npm test may take a minute, and a named file of a slower tier may take longer', () => {
+  assert.equal(getTestLimitMs('unit', testFiles('unit')), 60_000);
+  assert.equal(getTestLimitMs('unit', ['test/system/fuzz.test.ts']), getTestLimitMs('system', []));
+});
+
+for (const [fault, body, explanation] of [
+  [
+    'waits for an event',
+    `await once(process, 'never')`,
+    /The test "stuck" did not end within 1 s\.\nIt waits for the event 'never' at .*stuck\.mjs:4/,
+  ],
+  ['never returns to the event loop', 'for (;;);', /The test "stuck" did not end within 1 s/],
+  ['leaves a timer behind', '', /within 1 s\.\nThe process is kept alive by: .*Timeout/],
+] as const) {
+  test(`the watchdog ends a file whose test ${fault}, and says so`, () => {
+    const file = join(temporaryDirectory('watchdog'), 'stuck.mjs');
+    const lines = [
+      `import { once } from 'node:events';`,
+      `import { test } from 'node:test';`,
+      'setInterval(() => {}, 1000);',
+      `test('stuck', async () => { ${body} });`,
+    ];
+    writeFileSync(file, lines.join('\n'));
+    const watchdog = new URL('../../../apps/dev/src/test-runner/watchdog.ts', import.meta.url);
+    const options = { env: { TEST_LIMIT_MS: '1000' }, encoding: 'utf8' } as const;
+    const { status, stderr } = spawnSync(process.execPath, [`--import=${watchdog}`, file], options);
+    assert.match(stderr, explanation);
+    assert.notEqual(status, 0);
+  });
+}

@@ -10,14 +10,10 @@ import { files, ROOT } from '../repository.ts';
 import { groupByPackage } from './groups.ts';
 import { bundlePrograms } from './programs.ts';
 import { Summary } from './summary.ts';
-import { type Tier, testFiles } from './tiers.ts';
+import { getTestLimitMs, type Tier, testFiles } from './tiers.ts';
 
-const MINUTE_MS = 60_000;
 /** One file more than there are cores keeps them busy while tests wait. The cap bounds the memory. */
 const CONCURRENCY = Math.min(availableParallelism() + 1, 8);
-const TEST_TIMEOUT_MS = 8 * MINUTE_MS;
-/** A test's timeout does not end a file whose process stays alive, so a run that falls silent is aborted. */
-const SILENCE_MS = TEST_TIMEOUT_MS + MINUTE_MS;
 const CHECKS = {
   types: ['node_modules/typescript/bin/tsc', '--noEmit'],
   lint: ['node_modules/@biomejs/biome/bin/biome', 'check', '.'],
@@ -86,15 +82,14 @@ async function runTests(paths: readonly string[]): Promise<void> {
       process.kill(process.pid, signal);
     });
   }
-  const silence = setTimeout(() => stop.abort(new Error('a test file did not end')), SILENCE_MS).unref();
+  process.env.TEST_LIMIT_MS = String(getTestLimitMs(tier, paths));
   const events = run({
     files: paths,
     concurrency: tier === 'stress' ? 1 : CONCURRENCY,
-    execArgv: [`--test-timeout=${TEST_TIMEOUT_MS}`],
+    execArgv: [`--import=${new URL('./watchdog.ts', import.meta.url)}`],
     testNamePatterns: values['test-name-pattern'],
     signal: stop.signal,
   }).map((event: TestEvent) => {
-    silence.refresh();
     summary.add(event);
     return event;
   });

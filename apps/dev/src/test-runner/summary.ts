@@ -3,9 +3,7 @@ import type { TestEvent } from 'node:test/reporters';
 import { ROOT } from '../repository.ts';
 import { packageOrFile } from './groups.ts';
 
-const SLOWEST_SHOWN = 10;
-
-/** Collects what a reader needs at the end of a long run: what was slow, what was skipped, and what failed. */
+/** Collects what a reader needs at the end of a long run: the time of each file, what was skipped, and what failed. */
 export class Summary {
   readonly failures: string[] = [];
   readonly #skipped: string[] = [];
@@ -16,8 +14,13 @@ export class Summary {
     if (type !== 'test:summary' && type !== 'test:pass' && type !== 'test:fail') return;
     const file = packageOrFile(relative(ROOT, data.file ?? ROOT));
     if (type === 'test:summary') {
-      if (file !== '') this.#durations.push({ file, ms: data.duration_ms });
-    } else if (type === 'test:fail') {
+      if (file.endsWith('.test.ts')) this.#durations.push({ file, ms: data.duration_ms });
+      return;
+    }
+    // The files that share a package's process are suites of that process.
+    if (data.details.type === 'suite' && data.nesting === 0 && data.name.endsWith('.test.ts'))
+      this.#durations.push({ file: data.name, ms: data.details.duration_ms });
+    if (type === 'test:fail') {
       const { failureType } = data.details.error as { failureType?: string };
       if (failureType !== 'subtestsFailed') this.failures.push(`${file}: ${data.name}`);
     } else if (data.skip)
@@ -26,12 +29,11 @@ export class Summary {
   }
 
   toString(): string {
-    const slowest = this.#durations
+    const times = this.#durations
       .toSorted((a, b) => b.ms - a.ms)
-      .slice(0, SLOWEST_SHOWN)
-      .map(({ file, ms }) => `${file}: ${Math.round(ms / 1000)} s`);
+      .map(({ file, ms }) => `${(ms / 1000).toFixed(1).padStart(6)} s  ${file}`);
     const lists = {
-      'The slowest': slowest,
+      'The time of each file': times,
       'Skipped tests and suites': this.#skipped,
       'Failures, which are explained above': this.failures,
     };

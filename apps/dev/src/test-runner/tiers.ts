@@ -7,6 +7,19 @@ export type Tier = (typeof TIERS)[number];
 
 const getTier = (file: string): Tier => TIERS.find((tier) => file.startsWith(`test/${tier}/`)) ?? 'unit';
 
+/** These limits only end a test that hangs, so they are generous enough for a busy machine. */
+const LIMIT_MINUTES: Readonly<Record<Tier, number>> = {
+  unit: 1,
+  system: 8,
+  interop: 8,
+  stress: 45 + Number(process.env.SOAK_MINUTES ?? 0),
+};
+
+/** Returns how long one test may take in a run of `tier`. Files of a slower tier that are named bring their own limit. */
+export function getTestLimitMs(tier: Tier, paths: readonly string[]): number {
+  return 60_000 * Math.max(...[tier, ...paths.map(getTier)].map((name) => LIMIT_MINUTES[name]));
+}
+
 /** Returns the test files of a tier. The stress tier also repeats those that have a seed or a time limit. */
 export function testFiles(tier: Tier): string[] {
   const repeated = tier === 'stress' ? findImporters('test/support/stress.ts') : undefined;
