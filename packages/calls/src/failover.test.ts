@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, Prng } from '@muster/base';
+import { until } from '../../../test/support/until.ts';
 import { createFixedSource, type Instance, RetainingSource, ServicePool } from './index.ts';
 
 type Mode = 'well' | '500' | 'hang' | 'reset';
@@ -30,10 +30,6 @@ async function startServer(t: TestContext, name: string) {
   };
   t.after(own.kill);
   return own;
-}
-
-async function waitFor(isDone: () => unknown): Promise<void> {
-  while (!isDone()) await nextTurn();
 }
 
 /** Forty remote instances share one URL, and only they are in the caller's zone. */
@@ -106,7 +102,7 @@ test('calls leave an instance that hangs, and return when it answers', async (t)
   const { locals, clock, call, ask, setMode, countHeld } = await setUp(t, 1);
   setMode('hang');
   const calls = [call(), call(), call()];
-  await waitFor(() => countHeld() === 3);
+  await until(() => countHeld() === 3);
   clock.advance(300);
   setMode('well');
   assert.equal(await ask(10), 'eu');
@@ -122,7 +118,7 @@ for (const count of [1, 3, 30])
     await load();
     setMode('hang');
     const calls = load(150);
-    await waitFor(() => countHeld() === 150);
+    await until(() => countHeld() === 150);
     for (const { kill } of locals) kill();
     assert.deepEqual(new Set((await Promise.all([calls, load()])).flat()), new Set(['eu']));
   });

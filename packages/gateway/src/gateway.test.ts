@@ -7,6 +7,7 @@ import { ManualClock, Prng } from '@muster/base';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
+import { until } from '../../../test/support/until.ts';
 import { ClientPort, ConnectionLimiter } from '../../http-server/src/index.ts';
 import { StoreApi } from '../../kv/test/store-api.ts';
 import { ask, startServer, type TestServer, testGateway } from '../test/gateway-harness.ts';
@@ -573,7 +574,7 @@ test('requests that come at once are answered over many event-loop iterations, a
   );
   // They are accepted one per iteration.
   const connections = () => new Promise((resolve) => server?.server.getConnections((_, n) => resolve(n)));
-  while ((await connections()) !== 100) await new Promise((resolve) => setImmediate(resolve));
+  await until(async () => (await connections()) === 100);
   const answers = sockets.map(async (socket) => {
     socket.write('GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n');
     await once(socket, 'data');

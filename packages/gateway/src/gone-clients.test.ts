@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
+import { until } from '../../../test/support/until.ts';
 import { StoreApi } from '../../kv/test/store-api.ts';
 import { RawStream, startServer } from '../test/gateway-harness.ts';
 
@@ -52,6 +52,6 @@ for (const [kind, open] of Object.entries(CLIENTS)) {
     abandon();
     assert.equal(wasOver, false);
     // A departure is a flag and not an event.
-    while (!caller?.aborted) await setImmediate(undefined, { signal: t.signal });
+    await until(() => caller?.aborted === true);
   });
 }

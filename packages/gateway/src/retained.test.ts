@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import { WebSocket } from 'ws';
+import { until } from '../../../test/support/until.ts';
 import { ask, startServer } from '../test/gateway-harness.ts';
 
 const NOTE = `Note: ${'n'.repeat(10_000)}\r\n`;
@@ -32,7 +32,7 @@ for (const [name, request] of Object.entries({
     const { used } = budget;
     socket.destroy();
     assert.ok(used > 3000, `${used} bytes are charged`);
-    while (budget.used > 0) await setImmediate(undefined, { signal: t.signal });
+    await until(() => budget.used === 0);
   });
 }
 

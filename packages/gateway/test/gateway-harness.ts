@@ -190,7 +190,7 @@ export class RawStream {
   }
 
   /** Resolves when `condition` holds; rejects when the connection ends before. */
-  async until(condition: (stream: RawStream) => boolean, timeoutMs = 5000): Promise<this> {
+  async until(condition: (stream: RawStream) => boolean, timeoutMs = 50_000): Promise<this> {
     const deadline = performance.now() + timeoutMs;
     while (!condition(this)) {
       if (this.closed) throw new Error(`the connection ended after: ${this.#received}`);

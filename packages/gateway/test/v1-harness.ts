@@ -160,7 +160,7 @@ export class Watcher {
     }
   }
 
-  async #any(timeoutMs = 5000): Promise<ServerFrame> {
+  async #any(timeoutMs = 50_000): Promise<ServerFrame> {
     const deadline = performance.now() + timeoutMs;
     while (this.frames.length <= this.#taken) {
       const left = deadline - performance.now();

@@ -13,6 +13,7 @@ import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../test/support/certificates.ts';
 import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
 import { freePorts } from '../../../test/support/ports.ts';
+import { until } from '../../../test/support/until.ts';
 import { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
 import { ConnectionLimiter } from './connections/connection-limiter.ts';
 import { encodeFields } from './http2/hpack.ts';
@@ -153,7 +154,7 @@ describe('a port that two URLs name, one with TLS and one without', () => {
     silent.write(Buffer.concat([HTTP2_PREFACE, http2Frame(4, 0)]));
     await once(silent, 'data');
     silent.destroy();
-    while (port.connections > 0) await new Promise((resolve) => setImmediate(resolve));
+    await until(() => port.connections === 0);
     assert.equal(await get(number, { ca }), '200 1.1');
     assert.equal((await fetch(`http://127.0.0.1:${number}/`)).status, 200);
     for (const session of [
@@ -217,7 +218,7 @@ describe('the client port without TLS', () => {
       assert.match(text.toString(), /^HTTP\/1\.1 408 /);
       const idle = connectTcp(number, '127.0.0.1');
       await once(idle, 'connect');
-      while (port.connections < 1) await new Promise((resolve) => setImmediate(resolve));
+      await until(() => port.connections >= 1);
       const gone = once(idle, 'close');
       idle.resume();
       await port.close(60_000);
@@ -233,14 +234,14 @@ describe('the client port without TLS', () => {
     const url = `http://${port.addresses[0]}`;
     const sessions = [connectHttp2(url), connectHttp2(url)] as const;
     const answers = sessions.map((session) => http2Request(session, { ':path': '/' }));
-    while (waiting.length < 2) await new Promise((resolve) => setImmediate(resolve));
+    await until(() => waiting.length >= 2);
     await assert.rejects(fetch(url), 'both are in use');
     const goodbye = once(sessions[0], 'goaway');
     waiting.shift()?.end('done');
     await Promise.race(answers);
     const third = fetch(url);
     assert.equal((await goodbye)[0], constants.NGHTTP2_NO_ERROR);
-    while (waiting.length < 2) await new Promise((resolve) => setImmediate(resolve));
+    await until(() => waiting.length >= 2);
     for (const res of waiting) res.end('done');
     assert.equal(await (await third).text(), 'done');
     assert.deepEqual(
@@ -267,7 +268,7 @@ describe('the client port without TLS', () => {
       await once(socket, 'data');
       stubborn.push(socket);
     }
-    while (port.connections > 2) await new Promise((resolve) => setImmediate(resolve));
+    await until(() => port.connections <= 2);
     for (const socket of stubborn) socket.destroy();
     await port.close(0);
   });
@@ -623,7 +624,7 @@ describe('a crowd of TLS handshakes', () => {
       const number = Number(port.addresses[0]?.split(':')[1]);
       const sockets = Array.from({ length: crowd }, () => connectTcp(number, '127.0.0.1'));
       await Promise.all(sockets.map((socket) => once(socket, 'connect')));
-      while (port.connections < crowd) await nextIteration();
+      await until(() => port.connections >= crowd);
       let secured = 0;
       const clients = sockets.map((socket) =>
         connect({ socket, rejectUnauthorized: false }, () => secured++),

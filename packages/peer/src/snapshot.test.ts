@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect, Socket } from 'node:net';
 import { describe, it, mock } from 'node:test';
 import type { SnapshotMessage } from '@muster/member';
+import { until } from '../../../test/support/until.ts';
 import { introduce, Station } from '../test/harness.ts';
 import { buildFrame, FRAME, frameHead } from './frames.ts';
 import { encodeHello } from './handshake.ts';
@@ -51,7 +52,7 @@ async function halfASnapshot(b: Station, name: string, size: number, bytes: Uint
 }
 
 async function logged(station: Station, line: string): Promise<void> {
-  while (!station.snapshots.log.includes(line)) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => station.snapshots.log.includes(line));
 }
 
 describe('snapshot transfer', () => {

@@ -3,12 +3,12 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '@muster/base';
 import type { PeerEvent, PeerMessage } from '@muster/member';
 import type { Message } from '@muster/raft';
 import { stressTimeLimit } from '../../../test/support/stress.ts';
+import { until } from '../../../test/support/until.ts';
 import { crowd, introduce, realClock, Station } from '../test/harness.ts';
 import { fetchClusterInfo, speaksWith } from './cluster-info.ts';
 import { buildFrame, FRAME } from './frames.ts';
@@ -73,7 +73,7 @@ describe('the peer transport', () => {
       assert.ok(a && b && duplicate);
       await introduce(a, b);
       duplicate.transport.setPeers(new Map([[1n, [a.url]]]));
-      while (!duplicate.logged.some(({ text }) => text === 'duplicate')) await sleep(limits.pingMs);
+      await until(() => duplicate.logged.some(({ text }) => text === 'duplicate'));
       for (const station of [a, duplicate]) {
         const told = station.logged.find(({ fields }) =>
           /member 2 is connected already/.test(String(fields.reason)),
@@ -161,7 +161,7 @@ describe('the peer transport', () => {
         b?.transport.setPeers(new Map([[1n, [a?.url ?? '']]]));
         a?.transport.setPeers(new Map([[2n, [b?.url ?? '']]]));
         const refused = async (station: Station | undefined): Promise<void> => {
-          while ((refusals(station)?.length ?? 0) < 2) await new Promise((resolve) => setImmediate(resolve));
+          await until(() => (refusals(station)?.length ?? 0) >= 2);
         };
         await Promise.all([refused(a), refused(b)]);
         for (const station of [a, b]) assert.match(JSON.stringify(refusals(station)), reason);
@@ -180,7 +180,7 @@ describe('the peer transport', () => {
       await Promise.all([a, b].map((station) => station?.event((event) => event.type === 'disconnected')));
       const refused = (station?: Station) =>
         station?.logged.some((line) => line.fields.code === 'other-store');
-      while (!refused(a) || !refused(b)) await new Promise((resolve) => setImmediate(resolve));
+      await until(() => refused(a) && refused(b));
       assert.equal(a?.transport.send(2n, heartbeat(1n, 2n, 0)), false);
       assert.equal(b?.transport.send(1n, heartbeat(2n, 1n, 0)), false);
     });
@@ -456,7 +456,7 @@ describe('the peer transport', () => {
       old.transport.setPeers(new Map());
       assert.notEqual(old.transport.connectedForMs(2n), undefined, 'it stays until it hangs up');
       fresh.transport.setPeers(new Map());
-      while (old.transport.peerStats().length > 0) await new Promise((resolve) => setImmediate(resolve));
+      await until(() => old.transport.peerStats().length === 0);
     });
   });
 

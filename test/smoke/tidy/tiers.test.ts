@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { files, read } from '../../../apps/dev/src/repository.ts';
 import { findImporters, getTestLimitMs, testFiles } from '../../../apps/dev/src/test-runner/tiers.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 
@@ -79,3 +80,12 @@ for (const [fault, body, explanation] of [
     assert.notEqual(status, 0);
   });
 }
+
+test('tests poll with `until`, which has a bound and names its condition', () => {
+  const polls =
+    /^ *while \(.*\)\s+await (next\w+|setImmediate|sleep|new Promise\((\(\w+\) => )?setImmediate)\b.*/gm;
+  const found = files
+    .filter((file) => file.endsWith('.test.ts') || file.startsWith('test/suites/'))
+    .flatMap((file) => [...read(file).matchAll(polls)].map(([loop]) => `${file}: ${loop.trim()}`));
+  assert.deepEqual(found, []);
+});

@@ -261,7 +261,7 @@ export function grpcNamesSuite(startCluster: StartCluster): void {
         for (let i = 0; i < 500 && !failure; i++) await who().catch((error) => (failure = error));
         assert.equal(failure?.code, status.UNAVAILABLE);
         await instance(name, 'b');
-        while ((await who().catch(() => '')) !== 'b') await new Promise(setImmediate);
+        await until(async () => (await who().catch(() => '')) === 'b');
       });
     }
   }

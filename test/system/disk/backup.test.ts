@@ -28,6 +28,7 @@ import {
   restoreBackup,
   verifyBackup,
 } from '../../../packages/disk/src/index.ts';
+import { until } from '../../support/until.ts';
 
 type Site = { readonly root: string; readonly engine: LmdbEngine; readonly machine: StateMachine };
 
@@ -485,7 +486,7 @@ test('readers that stand still lose their places to others, and hear why when th
     t.mock.timers.tick(10_000);
     if (i % 10 === 0) await take(slow, 4 * 1024 * 1024);
   }
-  while (readdirSync(`${from.root}/snap`).length > 1) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => readdirSync(`${from.root}/snap`).length <= 1);
   for (let i = 0; i < 2; i++) await assert.rejects(stalled.next(), { code: 'SNAPSHOT_TOO_SLOW' });
   await save(from);
   for await (const _ of source.snapshot());

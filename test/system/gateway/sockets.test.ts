@@ -522,7 +522,7 @@ test('a response that is too long for one string is sent as it is read, and char
   assert.match(String(first), /\{"header":/);
   assert.ok(budget.used > 450_000_000);
   socket.destroy();
-  while (budget.used > 0) await new Promise(setImmediate);
+  await until(() => budget.used === 0);
 });
 
 test('a long response is one message', async () => {

@@ -7,15 +7,10 @@ import { after, before, test } from 'node:test';
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { serveV1, type TestServer } from '../../../packages/gateway/test/v1-harness.ts';
-import {
-  type Client,
-  connect,
-  MusterError,
-  type ServiceView,
-  textCodec,
-} from '../../../packages/sdk/src/node/index.ts';
+import { type Client, connect, MusterError, textCodec } from '../../../packages/sdk/src/node/index.ts';
 import { RestClient } from '../../../packages/sdk/src/transport/rest-client.ts';
 import { collectGarbage } from '../../support/garbage.ts';
+import { until } from '../../support/until.ts';
 
 let registry: TestServer;
 let muster: Client;
@@ -30,10 +25,6 @@ after(async () => {
 
 const portOf = (server: Server) => (server.address() as AddressInfo).port;
 const hello = (_: IncomingMessage, response: ServerResponse) => response.end('hello');
-
-async function until(view: ServiceView, holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise<void>((resolve) => void view.on('change', () => resolve()));
-}
 
 test('a server says where it is reached, also when it listens later', async (t) => {
   const server = createServer(hello);
@@ -52,11 +43,11 @@ test('a server says where it is reached, also when it listens later', async (t) 
   assert.equal(view.instances[0]?.url, `http://127.0.0.2:${portOf(local)}`);
   await here.close();
   await using there = await muster.services.register({ ...named, address: 'orders.internal' });
-  await until(view, () => view.instances[0]?.id === there.id);
+  await until(() => view.instances[0]?.id === there.id);
   assert.equal(view.instances[0]?.url, `http://orders.internal:${portOf(local)}`);
 
   await new Promise((resolve) => server.close(resolve));
-  await until(late, () => late.all.length === 0);
+  await until(() => late.all.length === 0);
 });
 
 test('who waits for a server to listen says so', async (t) => {
@@ -111,18 +102,18 @@ test('a server that is closed answers what is in flight, and its callers see tha
     for (const { reason } of removed) statuses.push(reason);
   });
   const closed = new Promise((resolve) => server.close(resolve));
-  await until(view, () => statuses.length === 1);
+  await until(() => statuses.length === 1);
   assert.deepEqual([server.listening, statuses], [true, ['draining']]);
   const last = await ask('/');
   assert.equal(last.headers.connection, 'close', 'who keeps a connection hears that it ends');
   last.resume();
-  while (server.listening) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => !server.listening);
   assert.deepEqual(statuses, ['draining'], 'it is registered while it answers');
   slow[0]?.end('done');
   assert.equal((await underWay).statusCode, 200);
   (await underWay).resume();
   assert.equal(await closed, undefined);
-  await until(view, () => statuses.length === 2);
+  await until(() => statuses.length === 2);
   assert.deepEqual(statuses, ['draining', 'deregistered']);
   agent.destroy();
 });
@@ -136,7 +127,7 @@ test('an instance is asked how it is, and nothing that it answers is a reason to
   const check = { http: '/healthz', interval: '10ms' } as const;
   await using _registration = await muster.services.register({ name: 'well', server, check });
   const view = await muster.services.discover('well');
-  const is = (health: string) => until(view, () => view.all[0]?.health === health);
+  const is = (health: string) => until(() => view.all[0]?.health === health);
   assert.equal(view.all[0]?.health, 'critical', 'from the first moment on');
   answer = (response) => response.end();
   await is('passing');

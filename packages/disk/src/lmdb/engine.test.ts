@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, utf8, utf8Text } from '@muster/base';
 import type { EngineView } from '@muster/kv';
+import { until } from '../../../../test/support/until.ts';
 import { engineSuite } from '../../../kv/src/testing/engine-suite.ts';
 import { called } from '../fs/fs.ts';
 import { openSnapshotStore } from '../snapshot/snapshot-store.ts';
@@ -70,7 +71,7 @@ test('a view goes on over a file that was replaced', async (t) => {
   const store = await openSnapshotStore(`${root}/snap`, engine);
   const replaced = engine.environment;
   const defragmented = store.defragment();
-  while (engine.environment === replaced) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => engine.environment !== replaced);
   engine.put('keys', key, utf8('new'));
   engine.commit(2);
   await called((done) => engine.flush(done));

@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
+import { until } from '../../../../test/support/until.ts';
 import { canLimitFiles, limitFiles } from '../testing/limit-files.ts';
 import { type LmdbEngine, type OpenEngineOptions, openEngine } from './engine.ts';
 import { openEnvironment } from './schema.ts';
@@ -114,14 +115,14 @@ test('with no room the flush says so, reads go on, and all is durable once there
       assert.match(error.message, /cannot write .*data\.mdb at the moment/);
       engine.delete('revisions', number(7));
       engine.commit(3);
-      while (errors.length < 4) await nextIteration();
+      await until(() => errors.length >= 4);
       assert.equal(engine.flushedTag, 1);
       assert.equal(engine.get('revisions', number(39))?.[0], 39);
       assert.equal([...engine.iterate('revisions')].length, 39);
     } finally {
       limitFiles('unlimited');
     }
-    while (engine.flushedTag < 3) await nextIteration();
+    await until(() => engine.flushedTag >= 3);
     assert.equal(await flush(engine), undefined);
     await engine.close();
     const again = openEngine(directory);
@@ -150,13 +151,13 @@ test('LMDB is not let into a full disk: what waits is in the way of nothing, and
     engine.commit(1);
     const error = await flush(engine);
     assert.match(String(error), /the disk is full: 4096 bytes are free/);
-    while (errors.length < 3) await nextIteration();
+    await until(() => errors.length >= 3);
     assert.equal(batch.mock.callCount(), 0);
     assert.equal(engine.failure, errors.at(-1));
     assert.equal(Buffer.from(engine.get('keys', utf8('a')) as Uint8Array).toString(), '1');
     full.mock.restore();
     syncBuiltinESMExports();
-    while (engine.flushedTag < 1) await nextIteration();
+    await until(() => engine.flushedTag >= 1);
     assert.equal(engine.failure, undefined);
   });
 });

@@ -6,6 +6,7 @@ import { MemoryBudget } from '@muster/admission';
 import { deferred, utf8 } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import type { WatchRequest } from '@muster/kv';
+import { until } from '../../../../test/support/until.ts';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import { METHODS } from '../rpc/methods.ts';
@@ -132,13 +133,13 @@ test('an observer is charged for the values that wait for it, and for none that 
   const call = new RawCall(rig.session, observe.path);
   call.send(observe.request, { name: utf8('e') });
   await call.next(observe.response);
-  while (rig.budget.used > 0) await nextIteration();
+  await until(() => rig.budget.used === 0);
   call.stream.pause();
   for (let i = 1; i <= 10; i++) await put(i);
-  while (rig.budget.used < 7e6) await nextIteration();
+  await until(() => rig.budget.used >= 7e6);
   call.stream.resume();
   for (let i = 1; i <= 10; i++) assert.equal((await call.next(observe.response)).kv.value[0], i);
-  while (rig.budget.used > 0) await nextIteration();
+  await until(() => rig.budget.used === 0);
 });
 
 test('the result of a streamed range is charged until its client has read it', async (t) => {
@@ -150,7 +151,7 @@ test('the result of a streamed range is charged until its client has read it', a
   call.stream.pause();
   assert.ok(rig.budget.used > 9e6, `${rig.budget.used} bytes are charged`);
   call.stream.close();
-  while (rig.budget.used > 0) await nextIteration();
+  await until(() => rig.budget.used === 0);
 });
 
 test('observers that one write wakes are served over several event-loop iterations', async (t) => {

@@ -5,6 +5,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { ManualClock } from '@muster/base';
+import { until } from '../../../../test/support/until.ts';
 import { serializePipelined } from './pipelining.ts';
 
 async function serve(budget: MemoryBudget, listener: Parameters<typeof serializePipelined>[0]) {
@@ -68,7 +69,7 @@ test('for a client that reads nothing one answer is made, not one for each reque
   t.after(client.close);
   client.socket.pause();
   client.send(200);
-  while (budget.used === 0) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => budget.used > 0);
   // Whatever else was to begin has had its time.
   const [first] = begun;
   await Promise.race([
@@ -77,7 +78,7 @@ test('for a client that reads nothing one answer is made, not one for each reque
   ]);
   assert.equal(begun.length, 1);
   client.socket.destroy();
-  while (budget.used > 0) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => budget.used === 0);
   assert.equal(begun.length, 1);
 });
 

@@ -8,6 +8,7 @@ import { CloseCode, type ErrorCode, KvError, type ObserverList, WATCH_PROTOCOL }
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { until } from '../../../../test/support/until.ts';
 import { json, putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
 import type { V1Deps } from '../index.ts';
 
@@ -93,7 +94,7 @@ test('who calls a service has seen a change once he has acknowledged it, and who
   assert.deepEqual(names(await observers()), ['shop: true'], 'what changes elsewhere is nothing to see');
   for (const { watcher } of [shop, page, other]) watcher.ws.close();
   // The server hears the end of a socket a moment after its client.
-  while ((await observers()).observers.length > 0) await nextTurn();
+  await until(async () => (await observers()).observers.length === 0);
 });
 
 test('the removal of an instance is a change that callers must have seen', async () => {
@@ -115,7 +116,7 @@ test('a drain lingers for a long poll of its service, but not for a plain read',
   await server.ask('/v1/services/orders/instances');
   assert.equal((await observers()).allSeen, true);
   const polled = server.ask('/v1/services/orders/instances?wait=1m');
-  while (server.v1.stats().streams === 0) await nextTurn();
+  await until(() => server.v1.stats().streams > 0);
   await set('draining');
   await polled;
   assert.partialDeepStrictEqual(await observers(), { allSeen: false, linger: 3 });
@@ -239,7 +240,7 @@ test('a caller that moves, gives up on the member or is closed by it still count
     finished: ({ ws }) => ws.close(1000, 'closed'),
   };
   for (const [name, end] of Object.entries(ends)) end((await calling(server, name)).watcher);
-  while (server.v1.stats().sockets > 0) await nextTurn();
+  await until(() => server.v1.stats().sockets === 0);
   assert.deepEqual(names(await observers()), ['moved: false', 'silent: false', 'closed: false']);
 });
 
@@ -379,5 +380,5 @@ test('the read of the newest change learns that its clients have gone', { timeou
   assert.equal(caller?.aborted, false);
   request.destroy();
   // A departure is a flag and not an event.
-  while (!caller?.aborted) await nextTurn(undefined, { signal: t.signal });
+  await until(() => caller?.aborted === true);
 });

@@ -8,6 +8,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { deferred, utf8 } from '@muster/base';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
+import { until } from '../../../../test/support/until.ts';
 import { GrpcServer } from '../../../etcd/src/grpc-server/index.ts';
 import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
 import { METHODS } from '../../../etcd/src/rpc/methods.ts';
@@ -99,7 +100,7 @@ test('requests that are given up in the same piece end nothing but themselves, a
         }
       }
     }
-    while (grpc.calls > 0 || port.connections > 0) await new Promise((resolve) => setImmediate(resolve));
+    await until(() => grpc.calls === 0 && port.connections === 0);
     assert.equal(api.hub.stats().watchers, 0);
     await port.close(0);
   }

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { type TestContext, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
+import { until } from '../../../../test/support/until.ts';
 import { ClientPort } from '../client-port.ts';
 import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 
@@ -50,7 +51,7 @@ test(
         .resume();
     assert.match(String(await evicted), /ENHANCE_YOUR_CALM/);
     session.settings({ initialWindowSize: 65_535 });
-    while (budget.used > 0 && !t.signal.aborted) await new Promise((resolve) => setImmediate(resolve));
+    await until(() => budget.used === 0);
   },
 );
 

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { deferred } from '@muster/base';
+import { until } from '../../../../test/support/until.ts';
 import { ClientPort } from '../client-port.ts';
 import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 import type { ServerStream } from './connection.ts';
@@ -44,7 +45,7 @@ test('streams that resume together do not get their buffered input in one event-
   for (const stream of streams) stream.resume();
   await nextIteration();
   assert.ok(delivered < STREAMS / 2, `${delivered} streams in one event-loop iteration`);
-  while (delivered < STREAMS) await nextIteration(undefined, { signal: t.signal });
+  await until(() => delivered >= STREAMS);
 });
 
 test('a stream that closes does not stay in the queue for its time slice', () => {

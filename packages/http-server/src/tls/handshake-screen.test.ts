@@ -10,6 +10,7 @@ import { type ConnectionOptions, connect, createServer, type TLSSocket } from 'n
 import { deflateSync } from 'node:zlib';
 import { MemoryBudget } from '@muster/admission';
 import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
+import { until } from '../../../../test/support/until.ts';
 import { acceptTls } from './acceptor.ts';
 import { chainRefusal } from './chain.ts';
 import { HandshakeScreen } from './handshake-screen.ts';
@@ -130,9 +131,9 @@ test('large handshakes are charged, and those that no real client sends are refu
   assert.match(await outcome({ ALPNProtocols }), /the TLS hello has \d+ bytes, and at most 16384/);
   const tcp = connectTcp(port, '127.0.0.1');
   tcp.write(record(message(1, Buffer.alloc(12_000)).subarray(0, 100)));
-  while (budget.used < 12_000) await nextIteration();
+  await until(() => budget.used >= 12_000);
   tcp.destroy();
-  while (budget.used > 0) await nextIteration();
+  await until(() => budget.used === 0);
   const hosts = Array.from({ length: 700 }, (_, i) => `${String(i).padEnd(50, 'x')}.example`);
   const mutual = await serve(t);
   assert.match(await mutual.outcome(shown(root.issue({ name: 'wide', hosts }))), /chain has \d+ bytes/);

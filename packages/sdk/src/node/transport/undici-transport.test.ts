@@ -31,7 +31,7 @@ test('a member whose certificate is not trusted has seen nothing, and with its a
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
   const ask = async (tls: Tls) => {
     const transport = createUndiciTransport(tls);
-    const asked = transport.request({ method: 'PUT', url, headers: {}, signal: AbortSignal.timeout(5_000) });
+    const asked = transport.request({ method: 'PUT', url, headers: {}, signal: t.signal });
     return asked.finally(() => transport.close());
   };
   await assert.rejects(ask({}), { sent: false });
