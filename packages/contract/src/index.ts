@@ -102,10 +102,13 @@ export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
 export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
 export {
+  compileConditions,
   describeRoutes,
   describeTarget,
   isCatchAll,
   parseRules,
+  type RequestHead,
+  type RouteConditions,
   replaceCatchAll,
   setVersionShare,
   splitCatchAll,

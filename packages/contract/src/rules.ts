@@ -1,4 +1,4 @@
-/** The rules of traffic rules, so that REST, `musterctl` and the readers of their keys accept the same documents. */
+/** Traffic rules. REST, `musterd ctl` and the readers of the rules' keys all use this file, so that they accept the same documents. */
 import { abridged, createObject, utf8 } from '@muster/base';
 import { DOCUMENT_BOUNDS } from './instance-document.ts';
 import {
@@ -16,8 +16,54 @@ import { LOCAL_CLUSTER } from './service-keys.ts';
 /** Every caller of a service gets its rules, and tries each route for each call. */
 const RULES_MAX = { routes: 32, targets: 8, headers: 8, bytes: 32 * 1024 };
 const TARGET_FIELDS = { ...INSTANCE_FILTERS, weight: INSTANCE_FIELDS.weight };
-/** Clients set these themselves or drop them, so a rule would mean something else in each. */
+/** Clients set these headers themselves or drop them, so a rule would mean something else in each client. */
 const UNMATCHABLE = /^(host|content-length|connection|te|transfer-encoding|upgrade|muster-service)$|-bin$/;
+
+/** The parts of a request that conditions can test. */
+export type RequestHead = {
+  readonly method: string;
+  /** The path and the query, as the caller gave them. */
+  readonly path: string;
+  /** Returns the values of a header, joined by commas. `name` is in lowercase, and is not `host`. */
+  getHeader(name: string): string | undefined;
+};
+
+/** The type of each condition's value, by the condition's name. */
+export type RouteConditions = Required<Omit<RouteRule, 'name' | 'to'>>;
+
+type Matcher = (request: RequestHead) => boolean;
+
+type Condition<Value> = {
+  /** Returns the value as it is stored, or throws a `FieldError` whose field is `place`. */
+  parse(place: string, value: unknown): Value;
+  /** Returns the tests that a request must pass. A value that holds for every request needs no test. */
+  compile(value: Value): Matcher[];
+  /** Returns the words that stand for the value in the description of a route. */
+  describe(value: Value): string[];
+};
+
+/** Each condition of `RouteRule` in the OpenAPI document has a row here. CONTRIBUTING.md shows how to add a row. */
+export const ROUTE_CONDITIONS: { [Name in keyof RouteConditions]: Condition<RouteConditions[Name]> } = {
+  pathPrefix: {
+    parse: (place, value) =>
+      checkText(place, value, /^\/[!-"$->@-~]{0,1023}$/, 'an encoded path such as /v2/, without a query'),
+    compile: (prefix) => (prefix === '/' ? [] : [({ path }) => path.startsWith(prefix)]),
+    describe: (prefix) => [prefix],
+  },
+  headers: {
+    parse: parseHeaders,
+    compile: (headers) =>
+      Object.entries(headers).map(
+        ([name, value]) =>
+          (request) =>
+            request.getHeader(name) === value,
+      ),
+    describe: (headers) => Object.entries(headers).map((header) => header.join('=')),
+  },
+};
+
+/** A client may be older than its server, and must not take a route with a condition that it cannot test. */
+const UNKNOWN: Omit<Condition<unknown>, 'parse'> = { compile: () => [() => false], describe: () => ['?'] };
 
 /**
  * Checks `{ routes }`, and returns the routes with the names of headers in lowercase. Throws a `FieldError` whose field is the
@@ -45,19 +91,11 @@ export function parseRules(rules: unknown): RouteRule[] {
 }
 
 function parseRoute(place: string, route: unknown): RouteRule {
-  const { name, headers, pathPrefix, to } = checkMembers(place, route, [
-    'name',
-    'headers',
-    'pathPrefix',
-    'to',
-  ]);
-  checkText(`${place}/name`, name, /^.{1,64}$/u, 'text of 1 to 64 characters');
-  checkText(
-    `${place}/pathPrefix`,
-    pathPrefix,
-    /^\/[!-"$->@-~]{0,1023}$/,
-    'an encoded path such as /v2/, without a query',
-  );
+  const members = { ...checkMembers(place, route, ['name', ...Object.keys(ROUTE_CONDITIONS), 'to']) };
+  const { name, to } = members;
+  if (name !== undefined) checkText(`${place}/name`, name, /^.{1,64}$/u, 'text of 1 to 64 characters');
+  for (const [name, { parse }] of Object.entries(ROUTE_CONDITIONS))
+    if (members[name] !== undefined) members[name] = parse(`${place}/${name}`, members[name]);
   const targets = checkList(`${place}/to`, to, 1, RULES_MAX.targets).map((target, at) => {
     const fields = checkMembers(`${place}/to/${at}`, target, Object.keys(TARGET_FIELDS));
     for (const [name, field] of Object.entries(TARGET_FIELDS))
@@ -68,10 +106,7 @@ function parseRoute(place: string, route: unknown): RouteRule {
     throw new FieldError(`${place}/to`, 'targets with different filters');
   if (targets.every(({ weight }) => weight === 0))
     throw new FieldError(`${place}/to`, 'a target with a weight above 0');
-  return {
-    ...(route as RouteRule),
-    ...(headers !== undefined && { headers: parseHeaders(`${place}/headers`, headers) }),
-  };
+  return members as RouteRule;
 }
 
 function parseHeaders(place: string, headers: unknown): Record<string, string> {
@@ -85,13 +120,8 @@ function parseHeaders(place: string, headers: unknown): Record<string, string> {
         place,
         `different names of headers that an application sets, got ${abridged(given, 60)}`,
       );
-    checkText(
-      `${place}/${given}`,
-      value ?? 0,
-      /^[!-~]([ -~]{0,1022}[!-~])?$/,
-      'a text in ASCII, in quotes if it is a number',
-    );
-    return [name, value as string];
+    const expected = 'a text in ASCII, in quotes if it is a number';
+    return [name, checkText(`${place}/${given}`, value, /^[!-~]([ -~]{0,1022}[!-~])?$/, expected)];
   });
   return createObject(entries);
 }
@@ -112,18 +142,29 @@ function checkList(place: string, value: unknown, least: number, most: number): 
   throw new FieldError(place, `a list of ${least} to ${most} items`);
 }
 
-function checkText(place: string, value: unknown, pattern: RegExp, expected: string): void {
-  if (value !== undefined)
-    checkValue(
-      place,
-      { type: 'text', expected, accepts: (text) => typeof text === 'string' && pattern.test(text) },
-      value,
-    );
+function checkText(place: string, value: unknown, pattern: RegExp, expected: string): string {
+  const accepts = (text: unknown) => typeof text === 'string' && pattern.test(text);
+  checkValue(place, { type: 'text', expected, accepts }, value);
+  return value as string;
+}
+
+/** Returns the conditions that a route has, in the order of the table, each as its row and its value. */
+function listConditions({ name: _, to: __, ...values }: RouteRule) {
+  const rows: Record<string, typeof UNKNOWN> = ROUTE_CONDITIONS;
+  return Object.entries({ ...rows, ...values }).flatMap(([name, value]) =>
+    name in values && value !== undefined ? { row: rows[name] ?? UNKNOWN, value } : [],
+  );
+}
+
+/** Returns a test of whether a request meets all conditions of a valid route, or `undefined` if every request does. */
+export function compileConditions(route: RouteRule): Matcher | undefined {
+  const matchers = listConditions(route).flatMap(({ row, value }) => row.compile(value));
+  if (matchers.length === 0) return undefined;
+  return matchers.reduce((first, second) => (request) => first(request) && second(request));
 }
 
 /** Whether a route takes every request. */
-export const isCatchAll = ({ headers = {}, pathPrefix = '/' }: RouteRule): boolean =>
-  pathPrefix === '/' && Object.keys(headers).length === 0;
+export const isCatchAll = (route: RouteRule): boolean => compileConditions(route) === undefined;
 
 /** Returns the targets of the route that takes every request. Among the local ones, `cluster: local` alone becomes the rest. */
 export function splitCatchAll(routes: readonly RouteRule[]): Record<'local' | 'remote', RouteTarget[]> {
@@ -180,8 +221,9 @@ export function describeTarget({ weight: _, metadata = {}, ...filter }: RouteTar
 
 /** Says what the routes do, such as `x-beta=1 -> version=2.4.0; the rest 95 %, version=2.4.0 5 %`. */
 export function describeRoutes(routes: readonly RouteRule[]): string {
-  const describe = ({ headers = {}, pathPrefix, to }: RouteRule) => {
-    const conditions = [pathPrefix ?? [], Object.entries(headers).map((header) => header.join('='))].flat();
+  const describe = (route: RouteRule) => {
+    const { to } = route;
+    const conditions = listConditions(route).flatMap(({ row, value }) => row.describe(value));
     const total = sumWeights(to);
     const formatShare = ({ weight = 1 }: RouteTarget) =>
       to.length > 1 ? ` ${Number(((100 * weight) / total).toFixed(2))} %` : '';

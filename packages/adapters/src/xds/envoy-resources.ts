@@ -66,10 +66,10 @@ export function encodeProxyRoutes(branches: readonly (Branch & { readonly servic
   const virtualHosts = [{ name: PROXY_NAME, domains: ['*.muster'], routes: others }];
   // Envoy ignores the case of domains, and rejects one that is repeated.
   for (const [domain, own] of groupBy(branches, ({ service }) => toClusterName(service).toLowerCase())) {
-    const routes = own.flatMap(({ service, label, match: { prefix, headers } }) => {
+    const routes = own.flatMap(({ service, label, match }) => {
       const host = { name: ':authority', stringMatch: { exact: toClusterName(service) } };
       return buildRoutes(
-        { prefix, headers: [host, ...headers] },
+        { ...match, headers: [host, ...match.headers] },
         { cluster: toClusterName(label + service) },
       );
     });

@@ -6,15 +6,14 @@
  */
 import { hash } from 'node:crypto';
 import { type CompiledRoute, findCatchAll } from '@muster/calls/rules';
+import type { RouteConditions } from '@muster/contract';
 import type { DiscoveryRequest } from './gen/xds_pb.js';
 
 type HeaderMatcher = { readonly name: string; readonly stringMatch: { readonly exact: string } };
+type Match = { readonly prefix: string; readonly headers: HeaderMatcher[] };
 
 /** A route with conditions. `label` stands before the name of a service or a target to name those of the route. */
-export type Branch = {
-  readonly label: string;
-  readonly match: { readonly prefix: string; readonly headers: HeaderMatcher[] };
-};
+export type Branch = { readonly label: string; readonly match: Match };
 
 export const NO_BRANCHES: readonly Branch[] = [];
 
@@ -24,9 +23,22 @@ export function splitLabel(name: string): [label: string, rest: string] {
   return [label, name.slice(label.length)];
 }
 
-function toBranch({ rule: { pathPrefix: prefix = '', headers: wanted = {} } }: CompiledRoute): Branch {
-  const headers = Object.entries(wanted).map(([name, exact]) => ({ name, stringMatch: { exact } }));
-  const match = { prefix, headers };
+/** Each row adds one condition of a route to Envoy's `RouteMatch`. CONTRIBUTING.md shows how to add a row. */
+export const XDS_CONDITIONS: {
+  [Name in keyof RouteConditions]: (match: Match, value: RouteConditions[Name]) => Match;
+} = {
+  pathPrefix: (match, prefix) => ({ ...match, prefix }),
+  headers: (match, headers) => Object.entries(headers).reduce(requireHeader, match),
+};
+
+function requireHeader(match: Match, [name, exact]: [string, string]): Match {
+  return { ...match, headers: [...match.headers, { name, stringMatch: { exact } }] };
+}
+
+function toBranch({ rule }: CompiledRoute): Branch {
+  let match: Match = { prefix: '', headers: [] };
+  for (const name of Object.keys(XDS_CONDITIONS) as (keyof RouteConditions)[])
+    if (rule[name] !== undefined) match = XDS_CONDITIONS[name](match, rule[name] as never);
   return { label: `${hash('sha256', JSON.stringify(match)).slice(0, 12)}~`, match };
 }
 

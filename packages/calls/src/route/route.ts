@@ -1,14 +1,10 @@
+import type { RequestHead } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
 
-/** What a route sees of a request. */
-export type RoutedRequest = {
-  readonly method: string;
-  /** The path and the query, as the caller gave them. */
-  readonly path: string;
+/** The parts of a request by which it is routed. */
+export type RoutedRequest = RequestHead & {
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity: string | undefined;
-  /** Returns the values of a header, joined by commas. `name` is in lowercase, and is not `host`. */
-  getHeader(name: string): string | undefined;
 };
 
 /**

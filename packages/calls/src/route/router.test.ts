@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { longTimers, Prng } from '@muster/base';
-import type { RouteRule } from '@muster/contract';
+import { isCatchAll, type RouteRule } from '@muster/contract';
 import type { Target } from '../pick/outlier-detection.ts';
 import { ServicePool } from '../service-pool.ts';
 import { createFixedSource } from '../source/list-source.ts';
@@ -60,6 +60,13 @@ test('the first route whose conditions all hold wins, and without one all instan
   assert.equal(reach({ ...beta, path: '/v2' }), '2');
   assert.equal(reach({ ...withHeaders({ 'x-beta': '11' }), path: '/v2/' }), '1');
   assert.equal(reach({ path: '/' }), '123');
+});
+
+test('a client takes no route with a condition that it does not know, not even as the catch-all route', () => {
+  const newer = { cookie: 'beta', to: [{ version: '2' }] };
+  const { reach } = createPool('12', [newer, { to: [{ version: '1' }] }]);
+  assert.equal(reach(), '1');
+  assert.equal(isCatchAll(newer), false);
 });
 
 test('a share does not depend on the number of instances', () => {

@@ -1,24 +1,26 @@
 /** What traffic rules mean. Callers and the servers' adapters both use this, so that they divide the calls alike. */
 import { pickByWeight } from '@muster/base';
 import {
+  compileConditions,
   computeSlowStart,
   describeTarget,
   type InstanceFilter,
   isCatchAll,
   isServing,
   preferLocal,
+  type RequestHead,
   type RouteRule,
 } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
 import { instanceMatcher } from './instance-filter.ts';
-import { ORDINARY, type RoutedRequest, type Subset } from './route.ts';
+import { ORDINARY, type Subset } from './route.ts';
 
 /** `key` says what it selects, and so stays the same while shares change. */
 export type CompiledTarget = Subset & { readonly key: string; readonly weight: number };
 
 export type CompiledRoute = {
   readonly rule: RouteRule;
-  matches(request: Pick<RoutedRequest, 'path' | 'getHeader'>): boolean;
+  matches(request: RequestHead): boolean;
   /** Those with a weight above 0. Each falls back to `all`. */
   readonly targets: readonly CompiledTarget[];
   /** The instances of all targets. It falls back to all ordinary instances. */
@@ -52,11 +54,7 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
         ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
       }))
       .filter(({ weight }) => weight > 0);
-    const [headers, { pathPrefix = '/' }] = [Object.entries(rule.headers ?? {}), rule];
-    const matches: CompiledRoute['matches'] = (request) =>
-      (pathPrefix === '/' || request.path.startsWith(pathPrefix)) &&
-      headers.every(([header, value]) => request.getHeader(header) === value);
-    return { rule, matches, targets, all };
+    return { rule, matches: compileConditions(rule) ?? (() => true), targets, all };
   });
 }
 
