@@ -3,11 +3,11 @@
 const LANE = /(?:^|,)[ \t]*muster-lane[ \t]*=[ \t]*([^,; \t]*)/;
 const isLaneMember = (member: string) => LANE.test(member);
 
-/** Returns the lane, which is empty for a request that asks for the ordinary instances, or `undefined` if it names none. */
+/** Returns the lane in a `baggage` header, or `undefined` if the header names no lane. An empty lane asks for the ordinary instances. */
 export const readLane = (baggage: string | undefined): string | undefined =>
   baggage === undefined ? undefined : LANE.exec(baggage)?.[1];
 
-/** Returns the header with another lane, or without any. The other members stay. */
+/** Returns a `baggage` header with the given lane, or without a lane for `undefined`. The header's other members stay. */
 export function replaceLane(baggage: string | undefined, lane: string | undefined): string {
   const others = (baggage ?? '').split(',').filter((member) => member.trim() !== '' && !isLaneMember(member));
   return (lane === undefined ? others : [...others, `muster-lane=${lane}`]).join();

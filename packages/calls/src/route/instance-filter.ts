@@ -1,11 +1,11 @@
-/** The filters of lookups and of rules. That of the `version` is an exact text, or a caret range as in npm. */
+/** Tests instances against the filters of lookups and of rules. The filter `version` is an exact text, or a caret range as in npm. */
 import { CARET_RANGE, type Instance, type InstanceFilter, LOCAL_CLUSTER } from '@muster/contract';
 import Range from 'semver/classes/range.js';
 
-/** This part of a version is compared. It is bounded because a direct write to the store can set any text. */
+/** Matches the part of a version that ranges compare. Its length is bounded, because a direct write to the store can set any text. */
 const VERSION = /^v?(\d{1,9}(?:\.\d{1,9}){0,3})(?:-([^+]{1,64}))?/;
 
-/** Compiles a filter into a test of whether an instance meets all of its conditions. */
+/** Compiles a filter into a test of whether an instance meets all of the filter's conditions. */
 export function instanceMatcher(filter: InstanceFilter): (instance: Instance) => boolean {
   const { status, health, zone, cluster, tag } = filter;
   const matchesVersion = filter.version === undefined ? undefined : compileVersionFilter(filter.version);
@@ -16,7 +16,7 @@ export function instanceMatcher(filter: InstanceFilter): (instance: Instance) =>
     if (zone !== undefined && instance.zone !== zone) return false;
     if (cluster !== undefined && (instance.cluster ?? LOCAL_CLUSTER) !== cluster) return false;
     if (matchesVersion && !matchesVersion(instance.version)) return false;
-    if (tag && !tag.every((one) => instance.tags.includes(one))) return false;
+    if (tag && !tag.every((wanted) => instance.tags.includes(wanted))) return false;
     return metadata.every(([name, value]) => instance.metadata[name] === value);
   };
 }
@@ -26,7 +26,7 @@ export function compileVersionFilter(filter: string): (version: string | undefin
   if (!CARET_RANGE.test(filter)) return (version) => version === filter;
   const least = normalize(filter.slice(1));
   const range = new Range(`^${least.prerelease ? least.full : least.given}`, { loose: true });
-  // The instances of a service mostly have the same version.
+  // The instances of a service mostly have the same version, so the last answer is kept.
   let last = { version: '', matches: false };
   return (version = '') => {
     if (version === last.version) return last.matches;
@@ -46,7 +46,7 @@ function normalize(version: string) {
   return { given: parts.slice(0, 3).join('.'), full, prerelease, fourth: Number(parts[3] ?? 0) };
 }
 
-/** Splits a name such as `orders.eu.cluster`, which asks for one cluster. Any other is that of a service. */
+/** Splits a name such as `orders.eu.cluster` into a service and a cluster. Any other name stands for a service alone. */
 export function splitClusterName(name: string): { readonly service: string; readonly cluster?: string } {
   const [, service, cluster] = (name.endsWith('.cluster') && /^(.+)\.([^.]+)\.cluster$/.exec(name)) || [];
   return service && cluster ? { service, cluster } : { service: name };

@@ -6,7 +6,7 @@ import { hashText } from './hash.ts';
 import { ORDINARY, type Route, type Subset } from './route.ts';
 import { type CompiledRoute, type CompiledTarget, compileRoutes, findCatchAll } from './rules.ts';
 
-/** Routes the requests of one service by their lane, and then by the service's rules. */
+/** Routes the requests of one service by the lane that each request names, and then by the service's rules. */
 export class Router {
   readonly #prng: Chance;
   readonly #routes: readonly CompiledRoute[];
@@ -21,7 +21,7 @@ export class Router {
         name: `lane ${lane}`,
         includes: (instance) => instance.lane === lane,
         fallback,
-        // An ordinary instance's answer would hide from a developer that the copy fails.
+        // An ordinary instance's answer would hide from a developer that the instance in the lane fails.
         tolerates: 'anything',
       });
   }
@@ -37,23 +37,28 @@ export class Router {
       : this.#draw(route.targets.filter(isServing), request.affinity);
   };
 
-  /** Adds the lanes and the routes to what a balancer says of its instances. */
+  /** Adds the lanes and the routes to a balancer's explanation of each instance. */
   explain<T extends { readonly instance: Instance; readonly called: boolean; readonly why: string }>(
     instances: readonly T[],
     isServing: (subset: Subset) => boolean,
   ): T[] {
-    return instances.map((one) => {
-      const ways = isInstanceServing(one.instance) && this.#listWays(one.instance, isServing);
-      if (!ways) return one;
-      const isRemote = one.instance.cluster !== undefined;
-      if (ways.length === 0 && isRemote) return one;
-      if (ways.length === 0) return { ...one, called: false, why: 'no route leads to it while others serve' };
-      const isTarget = isRemote && this.#routes.some(({ all }) => all.includes(one.instance));
-      return { ...one, called: one.called || isTarget, why: `${one.why}; in ${ways.join('; in ')}` };
+    return instances.map((explanation) => {
+      const ways = isInstanceServing(explanation.instance) && this.#listWays(explanation.instance, isServing);
+      if (!ways) return explanation;
+      const isRemote = explanation.instance.cluster !== undefined;
+      if (ways.length === 0 && isRemote) return explanation;
+      if (ways.length === 0)
+        return { ...explanation, called: false, why: 'no route leads to it while others serve' };
+      const isTarget = isRemote && this.#routes.some(({ all }) => all.includes(explanation.instance));
+      return {
+        ...explanation,
+        called: explanation.called || isTarget,
+        why: `${explanation.why}; in ${ways.join('; in ')}`,
+      };
     });
   }
 
-  /** Names the lane and the routes that lead to an instance. It returns `undefined` if requests that match no route may reach it. */
+  /** Names the lane or the routes that lead to an instance. Returns `undefined` if only requests that match no route may reach the instance. */
   #listWays(instance: Instance, isServing: (subset: Subset) => boolean): string[] | undefined {
     if (instance.lane !== undefined) return [`lane ${instance.lane}`];
     const last = findCatchAll(this.#routes);
@@ -69,8 +74,9 @@ export class Router {
   }
 
   /**
-   * Draws a target by weight, as the first of exponential clocks. A key sets each clock by a hash (weighted rendezvous hashing),
-   * so it moves only to a target whose share has grown, whatever their order.
+   * Draws a target by weight: each target gets an exponentially distributed time with its weight as the rate, and the shortest time
+   * wins. With an affinity key, a hash replaces the random number (weighted rendezvous hashing). A key then moves only to a target
+   * whose share has grown, whatever the order of the targets.
    */
   #draw(targets: readonly CompiledTarget[], affinity: string | undefined): CompiledTarget | undefined {
     if (targets.length < 2) return targets[0];

@@ -1,4 +1,4 @@
-/** What traffic rules mean. Callers and the servers' adapters both use this, so that they divide the calls alike. */
+/** Compiles traffic rules into subsets and shares. Callers and the servers' adapters both use this file, so that they divide the calls alike. */
 import { pickByWeight } from '@muster/base';
 import {
   compileConditions,
@@ -15,19 +15,19 @@ import type { Instance } from '../source/source.ts';
 import { instanceMatcher } from './instance-filter.ts';
 import { ORDINARY, type Subset } from './route.ts';
 
-/** `key` says what it selects, and so stays the same while shares change. */
+/** A target's `key` describes the target's filters, so the key stays the same while shares change. */
 export type CompiledTarget = Subset & { readonly key: string; readonly weight: number };
 
 export type CompiledRoute = {
   readonly rule: RouteRule;
   matches(request: RequestHead): boolean;
-  /** Those with a weight above 0. Each falls back to `all`. */
+  /** The targets with a weight above 0. Each target falls back to `all`. */
   readonly targets: readonly CompiledTarget[];
-  /** The instances of all targets. It falls back to all ordinary instances. */
+  /** The instances of all targets. This subset falls back to all ordinary instances. */
   readonly all: Subset;
 };
 
-/** Compiles routes that `parseRules` has accepted. A target has remote instances only if it names their cluster. */
+/** Compiles routes that `parseRules` has accepted. A target has remote instances only if the target names their cluster. */
 export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
   return rules.map((rule, at) => {
     const name = `route ${rule.name ?? at + 1}`;
@@ -38,7 +38,7 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
     );
     const isLeftOver = (instance: Instance) => !tests.some((test) => test?.(instance));
     const includes = (instance: Instance) => targets.some((target) => target.includes(instance));
-    // A few slow requests look like a stall, and must neither bring back a version that was rolled back, nor flood a canary.
+    // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.
     const all: Subset = { name, includes, fallback: ORDINARY, tolerates: 'stalls' };
     const half = rule.to.reduce((sum, { weight = 1 }) => sum + weight, 0) / 2;
     const targets: CompiledTarget[] = rule.to
@@ -58,14 +58,14 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
   });
 }
 
-/** Returns the route of a client that sees no requests, such as one that uses DNS. */
+/** Returns the first route that takes every request. Adapters that see no requests, such as DNS, follow only this route. */
 export const findCatchAll = (routes: readonly CompiledRoute[] = []): CompiledRoute | undefined =>
   routes.find(({ rule }) => isCatchAll(rule));
 
 /**
- * Returns each serving instance's share of a route's calls, which add up to 1. Within a target, `weigh` divides them. It returns
- * `undefined` if no target has such an instance, so that the instances of the best priority get their usual share. Pass the remote
- * instances too, because a target may name their cluster.
+ * Returns each serving instance's share of a route's calls. The shares add up to 1, and `weigh` divides a target's share among the
+ * target's instances. Returns `undefined` if no target has a serving instance, in which case the instances of the best priority get
+ * their usual share. Pass the remote instances too, because a target may name their cluster.
  */
 export function computeShares<T extends Instance>(
   route: CompiledRoute | undefined,
@@ -80,16 +80,16 @@ export function computeShares<T extends Instance>(
   const total = sides.reduce((sum, { weight }) => sum + weight, 0);
   const shares = new Map<T, number>();
   for (const { weight, members } of sides) {
-    const sum = members.reduce((sum, one) => sum + weigh(one), 0);
-    for (const one of members)
-      shares.set(one, (shares.get(one) ?? 0) + (weight / total) * (weigh(one) / sum));
+    const sum = members.reduce((sum, instance) => sum + weigh(instance), 0);
+    for (const instance of members)
+      shares.set(instance, (shares.get(instance) ?? 0) + (weight / total) * (weigh(instance) / sum));
   }
   return shares;
 }
 
 /**
- * Picks by weight and by the catch-all route among the instances that have passed `filter` and get calls. A filter by status takes
- * the place of `up`. `draw` is a random number from 0 to 1.
+ * Picks a serving instance by weight and by the catch-all route. `instances` must have passed `filter` already. If `filter` names
+ * statuses, an instance need not be `up`. `draw` is a random number from 0 to 1.
  */
 export function pickServing<T extends Instance>(
   instances: readonly T[],
@@ -98,12 +98,14 @@ export function pickServing<T extends Instance>(
   draw: number,
 ): T | undefined {
   const wallMs = Date.now();
-  const weigh = (one: T) => one.weight * computeSlowStart(one, wallMs).part;
-  const serving = instances.filter((one) => isServing(filter.status ? { ...one, status: 'up' } : one));
+  const weigh = (instance: T) => instance.weight * computeSlowStart(instance, wallMs).part;
+  const serving = instances.filter((instance) =>
+    isServing(filter.status ? { ...instance, status: 'up' } : instance),
+  );
   const shares = computeShares(findCatchAll(compileRoutes(rules)), serving, weigh);
-  const weighted = [...(shares?.keys() ?? preferLocal(serving))].map((one) => ({
-    one,
-    weight: shares?.get(one) ?? weigh(one),
+  const weighted = [...(shares?.keys() ?? preferLocal(serving))].map((instance) => ({
+    instance,
+    weight: shares?.get(instance) ?? weigh(instance),
   }));
-  return pickByWeight(weighted, draw)?.one;
+  return pickByWeight(weighted, draw)?.instance;
 }
