@@ -28,7 +28,22 @@ function withShorthands(yaml: string): string {
   return JSON.stringify(document);
 }
 
-/** The generated files: types for both sides of the wire, the document as the gateway serves it, its validators, and the references of fields, limiters, errors and flags. */
+/** Returns the names that programs need at runtime, where types are gone and the whole document is too large. */
+function formatNames(yaml: string): string {
+  const { schemas } = parse(yaml).components;
+  const lists = {
+    CHECK_MEMBERS: Object.keys(schemas.HealthCheck.properties),
+    INSTANCE_FIELD_NAMES: Object.keys(schemas.InstancePut.properties),
+    INSTANCE_HEALTHS: schemas.InstanceHealth.enum,
+    INSTANCE_STATUSES: schemas.InstanceStatus.enum,
+  };
+  const lines = Object.entries(lists).map(
+    ([name, list]) => `export const ${name} = ${JSON.stringify(list)} as const;\n`,
+  );
+  return `// Generated from openapi/gateway.v1.yaml by \`npm run generate\`.\n${lines.join('')}`;
+}
+
+/** The generated files: types and names for both sides of the wire, the document as the gateway serves it, its validators, and the references of fields, limiters, errors and flags. */
 export async function generate(): Promise<Generated[]> {
   const yaml = readFileSync(SOURCE, 'utf8');
   const types = await openapiTS(withShorthands(yaml), { silent: true, defaultNonNullable: false });
@@ -42,6 +57,7 @@ export async function generate(): Promise<Generated[]> {
       target: new URL('../packages/contract/src/gen/openapi.ts', import.meta.url),
       text: COMMENT_HEADER + astToString(types),
     },
+    { target: new URL('../packages/contract/src/gen/names.ts', import.meta.url), text: formatNames(yaml) },
     {
       target: new URL('../packages/gateway/src/v1/gen/openapi.json', import.meta.url),
       text: json,

@@ -1,6 +1,7 @@
 /** The checks that the registry runs, as an instance's document holds them. */
 import { parseDurationMs } from './durations.ts';
-import { type HealthCheck, INSTANCE_HEALTHS, type Verdict } from './resources.ts';
+import { INSTANCE_HEALTHS } from './gen/names.ts';
+import type { HealthCheck, Verdict } from './resources.ts';
 
 /** A valid check with all defaults filled in. */
 export type StoredCheck = HealthCheck &

@@ -56,6 +56,7 @@ export {
   KvError,
 } from './errors.ts';
 export { parseAnyNames } from './exact-json.ts';
+export { INSTANCE_FIELD_NAMES, INSTANCE_HEALTHS, INSTANCE_STATUSES } from './gen/names.ts';
 export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
 export {
   hostAndPort,
@@ -100,7 +101,6 @@ export { isQueueEntry, leaseInKey, parseLockKey, SEMAPHORE_PLACES, SEMAPHORE_QUE
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
-export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
 export {
   compileConditions,
   describeRoutes,

@@ -4,63 +4,26 @@ import { KvError } from './errors.ts';
 import { parseAnyNames, parseExactJson } from './exact-json.ts';
 import { NO_VERDICT, parseCheck, parseVerdict, type StoredCheck } from './health-check.ts';
 import { isHarmless, isInstanceHost, isInstanceUrl } from './instance-address.ts';
+import { DAY_SECONDS, INSTANCE_FIELDS, isWithin } from './instance-schema.ts';
 import { passedBound } from './json-bounds.ts';
 import { idToHex } from './json-codec.ts';
-import {
-  INSTANCE_HEALTHS,
-  INSTANCE_STATUSES,
-  type Instance,
-  type InstanceHealth,
-  type InstanceOverride,
-  type InstanceStatus,
-  type Verdict,
-} from './resources.ts';
+import type { Instance, InstanceHealth, InstanceOverride, InstancePut } from './resources.ts';
 import { isOriginName } from './service-keys.ts';
 
-export const WEIGHT_MAX = 1_000_000;
-/** No ttl or warm-up is longer. */
-export const DAY_SECONDS = 86_400;
 /** The largest registration has about 300 parts. Every reader of a service parses its documents, so they are bounded. */
 export const DOCUMENT_BOUNDS = { depth: 64, parts: 4096 };
 /** A registration has the same limit. Parsing a much longer host name would block the thread. */
 const LOCATION_CHARS_MAX = 2048;
 
-/** The fields that the instance registered, with an operator's overrides kept separately. */
-export type StoredInstance = {
-  url?: string;
-  address?: string;
-  port?: number;
-  version?: string;
-  zone?: string;
-  weight?: number;
-  tags?: string[];
-  metadata?: Record<string, string>;
-  status: InstanceStatus;
-  health: InstanceHealth;
-  healthReason?: string;
-  load?: number;
-  /** When a heartbeat brought `load`, as an ISO 8601 timestamp. */
-  loadReportedAt?: string;
-  loadProbes?: true;
-  /** Seconds. */
-  warmup?: number;
-  /** When an instance with a `warmup` last began to get calls, as an ISO 8601 timestamp. */
-  servingSince?: string;
-  /** Seconds. */
-  ttl?: number;
-  /** An ISO 8601 timestamp. */
-  registeredAt?: string;
-  override?: InstanceOverride;
-  /** It was registered without a lease. */
-  permanent?: true;
-  /** The importer of this name has written it. */
-  origin?: string;
-  /** It runs in another cluster. */
-  cluster?: string;
-  check?: StoredCheck;
-  /** Only the prober changes this, whereas `health` is what the owner reports. */
-  verdict?: Verdict;
-};
+/** These members of an `Instance` follow from its key, or from the store's record of that key. */
+type Derived = 'service' | 'id' | 'lane' | 'leaseId' | 'malformed' | 'createRevision' | 'modRevision';
+
+/**
+ * An instance's document. `status`, `weight`, `tags` and `health` are the owner's own, because the operator's `override` and the
+ * prober's `verdict` are kept beside them.
+ */
+export type StoredInstance = Partial<Omit<Instance, Derived>> &
+  Pick<Instance, 'status' | 'health'> & { check?: StoredCheck };
 
 /** The member `changedBy` of a document says who has made its latest change. Only events show it. */
 export type Author = {
@@ -162,7 +125,7 @@ export function decodeAuthor(value: Uint8Array): Author | undefined {
 /** Returns `undefined` unless the value is a JSON object within `DOCUMENT_BOUNDS`: a client may write anything there. */
 export function decodeStored(value: Uint8Array): StoredInstance | undefined {
   const parsed = parsedObject(value);
-  return parsed && cleaned(parsed);
+  return parsed && cleanInstance(parsed);
 }
 
 function documentText(value: Uint8Array): string | undefined {
@@ -196,86 +159,14 @@ function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/**
- * Drops fields of the wrong type and unsafe addresses, because the result must match its schema and may end up in
- * command lines.
- */
-function cleaned(from: Record<string, unknown>): StoredInstance {
-  const { override, url, address, port, ttl, load, version, zone, registeredAt, loadReportedAt } = from;
-  const hasUrl = url !== '' && isLocation(url);
-  const hasAddress = isLocation(address);
-  // Nobody can call an instance whose URL is invalid. If the URL is dropped, address and port make one.
-  const isAddressBad = () => (hasAddress ? Boolean(port) && !isInstanceHost(address) : Boolean(url));
-  const isUncallable = hasUrl ? !isInstanceUrl(url) : isAddressBad();
-  const isFutile = isUncallable && isObject(override) && override.status === 'up';
-  const own = mutable(from);
-  const health = INSTANCE_HEALTHS.find((h) => h === from.health);
-  const check = isObject(from.check) ? parseCheck(from.check) : undefined;
-  // Each of these can keep calls away, which a writer of `DOWN` or `"0"` has probably meant.
-  const isMisstated =
-    isLost(from.status, own.status) ||
-    isLost(from.weight, own.weight) ||
-    isLost(from.health, health) ||
-    Array.isArray(check);
-  // Every heartbeat comes here, and assignments are several times as fast as conditional spreads.
-  const stored: Partial<StoredInstance> = {};
-  if (isLabel(version)) stored.version = version;
-  if (isLabel(zone)) stored.zone = zone;
-  if (hasUrl) stored.url = url;
-  if (hasAddress) stored.address = address;
-  if (isWithin(port, 1, 65_535) && Number.isInteger(port)) stored.port = port;
-  if (Number.isInteger(ttl) && (ttl as number) > 0) stored.ttl = ttl as number;
-  if (isTime(registeredAt)) stored.registeredAt = registeredAt;
-  if (isWithin(load, 0, Number.MAX_VALUE)) stored.load = load;
-  if (isTime(loadReportedAt)) stored.loadReportedAt = loadReportedAt;
-  if (isReason(from.healthReason)) stored.healthReason = from.healthReason;
-  if (from.loadProbes === true) stored.loadProbes = true;
-  if (Number.isInteger(from.warmup) && isWithin(from.warmup, 1, DAY_SECONDS)) stored.warmup = from.warmup;
-  if (isTime(from.servingSince)) stored.servingSince = from.servingSince;
-  if (isObject(from.metadata)) stored.metadata = textMembers(from.metadata);
-  if (from.permanent === true) stored.permanent = true;
-  if (isOriginName(from.origin)) stored.origin = from.origin;
-  if (isOriginName(from.cluster)) stored.cluster = from.cluster;
-  if (check && !Array.isArray(check)) stored.check = check;
-  const verdict = stored.check && isObject(from.verdict) && parseVerdict(from.verdict);
-  if (verdict) stored.verdict = verdict;
-  Object.assign(stored, own);
-  stored.status = isUncallable || isMisstated ? 'down' : (own.status ?? 'up');
-  stored.health = health ?? 'unknown';
-  if (isObject(override))
-    stored.override = cleanOverride(isFutile ? { ...override, status: undefined } : override);
-  return stored as StoredInstance;
-}
-
 const isLost = (stored: unknown, understood: unknown): boolean => (stored ?? undefined) !== understood;
 
 function isLocation(text: unknown): text is string {
   return typeof text === 'string' && text.length <= LOCATION_CHARS_MAX && isHarmless(text);
 }
 
-/** The bounds also reject JSON numbers such as 1e999, which parse as Infinity. */
-export function isWithin(value: unknown, least: number, most: number): value is number {
-  return typeof value === 'number' && value >= least && value <= most;
-}
-
-function parseStatus(value: unknown): InstanceStatus | undefined {
-  return INSTANCE_STATUSES.find((s) => s === value);
-}
-
-function mutable(from: Record<string, unknown>): InstanceOverride {
-  const { weight, tags } = from;
-  const status = parseStatus(from.status);
-  const fields: InstanceOverride = {};
-  if (status) fields.status = status;
-  if (isWithin(weight, 0, WEIGHT_MAX)) fields.weight = weight;
-  if (Array.isArray(tags)) fields.tags = tags.filter(isLabel);
-  return fields;
-}
-
 function cleanOverride(from: Record<string, unknown>): InstanceOverride {
-  const fields = mutable(from);
-  if (isReason(from.reason)) fields.reason = from.reason;
-  return fields;
+  return decodeMembers(OVERRIDE_DECODERS, from);
 }
 
 /** A valid reason has 500 characters, each of up to two units. */
@@ -293,4 +184,89 @@ function textMembers(from: Record<string, unknown>): Record<string, string> {
   return createObject(
     Object.entries(from).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
   );
+}
+
+/** Returns the value that readers get for a stored member, or `undefined` to drop the member. */
+type Decoder = (value: unknown) => unknown;
+
+const keepIf =
+  (accepts: (value: unknown) => boolean): Decoder =>
+  (value) =>
+    accepts(value) ? value : undefined;
+
+/** Each member that only the registry or an importer writes needs a decoder here. */
+export const REGISTRY_MEMBERS: Record<Exclude<keyof StoredInstance, keyof InstancePut>, Decoder> = {
+  registeredAt: keepIf(isTime),
+  loadReportedAt: keepIf(isTime),
+  servingSince: keepIf(isTime),
+  origin: keepIf(isOriginName),
+  cluster: keepIf(isOriginName),
+  verdict: (verdict) => (isObject(verdict) ? parseVerdict(verdict) : undefined),
+  override: (override) => (isObject(override) ? cleanOverride(override) : undefined),
+};
+
+const { lane: _, leaseId: __, ...STORED_FIELDS } = INSTANCE_FIELDS;
+
+/**
+ * A stored field is kept if the field's row in the schema accepts it. The exceptions are the fields that are stored in another form
+ * than they are registered in, or for which a direct write to the store gets more tolerance.
+ */
+const DECODERS = Object.entries({
+  ...createObject(Object.entries(STORED_FIELDS).map(([name, { accepts }]) => [name, keepIf(accepts)])),
+  url: keepIf((url) => url !== '' && isLocation(url)),
+  address: keepIf(isLocation),
+  version: keepIf(isLabel),
+  zone: keepIf(isLabel),
+  tags: (tags) => (Array.isArray(tags) ? tags.filter(isLabel) : undefined),
+  metadata: (metadata) => (isObject(metadata) ? textMembers(metadata) : undefined),
+  healthReason: keepIf(isReason),
+  loadProbes: keepIf((value) => value === true),
+  warmup: keepIf((seconds) => Number.isInteger(seconds) && isWithin(seconds, 1, DAY_SECONDS)),
+  ttl: keepIf((seconds) => Number.isInteger(seconds) && (seconds as number) > 0),
+  permanent: keepIf((value) => value === true),
+  check: (check) => {
+    const parsed = isObject(check) ? parseCheck(check) : undefined;
+    return Array.isArray(parsed) ? undefined : parsed;
+  },
+  ...REGISTRY_MEMBERS,
+} satisfies Partial<Record<keyof StoredInstance, Decoder>>).map(([name, decode]) => ({ name, decode }));
+
+/** Events list the members of an override in this order. */
+const OVERRIDE_DECODERS = [
+  ...['status', 'weight', 'tags'].flatMap((member) => DECODERS.filter(({ name }) => name === member)),
+  { name: 'reason', decode: keepIf(isReason) },
+];
+
+function decodeMembers(decoders: typeof DECODERS, from: Record<string, unknown>): Record<string, unknown> {
+  const members: Record<string, unknown> = {};
+  for (const { name, decode } of decoders) {
+    const given = from[name];
+    const value = given === undefined ? undefined : decode(given);
+    if (value !== undefined) members[name] = value;
+  }
+  return members;
+}
+
+/**
+ * Drops members of the wrong type and unsafe addresses, because the result must match its schema and may end up in
+ * command lines.
+ */
+function cleanInstance(from: Record<string, unknown>): StoredInstance {
+  const stored = decodeMembers(DECODERS, from) as StoredInstance;
+  const { url, address, override } = stored;
+  // Nobody can call an instance whose URL is invalid. If the URL is dropped, address and port make a URL.
+  const isAddressBad = () =>
+    address === undefined ? Boolean(from.url) : Boolean(from.port) && !isInstanceHost(address);
+  const isUncallable = url === undefined ? isAddressBad() : !isInstanceUrl(url);
+  // Each of these fields can keep calls away, which a writer of `DOWN` or `"0"` has probably meant.
+  const isMisstated =
+    isLost(from.status, stored.status) ||
+    isLost(from.weight, stored.weight) ||
+    isLost(from.health, stored.health) ||
+    (isObject(from.check) && !stored.check);
+  stored.status = isUncallable || isMisstated ? 'down' : (stored.status ?? 'up');
+  stored.health ??= 'unknown';
+  if (stored.verdict && !stored.check) delete stored.verdict;
+  if (isUncallable && override?.status === 'up') delete override.status;
+  return stored;
 }

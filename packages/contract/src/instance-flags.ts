@@ -36,7 +36,7 @@ const HEADER_PREFIX = 'headers.';
 
 /** Returns the variable of a field, which is named after its flag: MUSTER_ZONE, MUSTER_META, and MUSTER_TAGS for a list. */
 export function formatVariable(name: string, { flag = name, type }: Field): string {
-  return `MUSTER_${flag.toUpperCase().replace('-', '_')}${type === 'list' ? 'S' : ''}`;
+  return `MUSTER_${flag.toUpperCase().replaceAll('-', '_')}${type === 'list' ? 'S' : ''}`;
 }
 
 /** Converts the texts of a flag, which may have been repeated. What does not convert stays text, for the rule to refuse. */

@@ -5,12 +5,12 @@
 import { abridged, orElse } from '@muster/base';
 import { parseSeconds } from './durations.ts';
 import { KvError } from './errors.ts';
+import { CHECK_MEMBERS, INSTANCE_HEALTHS, INSTANCE_STATUSES } from './gen/names.ts';
 import { HIDDEN_VALUE, parseCheck } from './health-check.ts';
 import { hostAndPort, isInstanceHost, isInstanceUrl, isWildcard } from './instance-address.ts';
-import { DAY_SECONDS, isWithin, WEIGHT_MAX } from './instance-document.ts';
 import { leaseIdFromHex } from './json-codec.ts';
 import { parseUrl } from './parse-url.ts';
-import { INSTANCE_HEALTHS, INSTANCE_STATUSES, type InstanceFilter, type InstancePut } from './resources.ts';
+import type { InstanceFilter, InstancePut } from './resources.ts';
 import { isInstanceId, isLaneName, isNamespace, isServiceName } from './service-keys.ts';
 import { REGISTRATION_TTL_MS } from './serving.ts';
 
@@ -30,18 +30,9 @@ export type Field = {
 export type Fields = Readonly<Record<string, Field>>;
 
 const TTL_SECONDS = { least: 2, usual: REGISTRATION_TTL_MS / 1000 };
-const CHECK_MEMBERS = [
-  'http',
-  'tcp',
-  'grpc',
-  'port',
-  'tls',
-  'headers',
-  'interval',
-  'timeout',
-  'failures',
-  'passes',
-];
+const WEIGHT_MAX = 1_000_000;
+/** No ttl or warm-up is longer. */
+export const DAY_SECONDS = 86_400;
 const NAME_RULE = 'that begins with a letter or a digit and has up to';
 /** One comparator only, so that a client cannot choose a range that is costly to compile or to test. */
 export const CARET_RANGE = /^\^v?\d{1,9}(\.\d{1,9}){0,3}(-[\w.-]+)?(\+[\w.-]+)?$/;
@@ -64,7 +55,10 @@ export const NAME_FIELDS = {
   },
 } satisfies Fields;
 
-/** What an instance says about itself. REST has these in the body. */
+/**
+ * The fields in which an instance describes itself, which REST has in the body. A field with a row is validated, stored, shown and
+ * imported, and has a flag and a variable. CONTRIBUTING.md shows how to add a row.
+ */
 export const INSTANCE_FIELDS = {
   url: {
     ...text('a URL such as http://10.0.0.7:8080, without a wildcard address or port 0', isCallableUrl),
@@ -139,7 +133,8 @@ export const INSTANCE_FIELDS = {
   check: {
     type: 'check',
     expected: `a check with members out of ${CHECK_MEMBERS.join(', ')}`,
-    accepts: (check) => isMap(check) && Object.keys(check).every((name) => CHECK_MEMBERS.includes(name)),
+    accepts: (check) =>
+      isMap(check) && Object.keys(check).every((name) => CHECK_MEMBERS.includes(name as never)),
     help: 'A health check, such as http=/healthz,interval=5s,headers.Host=shop.example or tcp or grpc.',
   },
 } satisfies Record<keyof InstancePut, Field>;
@@ -317,6 +312,11 @@ function isCallableUrl(url: string): boolean {
 function isText(value: unknown, least: 0 | 1, most: number): boolean {
   if (typeof value !== 'string' || value.length < least || value.length > 2 * most) return false;
   return value.length <= most || [...value].length <= most;
+}
+
+/** The bounds also reject JSON numbers such as 1e999, which parse as Infinity. */
+export function isWithin(value: unknown, least: number, most: number): value is number {
+  return typeof value === 'number' && value >= least && value <= most;
 }
 
 function isList(value: unknown, least: number, most: number): value is unknown[] {

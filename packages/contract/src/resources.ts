@@ -86,6 +86,3 @@ export type InstanceFilter = {
   /** An instance must have all of this metadata, such as `{ team: 'blue' }`. */
   readonly metadata?: Readonly<Record<string, string>>;
 };
-
-export const INSTANCE_STATUSES = ['starting', 'up', 'draining', 'down', 'maintenance'] as const;
-export const INSTANCE_HEALTHS = ['passing', 'warning', 'critical', 'unknown'] as const;

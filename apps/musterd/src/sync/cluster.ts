@@ -20,28 +20,13 @@ import {
   Subscription,
 } from '@muster/sdk/subscription';
 import { Drains } from './drains.ts';
-import type { Sink, Source, SourceInstance } from './source.ts';
+import { IMPORTED_FIELDS, type Sink, type Source, type SourceInstance } from './source.ts';
 
 /**
  * Attempts to connect begin at this pace and overlap, so that none which a cut link has swallowed delays the first after it. Wrong
  * passwords would slow the logins of others.
  */
 const PACE_MS = { unreachable: 1000, refused: 5000 };
-/** A `load` changes too often, and checks and load probes are the origin's business. */
-const COPIED = [
-  'service',
-  'id',
-  'version',
-  'zone',
-  'weight',
-  'tags',
-  'metadata',
-  'status',
-  'health',
-  'healthReason',
-  'warmup',
-  'servingSince',
-] as const;
 
 type ClusterOptions = {
   /** The client of the local registry. */
@@ -219,15 +204,15 @@ class Follower {
     if (services && !services.includes(service)) return undefined;
     const skip = (why: string) => void this.#sink.warn(`${service}/${id} is skipped: ${why}`);
     if (malformed) return skip('its value is not an instance document');
-    const copy = (names: readonly (keyof Instance)[]) =>
-      Object.fromEntries(
-        names.flatMap((name) => (name in instance ? [[name, instance[name]]] : [])),
-      ) as SourceInstance;
-    if (via === undefined) return copy([...COPIED, 'url', 'address', 'port']);
+    const copy = Object.fromEntries(
+      IMPORTED_FIELDS.flatMap((name) => (name in instance ? [[name, instance[name]]] : [])),
+    ) as SourceInstance;
+    if (via === undefined) return copy;
+    const { address, port, ...description } = copy;
     const edge = via.replaceAll('{service}', service);
     const isGrpc = /^(grpcs?|h2c):/i.test(url);
     if (/^http/.test(edge) && !isGrpc && !/^(http|ws)s?:/i.test(url))
       return skip(`${url || 'it'} cannot be called over HTTP at --via`);
-    return { ...copy(COPIED), url: isGrpc ? edge.replace(/^http/, 'grpc') : edge };
+    return { ...description, url: isGrpc ? edge.replace(/^http/, 'grpc') : edge };
   }
 }

@@ -1,22 +1,19 @@
 /** What the importer asks of the place from which it copies instances. */
-import type { Origin, StoredInstance } from '@muster/contract';
+import { INSTANCE_FIELD_NAMES, type Origin, type StoredInstance } from '@muster/contract';
+
+/** A `load` changes too often, and lanes, leases, checks and load probes are the origin's business. */
+const NOT_IMPORTED = ['lane', 'load', 'loadProbes', 'ttl', 'leaseId', 'permanent', 'check'] as const;
+
+/** The members of an `Instance` that a `SourceInstance` has too. */
+export const IMPORTED_FIELDS = (['service', 'id', ...INSTANCE_FIELD_NAMES, 'servingSince'] as const).filter(
+  (name): name is Exclude<typeof name, (typeof NOT_IMPORTED)[number]> =>
+    !NOT_IMPORTED.includes(name as never),
+);
 
 /** An instance as its source describes it. The importer checks it, and adds the origin to its id. */
-export type SourceInstance = { readonly service: string; readonly id: string } & Pick<
-  StoredInstance,
-  | 'url'
-  | 'address'
-  | 'port'
-  | 'version'
-  | 'zone'
-  | 'weight'
-  | 'tags'
-  | 'metadata'
-  | 'status'
-  | 'health'
-  | 'healthReason'
-  | 'warmup'
-  | 'servingSince'
+export type SourceInstance = Pick<
+  StoredInstance & { readonly service: string; readonly id: string },
+  (typeof IMPORTED_FIELDS)[number]
 >;
 
 /** Hears what a source finds. Repeating what it knows costs no write. */

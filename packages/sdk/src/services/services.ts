@@ -1,5 +1,5 @@
 import { type Timer, waitAtMost } from '@muster/base';
-import { type HealthCheck, idToHex } from '@muster/contract';
+import { type HealthCheck, INSTANCE_FIELD_NAMES, type InstancePut, idToHex } from '@muster/contract';
 import { abortable } from '../core/abort.ts';
 import { type Duration, durationMs, formatDuration } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
@@ -27,10 +27,20 @@ import {
   type ServiceView,
 } from './service-view.ts';
 
+/** These fields of a registration stay as they are while it lasts. */
+const FIXED_FIELDS = [
+  'ttl',
+  'leaseId',
+  'health',
+  'lane',
+  'permanent',
+  'check',
+  'warmup',
+  'loadProbes',
+] as const;
+
 /** The fields of an instance that `update` can change. The default `status` is `up`, and the default `weight` is 1. */
-export type InstanceDescription = Readonly<
-  Omit<InstanceDocument, 'tags' | 'health' | 'lane' | 'permanent' | 'check' | 'warmup' | 'loadProbes'>
-> & {
+export type InstanceDescription = Readonly<Omit<InstanceDocument, 'tags' | (typeof FIXED_FIELDS)[number]>> & {
   readonly tags?: readonly string[];
 };
 
@@ -119,33 +129,18 @@ type ServicesOptions = RegistrarOptions & {
   readonly firstReads: FirstReads;
 };
 
-const DESCRIPTION = {
-  url: 1,
-  address: 1,
-  port: 1,
-  version: 1,
-  zone: 1,
-  weight: 1,
-  tags: 1,
-  metadata: 1,
-  status: 1,
-  healthReason: 1,
-  load: 1,
-} as const;
+/** Returns the fields of the OpenAPI document except the omitted fields, as option names for `checkOptions`. */
+function listFields<Omitted extends keyof InstancePut>(omitted: readonly Omitted[]) {
+  const names = INSTANCE_FIELD_NAMES.filter((name) => !omitted.includes(name as Omitted));
+  return Object.fromEntries(names.map((name) => [name, 1])) as Record<Exclude<keyof InstancePut, Omitted>, 1>;
+}
 
 /** The option names, for `checkOptions`. */
 export const REGISTER_OPTIONS = {
-  ...DESCRIPTION,
+  ...listFields(['leaseId']),
   name: 1,
   id: 1,
-  ttl: 1,
-  warmup: 1,
-  loadProbes: 1,
-  permanent: 1,
-  check: 1,
-  health: 1,
   healthInterval: 1,
-  lane: 1,
   signal: 1,
 } as const;
 
@@ -261,7 +256,7 @@ class ReconciledRegistration extends Reconciler implements InternalRegistration 
   }
 
   async update(part: InstanceDescription): Promise<void> {
-    checkOptions('update', part, DESCRIPTION);
+    checkOptions('update', part, listFields(FIXED_FIELDS));
     const changed = this.change(toDocument(part));
     const call = `update of ${this.name}/${this.id}`;
     return this.#options.slowCalls.track(call, changed, () => this.lastError);

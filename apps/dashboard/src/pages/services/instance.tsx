@@ -1,4 +1,10 @@
-import { type HealthCheck, type Instance, isServing, servicesPrefix } from '@muster/contract';
+import {
+  type HealthCheck,
+  INSTANCE_FIELD_NAMES,
+  type Instance,
+  isServing,
+  servicesPrefix,
+} from '@muster/contract';
 import { keyHref } from '../../store/links.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
@@ -12,6 +18,10 @@ import { useEvents, useInstances } from './data.ts';
 import { EVENTS_SHOWN, InstanceBadges, RecentEvents, trailTo } from './parts.tsx';
 
 const HEALTH_TONES = { passing: 'good', warning: 'warn', critical: 'bad', unknown: 'neutral' } as const;
+/** The page presents these fields in ways of their own. Every other field of a registration is shown as plain text. */
+const PRESENTED =
+  /^(url|address|port|lane|weight|tags|metadata|status|health|healthReason|load|loadProbes|warmup|ttl|leaseId|permanent|check)$/;
+const PLAIN_FIELDS = INSTANCE_FIELD_NAMES.filter((name) => !PRESENTED.test(name));
 
 export function InstancePage({ service, id }: { readonly service: string; readonly id: string }) {
   const resource = useInstances(namespace.value, service);
@@ -89,8 +99,10 @@ function Details({ instance }: { readonly instance: Instance }) {
           facts={[
             ['Address', <code key="address">{instance.url ?? instance.address ?? 'none'}</code>],
             ['Imported from', instance.origin],
-            ['Version', instance.version],
-            ['Zone', instance.zone],
+            ...PLAIN_FIELDS.map(
+              (name) =>
+                [name.replace(/^./, (first) => first.toUpperCase()), instance[name]?.toString()] as const,
+            ),
             ['Weight', overridden('weight', number(instance.weight))],
             ['Warm-up', instance.warmup && `${instance.warmup} s`],
             ['Tags', (tags.length > 0 || 'tags' in override) && overridden('tags', tags.join(', '))],
