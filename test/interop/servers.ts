@@ -1,6 +1,6 @@
 /**
- * What foreign clients are tried on: the real etcd first, because that shows the test itself to be right, then Muster.
- * Plain, or over TLS with a certificate for every client.
+ * The servers that foreign clients are tried on, plain or over TLS with a certificate for every client. The stress tier
+ * tries the real etcd before Muster, which shows the test itself to be right.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
@@ -11,9 +11,10 @@ import { Child } from '../support/child.ts';
 import { debianProgram } from '../support/debian.ts';
 import { freePorts } from '../support/ports.ts';
 import { SERVER } from '../support/programs.ts';
+import { IS_STRESS } from '../support/stress.ts';
 
-export const KINDS = ['etcd', 'muster'] as const;
-type Kind = (typeof KINDS)[number];
+type Kind = 'etcd' | 'muster';
+export const KINDS: readonly Kind[] = IS_STRESS ? ['etcd', 'muster'] : ['muster'];
 
 export type ClientTls = { readonly ca: Buffer; readonly cert: Buffer; readonly key: Buffer };
 

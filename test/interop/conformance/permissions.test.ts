@@ -11,6 +11,7 @@ import { base64, post } from '../../support/etcd-json.ts';
 import { goProgram } from '../../support/go.ts';
 import { firstAnswer } from '../../support/grpc-call.ts';
 import { startMuster } from '../../support/muster.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 
 type Token = string | undefined;
 type Way = 'grpc' | 'json' | 'socket';
@@ -20,20 +21,22 @@ const etcd = goProgram('etcd-3.7.5');
 
 for (const way of ['grpc', 'json', 'socket'] as const) {
   describe(`permissions over ${way}`, () => {
-    test('etcd 3.7.5 answers as the table says', { skip: etcd === undefined }, async () => {
-      const server = await startEtcd(etcd as string, ['--bcrypt-cost=4']);
-      try {
-        // Over sockets it answers calls with one request only when no more can come, which a socket never says.
-        const rows = PERMISSIONS.filter(
-          ({ method }) => way !== 'socket' || method.methodKind === 'bidi_streaming',
-        );
-        await compare(server.url, way, rows, (row) => row.etcd);
-      } finally {
-        await server.stop();
-      }
-    });
+    // This test exercises only etcd, and shows the table itself to be right.
+    if (IS_STRESS)
+      test('etcd 3.7.5 answers as the table says', { skip: etcd === undefined }, async () => {
+        const server = await startEtcd(etcd as string, ['--bcrypt-cost=4']);
+        try {
+          // Over sockets it answers calls with one request only when no more can come, which a socket never says.
+          const rows = PERMISSIONS.filter(
+            ({ method }) => way !== 'socket' || method.methodKind === 'bidi_streaming',
+          );
+          await compare(server.url, way, rows, (row) => row.etcd);
+        } finally {
+          await server.stop();
+        }
+      });
 
-    test('Muster does', async () => {
+    test('Muster answers as the table says', async () => {
       const muster = await startMuster(1, { flags: ['--bcrypt-cost=4'] });
       try {
         const url = muster.endpoints[0] as string;

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
-import { checkHistory } from '../../suites/linearizability/checker.ts';
-import { isLinearizable } from '../../suites/linearizability/exhaustive.ts';
-import { describe } from '../../suites/linearizability/explain.ts';
-import { changed, randomHistory, type Shape } from '../../suites/linearizability/random-histories.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { checkHistory } from '../suites/linearizability/checker.ts';
+import { isLinearizable } from '../suites/linearizability/exhaustive.ts';
+import { describe } from '../suites/linearizability/explain.ts';
+import { changed, randomHistory, type Shape } from '../suites/linearizability/random-histories.ts';
+import { stressTimeLimit } from '../support/stress.ts';
 
 const RUNS = Number(process.env.CHECK_RUNS ?? 400);
 const only = process.env.CHECK_SEED;

@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { CALL_BUGS } from '../../../tools/planted/calls.ts';
+import { CALL_BUGS } from '../../tools/planted/calls.ts';
 
-const script = fileURLToPath(new URL('../../../tools/sim/calls/main.ts', import.meta.url));
+const script = fileURLToPath(new URL('../../tools/sim/calls/main.ts', import.meta.url));
 
 /** These bugs show late, so their search begins at the seed that found them. If the simulator changes, it only takes longer. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
