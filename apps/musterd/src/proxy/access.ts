@@ -10,7 +10,7 @@ export function splitAuthority(authority: string): { name: string; port: number 
   return name === undefined ? undefined : { name: name.toLowerCase(), port: port ? Number(port) : undefined };
 }
 
-/** Whether no site on the internet can have this name, and point it at the proxy (DNS rebinding). */
+/** Whether a host name is safe from DNS rebinding: no site on the internet can own the name and point it at the proxy. */
 export const isPrivateName = (name: string): boolean =>
   !name.includes('.') || isIP(name) !== 0 || /\.(?:localhost|muster)$/.test(name);
 
@@ -22,12 +22,19 @@ function isOwnPage(page: string | undefined, host: string | undefined): boolean 
 }
 
 /** Throws a `Refusal` if a browser has sent the request for a page that is not on this machine. */
-export function checkPage(known: Head['known']): void {
-  const { origin, referer, host } = known;
-  if (origin === undefined && known['sec-fetch-site'] !== 'cross-site') return;
-  // A server passes on the headers of its own users. A page cannot add these without asking first, which is refused here.
-  if (known.via ?? known.forwarded ?? known['x-forwarded-for'] ?? known['x-forwarded-host']) return;
-  if (known['muster-service'] || isOwnPage(origin ?? referer, host)) return;
+export function checkPage(parsedHeaders: Head['parsedHeaders']): void {
+  const { origin, referer, host } = parsedHeaders;
+  if (origin === undefined && parsedHeaders['sec-fetch-site'] !== 'cross-site') return;
+  // A server may pass on the `Origin` of its own users, and then adds one of the headers below. A page can add such a header only
+  // after a CORS preflight, which lacks the header and is therefore refused.
+  if (
+    parsedHeaders.via ??
+    parsedHeaders.forwarded ??
+    parsedHeaders['x-forwarded-for'] ??
+    parsedHeaders['x-forwarded-host']
+  )
+    return;
+  if (parsedHeaders['muster-service'] || isOwnPage(origin ?? referer, host)) return;
   const remedy =
     'Enter the address in the browser yourself. A server that passes on such requests must add X-Forwarded-For';
   throw new Refusal(

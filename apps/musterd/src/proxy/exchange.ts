@@ -1,8 +1,8 @@
 /** A request to the proxy and its response, in either version of HTTP. */
 import type { Socket } from 'node:net';
 
-/** The headers that the proxy acts on. */
-const READ = [
+/** The proxy reads these headers, and also passes them on. */
+const END_TO_END = [
   'baggage',
   'content-length',
   'content-type',
@@ -15,7 +15,7 @@ const READ = [
   'x-forwarded-for',
   'x-forwarded-host',
 ] as const;
-/** It acts on these too, but they concern one connection, and are not passed on (RFC 9110, 7.6.1). */
+/** The proxy reads these headers and does not pass them on, because they concern a single connection (RFC 9110, 7.6.1). */
 const HOP_BY_HOP = [
   'connection',
   'expect',
@@ -28,67 +28,72 @@ const HOP_BY_HOP = [
   'upgrade',
 ] as const;
 const IS_PASSED_ON = new Map<string, boolean>([
-  ...READ.map((name) => [name, true] as const),
+  ...END_TO_END.map((name) => [name, true] as const),
   ...HOP_BY_HOP.map((name) => [name, false] as const),
 ]);
 
 export type Head = {
-  /** What is passed on, as alternating names and values. */
+  /** The headers that are passed on, as alternating names and values, in their original case and order. */
   readonly headers: string[];
-  /** By lowercase name. The values of a repeated header are joined by commas. */
-  readonly known: Partial<Record<(typeof READ)[number] | (typeof HOP_BY_HOP)[number], string>>;
+  /** The headers that the proxy reads, by lowercase name. The values of a repeated header are joined by commas. */
+  readonly parsedHeaders: Partial<Record<(typeof END_TO_END)[number] | (typeof HOP_BY_HOP)[number], string>>;
 };
 
-/** Takes alternating names and values. */
+/** Sorts a message's headers, given as alternating names and values, into the headers to pass on and the headers to read. */
 export function splitHeaders(list: readonly string[]): Head {
   const headers: string[] = [];
-  const known: Record<string, string> = {};
+  const parsedHeaders: Record<string, string> = {};
   for (let i = 0; i < list.length; i += 2) {
     const [name, value] = [list[i] as string, list[i + 1] as string];
     const lower = name.toLowerCase();
     const isPassedOn = IS_PASSED_ON.get(lower);
-    if (isPassedOn !== undefined) known[lower] = lower in known ? `${known[lower]}, ${value}` : value;
+    if (isPassedOn !== undefined)
+      parsedHeaders[lower] = lower in parsedHeaders ? `${parsedHeaders[lower]}, ${value}` : value;
     if (isPassedOn !== false) headers.push(name, value);
   }
-  const { connection } = known;
+  const { connection } = parsedHeaders;
   if (connection === undefined || /^(?:keep-alive|close|upgrade)$/i.test(connection))
-    return { headers, known };
+    return { headers, parsedHeaders };
   const named = new Set(
     connection
       .toLowerCase()
       .split(',')
       .map((name) => name.trim()),
   );
-  // Without its length, a body would be taken for the next message.
+  // The headers that `Connection` names are removed, except `Content-Length`: without it, the body would be read as the next message.
   named.delete('content-length');
-  return { headers: headers.filter((_, i) => !named.has(headers[i - (i % 2)]?.toLowerCase() ?? '')), known };
+  return {
+    headers: headers.filter((_, i) => !named.has(headers[i - (i % 2)]?.toLowerCase() ?? '')),
+    parsedHeaders,
+  };
 }
 
 export type Exchange = Head & {
   readonly method: string;
   /** A path, a whole URL, or the `host:port` of a CONNECT. */
   readonly target: string;
-  /** A body that is in memory can be sent again. */
+  /** A small body of known length is a `Buffer`, which a retry can send again. Any other body is streamed. */
   readonly body: Buffer | AsyncIterable<Buffer> | null;
   readonly isHttp2: boolean;
-  /** The client has gone, or the response has ended. Whatever is sent now is dropped. */
+  /** Whether the client has gone or the response has ended. From then on, the methods below send nothing. */
   readonly isOver: boolean;
   readonly hasResponded: boolean;
-  /** The one who responds sets these. */
+  /** The code that responds sets this callback to learn that the client has gone. */
   onCancel: (() => void) | undefined;
+  /** The code that responds sets this callback to learn that it may write again. */
   onDrain: (() => void) | undefined;
-  /** An informational status may come before the final one. */
+  /** Sends a status with its headers and reason phrase. Informational statuses (1xx) may precede the final status. */
   respond(status: number, head: Head, text?: string): void;
-  /** Returns false if nothing more should be written before `onDrain`. */
+  /** Sends a part of the response's body. Returns false if nothing more should be written before `onDrain`. */
   write(chunk: Buffer): boolean;
   end(trailers: readonly string[]): void;
-  /** Cuts a response short, so that the client cannot take it for whole. */
+  /** Cuts a response short, so that the client cannot mistake it for a complete response. */
   destroy(): void;
-  /** Responds to an upgrade or a CONNECT, and hands over the connection, paused. Only HTTP/1.1 can. */
+  /** Responds to an upgrade or a CONNECT, and returns the client's socket, paused. HTTP/2 lacks this method. */
   hijack?(status: number, headers: readonly string[]): Socket;
 };
 
-/** A request that the proxy answers itself, with a problem document or a status of gRPC. */
+/** An error with which the proxy itself answers a request, as a problem document or a status of gRPC. */
 export class Refusal extends Error {
   readonly status: number;
   readonly code: string;

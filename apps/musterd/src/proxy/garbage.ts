@@ -1,11 +1,11 @@
 /**
- * Keeps a large body from filling the memory with chunks that have been sent. They lie outside V8's heap, and Node 24 lets
- * more than 60 MB of them pile up before it collects any.
+ * Keeps a large body from filling the memory with chunks that have been sent. The chunks lie outside V8's heap, and Node 24
+ * lets more than 60 MB of chunks pile up before it collects any, so the proxy starts minor collections itself.
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** This is more than the buffers of a stream hold, because what survives two minor collections stays until a full one. */
+/** The interval exceeds the buffers of a stream, because a chunk that survives two minor collections stays until a full collection. */
 const COLLECT_EVERY_BYTES = 8 * 2 ** 20;
 let bytes = 0;
 let collect: ((options: { type: 'minor' }) => void) | undefined;

@@ -45,13 +45,21 @@ export function parseHead(buffer: Buffer): RequestHead | undefined {
     while (to > from && isBlank(line, to - 1)) to--;
     fields.push(name, line.slice(from, to));
   }
-  const { headers, known } = splitHeaders(fields);
+  const { headers, parsedHeaders } = splitHeaders(fields);
   const isOld = minor === '0';
-  return { method, target, isOld, headers, known, bytes: end + 4, bodyBytes: findFraming(known, isOld) };
+  return {
+    method,
+    target,
+    isOld,
+    headers,
+    parsedHeaders,
+    bytes: end + 4,
+    bodyBytes: findFraming(parsedHeaders, isOld),
+  };
 }
 
-function findFraming(known: Head['known'], isOld: boolean): RequestHead['bodyBytes'] {
-  const { 'content-length': length, 'transfer-encoding': coding } = known;
+function findFraming(parsedHeaders: Head['parsedHeaders'], isOld: boolean): RequestHead['bodyBytes'] {
+  const { 'content-length': length, 'transfer-encoding': coding } = parsedHeaders;
   if (coding === undefined && length === undefined) return 0;
   if (coding === undefined && /^\d{1,15}$/.test(length as string)) return Number(length);
   if (length === undefined && !isOld && coding?.toLowerCase() === 'chunked') return 'chunked';

@@ -18,7 +18,7 @@ const UNREADABLE: RequestHead = {
   target: '',
   isOld: true,
   headers: [],
-  known: {},
+  parsedHeaders: {},
   bytes: 0,
   bodyBytes: 0,
 };
@@ -145,7 +145,7 @@ export class Http1Connection {
     const head = parseHead(this.#buffer);
     if (!head) return undefined;
     this.#skip(head.bytes);
-    if (head.known.expect && head.bodyBytes && !head.isOld)
+    if (head.parsedHeaders.expect && head.bodyBytes && !head.isOld)
       this.socket.write('HTTP/1.1 100 Continue\r\n\r\n');
     return head;
   }
@@ -176,7 +176,7 @@ class Http1Exchange implements Exchange {
   readonly method: string;
   readonly target: string;
   readonly headers: string[];
-  readonly known: Head['known'];
+  readonly parsedHeaders: Head['parsedHeaders'];
   readonly body: Exchange['body'];
   readonly isHttp2 = false;
   isOver = false;
@@ -196,10 +196,10 @@ class Http1Exchange implements Exchange {
     this.method = head.method;
     this.target = head.target;
     this.headers = head.headers;
-    this.known = head.known;
+    this.parsedHeaders = head.parsedHeaders;
     this.body = body;
     this.#isOld = head.isOld;
-    const wish = head.known.connection;
+    const wish = head.parsedHeaders.connection;
     this.#isLast = head.isOld
       ? !/keep-alive/i.test(wish ?? '')
       : wish !== undefined && /\bclose\b/i.test(wish);
@@ -211,10 +211,11 @@ class Http1Exchange implements Exchange {
     this.onCancel?.();
   }
 
-  respond(status: number, { headers, known }: Head, text?: string): void {
+  respond(status: number, { headers, parsedHeaders }: Head, text?: string): void {
     if (status < 200) return void (this.#isOld || this.#append(`${formatHead(status, text, headers)}\r\n`));
     this.hasResponded = true;
-    const length = this.method === 'HEAD' || status === 204 || status === 304 ? 0 : known['content-length'];
+    const length =
+      this.method === 'HEAD' || status === 204 || status === 304 ? 0 : parsedHeaders['content-length'];
     this.#left = length === undefined ? undefined : Number(length);
     this.#isChunked = length === undefined && !this.#isOld;
     this.#isLast ||= length === undefined && this.#isOld;

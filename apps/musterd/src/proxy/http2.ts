@@ -7,10 +7,10 @@ import { countChunks } from './garbage.ts';
 
 const STREAMS_MAX = 10_000;
 
-/** Takes a socket whose first bytes have been put back. */
+/** Calls `handle` for each request on `socket`, from which the connection's preface must not have been consumed. */
 export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void): void {
   const settings = { ...HTTP2_OPTIONS.settings, maxConcurrentStreams: STREAMS_MAX };
-  // A server that does not listen is only a table of options, and knows no other connection.
+  // Each connection gets its own server, which is cheap because the server never listens and only holds the options.
   const server = createServer({ ...HTTP2_OPTIONS, settings });
   server.on('session', (session) =>
     session.once('connect', () => session.destroyed || session.setLocalWindowSize(HTTP2_WINDOW)),
@@ -28,7 +28,7 @@ class Http2Exchange implements Exchange {
   readonly method: string;
   readonly target: string;
   readonly headers: string[];
-  readonly known: Head['known'];
+  readonly parsedHeaders: Head['parsedHeaders'];
   readonly body: Exchange['body'];
   readonly isHttp2 = true;
   isOver = false;
@@ -36,7 +36,7 @@ class Http2Exchange implements Exchange {
   onCancel: Exchange['onCancel'];
   onDrain: Exchange['onDrain'];
   readonly #stream: ServerHttp2Stream;
-  /** The head waits for a moment, because gRPC wants a status that comes without a body to end the stream. */
+  /** The response's unsent headers. Headers with `grpc-status` are held until `end`, because gRPC expects their frame to end the stream. */
   #head: Record<string, unknown> | undefined;
   #trailers: readonly string[] = [];
 
@@ -44,11 +44,13 @@ class Http2Exchange implements Exchange {
     this.#stream = stream;
     this.method = pseudo[':method'] as string;
     this.target = pseudo[':path'] ?? '';
-    // HTTP/1.1 has all cookies in one header, as Node has joined them.
+    // HTTP/2 may split the cookies over several headers, but HTTP/1.1 allows only one. Node has joined them in `pseudo.cookie`.
     const fields = raw.filter((_, i) => !/^(?::|cookie$)/.test(raw[i - (i % 2)] as string));
-    const { headers, known } = splitHeaders(pseudo.cookie ? [...fields, 'cookie', pseudo.cookie] : fields);
+    const { headers, parsedHeaders } = splitHeaders(
+      pseudo.cookie ? [...fields, 'cookie', pseudo.cookie] : fields,
+    );
     this.headers = headers;
-    this.known = { ...known, host: pseudo[':authority'] ?? known.host ?? '' };
+    this.parsedHeaders = { ...parsedHeaders, host: pseudo[':authority'] ?? parsedHeaders.host ?? '' };
     this.body = stream.endAfterHeaders ? null : countChunks(stream.iterator({ destroyOnReturn: false }));
     const cancel = () => {
       if (this.isOver) return;
@@ -56,9 +58,9 @@ class Http2Exchange implements Exchange {
       this.onCancel?.();
     };
     stream.on('error', cancel).on('aborted', cancel).on('close', cancel);
-    // The reset of another stream can emit this inside undici's parser, which must not be entered again.
+    // The reset of another stream can emit `drain` inside undici's parser, which must not be entered again.
     stream.on('drain', () => process.nextTick(() => this.onDrain?.()));
-    if (known.expect && this.body) this.respond(100, splitHeaders([]));
+    if (parsedHeaders.expect && this.body) this.respond(100, splitHeaders([]));
   }
 
   get #isGone(): boolean {
@@ -77,7 +79,7 @@ class Http2Exchange implements Exchange {
   write(chunk: Buffer): boolean {
     if (this.#isGone) return true;
     this.#sendHead(false);
-    // Node has ended the response to a HEAD.
+    // Node ends the response to a HEAD with its headers, so a body is dropped.
     return this.#stream.writableEnded || this.#stream.write(chunk);
   }
 

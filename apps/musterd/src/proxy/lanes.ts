@@ -1,20 +1,22 @@
-/** How a request enters a lane at the proxy, and how it is kept from doing so. */
+/** Finds the lane that a host name asks for, and sets or removes the lane in a request's `baggage` header. */
 import { unescape as decode } from 'node:querystring';
 import { replaceLane } from '@muster/calls';
 import { isLaneName, isServiceName } from '@muster/contract';
 import type { Client, ServiceView } from '@muster/sdk';
 import type { Head } from './exchange.ts';
 
-/** At most this many names are followed to see whether they become services. */
+/** The proxy watches at most this many dotted names to see whether a service registers under them. */
 const VIEWS_MAX = 64;
 const FIRST_VIEW_MS = 10_000;
 
 /** Puts a request in a lane, or in none. The other members of its `baggage` stay. */
-export function setLane({ headers, known }: Head, lane: string | undefined): void {
+export function setLane({ headers, parsedHeaders }: Head, lane: string | undefined): void {
   for (let i = headers.length - 2; i >= 0; i -= 2)
     if (headers[i]?.toLowerCase() === 'baggage') headers.splice(i, 2);
   // OpenTelemetry would decode `muster%2Dlane`, and pass it on as a lane.
-  const others = known.baggage?.split(',').filter((member) => !decode(member).includes('muster-lane'));
+  const others = parsedHeaders.baggage
+    ?.split(',')
+    .filter((member) => !decode(member).includes('muster-lane'));
   const baggage = replaceLane(others?.join(), lane);
   if (baggage !== '') headers.push('baggage', baggage);
 }
@@ -22,7 +24,7 @@ export function setLane({ headers, known }: Head, lane: string | undefined): voi
 /** Tells `shop.alice.localhost`, which names a lane, from `orders.v1.localhost`, which names a service with a dot. */
 export class DottedNames {
   readonly #muster: Client;
-  /** A name stays here when its instances are gone, so that its requests never go to another service. */
+  /** The dotted names that have had an instance. A name is never removed, so that its requests never go to another service. */
   readonly #services = new Set<string>();
   readonly #views = new Map<string, Promise<ServiceView>>();
 
@@ -30,7 +32,7 @@ export class DottedNames {
     this.#muster = muster;
   }
 
-  /** The last label is a lane, unless the whole name is a service. */
+  /** Splits a dotted name into a service and a lane. The last label is the lane, unless the whole name is a service. */
   async split(name: string): Promise<{ readonly service: string; readonly lane?: string }> {
     const at = name.lastIndexOf('.');
     const [service, lane] = [name.slice(0, at), name.slice(at + 1)];
@@ -55,7 +57,7 @@ export class DottedNames {
   #follow(name: string): Promise<ServiceView> {
     const [oldest = ''] = this.#views.keys();
     if (this.#views.size >= VIEWS_MAX) this.#forget(oldest);
-    // With `calls`, the map of services would show the name.
+    // Without `calls: false`, the proxy would count as a caller of this name, and the console's map of services would show it.
     const view = this.#muster.services.discover(name, {
       calls: false,
       signal: AbortSignal.timeout(FIRST_VIEW_MS),

@@ -1,23 +1,26 @@
-/** Tells from a connection's first bytes what it speaks. */
+/** Detects a connection's protocol from its first bytes. */
 import type { Socket } from 'node:net';
 
 export type Protocol = 'http1' | 'http2' | 'tcp';
 
 const PREFACE = 'PRI * HTTP/2.0';
-/** This covers all that a browser can send, which must not get past the checks as plain bytes. */
+/** The start of a request line. It must match a browser's requests, because plain TCP is passed on without the checks of `access.ts`. */
 const HTTP1 = /^(?:\r\n)*(?:CONNECT |[!#$%&'*+.^`|~\w-]+ (?:[/*]|https?:\/\/))/i;
 const MAY_BECOME_HTTP1 = /^(?:\r\n)*[A-Z][\w-]*(?: (?:h(?:t(?:t(?:ps?(?::\/?)?)?)?)?)?)?$/;
-const LOOKED_AT = 64;
+const DETECTION_BYTES_MAX = 64;
 
 function detectProtocol(bytes: Buffer): Protocol | undefined {
-  const text = bytes.toString('latin1', 0, LOOKED_AT);
+  const text = bytes.toString('latin1', 0, DETECTION_BYTES_MAX);
   if (text.startsWith(PREFACE)) return 'http2';
   if (PREFACE.startsWith(text)) return undefined;
   if (HTTP1.test(text)) return 'http1';
-  return text.length < LOOKED_AT && MAY_BECOME_HTTP1.test(text) ? undefined : 'tcp';
+  return text.length < DETECTION_BYTES_MAX && MAY_BECOME_HTTP1.test(text) ? undefined : 'tcp';
 }
 
-/** Calls `done` with the socket paused and all its bytes unread, unless it ends first. The result stops the wait. */
+/**
+ * Calls `done` once the protocol is clear, with the socket paused and its bytes put back. A socket that ends earlier is destroyed.
+ * Returns a function that stops the wait.
+ */
 export function awaitProtocol(socket: Socket, done: (protocol: Protocol) => void): () => void {
   let seen: Buffer = Buffer.alloc(0);
   const stop = () => {

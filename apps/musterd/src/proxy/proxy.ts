@@ -23,25 +23,30 @@ import { awaitProtocol } from './protocol-detection.ts';
 import { Relay } from './relay.ts';
 import { explainFailure, Forwarder, isGrpc, join, sendRefusal, sendText } from './responses.ts';
 
-/** A client that is silent for this long may await a greeting, as with MySQL. It depends on who spoke first last time. */
+/**
+ * A client that is silent for this long may be waiting for the server's greeting, as MySQL's clients do. The time depends on
+ * which side spoke first on the listener's previous connection.
+ */
 const SILENCE_MS = { unknown: 100, server: 0, client: 1_000 } as const;
 const FOLLOW_AGAIN_MS = 5_000;
 const WARN_EVERY_MS = 10_000;
 const SERVICE_HOST = /^(.+)\.(muster|localhost)\.?$/;
 const WHOLE_URL = /^(https?):\/\/([^/?#]*)(.*)$/i;
-/** Some clients offer these with ordinary requests, and go on without them. */
+/** Some clients offer these upgrades with ordinary requests, and go on without them. */
 const OPTIONAL_UPGRADE = /^(?:h2c|TLS\/)/i;
 
-/** A port of the proxy, or a tunnel through one. With a `service`, all that arrives is for it. */
-type Entrance = {
+/** The settings of a port of the proxy, or of a CONNECT tunnel through such a port. */
+type Listener = {
+  /** The service that gets all of the listener's traffic. Without it, each request names its service. */
   readonly service: string | undefined;
   readonly port: number;
+  /** Whether requests for hosts that are not services are relayed. */
   readonly relays: boolean;
   /** Whether a request may choose its lane. */
   readonly allowsLanes: boolean;
   /** The lane that the host of a tunnel names. */
   readonly lane?: string | undefined;
-  /** The side that has been seen to speak first. */
+  /** The side that spoke first on the latest connection. */
   first?: 'client' | 'server';
 };
 
@@ -60,15 +65,16 @@ export class ServiceProxy {
     process.env,
     (url) => isLoopback(url.origin) && this.#ports.has(Number(url.port)),
   );
-  /** Names this proxy in `Via`. */
+  /** The name of this proxy in the `Via` header, by which it recognises a request that has come back. */
   readonly #pseudonym = `muster-${randomBytes(4).toString('hex')}`;
   readonly #ports = new Map<number, Server>();
   readonly #sockets = new Set<Socket>();
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * `warn` hears what no response can say. With `allowsLanes`, requests may choose their lane also beyond loopback. The proxy
-   * variables of the environment are read now. `hosts` are the DNS names by which it may be called.
+   * `warn` receives the failures that no response can report, such as a TCP connection without an instance. With `allowsLanes`,
+   * requests may choose their lane also on ports beyond loopback. `hosts` are the DNS names by which the proxy may be called.
+   * The proxy variables of the environment are read now.
    */
   constructor(
     muster: Client,
@@ -89,7 +95,7 @@ export class ServiceProxy {
   }
 
   /**
-   * Opens a port for one `service`, or else for all by their names. Resolves with its number, which is a free one for 0.
+   * Opens a port for one `service`, or else for all services by their names. Resolves with the port's number. Port 0 takes a free port.
    * Rejects with an error for the user.
    */
   async listen(host: string, port: number, service?: string): Promise<number> {
@@ -100,7 +106,7 @@ export class ServiceProxy {
   serve(server: Server, service?: string): number {
     const bound = server.address() as AddressInfo;
     const relays = isLoopback(bound.address);
-    const entrance: Entrance = {
+    const listener: Listener = {
       service,
       port: bound.port,
       relays,
@@ -113,7 +119,7 @@ export class ServiceProxy {
     );
     server.on('connection', (socket) => {
       this.#sockets.add(socket.on('error', () => {}).on('close', () => this.#sockets.delete(socket)));
-      this.#accept(socket, entrance);
+      this.#accept(socket, listener);
     });
     if (service) this.#follow(service);
     return bound.port;
@@ -126,7 +132,7 @@ export class ServiceProxy {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** A service that is known before its first call can be called although the registry is down by then. */
+  /** Watches a service's instances before its first call, so that the call succeeds even if the registry is down by then. */
   #follow(service: string): void {
     this.#calls.follow(service).catch(({ code, message }) => {
       if (code === 'CLOSED' || this.#ports.size === 0) return;
@@ -141,14 +147,14 @@ export class ServiceProxy {
     this.#warn(text);
   }
 
-  #accept(socket: Socket, entrance: Entrance): void {
-    const { service, lane, first } = entrance;
+  #accept(socket: Socket, listener: Listener): void {
+    const { service, lane, first } = listener;
     this.usedAtMs = performance.now();
     let hangUp = () => {};
     const stop = awaitProtocol(socket, (protocol) => {
       hangUp();
-      entrance.first = 'client';
-      const handle = (exchange: Exchange) => this.#handle(exchange, entrance);
+      listener.first = 'client';
+      const handle = (exchange: Exchange) => this.#handle(exchange, listener);
       if (protocol === 'http2') serveHttp2(socket, handle);
       else if (protocol === 'http1' || !service) new Http1Connection(socket, handle);
       else this.#connect({ service, lane }, socket, (instance) => join(socket, instance));
@@ -156,12 +162,12 @@ export class ServiceProxy {
     if (!service) return;
     hangUp = this.#awaitGreeting({ service, lane }, socket, SILENCE_MS[first ?? 'unknown'], (instance) => {
       stop();
-      entrance.first = 'server';
+      listener.first = 'server';
       join(socket, instance);
     });
   }
 
-  /** Connects to an instance after `delayMs`, and calls `done` if that speaks first. The result gives up. */
+  /** Connects to an instance after `delayMs`, and calls `done` if the instance speaks first. Returns a function that cancels the wait. */
   #awaitGreeting(
     destination: Destination,
     client: Socket,
@@ -176,7 +182,7 @@ export class ServiceProxy {
         .once('end', () => client.destroy())
         .once('data', (greeting) => {
           wanted.signal.removeEventListener('abort', hangUp);
-          // A server of HTTP/2 greets too, but its calls are balanced one by one.
+          // An HTTP/2 server also speaks first. Its connection is not joined to the client's, because each request is balanced separately.
           if (startsWithSettings(greeting.toString('latin1'))) return hangUp();
           instance.pause().removeAllListeners('end').unshift(greeting);
           done(instance);
@@ -191,7 +197,7 @@ export class ServiceProxy {
     return giveUp;
   }
 
-  /** Connects to an instance for `client`, which is closed if there is none. */
+  /** Connects to an instance for `client`. If no instance can be reached, the client's socket is closed. */
   #connect(
     { service, lane }: Destination,
     client: Socket,
@@ -219,33 +225,34 @@ export class ServiceProxy {
     this.#calls.start(service, call);
   }
 
-  #handle(exchange: Exchange, entrance: Entrance): void {
+  #handle(exchange: Exchange, listener: Listener): void {
     this.usedAtMs = performance.now();
     try {
-      this.#route(exchange, entrance);
+      this.#route(exchange, listener);
     } catch (error) {
       sendRefusal(exchange, explainFailure(error as Error, 'the destination', false));
     }
   }
 
-  #route(exchange: Exchange, entrance: Entrance): void {
-    const { method, target, known } = exchange;
+  #route(exchange: Exchange, listener: Listener): void {
+    const { method, target, parsedHeaders } = exchange;
     const isTunnel = method === 'CONNECT';
     const [, scheme, named, rest = target] = (target[0] !== '/' && WHOLE_URL.exec(target)) || [];
-    const authority = isTunnel ? target : (named ?? known.host ?? '');
+    const authority = isTunnel ? target : (named ?? parsedHeaders.host ?? '');
     const path = rest[0] === '/' || rest === '*' ? rest : `/${rest}`;
     const { name, port } = splitAuthority(authority) ?? {};
     if (name === undefined) throw new Refusal(400, 'BAD_REQUEST', `expected a host, got ${authority}`);
-    checkPage(known);
+    checkPage(parsedHeaders);
     const [, label, zone] = SERVICE_HOST.exec(name) ?? [];
     const isProxied = isTunnel || named !== undefined;
-    const isByName = zone === 'muster' || (zone && (!isProxied || port === entrance.port));
-    const imported = isProxied || entrance.service ? undefined : this.#readImported(exchange, label, zone);
-    const service = entrance.service ?? imported ?? (isByName ? label : undefined);
-    if (isTunnel && (entrance.service || !exchange.hijack))
+    const isByName = zone === 'muster' || (zone && (!isProxied || port === listener.port));
+    const imported = isProxied || listener.service ? undefined : this.#readImported(exchange, label, zone);
+    const service = listener.service ?? imported ?? (isByName ? label : undefined);
+    if (isTunnel && (listener.service || !exchange.hijack))
       throw new Refusal(405, 'METHOD_NOT_ALLOWED', 'CONNECT needs HTTP/1.1, and the port for all services');
-    // A server that passes on a request keeps its own `Host`, which has another port. No page speaks HTTP/2 without TLS.
-    const isFromServer = imported ? isGrpc(exchange) : service && (port ?? 80) !== entrance.port;
+    // The check against DNS rebinding is skipped for requests that cannot come from a web page. A reverse proxy keeps its own `Host`,
+    // whose port differs from the listener's, and browsers do not speak gRPC over HTTP/2 without TLS.
+    const isFromServer = imported ? isGrpc(exchange) : service && (port ?? 80) !== listener.port;
     if (!isProxied && !isPrivateName(name) && !zone && !isFromServer && !this.#hosts.has(name))
       throw new Refusal(
         403,
@@ -254,40 +261,42 @@ export class ServiceProxy {
       );
     if (service === undefined)
       return isProxied
-        ? this.#relayTo(`${scheme ?? 'http'}://${authority}`, path, exchange, entrance)
+        ? this.#relayTo(`${scheme ?? 'http'}://${authority}`, path, exchange, listener)
         : this.#serveRoot(exchange, port);
-    // A page's server compares `Origin` with `Host`, and builds its redirects from it.
+    // A `.localhost` host reaches the instance unchanged, because web applications compare `Origin` with `Host` and build redirects from `Host`.
     const how = {
       path,
       isSecure: scheme?.length === 5,
       virtualHost: zone === 'localhost' ? authority : undefined,
     };
     if (
-      entrance.service ||
+      listener.service ||
       zone !== 'localhost' ||
       !service.includes('.') ||
       splitClusterName(service).cluster
     )
-      return this.#forward(exchange, entrance, { service, lane: entrance.lane }, how);
+      return this.#forward(exchange, listener, { service, lane: listener.lane }, how);
     this.#dottedNames
       .split(service)
-      .then((destination) => exchange.isOver || this.#forward(exchange, entrance, destination, how))
+      .then((destination) => exchange.isOver || this.#forward(exchange, listener, destination, how))
       .catch((error) => sendRefusal(exchange, explainFailure(error, 'the registry', false)));
   }
 
   /**
    * A caller in another cluster has this proxy's URL for an instance, and names the service in a header. Returns the name of that
-   * service's local instances, so that no request bounces between clusters. `label` and `zone` are what the host says.
+   * service's local instances, so that no request bounces between clusters. For the host `orders.muster`, `label` is `orders`
+   * and `zone` is `muster`.
    */
   #readImported(exchange: Exchange, label: string | undefined, zone: string | undefined): string | undefined {
-    const { [SERVICE_HEADER]: header, host = '' } = exchange.known;
+    const { [SERVICE_HEADER]: header, host = '' } = exchange.parsedHeaders;
     // A client that has dialed `xds:///orders` sends no such header, but has that name as its authority.
     const named = header
       ? parseServiceHeader(header)
       : !zone && isGrpc(exchange) && isServiceName(host) && { namespace: DEFAULT_NAMESPACE, service: host };
     if (!named) return undefined;
     const { namespace, service } = named;
-    // The other cluster's proxy keeps a host under `.localhost`. With any other name, a service has passed on its own header.
+    // A host that names a service wins over the header, which a service may have copied from its own request. The exception is a
+    // `.localhost` host of the header's service, because the other cluster's proxy passes such a host on unchanged.
     if (zone && !(zone === 'localhost' && `${label}.`.startsWith(`${service}.`))) return undefined;
     if (namespace === this.#calls.namespace) return `${service}.${LOCAL_CLUSTER}.cluster`;
     throw new Refusal(
@@ -299,31 +308,37 @@ export class ServiceProxy {
 
   #forward(
     exchange: Exchange,
-    entrance: Entrance,
+    listener: Listener,
     { service, lane: named }: Destination,
     { path, isSecure, virtualHost }: { path: string; isSecure: boolean; virtualHost: string | undefined },
   ): void {
     if (!isServiceName(splitClusterName(service).service))
       throw new Refusal(400, 'BAD_REQUEST', `${service} is not the name of a service`);
-    const lane = entrance.allowsLanes ? named : undefined;
+    const lane = listener.allowsLanes ? named : undefined;
     if (exchange.method === 'CONNECT')
-      return this.#accept(exchange.hijack?.(200, []) as Socket, { ...entrance, service, lane });
-    if (lane || (!entrance.allowsLanes && exchange.known.baggage)) setLane(exchange, lane);
+      return this.#accept(exchange.hijack?.(200, []) as Socket, { ...listener, service, lane });
+    if (lane || (!listener.allowsLanes && exchange.parsedHeaders.baggage)) setLane(exchange, lane);
     const options = this.#toOptions(exchange, service, path);
     options.origin = isSecure ? 'https://service' : 'http://service';
     options.virtualHost = virtualHost;
     this.#calls.start(service, new DispatcherCall(options, new Forwarder(exchange, service) as never));
   }
 
-  /** A service may pass a request's headers on to another through the same proxy, so only the same destination makes a loop. */
+  /**
+   * Returns undici's options for a request, and throws a `Refusal` for a loop. A service may pass a request's headers on to another
+   * service through the same proxy, so `Via` shows a loop only if it names both this proxy and the same destination.
+   */
   #toOptions(exchange: Exchange, destination: string, path: string) {
-    const { method, headers, known, body } = exchange;
+    const { method, headers, parsedHeaders, body } = exchange;
     const via = `${this.#pseudonym} (${destination})`;
-    if (known.via?.includes(via)) throw describeLoop(destination);
+    if (parsedHeaders.via?.includes(via)) throw describeLoop(destination);
     headers.push('via', `${exchange.isHttp2 ? 2 : 1.1} ${via}`);
-    const upgrade = known.upgrade && !body && !OPTIONAL_UPGRADE.test(known.upgrade) ? known.upgrade : null;
+    const upgrade =
+      parsedHeaders.upgrade && !body && !OPTIONAL_UPGRADE.test(parsedHeaders.upgrade)
+        ? parsedHeaders.upgrade
+        : null;
     const scheme = isGrpc(exchange) ? ('grpc' as const) : undefined;
-    // The client decides how long it waits.
+    // The proxy sets no time limits, because the client decides how long it waits.
     const times = { headersTimeout: 0, bodyTimeout: 0 };
     const options = {
       origin: '',
@@ -339,7 +354,7 @@ export class ServiceProxy {
     return options satisfies CallOptions;
   }
 
-  #relayTo(origin: string, path: string, exchange: Exchange, { relays }: Entrance): void {
+  #relayTo(origin: string, path: string, exchange: Exchange, { relays }: Listener): void {
     const url = parseUrl(origin);
     if (!url) throw new Refusal(400, 'BAD_REQUEST', `expected a host, got ${origin}`);
     if (!relays)
@@ -355,7 +370,8 @@ export class ServiceProxy {
   }
 
   #serveRoot(exchange: Exchange, port: number | undefined): void {
-    if (exchange.known.via?.includes(this.#pseudonym)) throw describeLoop(exchange.known.host ?? '');
+    if (exchange.parsedHeaders.via?.includes(this.#pseudonym))
+      throw describeLoop(exchange.parsedHeaders.host ?? '');
     const toUrl = (name: string) => `http://${name}.localhost${port ? `:${port}` : ''}/`;
     if (exchange.target !== '/' || !/^(?:GET|HEAD)$/.test(exchange.method))
       throw new Refusal(404, 'NOT_FOUND', `this is a proxy: name a service, as in ${toUrl('orders')}`);

@@ -1,4 +1,4 @@
-/** Passes on what is not for a service, because no proxy variable can select only `*.muster`. */
+/** Relays requests for hosts that are not services. Clients send them here because no proxy variable can select only `*.muster`. */
 import { BlockList, isIP } from 'node:net';
 import { orElse } from '@muster/base';
 import { dispatchOverTcp, INSTANCE_IDLE_MS, type LegacyHandler } from '@muster/calls';
@@ -8,11 +8,11 @@ import { splitAuthority } from './access.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** Returns a proxy variable in either case. */
+/** Returns the value of a proxy variable, whose name may be in lowercase or in uppercase. */
 export const readVariable = (env: Env, name: string): string | undefined =>
   env[name] || env[name.toUpperCase()] || undefined;
 
-/** Whether an entry of `no_proxy` covers a host. It may be a domain, an address or a network, with a port. */
+/** Whether an entry of `no_proxy` covers a host. The entry may be a domain, an address or a network, with a port. */
 export function isExempt(entry: string, name: string, port: number): boolean {
   const [network = '', bits] = entry.split('/');
   if (entry === '*' || entry === name) return true;
@@ -32,7 +32,10 @@ export class Relay {
   readonly #env: Env;
   readonly #isOwn: (url: URL) => boolean;
 
-  /** `env` has the variables of an earlier proxy, if there was one. They are ignored if they name this one. */
+  /**
+   * `env` may name an earlier proxy, such as a company's, in `http_proxy` and its relatives. Requests are then relayed through that
+   * proxy, unless `isOwn` says that its URL leads back to this process.
+   */
   constructor(env: Env, isOwn: (url: URL) => boolean) {
     this.#env = { ...env };
     this.#isOwn = isOwn;
@@ -56,7 +59,7 @@ export class Relay {
       headers.push('proxy-authorization', `Basic ${Buffer.from(login).toString('base64')}`);
     }
     const path = isTunnel ? authority : earlier ? origin.origin + options.path : options.path;
-    // undici would take the name for TLS from `Host`.
+    // Without `servername`, undici would expect the name from `Host` in the earlier proxy's certificate.
     const to = {
       origin: (earlier ?? origin).origin,
       ...(earlier && !isIP(earlier.hostname) && { servername: earlier.hostname }),

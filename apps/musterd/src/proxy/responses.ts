@@ -1,4 +1,4 @@
-/** What the proxy sends back: the response of an instance, or one of its own. */
+/** Sends responses to the proxy's clients: an instance's response, or an error of the proxy itself. */
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -7,8 +7,8 @@ import { GrpcCode } from '@muster/contract';
 import { type Exchange, Refusal, splitHeaders } from './exchange.ts';
 import { countChunk } from './garbage.ts';
 
-export const isGrpc = ({ isHttp2, known }: Exchange): boolean =>
-  isHttp2 && /^application\/grpc($|[+;])/.test(known['content-type'] ?? '');
+export const isGrpc = ({ isHttp2, parsedHeaders }: Exchange): boolean =>
+  isHttp2 && /^application\/grpc($|[+;])/.test(parsedHeaders['content-type'] ?? '');
 
 export function sendText(exchange: Exchange, status: number, type: string, text: string): void {
   const body = Buffer.from(text);
@@ -37,7 +37,7 @@ export function sendRefusal(exchange: Exchange, { status, code, message }: Refus
 
 const BAD_REQUESTS = /^(?:BAD_REQUEST|UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH))$/;
 
-/** The status is 503 if the request has reached nobody, and 502 if it may have had an effect. */
+/** Turns a failed call into a response. The status is 503 if the request has reached nobody, and 502 if it may have had an effect. */
 export function explainFailure(error: Error, destination: string, wasSent: boolean): Refusal {
   const code = String(getErrorCode(error));
   const reason = error.message || code;
@@ -48,11 +48,11 @@ export function explainFailure(error: Error, destination: string, wasSent: boole
   return new Refusal(503, 'CONNECT_FAILED', `${destination} cannot be reached: ${reason}`);
 }
 
-/** Copies bytes both ways. Each direction may end by itself. */
-export function join(one: Socket, other: Socket): void {
+/** Copies bytes between two sockets, both ways. Either direction may end while the other direction goes on. */
+export function join(client: Socket, server: Socket): void {
   for (const [from, to] of [
-    [one, other],
-    [other, one],
+    [client, server],
+    [server, client],
   ] as const) {
     const close = () => (from.readableEnded ? to.destroySoon() : to.destroy());
     if (from.destroyed) close();
@@ -67,7 +67,7 @@ export function join(one: Socket, other: Socket): void {
 const toTexts = (list: readonly unknown[] | null): string[] =>
   list?.map((item) => (item as Buffer).toString('latin1')) ?? [];
 
-/** Passes the response of an instance or another host on to the client, and the client's cancellation back. */
+/** Passes the response of an instance or of another host on to the client. If the client leaves, the request is aborted. */
 export class Forwarder implements LegacyHandler {
   readonly waitsForBody = true;
   readonly #exchange: Exchange;
@@ -94,7 +94,7 @@ export class Forwarder implements LegacyHandler {
   onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void {
     const exchange = this.#exchange;
     if (exchange.isOver || !exchange.hijack) return void socket.on('error', () => {}).destroy();
-    // A connection of the proxy's own has no head, and an earlier proxy may have refused.
+    // An open tunnel is confirmed with a bare 200. A 101, or an earlier proxy's refusal of the tunnel, keeps its status and headers.
     const head = exchange.method === 'CONNECT' && status < 300 ? undefined : toTexts(headers);
     join(exchange.hijack(head ? status : 200, head ?? []), socket as Socket);
   }
@@ -114,7 +114,7 @@ export class Forwarder implements LegacyHandler {
     exchange.onCancel = undefined;
     if (exchange.isOver) return;
     if (!exchange.hasResponded) sendRefusal(exchange, refusal);
-    // A reset would reach a client of gRPC as INTERNAL, which it does not retry.
+    // A gRPC client would report a reset of the stream as INTERNAL, and would not retry the call.
     else if (isGrpc(exchange))
       exchange.end(['grpc-status', String(GrpcCode.UNAVAILABLE), 'grpc-message', 'the instance broke off']);
     else exchange.destroy();
