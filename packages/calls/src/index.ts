@@ -8,6 +8,7 @@ export {
   copyHeaders,
   groupHeaders,
   MISDIRECTED,
+  pairHeaders,
   parseServiceHeader,
   qualifyName,
   readHeader,
@@ -18,6 +19,7 @@ export { rewriteLocation } from './attempt/redirects.ts';
 export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
 export { dispatchOverTcp } from './attempt/tcp-pool.ts';
 export { TrafficMeter } from './attempt/traffic-meter.ts';
+export { dispatchWithTrailers } from './attempt/trailers.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';

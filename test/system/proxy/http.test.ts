@@ -12,6 +12,7 @@ import {
 import { connect, createServer as createTcpServer } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { finished } from 'node:stream/promises';
 import { describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -23,6 +24,15 @@ import { createInstance, curl, echo, openSocket, setUpStage, VERSIONS, type Vers
 const stage = setUpStage();
 /** The kernel's buffers on the way hold less than this. */
 const BUFFERED_BYTES_MAX = 128 * 2 ** 20;
+const SWITCHING = 'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n';
+const WITH_TRAILERS = {
+  method: 'POST',
+  headers: { trailer: 'checksum' },
+  trailers: { checksum: '7', baggage: 'muster-lane=alice' },
+};
+
+const reportTrailers = async (request: IncomingMessage, response: ServerResponse) =>
+  response.end(`${await text(request)} ${request.rawTrailers}`);
 
 /** Registers an instance, and returns its host name and the first request that it gets. */
 async function serveOne(version: Version) {
@@ -81,6 +91,13 @@ for (const client of VERSIONS) {
           headers: { cookie: 'c=3; d=4' },
         });
         assert.doesNotMatch(body, /secret/);
+      });
+
+      test('the announced trailers of a request pass, except fields that the proxy acts on', async () => {
+        const host = await stage.serve(createInstance(instance, reportTrailers));
+        const { upload, response } = stage.open(client, host, WITH_TRAILERS);
+        upload.end('order');
+        assert.equal(await text((await response).body), 'order checksum,7');
       });
 
       test('a client that does not read holds back the instance', async () => {
@@ -252,6 +269,13 @@ test('a slow client gets all of a response that ends with its connection', async
   assert.equal((await text((await response).body)).length, 150_000);
 });
 
+test('the trailers of a request also reach a host that is no service', async () => {
+  const host = `127.0.0.1:${(await listen(createServer(reportTrailers))).port}`;
+  const { upload, response } = stage.open('HTTP/1.1', host, { ...WITH_TRAILERS, path: `http://${host}/` });
+  upload.end('order');
+  assert.equal(await text((await response).body), 'order checksum,7');
+});
+
 test('a tunnel holds back the side that writes, in each direction', async () => {
   const server = createTcpServer({ allowHalfOpen: true });
   const accepted = once(server, 'connection');
@@ -275,6 +299,60 @@ test('pipelined requests are answered in order, also after an upload whose rest 
   assert.deepEqual((await ended).match(/<.*?>/g), ['</1>', '</2>', '</3>', '</4>']);
 });
 
+test('pipelined requests reach the instance one at a time, also around upgrades and before a malformed request', async () => {
+  let [running, runningMax] = [0, 0];
+  const server = createServer(async (request, response) => {
+    runningMax = Math.max(runningMax, ++running);
+    const body = await text(request);
+    running--;
+    response.end(`<${request.url}${body}>`);
+  });
+  const host = await stage.serve(server.on('upgrade', (_, peer) => peer.pipe(peer).write(SWITCHING)));
+  const format = (path: string, rest = '\r\n') => `PUT ${path} HTTP/1.1\r\nhost: ${host}\r\n${rest}`;
+  const paths = Array.from({ length: 100 }, (_, i) => `/${i}`);
+  const offer = format('/offer', 'connection: upgrade\r\nupgrade: h2c\r\ncontent-length: 1\r\n\r\n!');
+  const requests = paths.map((path) => format(path)).join('') + offer + format('/next');
+  const expected = [...paths, '/offer!', '/next'].map((path) => `<${path}>`);
+  const upgraded = openSocket(stage.proxy.port);
+  upgraded.socket.write(`${requests}${format('/', 'connection: upgrade\r\nupgrade: echo\r\n\r\n')}<early>`);
+  await upgraded.receive(/<early>/);
+  upgraded.socket.end('<late>');
+  assert.deepEqual((await upgraded.ended).match(/<.*?>/g), [...expected, '<early>', '<late>']);
+  const refused = openSocket(stage.proxy.port);
+  refused.socket.write(requests + format('/', 'no colon\r\n\r\n'));
+  assert.deepEqual((await refused.ended).match(/<.*?>|BAD_REQUEST/g), [...expected, 'BAD_REQUEST']);
+  assert.equal(runningMax, 1);
+});
+
+test('a client that asks for the end of the connection may finish its upload after an early response', async () => {
+  const host = await stage.serve(createServer());
+  const { socket, ended } = openSocket(stage.proxy.port);
+  const body = Buffer.alloc(2 ** 24);
+  socket.write(
+    `PUT / HTTP/1.1\r\nhost: no-${host}\r\nconnection: close\r\ncontent-length: ${body.length}\r\n\r\n`,
+  );
+  assert.match(await ended, /^HTTP\/1.1 503 /);
+  await finished(socket.end(body));
+});
+
+test('headers keep their case, order and bytes, up to 64 KiB and in any number', async () => {
+  const fields = Array.from({ length: 2500 }, (_, i) => [i % 2 ? 'X-Odd' : 'x-EVEN', `${i}\xe9`]);
+  const name = Buffer.from('attachment; filename="résumé €"').toString('latin1');
+  const server = createServer({ maxHeaderSize: 2 ** 17 }, ({ rawHeaders, socket }) => {
+    const isSame = rawHeaders.join().includes(fields.join());
+    const head = `Content-Length: 1\r\nContent-Disposition: ${name}\r\nTrailer: a\r\nX-b: 1\r\nx-B: 2`;
+    socket.end(`HTTP/1.1 200 Fine\r\n${head}\r\n\r\n${Number(isSame)}`, 'latin1');
+  });
+  server.maxHeadersCount = 0;
+  const start = `GET / HTTP/1.0\r\nconnection: keep-alive\r\nhost: ${await stage.serve(server)}\r\n`;
+  const { socket, receive } = openSocket(stage.proxy.port);
+  socket.write(`${start}${fields.map((field) => `${field.join(': ')}\r\n`).join('')}\r\n`, 'latin1');
+  const received = await receive(/^HTTP\/1.1 200 Fine\r\n.*X-b: 1\r\nx-B: 2\r\n.*\r\n\r\n1$/s);
+  assert.ok(received.includes(`Content-Disposition: ${name}\r\n`), received);
+  socket.write(`${start}large: ${'x'.repeat(2 ** 16)}\r\n\r\n`);
+  await receive(/HTTP\/1.1 431 .*at most 65536 bytes/s);
+});
+
 test('a request whose framing is ambiguous is refused, and ends its connection', async () => {
   const host = await stage.serve(createServer(echo));
   for (const fields of [
@@ -282,6 +360,7 @@ test('a request whose framing is ambiguous is refused, and ends its connection',
     'content-length: 5\r\ntransfer-encoding: chunked',
     'content-length: -1',
     'transfer-encoding: gzip',
+    'transfer-encoding: gzip, chunked',
     'no colon',
   ]) {
     const { socket, ended } = openSocket(stage.proxy.port);

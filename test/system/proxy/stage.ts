@@ -29,6 +29,7 @@ type Options = {
   readonly path?: string;
   readonly headers?: OutgoingHttpHeaders;
   readonly body?: string;
+  readonly trailers?: OutgoingHttpHeaders;
 };
 type Response = {
   status: number;
@@ -88,7 +89,7 @@ export function openRequest(
   version: Version,
   port: number,
   host: string,
-  { method = 'GET', path = '/', headers }: Options = {},
+  { method = 'GET', path = '/', headers, trailers: sentTrailers }: Options = {},
 ): { upload: Writable; response: Promise<Response>; cancel(): void } {
   if (version === 'HTTP/1.1') {
     const upload = requestHttp1({
@@ -103,6 +104,7 @@ export function openRequest(
       .on('error', () => {})
       .on('socket', (socket) => socket.unref())
       .flushHeaders();
+    upload.addTrailers(sentTrailers ?? {});
     const response = (once(upload, 'response') as Promise<[IncomingMessage]>).then(([body]) => {
       const trailers = {};
       body.on('error', () => {}).on('end', () => Object.assign(trailers, body.trailers));
@@ -114,10 +116,11 @@ export function openRequest(
   const session = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => {});
   const cancelled = new AbortController();
   const head = { ':authority': host, ':method': method, ':path': path, ...headers };
-  const stream = session.request(head, { signal: cancelled.signal });
+  const stream = session.request(head, { signal: cancelled.signal, waitForTrailers: Boolean(sentTrailers) });
   const trailers = {};
   stream
     .on('error', () => {})
+    .on('wantTrailers', () => stream.sendTrailers(sentTrailers ?? {}))
     .on('trailers', (fields) => Object.assign(trailers, fields))
     .on('close', () => session.close());
   const response = once(stream, 'response').then(([headers]) => ({

@@ -67,7 +67,7 @@ export const SERVICES = {
   http2: [...Object.keys(HTTP2_FAULTS), 'none', 'none', 'none', 'none', 'refused'],
 } as const;
 
-/** Reads a request's body, and reports the tokens of other connections in it. */
+/** Reads a request's body, and reports the tokens of other connections in the body or in its trailers. */
 function readBody(
   source: NodeJS.ReadableStream,
   token: string,
@@ -78,7 +78,7 @@ function readBody(
   source.setEncoding('latin1').on('data', (part) => (text += part));
   source.on('error', () => {});
   source.on('end', () => {
-    const [own, ...others] = `${token} ${text}`.match(TOKEN) ?? [];
+    const [own, ...others] = `${token} ${text} ${(source as IncomingMessage).rawTrailers}`.match(TOKEN) ?? [];
     const foreign = others.find((other) => other.slice(0, 9) !== own?.slice(0, 9));
     if (foreign) report(`the body of the request ${token} has ${foreign}`);
     done();

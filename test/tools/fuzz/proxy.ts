@@ -39,21 +39,27 @@ function createRequest(prng: Prng, token: string, services: readonly (keyof type
   return { token, service, fault, method, size, body, path: `/${token}/${fault}/${size}` };
 }
 
-function formatRequest(prng: Prng, { method, service, path, body }: Request, isLast: boolean): string {
+function formatRequest(prng: Prng, { method, service, path, body, token }: Request, isLast: boolean): string {
   const isChunked = method[0] === 'P' && prng.chance(0.4);
-  const upgrade = service === 'http2' ? 'h2c' : 'websocket';
+  const hasTrailers = isChunked && prng.chance(0.5);
+  // A WebSocket that an instance refuses ends its connection, so only the last request asks for one.
+  const upgrade = service === 'http2' || !isLast ? 'h2c' : 'websocket';
   const lines = [
     `${method} ${prng.chance(0.3) ? `http://${service}.muster` : ''}${path} HTTP/1.1`,
     `host: ${service}.muster`,
     isChunked ? 'transfer-encoding: chunked' : `content-length: ${body.length}`,
-    ...(prng.chance(0.1) ? [prng.pick(['expect: 100-continue', `upgrade: ${upgrade}`])] : []),
+    ...(prng.chance(0.1)
+      ? [prng.pick(['expect: 100-continue', `connection: upgrade\r\nupgrade: ${upgrade}`])]
+      : []),
+    ...(hasTrailers ? ['trailer: x-token'] : []),
     ...(isLast ? ['connection: close'] : []),
   ];
   const head = `${lines.join('\r\n')}\r\n\r\n`;
   if (!isChunked) return head + body;
   const at = prng.int(0, body.length + 1);
+  const trailers = hasTrailers ? `x-token: ${token}\r\n` : '';
   const chunks = [body.slice(0, at), body.slice(at)].filter(Boolean);
-  return `${head}${chunks.map((chunk) => `${chunk.length.toString(16)}\r\n${chunk}\r\n`).join('')}0\r\n\r\n`;
+  return `${head}${chunks.map((chunk) => `${chunk.length.toString(16)}\r\n${chunk}\r\n`).join('')}0\r\n${trailers}\r\n`;
 }
 
 function formatFrames({ method, service, path, body }: Request, index: number): Buffer {
@@ -112,7 +118,7 @@ function judge(request: Request, response: Response | undefined): string {
   const expected = hasBody ? fillBody(token, request.size) : '';
   if (!expected.startsWith(body)) throw fail(`got a foreign body, with ${[...new Set(body.match(TOKEN))]}`);
   if (isWhole && hasBody && (body !== expected || CUTTING_FAULTS.includes(request.fault)))
-    throw fail(`got ${body.length} bytes of a broken response as a whole one`);
+    throw fail(`got ${body.length} bytes of a broken response as a whole request`);
   return isWhole ? 'whole' : 'cut';
 }
 
@@ -142,10 +148,12 @@ async function converse(
 }
 
 async function runHttp1(prng: Prng, socket: Socket, requests: readonly Request[]): Promise<string[]> {
-  const bytes = requests.map((one, i) => formatRequest(prng, one, i === requests.length - 1)).join('');
+  const bytes = requests
+    .map((request, i) => formatRequest(prng, request, i === requests.length - 1))
+    .join('');
   const ending = prng.chance(0.25) ? 'abort' : 'close';
   const input = { text: await converse(prng, socket, Buffer.from(bytes), ending) };
-  const ends = requests.map((one) => judge(one, takeResponse(input, one.method)));
+  const ends = requests.map((request) => judge(request, takeResponse(input, request.method)));
   if (ends.at(-1) === 'whole' && input.text)
     throw new Violation(`surplus bytes: ${input.text.slice(0, 200)}`);
   const isSound = requests.every(({ service, fault }) => service === 'sound' && fault !== 'early');
@@ -157,17 +165,17 @@ async function runHttp1(prng: Prng, socket: Socket, requests: readonly Request[]
 /** Which requests the proxy has seen is unknown here, but the responses must be this connection's, and in order. */
 async function runMutated(prng: Prng, socket: Socket, requests: readonly Request[]): Promise<string[]> {
   const isHttp2 = prng.chance(0.3);
-  const parts = requests.map((one, i) => {
+  const parts = requests.map((request, i) => {
     const bytes = isHttp2
-      ? formatFrames(one, i)
-      : Buffer.from(formatRequest(prng, one, i === requests.length - 1));
+      ? formatFrames(request, i)
+      : Buffer.from(formatRequest(prng, request, i === requests.length - 1));
     return prng.chance(0.6) ? [bytes] : [mutateBytes(prng, bytes.subarray(0, 200)), bytes.subarray(200)];
   });
   const text = await converse(prng, socket, Buffer.concat(parts.flat()), 'silence');
   const own = requests.map(({ token }) => token);
   const foreign = text.match(TOKEN)?.find((token) => !own.includes(token));
   if (foreign) throw new Violation(`the connection of ${own[0]} got ${foreign}`);
-  const order = [...text.matchAll(/\nx-token: (.*)/g)].map(([, one]) => own.indexOf(one as string));
+  const order = [...text.matchAll(/\nx-token: (.*)/g)].map(([, token]) => own.indexOf(token as string));
   if (order.filter((at) => at >= 0).some((at, i, all) => at <= (all[i - 1] ?? -1)))
     throw new Violation(`the connection of ${own[0]} got its responses in the order ${order}`);
   if (isHttp2) return requests.map(() => 'mutated HTTP/2');
@@ -193,8 +201,8 @@ async function runStream(session: ClientHttp2Session, request: Request, abortMs?
 
 function runHttp2(prng: Prng, socket: Socket, requests: readonly Request[]): Promise<string[]> {
   const session = connectHttp2('http://proxy', { createConnection: () => socket }).on('error', () => {});
-  const streams = requests.map((one) =>
-    runStream(session, one, prng.chance(0.2) ? prng.int(0, 9) : undefined),
+  const streams = requests.map((request) =>
+    runStream(session, request, prng.chance(0.2) ? prng.int(0, 9) : undefined),
   );
   return Promise.all(streams).finally(() => session.destroy());
 }
@@ -233,7 +241,7 @@ export const openProxy: Open = async ({ clientUrl }) => {
       const ends = prng.pick([runHttp1, runHttp1, runMutated, runHttp2])(prng, socket, requests);
       for (const end of await answered(
         ends,
-        requests.map((one) => `${one.method} ${one.service}${one.path}`).join(),
+        requests.map((request) => `${request.method} ${request.service}${request.path}`).join(),
       ))
         tally.add(end);
       if (reports.length > 0) throw new Violation(reports.join());

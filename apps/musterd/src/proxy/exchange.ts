@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 /** The proxy reads these headers, and also passes them on. */
 const END_TO_END = [
   'baggage',
+  'content-disposition',
   'content-length',
   'content-type',
   'forwarded',
@@ -11,6 +12,7 @@ const END_TO_END = [
   'origin',
   'referer',
   'sec-fetch-site',
+  'trailer',
   'via',
   'x-forwarded-for',
   'x-forwarded-host',
@@ -68,12 +70,22 @@ export function splitHeaders(list: readonly string[]): Head {
   };
 }
 
+/** Returns a list of alternating names and values without the header `name`, which is given in lowercase. */
+export const removeHeader = (list: readonly string[], name: string): string[] =>
+  list.filter((_, i) => list[i - (i % 2)]?.toLowerCase() !== name);
+
+/** Returns a request's trailers without the fields that the proxy reads, which would otherwise get past its checks. */
+export const filterTrailers = (list: readonly string[]): string[] =>
+  list.filter((_, i) => !IS_PASSED_ON.has(list[i - (i % 2)]?.toLowerCase() ?? ''));
+
 export type Exchange = Head & {
   readonly method: string;
   /** A path, a whole URL, or the `host:port` of a CONNECT. */
   readonly target: string;
   /** A small body of known length is a `Buffer`, which a retry can send again. Any other body is streamed. */
   readonly body: Buffer | AsyncIterable<Buffer> | null;
+  /** The trailers of the request, as alternating names and values. They are there once a streamed body has ended. */
+  readonly trailers: readonly string[];
   readonly isHttp2: boolean;
   /** Whether the client has gone or the response has ended. From then on, the methods below send nothing. */
   readonly isOver: boolean;
@@ -89,8 +101,8 @@ export type Exchange = Head & {
   end(trailers: readonly string[]): void;
   /** Cuts a response short, so that the client cannot mistake it for a complete response. */
   destroy(): void;
-  /** Responds to an upgrade or a CONNECT, and returns the client's socket, paused. HTTP/2 lacks this method. */
-  hijack?(status: number, headers: readonly string[]): Socket;
+  /** Responds to an upgrade or a CONNECT, and returns the client's socket, paused. Only such requests of HTTP/1.1 have this method. */
+  readonly hijack?: ((status: number, headers: readonly string[]) => Socket) | undefined;
 };
 
 /** An error with which the proxy itself answers a request, as a problem document or a status of gRPC. */

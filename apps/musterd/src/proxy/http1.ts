@@ -1,284 +1,327 @@
-/** Serves HTTP/1.1 on a connection, one request after another. */
-import { STATUS_CODES } from 'node:http';
+/** Serves HTTP/1.1 with `node:http`, on sockets whose protocol has been detected. */
+import { createServer, IncomingMessage, ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import { Readable } from 'node:stream';
-import { REPLAY_BYTES_MAX } from '@muster/calls';
-import { type Exchange, type Head, Refusal } from './exchange.ts';
+import { type Duplex, PassThrough } from 'node:stream';
+import { pairHeaders, REPLAY_BYTES_MAX } from '@muster/calls';
+import { type Exchange, type Head, Refusal, removeHeader, splitHeaders } from './exchange.ts';
 import { countChunks } from './garbage.ts';
-import { BodyParser, HEAD_BYTES_MAX, parseHead, type RequestHead } from './http1-parser.ts';
 import { sendRefusal } from './responses.ts';
 
-const NOTHING = Buffer.alloc(0);
-/** Up to this size, a part of a body is copied so that it leaves in one write with the head. */
+const HEAD_BYTES_MAX = 65_536;
+/** Up to this size, a part of a response's body is copied into a string, which Node joins with the head. */
 const COPIED_BYTES_MAX = 4096;
-/** A client has this long to finish a head and a small body that it has begun, and to hang up after the last response. */
+/** A client has this long to finish a head or a small body that it has begun, and to hang up after the last response. */
 const PATIENCE_MS = 60_000;
-const UNREADABLE: RequestHead = {
-  method: '',
-  target: '',
-  isOld: true,
-  headers: [],
-  parsedHeaders: {},
-  bytes: 0,
-  bodyBytes: 0,
-};
+/** While more pipelined requests than this wait for their turn, their connection is not read. */
+const WAITING_MAX = 32;
+/** Some clients offer these upgrades with ordinary requests, and go on without them. */
+const OPTIONAL_UPGRADE = /^(?:h2c|TLS\/)/i;
 
-export class Http1Connection {
-  readonly socket: Socket;
+const hasBody = ({ headers }: IncomingMessage) =>
+  headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0;
+
+const connections = new WeakMap<Duplex, Http1Connection>();
+const receive = (request: IncomingMessage, response: ServerResponse) =>
+  connections.get(request.socket)?.receive(request, response);
+const receiveUpgrade = (request: IncomingMessage, socket: Duplex, unread: Buffer) =>
+  connections.get(socket)?.receiveUpgrade(request, unread);
+
+/** All connections share this server, which never listens. Uploads and idle connections have no time limit. */
+const server = createServer({
+  maxHeaderSize: HEAD_BYTES_MAX,
+  headersTimeout: PATIENCE_MS,
+  requestTimeout: 0,
+  keepAliveTimeout: 0,
+  requireHostHeader: false,
+  insecureHTTPParser: false,
+  optimizeEmptyRequests: true,
+  // Newer versions than Node 24 consume the body of an upgrade, so `receiveUpgrade` could not have it read again.
+  shouldUpgradeCallback: (request) => Number.parseInt(process.versions.node, 10) <= 24 || !hasBody(request),
+})
+  .on('request', receive)
+  .on('checkExpectation', receive)
+  .on('upgrade', receiveUpgrade)
+  .on('connect', receiveUpgrade)
+  .on('clientError', (error, socket) => connections.get(socket)?.receiveError(error));
+server.maxHeadersCount = 0;
+// Node enforces `headersTimeout` only after this event.
+server.emit('listening');
+
+/** Calls `handle` for each request on `socket`, which must be paused and have all its bytes unread. */
+export function serveHttp1(socket: Socket, handle: (exchange: Exchange) => void): void {
+  connections.set(socket, new Http1Connection(socket, handle));
+  startParser(socket);
+}
+
+function startParser(socket: Socket): void {
+  server.emit('connection', socket);
+  socket.resume();
+}
+
+/** Serves a connection's requests one after another. Node itself would start all pipelined requests at once. */
+class Http1Connection {
+  readonly #socket: Socket;
   readonly #handle: (exchange: Exchange) => void;
-  #buffer: Buffer = NOTHING;
-  /** A head whose small body is not all there yet. */
-  #head: RequestHead | undefined;
   #exchange: Http1Exchange | undefined;
-  #upload: { readonly parser: BodyParser; readonly body: Readable } | undefined;
-  #isAdvancing = false;
-  #isEnding = false;
+  /** The response to the latest request, which may still wait for its turn. */
+  #lastResponse: ServerResponse | undefined;
+  #waiting = 0;
+  /** Whether the socket is waiting for a new parser. Bytes that flowed meanwhile would be lost. */
+  #isBetweenParsers = false;
+  /** The reason why the parser has stopped. */
+  #refusal: Refusal | undefined;
+
+  /** Node removes its own listeners when it meets an upgrade, although earlier responses may still be under way. */
+  readonly #listeners = Object.entries({
+    drain: () => this.#exchange?.onDrain?.(),
+    // As in Envoy, a client that closes its side has given up its request.
+    end: () => this.#exchange?.isOver === false && this.#socket.destroy(),
+    close: () => this.#exchange?.cancel(),
+    timeout: () => this.#socket.destroy(),
+    resume: () => (this.#isBetweenParsers || this.#waiting > WAITING_MAX) && this.#socket.pause(),
+  });
 
   constructor(socket: Socket, handle: (exchange: Exchange) => void) {
-    this.socket = socket;
+    this.#socket = socket;
     this.#handle = handle;
     for (const [event, listener] of this.#listeners) socket.on(event, listener);
-    socket.resume();
+    // Node calls this method after the last response. Closing under the rest of an upload would reset the connection before the
+    // client has read that response, so the proxy waits for the client to close.
+    socket.destroySoon = () => void socket.setTimeout(PATIENCE_MS).resume().end();
   }
 
-  /** As in `node:http` and Envoy, a client that closes its side has given up. */
-  readonly #listeners: [string, (chunk: Buffer) => void][] = [
-    ['data', (chunk) => this.#take(chunk)],
-    ['drain', () => (this.#exchange ? this.#exchange.onDrain?.() : this.#advance())],
-    ['end', () => (this.#exchange ? this.socket.destroy() : this.socket.end())],
-    ['timeout', () => this.socket.destroy()],
-    ['close', () => this.#cancel()],
-  ];
-
-  /** Called when a response has been written. */
-  finish(isLast: boolean): void {
-    this.#exchange = undefined;
-    // The rest of an upload is read and dropped, because closing would reset the connection before the response is read.
-    this.#upload?.body.destroy();
-    if (!isLast) return this.#advance();
-    this.#isEnding = true;
-    this.#buffer = NOTHING;
-    this.socket.setTimeout(PATIENCE_MS).resume().end();
+  receive(request: IncomingMessage, response: ServerResponse): void {
+    this.#lastResponse = response;
+    if (response.socket) return this.#serve(request, response);
+    if (++this.#waiting > WAITING_MAX) this.#socket.pause();
+    response.once('socket', () => {
+      if (this.#waiting-- > WAITING_MAX) this.#socket.resume();
+      this.#serve(request, response);
+    });
   }
 
-  /** Gives up the socket, with the bytes that came after the request. */
-  release(): Socket {
-    const { socket } = this;
-    this.#isEnding = true;
-    socket.pause();
-    for (const [event, listener] of this.#listeners) socket.off(event, listener);
-    if (this.#buffer.length > 0) socket.unshift(this.#buffer);
-    return socket;
-  }
-
-  #take(chunk: Buffer): void {
-    if (this.#isEnding) return;
-    this.#buffer = this.#buffer.length === 0 ? chunk : Buffer.concat([this.#buffer, chunk]);
-    this.#advance();
-  }
-
-  #cancel(): void {
-    this.#isEnding = true;
-    this.#exchange?.cancel();
-    this.#upload?.body.destroy(new Error('the client has gone'));
-  }
-
-  #advance(): void {
-    if (this.#isAdvancing) return;
-    this.#isAdvancing = true;
-    try {
-      while (!this.#isEnding && this.#buffer.length > 0 && this.#step());
-    } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
-      const isAnswered = this.#exchange ? this.#exchange.hasResponded : this.#upload !== undefined;
-      this.#cancel();
-      if (isAnswered) this.socket.destroy();
-      else sendRefusal(new Http1Exchange(this, UNREADABLE, null), error);
-    } finally {
-      this.#isAdvancing = false;
+  /** Takes a CONNECT or a request with `Upgrade`. Node has stopped parsing after its head, and `unread` came after that head. */
+  receiveUpgrade(request: IncomingMessage, unread: Buffer): void {
+    const socket = this.#socket.pause();
+    const { method, url, httpVersion, headers, rawHeaders } = request;
+    const isIgnored =
+      method !== 'CONNECT' && (hasBody(request) || OPTIONAL_UPGRADE.test(headers.upgrade ?? ''));
+    socket.unshift(unread);
+    if (isIgnored || this.#isResponding) {
+      // A new parser reads the request again when its turn has come. Without `Upgrade`, it is an ordinary request.
+      const fields = isIgnored ? removeHeader(rawHeaders, 'upgrade') : rawHeaders;
+      socket.unshift(formatHead(`${method} ${url} HTTP/${httpVersion}`, fields), 'latin1');
+      this.#isBetweenParsers = true;
+      return this.#afterResponses(() => {
+        this.#isBetweenParsers = false;
+        startParser(socket);
+      });
     }
-    if (!this.#isEnding) this.#pace();
+    if (!socket.writable) return void socket.destroy();
+    const response = this.#createLastResponse(request);
+    const exchange = (this.#exchange = new Http1Exchange(request, response));
+    exchange.hijack = (status, fields) => {
+      exchange.isOver = exchange.hasResponded = true;
+      response.detachSocket(socket);
+      for (const [event, listener] of this.#listeners) socket.off(event, listener);
+      Reflect.deleteProperty(socket, 'destroySoon');
+      socket.write(formatHead(formatStatus(status), fields), 'latin1');
+      return socket;
+    };
+    this.#handle(exchange);
   }
 
-  #pace(): void {
-    const { socket } = this;
-    const body = this.#upload?.body;
-    const isBusy = this.#exchange !== undefined || socket.writableNeedDrain;
-    const isFull = body
-      ? !body.destroyed && body.readableLength >= body.readableHighWaterMark
-      : isBusy && this.#buffer.length > HEAD_BYTES_MAX;
-    if (isFull !== socket.isPaused()) isFull ? socket.pause() : socket.resume();
-    const timeoutMs = !isBusy && (this.#head || this.#buffer.length > 0) ? PATIENCE_MS : 0;
-    if (timeoutMs !== (socket.timeout ?? 0)) socket.setTimeout(timeoutMs);
-  }
-
-  /** Returns whether another step may find something to do. */
-  #step(): boolean {
-    if (this.#upload) {
-      const { parser, body } = this.#upload;
-      this.#skip(parser.take(this.#buffer, (chunk) => body.destroyed || body.push(chunk)));
-      if (!parser.isDone) return false;
-      this.#upload = undefined;
-      body.push(null);
-      return true;
+  /** Takes an error of the socket or of the parser. The parser repeats its error for all bytes that follow. */
+  receiveError({ code, message }: NodeJS.ErrnoException): void {
+    if (this.#refusal) return;
+    if (!code?.startsWith('HPE_')) return this.#afterResponses(() => this.#socket.destroy());
+    const refusal = (this.#refusal =
+      code === 'HPE_HEADER_OVERFLOW'
+        ? new Refusal(431, 'BAD_REQUEST', `expected headers of at most ${HEAD_BYTES_MAX} bytes`)
+        : new Refusal(400, 'BAD_REQUEST', `expected a request of HTTP/1.1. ${message}`));
+    const response = this.#lastResponse;
+    const isInBody = response?.req.complete === false;
+    if (!isInBody)
+      this.#afterResponses(() =>
+        refuse(this.#createLastResponse(new IncomingMessage(this.#socket)), refusal),
+      );
+    else if (response.headersSent) this.#socket.destroy();
+    else if (response.socket) {
+      this.#exchange?.cancel();
+      refuse(response, refusal);
     }
-    if (this.#exchange || this.socket.writableNeedDrain) return false;
-    const head = this.#head ?? this.#readHead();
-    if (!head) return false;
-    const { bodyBytes } = head;
-    const isSmall = bodyBytes !== 'chunked' && bodyBytes <= REPLAY_BYTES_MAX;
-    this.#head = isSmall && this.#buffer.length < bodyBytes ? head : undefined;
-    if (this.#head) return false;
-    const body = !isSmall
-      ? this.#beginUpload(bodyBytes)
-      : bodyBytes > 0
-        ? this.#buffer.subarray(0, bodyBytes)
-        : null;
-    if (isSmall) this.#skip(bodyBytes);
-    this.#handle((this.#exchange = new Http1Exchange(this, head, body)));
-    return true;
   }
 
-  #readHead(): RequestHead | undefined {
-    // Some clients send an empty line after a body (RFC 9112, 2.2).
-    while (this.#buffer[0] === 13 && this.#buffer[1] === 10) this.#skip(2);
-    const head = parseHead(this.#buffer);
-    if (!head) return undefined;
-    this.#skip(head.bytes);
-    if (head.parsedHeaders.expect && head.bodyBytes && !head.isOld)
-      this.socket.write('HTTP/1.1 100 Continue\r\n\r\n');
-    return head;
+  #serve(request: IncomingMessage, response: ServerResponse): void {
+    const socket = this.#socket;
+    if (!socket.writable) return;
+    if (this.#refusal && !request.complete) return refuse(response, this.#refusal);
+    const exchange = new Http1Exchange(request, response);
+    const { 'content-length': length = 0, 'transfer-encoding': coding } = exchange.parsedHeaders;
+    if (request.httpVersionMajor !== 1)
+      return refuse(response, new Refusal(400, 'BAD_REQUEST', 'expected HTTP/1.0 or HTTP/1.1'));
+    // Node accepts other codings before `chunked`, but does not decode them.
+    if (coding !== undefined && (coding.toLowerCase() !== 'chunked' || request.httpVersionMinor === 0))
+      return refuse(
+        response,
+        new Refusal(400, 'BAD_REQUEST', 'expected Content-Length, or only chunked in HTTP/1.1'),
+      );
+    this.#exchange = exchange;
+    if (coding !== undefined || Number(length) > REPLAY_BYTES_MAX) exchange.streamBody();
+    if (exchange.body || Number(length) === 0) return this.#handle(exchange);
+    const chunks: Buffer[] = [];
+    socket.setTimeout(PATIENCE_MS);
+    request.on('data', (chunk) => chunks.push(chunk));
+    request.on('end', () => {
+      socket.setTimeout(0);
+      exchange.body = Buffer.concat(chunks);
+      if (!exchange.isOver) this.#handle(exchange);
+    });
   }
 
-  #beginUpload(framing: RequestHead['bodyBytes']): AsyncIterable<Buffer> {
-    const resume = () => void (this.#isEnding || this.socket.resume());
-    const body = new Readable({ read: resume }).on('error', () => {}).on('close', resume);
-    this.#upload = { parser: new BodyParser(framing), body };
-    // A call records the start of an iterable for a retry, but not that of a stream.
-    return countChunks(body);
+  get #isResponding(): boolean {
+    return this.#lastResponse?.destroyed === false;
   }
 
-  #skip(bytes: number): void {
-    this.#buffer = bytes === this.#buffer.length ? NOTHING : this.#buffer.subarray(bytes);
+  /** Calls `proceed` once all requests so far have their responses, unless the connection has ended by then. */
+  #afterResponses(proceed: () => void): void {
+    if (this.#isResponding) this.#lastResponse?.once('close', () => this.#afterResponses(proceed));
+    else if (this.#socket.writable) proceed();
+  }
+
+  /** Creates the response to a request for which Node has created none. The connection ends with that response. */
+  #createLastResponse(request: IncomingMessage): ServerResponse {
+    const response = new ServerResponse(request);
+    response.shouldKeepAlive = false;
+    response.assignSocket(this.#socket);
+    return response.on('finish', () => this.#socket.destroySoon());
   }
 }
 
-function formatFields(list: readonly string[]): string {
-  let text = '';
-  for (let i = 0; i < list.length; i += 2) text += `${list[i]}: ${list[i + 1]}\r\n`;
-  return text;
+/** Answers a request whose end cannot be found, and ends its connection. */
+function refuse(response: ServerResponse, refusal: Refusal): void {
+  response.shouldKeepAlive = false;
+  sendRefusal(new Http1Exchange(response.req, response), refusal);
 }
 
-const formatHead = (status: number, text: string | undefined, headers: readonly string[]) =>
-  `HTTP/1.1 ${status} ${text && /^[ -~]+$/.test(text) ? text : (STATUS_CODES[status] ?? '')}\r\n${formatFields(headers)}`;
+const formatStatus = (status: number) => `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`;
+
+function formatHead(firstLine: string, headers: readonly string[]): string {
+  let text = `${firstLine}\r\n`;
+  for (let i = 0; i < headers.length; i += 2) text += `${headers[i]}: ${headers[i + 1]}\r\n`;
+  return `${text}\r\n`;
+}
 
 class Http1Exchange implements Exchange {
   readonly method: string;
   readonly target: string;
   readonly headers: string[];
   readonly parsedHeaders: Head['parsedHeaders'];
-  readonly body: Exchange['body'];
+  body: Exchange['body'] = null;
   readonly isHttp2 = false;
   isOver = false;
   hasResponded = false;
   onCancel: Exchange['onCancel'];
   onDrain: Exchange['onDrain'];
-  readonly #connection: Http1Connection;
-  readonly #isOld: boolean;
-  #isLast: boolean;
-  #isChunked = false;
-  /** The bytes that the body still has to have, if that is known. More or fewer would run into the next response. */
-  #left: number | undefined;
-  #unsent = '';
+  hijack: Exchange['hijack'];
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+  #upload: PassThrough | undefined;
 
-  constructor(connection: Http1Connection, head: RequestHead, body: Exchange['body']) {
-    this.#connection = connection;
-    this.method = head.method;
-    this.target = head.target;
-    this.headers = head.headers;
-    this.parsedHeaders = head.parsedHeaders;
-    this.body = body;
-    this.#isOld = head.isOld;
-    const wish = head.parsedHeaders.connection;
-    this.#isLast = head.isOld
-      ? !/keep-alive/i.test(wish ?? '')
-      : wish !== undefined && /\bclose\b/i.test(wish);
+  constructor(request: IncomingMessage, response: ServerResponse) {
+    const { headers, parsedHeaders } = splitHeaders(request.rawHeaders);
+    this.method = request.method as string;
+    this.target = request.url as string;
+    this.headers = headers;
+    this.parsedHeaders = parsedHeaders;
+    this.#request = request;
+    this.#response = response;
+    response.sendDate = false;
+    // A body that is longer or shorter than announced would run into the next response.
+    response.strictContentLength = true;
+  }
+
+  get trailers(): readonly string[] {
+    return this.#request.rawTrailers;
+  }
+
+  /** The body passes through a stream of its own, because destroying Node's request would close the connection. */
+  streamBody(): void {
+    this.#upload = this.#request.pipe(new PassThrough().on('error', () => {}));
+    // A call records the start of an iterable for a retry, but not the start of a stream.
+    this.body = countChunks(this.#upload);
   }
 
   cancel(): void {
     if (this.isOver) return;
     this.isOver = true;
     this.onCancel?.();
+    this.#dropUpload();
   }
 
   respond(status: number, { headers, parsedHeaders }: Head, text?: string): void {
-    if (status < 200) return void (this.#isOld || this.#append(`${formatHead(status, text, headers)}\r\n`));
+    if (this.isOver) return;
+    const { socket, httpVersionMinor } = this.#request;
+    // Node 20 has no method for an informational response with arbitrary headers. HTTP/1.0 has no such responses.
+    if (status < 200)
+      return void (httpVersionMinor > 0 && socket.write(formatHead(formatStatus(status), headers), 'latin1'));
     this.hasResponded = true;
-    const length =
-      this.method === 'HEAD' || status === 204 || status === 304 ? 0 : parsedHeaders['content-length'];
-    this.#left = length === undefined ? undefined : Number(length);
-    this.#isChunked = length === undefined && !this.#isOld;
-    this.#isLast ||= length === undefined && this.#isOld;
-    const framing = this.#isChunked ? 'transfer-encoding: chunked\r\n' : '';
-    const fate = this.#isLast ? 'connection: close\r\n' : this.#isOld ? 'connection: keep-alive\r\n' : '';
-    this.#append(`${formatHead(status, text, headers)}${framing}${fate}\r\n`);
+    const { 'content-length': length, 'content-disposition': disposition, trailer } = parsedHeaders;
+    const mayHaveBody = this.method !== 'HEAD' && status !== 204 && status !== 304;
+    let fields = headers;
+    // Node throws if a response that is not chunked announces trailers.
+    if (trailer !== undefined && (length || !mayHaveBody || httpVersionMinor === 0))
+      fields = removeHeader(fields, 'trailer');
+    // Node re-encodes a `Content-Disposition` that follows `Content-Length`, which garbles a file name that is not ASCII.
+    if (length && disposition && /[^ -~]/.test(disposition))
+      fields = [...removeHeader(fields, 'content-length'), 'content-length', length];
+    try {
+      this.#response.writeHead(status, text && /^[ -~]+$/.test(text) ? text : undefined, fields);
+      // Node holds the head until the first write, but a stream may be silent for long before its first event.
+      if (!length) this.#response.write('', 'latin1');
+    } catch {
+      this.destroy();
+    }
   }
 
   write(chunk: Buffer): boolean {
-    if (this.isOver || chunk.length === 0 || this.#left === 0) return true;
-    const { socket } = this.#connection;
-    if (this.#left !== undefined && !((this.#left -= chunk.length) >= 0)) this.destroy();
-    if (this.#isChunked) this.#append(`${chunk.length.toString(16)}\r\n`);
-    if (chunk.length <= COPIED_BYTES_MAX) this.#append(chunk.toString('latin1'));
-    else if (!this.isOver) {
-      socket.cork();
-      this.#flush();
-      socket.write(chunk);
-      socket.uncork();
+    try {
+      const data = chunk.length <= COPIED_BYTES_MAX ? chunk.toString('latin1') : chunk;
+      return this.isOver || this.#response.write(data, 'latin1');
+    } catch {
+      this.destroy();
+      return true;
     }
-    if (this.#isChunked) this.#append('\r\n');
-    return !socket.writableNeedDrain;
   }
 
   end(trailers: readonly string[]): void {
     if (this.isOver) return;
-    if (this.#left) return this.destroy();
-    if (this.#isChunked) this.#append(`0\r\n${formatFields(trailers)}\r\n`);
-    this.#flush();
+    try {
+      if (trailers.length > 0) this.#response.addTrailers(pairHeaders(trailers));
+      // On a corked socket, `end` would add an empty write, and a small response would leave by the slower `writev`.
+      if (!this.#response.chunkedEncoding) this.#request.socket.uncork();
+      this.#response.end();
+    } catch {
+      return this.destroy();
+    }
     this.isOver = true;
-    this.#connection.finish(this.#isLast);
+    this.#dropUpload();
   }
 
   destroy(): void {
     if (this.isOver) return;
-    const { socket } = this.#connection;
-    this.#flush();
+    const { socket, httpVersionMinor } = this.#request;
+    socket.uncork();
     this.cancel();
-    // A body without a length ends with the connection.
-    if (this.#left === undefined && !this.#isChunked) socket.resetAndDestroy();
+    // In HTTP/1.0 a body may end with its connection, so only a reset shows that the body is incomplete.
+    if (httpVersionMinor === 0) socket.resetAndDestroy();
     else socket.destroy();
   }
 
-  hijack(status: number, headers: readonly string[]): Socket {
-    this.#append(`${formatHead(status, undefined, headers)}\r\n`);
-    this.#flush();
-    this.isOver = this.hasResponded = true;
-    return this.#connection.release();
-  }
-
-  /** What is appended in one go leaves in one write. */
-  #append(text: string): void {
-    if (this.isOver) return;
-    if (this.#unsent === '') process.nextTick(Http1Exchange.#flushLater, this);
-    this.#unsent += text;
-  }
-
-  static #flushLater(exchange: Http1Exchange): void {
-    exchange.#flush();
-  }
-
-  #flush(): void {
-    if (this.#unsent !== '' && !this.isOver) this.#connection.socket.write(this.#unsent, 'latin1');
-    this.#unsent = '';
+  /** Reads and discards the rest of the request's body, so that the connection can serve the next request. */
+  #dropUpload(): void {
+    if (!this.#upload) return;
+    this.#request.unpipe().resume();
+    this.#upload.destroy();
   }
 }

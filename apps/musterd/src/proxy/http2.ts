@@ -30,6 +30,7 @@ class Http2Exchange implements Exchange {
   readonly headers: string[];
   readonly parsedHeaders: Head['parsedHeaders'];
   readonly body: Exchange['body'];
+  trailers: readonly string[] = [];
   readonly isHttp2 = true;
   isOver = false;
   hasResponded = false;
@@ -38,7 +39,7 @@ class Http2Exchange implements Exchange {
   readonly #stream: ServerHttp2Stream;
   /** The response's unsent headers. Headers with `grpc-status` are held until `end`, because gRPC expects their frame to end the stream. */
   #head: Record<string, unknown> | undefined;
-  #trailers: readonly string[] = [];
+  #responseTrailers: readonly string[] = [];
 
   constructor(stream: ServerHttp2Stream, pseudo: IncomingHttpHeaders, raw: readonly string[]) {
     this.#stream = stream;
@@ -52,6 +53,7 @@ class Http2Exchange implements Exchange {
     this.headers = headers;
     this.parsedHeaders = { ...parsedHeaders, host: pseudo[':authority'] ?? parsedHeaders.host ?? '' };
     this.body = stream.endAfterHeaders ? null : countChunks(stream.iterator({ destroyOnReturn: false }));
+    stream.on('trailers', (_fields, _flags, list: string[]) => (this.trailers = list));
     const cancel = () => {
       if (this.isOver) return;
       this.isOver = true;
@@ -86,7 +88,7 @@ class Http2Exchange implements Exchange {
   end(trailers: readonly string[]): void {
     if (this.#isGone) return;
     const stream = this.#stream;
-    this.#trailers = trailers;
+    this.#responseTrailers = trailers;
     this.#sendHead(trailers.length === 0);
     this.isOver = true;
     stream.end().resume();
@@ -102,7 +104,7 @@ class Http2Exchange implements Exchange {
     this.#head = undefined;
     stream.once('wantTrailers', () => {
       try {
-        stream.sendTrailers(groupHeaders(this.#trailers));
+        stream.sendTrailers(groupHeaders(this.#responseTrailers));
       } catch (error) {
         stream.destroy(error as Error);
       }

@@ -14,8 +14,8 @@ import { DEFAULT_NAMESPACE, isLoopback, isServiceName, LOCAL_CLUSTER, parseUrl }
 import type { Client } from '@muster/sdk';
 import { CALLS_OF_CLIENTS, type CallsByName } from '@muster/sdk/calls';
 import { checkPage, isPrivateName, splitAuthority } from './access.ts';
-import { type Exchange, Refusal } from './exchange.ts';
-import { Http1Connection } from './http1.ts';
+import { type Exchange, filterTrailers, Refusal } from './exchange.ts';
+import { serveHttp1 } from './http1.ts';
 import { serveHttp2 } from './http2.ts';
 import { DottedNames, setLane } from './lanes.ts';
 import { openPort } from './port.ts';
@@ -32,8 +32,6 @@ const FOLLOW_AGAIN_MS = 5_000;
 const WARN_EVERY_MS = 10_000;
 const SERVICE_HOST = /^(.+)\.(muster|localhost)\.?$/;
 const WHOLE_URL = /^(https?):\/\/([^/?#]*)(.*)$/i;
-/** Some clients offer these upgrades with ordinary requests, and go on without them. */
-const OPTIONAL_UPGRADE = /^(?:h2c|TLS\/)/i;
 
 /** The settings of a port of the proxy, or of a CONNECT tunnel through such a port. */
 type Listener = {
@@ -156,7 +154,7 @@ export class ServiceProxy {
       listener.first = 'client';
       const handle = (exchange: Exchange) => this.#handle(exchange, listener);
       if (protocol === 'http2') serveHttp2(socket, handle);
-      else if (protocol === 'http1' || !service) new Http1Connection(socket, handle);
+      else if (protocol === 'http1' || !service) serveHttp1(socket, handle);
       else this.#connect({ service, lane }, socket, (instance) => join(socket, instance));
     });
     if (!service) return;
@@ -333,10 +331,8 @@ export class ServiceProxy {
     const via = `${this.#pseudonym} (${destination})`;
     if (parsedHeaders.via?.includes(via)) throw describeLoop(destination);
     headers.push('via', `${exchange.isHttp2 ? 2 : 1.1} ${via}`);
-    const upgrade =
-      parsedHeaders.upgrade && !body && !OPTIONAL_UPGRADE.test(parsedHeaders.upgrade)
-        ? parsedHeaders.upgrade
-        : null;
+    const upgrade = (exchange.hijack && parsedHeaders.upgrade) || null;
+    const hasTrailers = parsedHeaders.trailer !== undefined && body !== null && !Buffer.isBuffer(body);
     const scheme = isGrpc(exchange) ? ('grpc' as const) : undefined;
     // The proxy sets no time limits, because the client decides how long it waits.
     const times = { headersTimeout: 0, bodyTimeout: 0 };
@@ -346,6 +342,7 @@ export class ServiceProxy {
       path,
       headers,
       body: body as never,
+      getTrailers: hasTrailers ? () => filterTrailers(exchange.trailers) : undefined,
       upgrade,
       scheme,
       virtualHost: undefined as string | undefined,

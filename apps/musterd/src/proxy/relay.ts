@@ -1,7 +1,13 @@
 /** Relays requests for hosts that are not services. Clients send them here because no proxy variable can select only `*.muster`. */
 import { BlockList, isIP } from 'node:net';
 import { orElse } from '@muster/base';
-import { dispatchOverTcp, INSTANCE_IDLE_MS, type LegacyHandler } from '@muster/calls';
+import {
+  type CallOptions,
+  dispatchOverTcp,
+  dispatchWithTrailers,
+  INSTANCE_IDLE_MS,
+  type LegacyHandler,
+} from '@muster/calls';
 import { isLoopback, parseUrl } from '@muster/contract';
 import { Agent, type Dispatcher } from 'undici/index.js';
 import { splitAuthority } from './access.ts';
@@ -42,11 +48,7 @@ export class Relay {
   }
 
   /** Sends a request to `origin`, or opens a connection to it for a CONNECT. */
-  dispatch(
-    origin: URL,
-    options: Dispatcher.DispatchOptions & { headers: string[] },
-    given: LegacyHandler,
-  ): void {
+  dispatch(origin: URL, options: CallOptions & { headers: string[] }, given: LegacyHandler): void {
     const handler = given as Dispatcher.DispatchHandler;
     const isTunnel = options.method === 'CONNECT';
     const port = Number(origin.port) || (origin.protocol === 'https:' ? 443 : 80);
@@ -64,7 +66,9 @@ export class Relay {
       origin: (earlier ?? origin).origin,
       ...(earlier && !isIP(earlier.hostname) && { servername: earlier.hostname }),
     };
-    this.#agent.dispatch({ ...options, ...to, path, headers }, handler);
+    const relayed = { ...options, ...to, path, headers };
+    if (options.getTrailers) dispatchWithTrailers(relayed, handler);
+    else this.#agent.dispatch(relayed, handler);
   }
 
   #findEarlier(hostname: string, port: number, isTunnel: boolean): URL | undefined {

@@ -6,8 +6,9 @@ import { createForwardingHandler, fail } from './forwarding-handler.ts';
 import { copyHeaders, readHeader } from './headers.ts';
 import { ReplayableBody } from './replayable-body.ts';
 import { dispatchOverTcp } from './tcp-pool.ts';
+import { dispatchWithTrailers, type TrailerOptions } from './trailers.ts';
 
-export type CallOptions = Dispatcher.DispatchOptions & {
+export type CallOptions = TrailerOptions & {
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
   /** A proxy sets this: `grpc` always uses HTTP/2, and `tcp` only connects, and reports that as an upgrade. */
@@ -103,6 +104,8 @@ export class DispatcherCall extends Call {
     const options = { ...this.#options, origin, path, headers };
     if (options.servername) options.servername = undefined;
     if (options.body) options.body = this.#body.forAttempt() ?? null;
+    if (options.getTrailers && !attempt.isHttp2)
+      return dispatchWithTrailers(options, handler, connections.tls);
     const pool = connections.getPool(attempt.isHttp2);
     if (this.span) this.span.suppress(() => pool.dispatch(options, handler));
     else pool.dispatch(options, handler);

@@ -77,3 +77,11 @@ export function groupHeaders(list: readonly string[]): Record<string, string | s
   }
   return grouped;
 }
+
+/** Converts a list of alternating names and values to the pairs that `addTrailers` of `node:http` takes. */
+export const pairHeaders = (list: readonly string[]): [string, string][] =>
+  list.flatMap((name, i) => (i % 2 === 0 ? [[name, list[i + 1]] as [string, string]] : []));
+
+/** Converts a list of alternating names and values to the bytes that undici's handlers expect. */
+export const toBuffers = (list: readonly string[]): Buffer[] =>
+  list.map((text) => Buffer.from(text, 'latin1'));

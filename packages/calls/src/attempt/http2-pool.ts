@@ -7,7 +7,8 @@ import { Readable } from 'node:stream';
 import { Agent, Dispatcher } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import type { LegacyHandler } from './forwarding-handler.ts';
-import { groupHeaders } from './headers.ts';
+import { groupHeaders, toBuffers } from './headers.ts';
+import type { TrailerOptions } from './trailers.ts';
 
 /** The code of the error for a request that the server has not processed (RFC 9113, 8.7). */
 export const REFUSED_STREAM = 'REFUSED_STREAM';
@@ -92,8 +93,6 @@ function hasRoom({ session, streams }: Session): boolean {
 
 const createError = (code: string, message: string) => Object.assign(new Error(message), { code });
 
-const toBuffers = (list: readonly string[]) => list.map((text) => Buffer.from(text, 'latin1'));
-
 /** Resolves when the response is complete, and rejects with what the handler is to be told. */
 function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptions, handler: LegacyHandler) {
   return new Promise<void>((resolve, reject) => {
@@ -160,7 +159,7 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
 /** Opens a stream, and starts to write the body to it. */
 function send(
   session: ClientHttp2Session,
-  { method, path, headers, body, upgrade }: Dispatcher.DispatchOptions,
+  { method, path, headers, body, upgrade, getTrailers }: TrailerOptions,
   signal: AbortSignal,
   fail: (error: Error) => void,
 ): ClientHttp2Stream {
@@ -170,7 +169,15 @@ function send(
     throw createError(REFUSED_STREAM, 'the instance is closing its connection');
   const { host, ...fields } = groupHeaders(headers as string[]);
   const head = { ...fields, ':method': method, ':path': path, ...(host && { ':authority': String(host) }) };
-  const stream = session.request(head, { endStream: !body, signal });
+  const stream = session.request(head, { endStream: !body, waitForTrailers: Boolean(getTrailers), signal });
+  stream.once('wantTrailers', () => {
+    try {
+      stream.sendTrailers(groupHeaders(getTrailers?.() ?? []));
+    } catch (error) {
+      // Node refuses some fields, such as two of `ETag`. That is the request's fault, and not the instance's.
+      fail(createError('UND_ERR_INVALID_ARG', (error as Error).message));
+    }
+  });
   if (typeof body === 'string' || body instanceof Uint8Array) stream.end(body);
   else if (body) {
     const source = body instanceof Readable ? body : Readable.from(body as never, { objectMode: false });

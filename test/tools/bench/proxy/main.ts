@@ -53,7 +53,9 @@ function configureEnvoy(port: number): string {
   const listeners = [
     { address: locate(port), filter_chains: [{ filters: [{ name: 'http', typed_config: manager }] }] },
   ];
-  const endpoints = [{ lb_endpoints: ports.map((one) => ({ endpoint: { address: locate(one) } })) }];
+  const endpoints = [
+    { lb_endpoints: ports.map((instancePort) => ({ endpoint: { address: locate(instancePort) } })) },
+  ];
   const clusters = [{ name: 'bench', load_assignment: { cluster_name: 'bench', endpoints } }];
   return JSON.stringify({ static_resources: { listeners, clusters } });
 }
@@ -101,7 +103,7 @@ const [own = [], envoy = []] = rounds;
 const ratios = own.map(({ cpuUs }, i) => cpuUs / (envoy[i]?.cpuUs as number));
 const rows = ['`musterd proxy`', 'Envoy 1.40.0'].map((name, i) => {
   const summarize = (what: 'perSecond' | 'cpuUs') =>
-    median((rounds[i] ?? []).map((one) => one[what])).toFixed(0);
+    median((rounds[i] ?? []).map((round) => round[what])).toFixed(0);
   const megabytes = (residentBytes(proxies[i]?.pid as number).all / 1e6).toFixed(0);
   return `| ${name} | ${summarize('perSecond')} | ${summarize('cpuUs')} | ${megabytes} |`;
 });
@@ -115,7 +117,7 @@ ${process.versions.node} on ${machine()}.
 | --- | --- | --- | --- |
 ${rows.join('\n')}
 
-A request costs **${median(ratios).toFixed(2)} x** Envoy's CPU time, as the median of ${values.rounds} paired rounds of ${LOAD.seconds} s, which ranged from ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}. The target is 0.9.
+A request costs **${median(ratios).toFixed(2)} x** Envoy's CPU time, as the median of ${values.rounds} paired rounds of ${LOAD.seconds} s, which ranged from ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}.
 `;
 console.log(text);
 if (values.write) writePart('proxy', text);
