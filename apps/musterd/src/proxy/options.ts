@@ -39,10 +39,10 @@ export function formatUpstreamVariables(service: string, port: number): Record<s
   return { [`${prefix}_URL`]: `http://${address}`, [`${prefix}_ADDR`]: address };
 }
 
-/** Clients disagree on ranges, so these are single hosts. The last is where clouds serve credentials. */
+/** Many clients ignore ranges in `no_proxy`, so this list names single hosts. Clouds serve credentials at the last address. */
 const NEVER_PROXIED = ['localhost', '127.0.0.1', '::1', '169.254.169.254'];
 
-/** Returns `env` with what makes its clients of HTTP, WebSocket and gRPC use the proxy at `port`. HTTPS goes where it went before. */
+/** Returns `env` with the variables that make clients of HTTP, WebSocket and gRPC use the proxy at `port`. HTTPS is not affected. */
 export function addProxyVariables(env: NodeJS.ProcessEnv, port: number): NodeJS.ProcessEnv {
   const url = `http://127.0.0.1:${port}`;
   const earlier = readVariable(env, 'no_proxy')?.split(/[\s,]+/) ?? [];
@@ -54,7 +54,7 @@ export function addProxyVariables(env: NodeJS.ProcessEnv, port: number): NodeJS.
   const java = `-Dhttp.proxyHost=127.0.0.1 -Dhttp.proxyPort=${port} -Dhttp.nonProxyHosts=${javaExempt}`;
   return {
     ...env,
-    // `*` had turned these off.
+    // `no_proxy=*` had turned these variables off, and replacing `no_proxy` must not turn them on again.
     ...(earlier.includes('*') && {
       https_proxy: undefined,
       HTTPS_PROXY: undefined,

@@ -1,11 +1,11 @@
-/** Opens a port of the proxy without loading the proxy. */
+/** Opens a port of the proxy. This file imports none of the proxy's code, so that `musterd` can load that code at the first connection. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 
 export const PROXY_PORT = 7878;
 const CONNECTIONS_MAX = 20_000;
 
-/** Rejects with an error for the user, which names the `service`. */
+/** Resolves with the listening server. Rejects with an error for the user, which names the address and the port's `service`. */
 export async function openPort(host: string, port: number, service?: string): Promise<Server> {
   const server = createServer({
     allowHalfOpen: true,
