@@ -33,7 +33,7 @@ export class AuthModel {
   /** What a management command answers; applies it. */
   manage(command: Command): Verdict {
     const verdict = this.#manage(command);
-    if (verdict === 'changed') this.revision++;
+    if (verdict === 'changed' && command.type !== 'authEnable') this.revision++;
     return verdict === 'changed' || verdict === 'same' ? 'ok' : verdict;
   }
 

@@ -45,15 +45,3 @@ test('anonymous watches and writes get nothing from the batch that enables authe
   await cluster.run(500);
   for (const seen of watches) assert.match(seen.join(), /^created,canceled: .*user name is empty$/);
 });
-
-test('beside older members enabling counts, as it does for them, also when the log is replayed', async () => {
-  const { cluster, leader, status, restart } = await withRoot();
-  cluster.network.protocol = 5;
-  const before = leader.disk.engine.crashCopy();
-  await cluster.wait(leader.api.authEnable());
-  await cluster.wait(leader.api.roleAdd({ name: 'r' }, { certificateName: 'root' }));
-  cluster.network.protocol = 6;
-  leader.disk.engine = before;
-  restart();
-  assert.deepEqual(await status(), [true, 6]);
-});

@@ -55,20 +55,6 @@ test('one that goes on alone begins another store: acknowledged writes may be mi
   assert.notEqual(header.epoch, epoch);
 });
 
-test('a store written before there were epochs gets one, and not while an older member would end at it', async () => {
-  const cluster = new SimCluster(3, 5);
-  cluster.network.protocol = 1;
-  const [one] = cluster.members as [SimMember];
-  await cluster.wait(put(one, 'a', '1'));
-  const { header } = await cluster.wait(read(one));
-  assert.equal(header.epoch, undefined);
-  await cluster.run(5000);
-  assert.deepEqual(cluster.members.map(epochOf), [undefined, undefined, undefined]);
-  cluster.network.protocol = 2;
-  assert.ok(await cluster.run(1000, () => cluster.members.every((m) => epochOf(m) !== undefined)));
-  assert.equal(new Set(cluster.members.map(epochOf)).size, 1);
-});
-
 test('a copy that was put back begins another store if its member leads, and hears the rest if it follows', async (t) => {
   expectMarks(t, 'member: copy-of-a-store-settled');
   const { cluster, epoch } = await founded(6);

@@ -85,16 +85,13 @@ test('when every lease holds a key a new one is refused with what to do, until o
   assert.equal(await grant(cluster, m, 4n, 60), 'ok', 'one that is revoked leaves room at once');
 });
 
-test('no lease ends for somebody without a login, nor while a member does not know how', async () => {
+test('no lease ends for somebody without a login', async () => {
   const { cluster, m } = await full(3, 2);
   await withUsers(cluster);
   const ann = await login(cluster, m, 'ann');
   for (const id of [1n, 2n]) assert.equal(await grant(cluster, m, id, YEARS, ann), 'ok');
   assert.equal(await grant(cluster, m, 3n, 60), 'USER_EMPTY');
-  cluster.network.protocol = 2;
-  assert.equal(await grant(cluster, m, 3n, 60, ann), 'TOO_MANY_REQUESTS');
   assert.deepEqual(ids(m), [1, 2]);
-  cluster.network.protocol = 3;
   assert.equal(await grant(cluster, m, 3n, 60, ann), 'ok');
 });
 

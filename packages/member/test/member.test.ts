@@ -562,14 +562,11 @@ for (const seed of chosenSeeds()) {
     randomFaults(seed));
 }
 
-test('a lease is ended on condition, and not while an older member would end at the command', async () => {
+test('a lease is ended on condition that it holds no key', async () => {
   const cluster = new SimCluster(3, 77);
   const [one, two] = cluster.members as [SimMember, SimMember];
   const { id } = await cluster.wait(one.api.leaseGrant({ id: 0n, ttlSeconds: 60 }));
   const revoke = () => code(cluster.wait(two.api.leaseRevokeUnused({ id })));
-  cluster.network.protocol = 2;
-  assert.equal(await revoke(), 'UNIMPLEMENTED');
-  cluster.network.protocol = 3;
   await cluster.wait(one.api.put({ key: utf8('a'), value: utf8('1'), lease: id }));
   assert.equal(await revoke(), 'CONFLICT');
   await cluster.wait(one.api.deleteRange({ key: utf8('a') }));

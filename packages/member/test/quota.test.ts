@@ -91,19 +91,6 @@ test('a transaction whose kept values grow while it waits stops at the quota, an
   assert.equal(machine.alarms().length, 1);
 });
 
-test('no log entry carries the room while an older member could not read it', async (t) => {
-  const { cluster, api, machine } = await limitedTo(4.5 * MB);
-  const applied = t.mock.method(machine, 'applySteps');
-  for (const protocol of [3, 4]) {
-    cluster.network.protocol = protocol;
-    await cluster.wait(api.txn(COPY));
-  }
-  assert.deepEqual(
-    applied.mock.calls.map(({ arguments: [command] }) => 'putTotalMax' in command),
-    [false, true],
-  );
-});
-
 for (const quotaBytes of [500 * MB, Number.POSITIVE_INFINITY]) {
   test(`a short transaction may not store more than 32 MiB again, with a quota of ${quotaBytes}`, async () => {
     const { cluster, api, machine, together } = await limitedTo(quotaBytes);

@@ -53,13 +53,3 @@ test('a lease keeps its incarnation through a restart, and still expires', async
   assert.equal(m.member?.machine.leases.get(ID)?.incarnation, granted.incarnation);
   assert.ok(await cluster.run(8000, () => !m.member?.machine.leases.has(ID)));
 });
-
-test('no incarnation is sent while an older member is connected', async () => {
-  const cluster = new SimCluster(1, 1);
-  cluster.network.protocol = 4;
-  const m = await cluster.elect();
-  await cluster.wait(m.api.leaseGrant({ id: ID, ttlSeconds: 2 }));
-  assert.equal(m.member?.machine.leases.get(ID)?.incarnation, undefined);
-  cluster.network.protocol = 5;
-  assert.ok(await cluster.run(3000, () => !m.member?.machine.leases.has(ID)));
-});

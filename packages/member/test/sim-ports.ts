@@ -165,8 +165,6 @@ export type NetworkOptions = { loss: number; delayMs: number; duplicate: number 
 /** Links between members with loss, delay, duplication and cuts. */
 export class SimNetwork {
   readonly options: NetworkOptions = { loss: 0, delayMs: 1, duplicate: 0 };
-  /** The version of the peer protocol that the oldest member speaks. */
-  protocol = 6;
   readonly #clock: Clock;
   readonly #prng: Prng;
   readonly #members = new Map<NodeId, SimTransport>();
@@ -310,10 +308,6 @@ export class SimTransport implements PeerTransport {
 
   connectedForMs(peer: NodeId): number | undefined {
     return this.#network.up(this.id, peer) ? 10_000 : undefined;
-  }
-
-  oldestProtocol(): number {
-    return this.#network.protocol;
   }
 
   close(done: () => void): void {

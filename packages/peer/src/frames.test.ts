@@ -37,6 +37,7 @@ function read(stream: Uint8Array, cuts: readonly number[], maxBytes = MAX): Fram
 }
 
 const hello: Hello = {
+  processId: 3n,
   versionMin: 1,
   versionMax: 1,
   kind: 'messages',
@@ -111,7 +112,7 @@ describe('the handshake', () => {
 
   it('carries who calls whom', () => {
     assert.deepEqual(decodeHello(one(encodeHello(hello))), hello);
-    const welcome = { version: 1, id: 2n, serverVersion: '0.1.0' };
+    const welcome = { version: 1, id: 2n, serverVersion: '0.1.0', processId: 4n };
     assert.deepEqual(decodeAnswer(one(encodeWelcome(welcome))), { type: 'welcome', welcome });
     const refused = { code: 'busy', reason: 'later' } as const;
     assert.deepEqual(decodeAnswer(one(encodeRefusal(refused))), { type: 'refused', refusal: refused });
@@ -121,7 +122,7 @@ describe('the handshake', () => {
     assert.equal(refusal({}), undefined);
     assert.match(
       refusal({ versionMin: 7, versionMax: 8 })?.reason ?? '',
-      /speaks peer protocol 7 to 8, this member speaks 1 to 6/,
+      /speaks peer protocol 7 to 8, this member speaks 1 to 1/,
     );
     assert.match(
       refusal({ clusterId: 6n })?.reason ?? '',

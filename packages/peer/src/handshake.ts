@@ -5,13 +5,8 @@ import type { NodeId } from '@muster/raft';
 import { buildFrame, createReader, FRAME, type Frame, MalformedFrame, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
-/**
- * The newest and oldest supported versions of the peer protocol. Version 2 added the log command `storeEpoch`, and
- * version 3 added `leaseRevokeUnused`. Since version 4, calls about leases name their client, changes of
- * members name the voters that they were checked against, and writes may carry `putTotalMax`. Version 5 added
- * the incarnations of leases. Since version 6, `authEnable` keeps the auth revision.
- */
-export const PROTOCOL_VERSION = 6;
+/** The newest and the oldest supported version of the peer protocol. Two members connect if their ranges overlap. */
+export const PROTOCOL_VERSION = 1;
 export const PROTOCOL_VERSION_MIN = 1;
 
 export const MAGIC = 0x5253_554d; // "MUSR"
@@ -34,16 +29,16 @@ export type Hello = {
   readonly urls: readonly string[];
   /** Identifies the sender's store (`StateMachine.epochs`). */
   readonly epochs: readonly bigint[];
-  /** Identifies the sender's process, to detect two that run as one member. Older versions omit it. */
-  readonly processId?: bigint;
+  /** Identifies the sender's process, to detect two that run as one member. */
+  readonly processId: bigint;
 };
 
 export type Welcome = {
   readonly version: number;
   readonly id: NodeId;
   readonly serverVersion: string;
-  /** Identifies the process that answers at the dialled URL. Older versions omit it. */
-  readonly processId?: bigint;
+  /** Identifies the process that answers at the dialled URL. */
+  readonly processId: bigint;
 };
 
 const REFUSALS = [
@@ -78,7 +73,7 @@ export function encodeHello(hello: Hello): Uint8Array {
     writer.list(urls, (url) => writer.text(url));
     const epochs = hello.epochs.slice(0, HELLO_EPOCHS_MAX);
     writer.list(epochs, (epoch) => writer.u64le(epoch));
-    if (hello.processId !== undefined) writer.u64le(hello.processId);
+    writer.u64le(hello.processId);
   });
 }
 
@@ -100,9 +95,8 @@ export function decodeHello(frame: Frame): Hello {
     to: reader.u64le(),
     serverVersion: readText(reader),
     urls: reader.list(() => readText(reader), HELLO_URLS_MAX),
-    // Version 1 sends no epochs.
-    epochs: reader.hasMore ? reader.list(() => reader.u64le(), HELLO_EPOCHS_MAX) : [],
-    ...(reader.remaining === 0 ? {} : { processId: reader.u64le() }),
+    epochs: reader.list(() => reader.u64le(), HELLO_EPOCHS_MAX),
+    processId: reader.u64le(),
   };
 }
 
@@ -111,7 +105,7 @@ export function encodeWelcome(welcome: Welcome): Uint8Array {
     writer.varint(welcome.version);
     writer.u64le(welcome.id);
     writer.text(welcome.serverVersion);
-    if (welcome.processId !== undefined) writer.u64le(welcome.processId);
+    writer.u64le(welcome.processId);
   });
 }
 
@@ -132,8 +126,7 @@ export function decodeAnswer(frame: Frame): HandshakeAnswer {
     const version = reader.varint();
     const id = reader.u64le();
     const serverVersion = readText(reader);
-    const process = reader.hasMore ? { processId: reader.u64le() } : {};
-    return { type: 'welcome', welcome: { version, id, serverVersion, ...process } };
+    return { type: 'welcome', welcome: { version, id, serverVersion, processId: reader.u64le() } };
   }
   if (frame.type !== FRAME.refuse) throw new MalformedFrame(`expected a welcome, got frame ${frame.type}`);
   const code = REFUSALS[reader.u8()] ?? 'malformed';

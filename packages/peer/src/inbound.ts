@@ -210,8 +210,7 @@ export class Inbound {
     const { clock, limits } = this.#host.env;
     const first = this.#bySender.get(from);
     const known = first && this.#hellos.get(first)?.processId;
-    if (first === undefined || known === undefined || processId === undefined || known === processId)
-      return undefined;
+    if (first === undefined || known === undefined || known === processId) return undefined;
     if (processId === this.#host.processAt(from)) return undefined;
     if (clock.nowMs() - first.lastHeardMs >= DUPLICATE_PINGS * limits.pingMs) return undefined;
     const reason =

@@ -44,9 +44,7 @@ type State =
       readonly link: FramedSocket;
       readonly sinceMs: number;
       readonly queue: Queue;
-      /** The newest protocol version that both sides support. */
-      readonly protocol: number;
-      readonly processId: bigint | undefined;
+      readonly processId: bigint;
     }
   | { readonly at: 'closed' };
 
@@ -121,11 +119,6 @@ export class Outbound {
 
   get connectedForMs(): number | undefined {
     return this.#state.at === 'up' ? this.#env.clock.nowMs() - this.#state.sinceMs : undefined;
-  }
-
-  /** `undefined` while disconnected. */
-  get protocol(): number | undefined {
-    return this.#state.at === 'up' ? this.#state.protocol : undefined;
   }
 
   stats(): PeerStats {
@@ -330,8 +323,7 @@ export class Outbound {
     link.trust();
     const batch = new ByteWriter({ pooling: true });
     const queue: Queue = { bytes: 0, messages: 0, batch, batchMessages: 0, flushing: false };
-    const { version: protocol, processId } = welcome;
-    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, protocol, processId };
+    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, processId: welcome.processId };
     this.#problem = '';
     log.info({ peer: idText(this.peer), version: welcome.serverVersion }, 'connected to peer');
     this.#report('connected');

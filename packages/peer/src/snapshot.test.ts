@@ -4,9 +4,8 @@ import { connect, Socket } from 'node:net';
 import { describe, it, mock } from 'node:test';
 import type { SnapshotMessage } from '@muster/member';
 import { until } from '../../../test/support/until.ts';
-import { introduce, Station } from '../test/harness.ts';
+import { encodeHelloOf, introduce, Station } from '../test/harness.ts';
 import { buildFrame, FRAME, frameHead } from './frames.ts';
-import { encodeHello } from './handshake.ts';
 import { encodeSnapshotHead } from './snapshot-receiver.ts';
 
 const message: SnapshotMessage = {
@@ -42,8 +41,7 @@ const send = (a: Station, name = 's-1.snap'): Promise<Error | undefined> =>
 async function halfASnapshot(b: Station, name: string, size: number, bytes: Uint8Array) {
   const socket = connect(b.port, '127.0.0.1');
   socket.on('error', () => {});
-  const versions = { versionMin: 1, versionMax: 1, serverVersion: 'x', urls: [], epochs: [] };
-  socket.write(encodeHello({ ...versions, kind: 'snapshot', clusterId: 7n, from: 1n, to: 2n }));
+  socket.write(encodeHelloOf(1n, 2n, { kind: 'snapshot' }));
   await once(socket, 'data');
   socket.write(encodeSnapshotHead({ name, size, message }));
   socket.write(frameHead(FRAME.snapshotChunk, bytes));

@@ -205,6 +205,7 @@ describe('the peer transport over TLS', () => {
         kind: 'messages',
         versionMin: PROTOCOL_VERSION_MIN,
         versionMax: PROTOCOL_VERSION,
+        processId: 1n,
         clusterId: 7n,
         from: 2n,
         to: 1n,

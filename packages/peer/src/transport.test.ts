@@ -9,10 +9,9 @@ import type { PeerEvent, PeerMessage } from '@muster/member';
 import type { Message } from '@muster/raft';
 import { stressTimeLimit } from '../../../test/support/stress.ts';
 import { until } from '../../../test/support/until.ts';
-import { crowd, introduce, realClock, Station } from '../test/harness.ts';
+import { crowd, encodeHelloOf, introduce, realClock, Station } from '../test/harness.ts';
 import { fetchClusterInfo, speaksWith } from './cluster-info.ts';
 import { buildFrame, FRAME } from './frames.ts';
-import { encodeHello } from './handshake.ts';
 
 const heartbeat = (from: bigint, to: bigint, context: number): PeerMessage => ({
   type: 'raft',
@@ -249,8 +248,7 @@ describe('the peer transport', () => {
       await withStations([await Station.open(1n, { epochs: [6n] })], async (a) => {
         a.transport.setPeers(new Map());
         const socket = connect(a.port, '127.0.0.1').resume();
-        const self = { serverVersion: 'x', urls: ['http://127.0.0.1:1'], epochs: [epoch], from: 2n };
-        socket.write(encodeHello({ ...self, versionMin: 1, versionMax: 1, kind, clusterId: 7n, to: 1n }));
+        socket.write(encodeHelloOf(2n, 1n, { kind, urls: ['http://127.0.0.1:1'], epochs: [epoch] }));
         socket.write(buildFrame(FRAME.snapshotEnd));
         await once(socket, 'close');
         assert.deepEqual(a.transport.peerStats(), []);
@@ -262,10 +260,7 @@ describe('the peer transport', () => {
     await withStations([await Station.open(1n, { epochs: [6n] })], async (a) => {
       a.transport.setPeers(new Map());
       const socket = connect(a.port, '127.0.0.1').resume();
-      const self = { serverVersion: 'x', urls: ['http://127.0.0.1:1'], epochs: [5n], from: 2n };
-      socket.write(
-        encodeHello({ ...self, versionMin: 1, versionMax: 1, kind: 'messages', clusterId: 7n, to: 1n }),
-      );
+      socket.write(encodeHelloOf(2n, 1n, { urls: ['http://127.0.0.1:1'], epochs: [5n] }));
       await once(socket, 'close');
       assert.deepEqual(
         a.logged.map(({ text, fields }) => fields.code ?? text),
@@ -371,8 +366,7 @@ describe('the peer transport', () => {
       await introduce(a, b as Station);
       // Somebody with the other's id replaces its connection and dies: the closest to half a death from outside.
       const socket = connect(a.port, '127.0.0.1');
-      const versions = { versionMin: 1, versionMax: 1, serverVersion: 'x', urls: [], epochs: [] };
-      socket.write(encodeHello({ ...versions, kind: 'messages', clusterId: 7n, from: 2n, to: 1n }));
+      socket.write(encodeHelloOf(2n, 1n));
       await once(socket, 'data');
       socket.destroy();
       assert.deepEqual(await a.event(isDown), { type: 'disconnected', peer: 2n, reset: true });
@@ -422,7 +416,7 @@ describe('the peer transport', () => {
       assert.deepEqual(info, {
         clusterId: 7n,
         versionMin: 1,
-        versionMax: 6,
+        versionMax: 1,
         serverVersion: '0.1.0',
         members,
         removed: [2n],
@@ -496,8 +490,7 @@ describe('the peer transport', () => {
     await withStations([a, await Station.open(2n)], async (_, b) => {
       await introduce(a, b as Station);
       const socket = connect(a.port, '127.0.0.1');
-      const versions = { versionMin: 1, versionMax: 1, serverVersion: 'x', urls: [], epochs: [] };
-      socket.write(encodeHello({ ...versions, kind: 'messages', clusterId: 7n, from: 2n, to: 1n }));
+      socket.write(encodeHelloOf(2n, 1n));
       socket.write(buildFrame(FRAME.snapshotEnd));
       socket.resume();
       await once(socket, 'end');

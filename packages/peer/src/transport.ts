@@ -6,7 +6,6 @@ import type { PeerEvent, PeerMessage, PeerTransport, SnapshotMessage } from '@mu
 import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
 import type { PeerCounters, PeerEnv } from './env.ts';
-import { PROTOCOL_VERSION } from './handshake.ts';
 import { handshakeLimiter } from './handshake-limiter.ts';
 import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
@@ -183,13 +182,6 @@ export class TcpPeerTransport implements PeerTransport {
 
   connectedForMs(peer: NodeId): number | undefined {
     return this.#outbound.get(peer)?.connectedForMs;
-  }
-
-  oldestProtocol(): number {
-    return Math.min(
-      ...[...this.#outbound.values()].map(({ protocol = PROTOCOL_VERSION }) => protocol),
-      PROTOCOL_VERSION,
-    );
   }
 
   /** Sends a goodbye to every peer. No events are emitted afterwards. */

@@ -6,6 +6,7 @@ import type { Log } from '@muster/base';
 import { type Clock, concatBytes, Prng, type Timer } from '@muster/base';
 import { TlsIdentity, type TlsIdentityOptions } from '@muster/http-server';
 import type { PeerEvent, SnapshotFiles, SnapshotSink, SnapshotSource } from '@muster/member';
+import { encodeHello, type Hello, PROTOCOL_VERSION } from '../src/handshake.ts';
 import type { PeerLimits } from '../src/limits.ts';
 import { TcpPeerTransport } from '../src/transport.ts';
 
@@ -206,4 +207,17 @@ export async function introduce(...stations: readonly Station[]): Promise<void> 
   await Promise.all(
     stations.map((station) => station.until(() => station.count('connected') >= stations.length - 1)),
   );
+}
+
+/** Encodes the hello that the process of the station `from` would send, so that a test can speak in its place. */
+export function encodeHelloOf(from: bigint, to: bigint, change: Partial<Hello> = {}): Uint8Array {
+  const versions = { versionMin: PROTOCOL_VERSION, versionMax: PROTOCOL_VERSION, serverVersion: 'x' };
+  const sender = {
+    clusterId: 7n,
+    from,
+    processId: new Prng(`station ${from}`).uint64(),
+    urls: [],
+    epochs: [],
+  };
+  return encodeHello({ ...versions, ...sender, kind: 'messages', to, ...change });
 }

@@ -115,7 +115,14 @@ export class KnownPeer {
 
   async #dial(kind: Kind): Promise<Link> {
     const link = new Link(connect(this.#station.port, '127.0.0.1'));
-    const versions = { versionMin: 1, versionMax: 1, serverVersion: 'x', urls: [], epochs: [] };
+    const versions = {
+      versionMin: 1,
+      versionMax: 1,
+      serverVersion: 'x',
+      processId: 1n,
+      urls: [],
+      epochs: [],
+    };
     link.socket.write(encodeHello({ ...versions, kind, clusterId: CLUSTER, from: SENDER, to: SELF }));
     const { type } = await link.frame(FRAME.welcome, FRAME.refuse);
     // The receiver of the snapshot before may not have noticed yet that its connection is gone.

@@ -73,6 +73,7 @@ function helloBytes(prng: Prng, self: Identity): Uint8Array {
     serverVersion: prng.pick(['3.6.5', '', 'x'.repeat(200)]),
     urls: prng.pick([[], ['http://127.0.0.1:1'], ['nonsense', 'https://h:0']]),
     epochs: prng.pick([[], [1n], [2n, 2n ** 64n - 1n]]),
+    processId: 1n,
   });
 }
 

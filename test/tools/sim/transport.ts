@@ -90,10 +90,6 @@ export class SimTransport implements PeerTransport {
     return this.#network.connectedForMs(this.id, peer);
   }
 
-  oldestProtocol(): number {
-    return 4;
-  }
-
   close(done: () => void): void {
     this.process.defer(done);
   }

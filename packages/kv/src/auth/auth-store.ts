@@ -273,7 +273,8 @@ export class AuthStore {
   }
 
   #record(change: AuthCommand): void {
-    if (change.type !== 'authEnable' || !change.keepsRevision) this.#revision++;
+    // As in etcd, enabling keeps the revision. Outside issuers of signed tokens rely on that count.
+    if (change.type !== 'authEnable') this.#revision++;
     this.#permissions.clear();
     const meta = { enabled: this.#enabled, revision: this.#revision };
     this.#engine.put('auth', AUTH_META_KEY, encodeAuthMeta(meta));

@@ -42,7 +42,7 @@ function oneOf<const T>(values: readonly (T | undefined)[]): Field<T> {
   return { write: (to, value) => to.u8(values.indexOf(value)), read: (from) => readOneOf(from, values) };
 }
 
-/** A last field that may be absent, as it is in the logs of older versions. */
+/** A last field that may be absent. */
 function optional<T>(field: Field<T>): Field<T | undefined> {
   return {
     write: (to, value) => (value === undefined ? undefined : field.write(to, value)),
@@ -50,7 +50,7 @@ function optional<T>(field: Field<T>): Field<T | undefined> {
   };
 }
 
-/** The incarnations follow the list, so that older logs can be read. Either every checkpoint has one, or none. */
+/** The incarnations follow the list. Either every checkpoint has one, or none. */
 const checkpoints: Field<readonly LeaseCheckpoint[]> = {
   write(to, all) {
     to.list(all, ({ id, remainingTtlSeconds }) => {
@@ -67,7 +67,7 @@ const checkpoints: Field<readonly LeaseCheckpoint[]> = {
 
 /** Never add or reorder kinds here: it would renumber the later ones of `COMMAND_FIELDS`. */
 export const AUTH_FIELDS: Fields<AuthCommand> = {
-  authEnable: { keepsRevision: optional(oneOf([undefined, true])) },
+  authEnable: {},
   authDisable: {},
   authenticate: { name: text, token: text, authRevision: varint },
   userAdd: { name: text, hashedPassword: text, noPassword: bool },

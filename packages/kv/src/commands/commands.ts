@@ -56,8 +56,7 @@ export type Command =
 
 /** The commands for users, roles and credentials. Passwords are already hashed. */
 export type AuthCommand =
-  /** Older logs lack `keepsRevision`. There the command increments the auth revision, which later entries name. */
-  | { readonly type: 'authEnable'; readonly keepsRevision?: true }
+  | { readonly type: 'authEnable' }
   | { readonly type: 'authDisable' }
   /** The password was verified at `authRevision`. `token` is the random half of the new token. */
   | {

@@ -171,8 +171,7 @@ export class MvccStore extends MvccReader {
   changeListener: ChangeListener | undefined;
   /**
    * The bytes of all keys and values put. Unlike the size of an engine, it is the same on every member, so a command's
-   * outcome may depend on it. It stays 0 until a command with `putTotalMax` puts something, because members are upgraded
-   * at different positions of the log.
+   * outcome may depend on it.
    */
   putTotal = 0;
 

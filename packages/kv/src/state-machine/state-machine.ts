@@ -199,7 +199,7 @@ export class StateMachine {
       if (events.length > 0) assert(revision === before + 1, () => `revision ${before} -> ${revision}`);
       if (revision !== before) this.#metaChanged = true;
       const putBytes = counters.putBytes - putBytesBefore;
-      if (this.#store.putTotal > 0 || 'putTotalMax' in command) this.#store.putTotal += putBytes;
+      this.#store.putTotal += putBytes;
       // Only the bytes that were put show the values that the command has kept.
       const cost = Math.max(commandCost(command), putBytes);
       this.#bytesSince += cost;

@@ -16,7 +16,7 @@ const HAS_COMPACTION = 1;
 const HAS_PUT_TOTAL = 2;
 
 export const STORE_META_KEY: Uint8Array = utf8('store');
-/** This record is absent after `forgetEpoch`, and in stores written before epochs existed. */
+/** This record is absent in a new store, and after `forgetEpoch`. */
 export const EPOCH_KEY: Uint8Array = utf8('epoch');
 /** A store remembers this many of its most recent epochs. */
 const EPOCHS_MAX = 8;

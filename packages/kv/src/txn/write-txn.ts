@@ -45,7 +45,7 @@ type PlannedOp =
  * executing it cannot. Throws with nothing changed.
  */
 export function* planTxn(store: MvccStore, request: TxnRequest, putTotalMax?: number): Steps<PlannedTxn> {
-  // An entry without `putTotalMax` may also be applied by an older member, which does not limit the bytes.
+  // The bytes are limited only for an entry with `putTotalMax`, which a member adds if the transaction keeps values or needs a dry run.
   const bytes = putTotalMax === undefined ? Number.NEGATIVE_INFINITY : 0;
   const cost = { keys: 0, bytes, keptBytes: 0, scan: new LiveKeyScan(store) };
   const planned = yield* planWithin(store, request, new IntervalSet(), cost);

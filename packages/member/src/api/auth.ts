@@ -25,9 +25,6 @@ const ROOT_PERMISSIONS: readonly Permission[] = [
 /** Names and keys are cut to this length in log messages. */
 const LOGGED_CHARS_MAX = 256;
 
-/** The first version of the peer protocol whose members know `keepsRevision`. */
-const KEEPS_REVISION_SINCE = 6;
-
 type ChangeCommand = Extract<
   Command,
   { type: 'authEnable' | 'authDisable' | `user${string}` | `role${string}` }
@@ -41,9 +38,7 @@ export function authService(calls: Calls) {
     ...roleCalls(calls),
 
     async authEnable(options = {}) {
-      const keepsRevision = calls.member.options.transport.oldestProtocol() >= KEEPS_REVISION_SINCE;
-      const command = { type: 'authEnable', ...(keepsRevision && { keepsRevision }) } as const;
-      return change(calls, command, options, 'authentication was enabled');
+      return change(calls, { type: 'authEnable' }, options, 'authentication was enabled');
     },
 
     async authDisable(options = {}) {

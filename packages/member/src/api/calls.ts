@@ -25,9 +25,6 @@ import { Authenticator } from './authenticator.ts';
 /** A write is proposed again if permissions changed between its check and its apply. Further attempts need a permit. */
 const FREE_ATTEMPTS = 3;
 
-/** The first version of the peer protocol whose members know `putTotalMax`. */
-const ROOM_SINCE = 4;
-
 /** A read keeps compaction from freeing its revision, so one that has taken this long gives way to it. */
 const PINNED_MS = 30_000;
 
@@ -263,8 +260,7 @@ export class Calls {
     }
     try {
       const mayGrow = keeps || (command.type === 'txn' && needsDryRun(command.txn));
-      const isChecked = mayGrow && this.member.options.transport.oldestProtocol() >= ROOM_SINCE;
-      const proposed = isChecked ? this.member.machine.withRoom(command) : command;
+      const proposed = mayGrow ? this.member.machine.withRoom(command) : command;
       return await this.replicate(proposed, options, type, keptBytes);
     } catch (error) {
       // Other writes have filled the store meanwhile. This one may have been applied, so its error must stay as it is.

@@ -22,8 +22,6 @@ import {
 } from '../membership/reconfig-checks.ts';
 import type { Calls } from './calls.ts';
 
-/** The first version of the peer protocol whose members know `ifVoters`. */
-const IF_VOTERS_SINCE = 4;
 /** A member counts as down if it does not answer for this many election timeouts. */
 const ANSWER_ELECTIONS = 2;
 /** How often a change is checked again because one through another member came first. */
@@ -156,9 +154,8 @@ async function strictly<T>(
       ifVoters,
       Math.min(leftMs(), ANSWER_ELECTIONS * member.options.electionMs),
     );
-    const isKnownToAll = member.options.transport.oldestProtocol() >= IF_VOTERS_SINCE;
     try {
-      return await propose(isKnownToAll ? { ...command, ifVoters } : command);
+      return await propose({ ...command, ifVoters });
     } catch (error) {
       const isOvertaken =
         KvError.from(error).code === 'UNHEALTHY_CLUSTER' && voterIds().join() !== ifVoters.join();

@@ -12,8 +12,6 @@ const STEP_LEASES = 512;
 const STEP_KEYS = 16;
 /** Every result of `rankOf` is below this. */
 const LAST_RANK = 32;
-/** The first version of the peer protocol whose members know the command `leaseRevokeUnused`. */
-const REVOKE_UNUSED_SINCE = 3;
 
 /**
  * Makes room for a new lease at `leasesMax` by revoking a lease without keys, the longest TTL first. Otherwise one
@@ -32,11 +30,6 @@ export class LeaseEviction {
     this.#calls = calls;
   }
 
-  /** During a rolling upgrade an older member may be connected, and it would exit on a command that it does not know. */
-  get isSupported(): boolean {
-    return this.#calls.member.options.transport.oldestProtocol() >= REVOKE_UNUSED_SINCE;
-  }
-
   get isFull(): boolean {
     return this.#leases.size >= this.#calls.member.limits.leasesMax;
   }
@@ -45,7 +38,7 @@ export class LeaseEviction {
   async makeRoom(options: CallOptions): Promise<void> {
     await this.#calls.permit(options, checkUser);
     while (this.isFull) {
-      const id = this.isSupported ? await this.#next() : undefined;
+      const id = await this.#next();
       if (id === undefined) throw tooManyLeases(this.#leases.size);
       if (options.signal?.aborted) throw new KvError('CANCELED');
       try {

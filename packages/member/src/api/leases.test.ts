@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expectMarks, ManualClock } from '@muster/base';
-import { KvError } from '@muster/contract';
+import type { KvError } from '@muster/contract';
 import { slowScheduler } from '../../test/slow-scheduler.ts';
 import { standIn } from '../../test/stand-in.ts';
 import { Lessor } from '../leases/lessor.ts';
@@ -22,15 +22,15 @@ function follower(iterationMs?: number) {
     {
       memberCalls: {
         callLeader: (call, _, done) => {
-          // Like an older leader, it takes renewals only one by one.
-          if (call.type === 'renewals') return done(undefined, new KvError('BAD_REQUEST'));
+          // The leader skips every renewal of a table, so each renewal is sent again alone.
+          if (call.type === 'renewals')
+            return done({ type: 'renewals', ttlSeconds: call.renewals.map(() => 0) }, undefined);
           const answer = { type: call.type, ttlSeconds: 5, grantedTtlSeconds: 5 } as MemberAnswer;
           sent.push({ id: (call as { id: bigint }).id, answer: () => done(answer, undefined) });
         },
       },
     },
   );
-  Object.assign(member.options, { transport: { oldestProtocol: () => 4 } });
   const api = leaseService(new Calls(member, {} as AuthPorts));
   const from = (address: string) => ({ caller: { address, connection: clock, aborted: false } });
   const settle = async () => {

@@ -10,7 +10,6 @@ import {
   type Origin,
   type StateMachine,
 } from '@muster/kv';
-import { newIncarnation } from '../leases/incarnations.ts';
 import type { Member } from '../main-loop/member.ts';
 import type { LeaseCall } from '../requests/member-call-codec.ts';
 import type { Calls, Check } from './calls.ts';
@@ -19,8 +18,6 @@ import { LeaseEviction } from './lease-eviction.ts';
 /** The errors of a client that is not logged in, as opposed to a user who lacks a permission. */
 const UNIDENTIFIED: ReadonlySet<string> = new Set(['USER_EMPTY', 'INVALID_AUTH_TOKEN', 'AUTH_OLD_REVISION']);
 
-/** The first version of the peer protocol in which a call about a lease names its client. */
-const ORIGIN_SINCE = 4;
 /** How often a call is repeated because the leader knew newer permissions than this member. */
 const STALE_PERMISSIONS_RETRIES = 3;
 
@@ -42,7 +39,11 @@ export function leaseService(calls: Calls) {
       if (eviction.isFull) await eviction.makeRoom(options);
       const id = request.id === 0n ? newLeaseId(member) : request.id;
       const ttlSeconds = Math.max(request.ttlSeconds, minTtlSeconds);
-      const grant = { id, ttlSeconds, ...(request.id !== 0n && newIncarnation(member)) };
+      const grant = {
+        id,
+        ttlSeconds,
+        ...(request.id !== 0n && { incarnation: 1 + member.options.prng.uint32() }),
+      };
       const result = await calls.write({ type: 'leaseGrant', ...grant }, options, 'leaseGrant');
       return calls.withHeader({ id: result.id, ttlSeconds: result.ttlSeconds });
     },
@@ -55,7 +56,6 @@ export function leaseService(calls: Calls) {
 
     /** Needs the same permission as `leaseRevoke`. */
     async leaseRevokeUnused({ id }, options = {}) {
-      if (!eviction.isSupported) throw new KvError('UNIMPLEMENTED');
       await calls.write({ type: 'leaseRevokeUnused', id }, options, 'leaseRevoke');
       return calls.withHeader({});
     },
@@ -118,13 +118,15 @@ function askLeader<T extends LeaseCall['type']>(
   options: CallOptions,
   permit: () => Promise<Origin>,
 ) {
-  const { transport } = calls.member.options;
   return calls.forward(options, async (deadlineMs) => {
     for (let retries = 0; ; retries++) {
       const origin = await permit();
-      const isNamed = origin !== 'internal' && transport.oldestProtocol() >= ORIGIN_SINCE;
       try {
-        return await calls.callLeader<T>(isNamed ? { ...call, origin } : call, options, deadlineMs);
+        return await calls.callLeader<T>(
+          origin === 'internal' ? call : { ...call, origin },
+          options,
+          deadlineMs,
+        );
       } catch (error) {
         const { code } = KvError.from(error);
         const isAuthError = UNIDENTIFIED.has(code) || code === 'PERMISSION_DENIED';

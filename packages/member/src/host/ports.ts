@@ -88,8 +88,6 @@ export interface PeerTransport {
   sendSnapshot(to: NodeId, message: SnapshotMessage, name: string, done: (error?: Error) => void): void;
   /** Milliseconds since the connection came up, or `undefined` when it is down. */
   connectedForMs(peer: NodeId): number | undefined;
-  /** The oldest version of the peer protocol that a connected peer speaks; this member's own when there is none. */
-  oldestProtocol(): number;
   close(done: () => void): void;
 }
 

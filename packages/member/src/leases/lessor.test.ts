@@ -16,7 +16,7 @@ function harness() {
   const clock = new ManualClock();
   const log: Proposal[] = [];
   const member = standIn(
-    { clock, transport: { oldestProtocol: () => 5 } },
+    { clock },
     { proposer: { proposeAsLeader: (command, done) => log.push({ command, done }) } },
   );
   const { machine, counters } = member;

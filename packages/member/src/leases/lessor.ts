@@ -3,7 +3,6 @@ import { KvError } from '@muster/contract';
 import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
 import { GracePeriod } from './grace-period.ts';
-import { incarnationOf } from './incarnations.ts';
 import { RevokeQueue } from './revoke-queue.ts';
 import { TimerWheel } from './timer-wheel.ts';
 
@@ -257,6 +256,10 @@ export class Lessor {
     return Math.max(deadline.expiresMs, deadline.heldUntilMs, this.#grace.getHeldUntilMs(deadline)) <= now;
   }
 
+  #getIncarnation(id: bigint): number {
+    return this.#member.machine.leases.get(id)?.incarnation ?? 0;
+  }
+
   /** Moves expired leases to `#expiries`, and returns those that need a checkpoint now. */
   #collectDue(now: number): Deadline[] {
     const most =
@@ -299,7 +302,7 @@ export class Lessor {
     assert(deadline.expiresMs <= this.#nowMs(), () => `lease ${id} is revoked before its deadline`);
     this.#member.counters.leasesExpired++;
     deadline.revoking = true;
-    const revoke: Command = { type: 'leaseRevoke', id, ...incarnationOf(this.#member, id) };
+    const revoke: Command = { type: 'leaseRevoke', id, incarnation: this.#getIncarnation(id) };
     this.#member.proposer.proposeAsLeader(revoke, (error) => {
       // The lease stays expired whatever went wrong, so the revoke is proposed again.
       if (error && error.code !== 'LEASE_NOT_FOUND' && this.#deadlines.get(id) === deadline) {
@@ -320,7 +323,7 @@ export class Lessor {
       deadline.checkpointed = true;
       this.#file(deadline);
       const { id } = deadline;
-      return { id, remainingTtlSeconds: Math.ceil(leftMs / 1000), ...incarnationOf(this.#member, id) };
+      return { id, remainingTtlSeconds: Math.ceil(leftMs / 1000), incarnation: this.#getIncarnation(id) };
     });
     this.#member.proposer.proposeAsLeader({ type: 'leaseCheckpoint', checkpoints }, () => {
       this.#checkpointing = false;

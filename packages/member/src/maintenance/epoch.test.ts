@@ -12,7 +12,6 @@ test('answers wait for the epoch, but not for ever where the log takes nothing',
   const epoch = new StoreEpoch(
     standIn(
       {
-        transport: { oldestProtocol: () => 2 },
         prng: Object.assign(new Prng(1), { uint64: () => 5n }),
         onCopySettled: () => assert.fail('there is no copy'),
       },

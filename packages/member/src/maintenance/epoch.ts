@@ -3,8 +3,6 @@ import type { Command } from '@muster/kv';
 import { COPY_TERM_STEP, NONE } from '@muster/raft';
 import type { Requesting } from '../requests/requests.ts';
 
-/** The first version of the peer protocol whose members know the command `storeEpoch`. */
-const KNOWN_SINCE = 2;
 /** Reads wait for the epoch for this many ticks with a leader. After that the log is assumed stuck, as on a full disk. */
 const PATIENCE = 50;
 
@@ -27,12 +25,9 @@ export class StoreEpoch {
     this.#mayLackWrites = member.options.isCopy === true;
   }
 
-  /**
-   * Linearizable reads wait until this is true, because responses carry the epoch. They do not wait during a rolling
-   * upgrade, when the command cannot be proposed because an older member would exit on it.
-   */
+  /** Linearizable reads wait until this is true, because responses carry the epoch. */
   get settled(): boolean {
-    return this.#isNamed || this.#waited > PATIENCE || !this.#isKnownToAll;
+    return this.#isNamed || this.#waited > PATIENCE;
   }
 
   get #isNamed(): boolean {
@@ -43,10 +38,6 @@ export class StoreEpoch {
   get #wasElectedWithCopy(): boolean {
     const { soft, meta } = this.#member;
     return Math.floor(soft.term / COPY_TERM_STEP) > Math.floor(meta.term / COPY_TERM_STEP);
-  }
-
-  get #isKnownToAll(): boolean {
-    return this.#member.options.transport.oldestProtocol() >= KNOWN_SINCE;
   }
 
   /** Proposes an epoch as soon as this member leads a store without one. The main loop calls it in every iteration. */
@@ -66,7 +57,7 @@ export class StoreEpoch {
 
   #propose(): void {
     const member = this.#member;
-    if (this.#proposed || !member.isLeader || this.#isNamed || !this.#isKnownToAll) return;
+    if (this.#proposed || !member.isLeader || this.#isNamed) return;
     this.#proposed = true;
     this.#fresh = false;
     const epoch = member.options.prng.uint64();

@@ -24,9 +24,8 @@ export function probeQuorum(
     for (const id of ids) {
       if (id !== member.id && !member.isConnected(id)) count(false);
       else {
-        member.memberCalls.callPeer(id, { type: 'room', id: 0n }, timeoutMs, (answer, error) =>
-          // An older member refuses the call, which still proves that it runs.
-          count(answer?.type === 'room' ? answer.hasRoom : error?.code === 'BAD_REQUEST'),
+        member.memberCalls.callPeer(id, { type: 'room', id: 0n }, timeoutMs, (answer) =>
+          count(answer?.type === 'room' && answer.hasRoom),
         );
       }
     }

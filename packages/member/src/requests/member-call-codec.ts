@@ -8,13 +8,13 @@ import type { HashKvResult, Origin } from '@muster/kv';
  */
 export type MemberCall =
   | LeaseCall
-  /** Many renewals at once. Older members refuse the call. */
+  /** Many renewals at once. */
   | { readonly type: 'renewals'; readonly renewals: readonly Renewal[] }
   | { readonly type: 'isKnown'; readonly id: bigint }
   | { readonly type: 'learnerReady'; readonly id: bigint }
   /** Here `id` is the revision. */
   | { readonly type: 'hashKv'; readonly id: bigint }
-  /** Asks whether the disk takes writes, or a snapshot of `id` bytes if that is not 0. Older members refuse the call. */
+  /** Asks whether the disk takes writes, or a snapshot of `id` bytes if that is not 0. */
   | { readonly type: 'room'; readonly id: bigint }
   /** One gateway asks another. The bytes are opaque to the members. */
   | { readonly type: 'gateway'; readonly question: Uint8Array };
@@ -70,8 +70,7 @@ const ANSWERS = [
   'renewals',
 ] as const;
 
-/** Older members set `keys` to ask the leader for a lease's keys. Such a call is refused. */
-const FLAG = { keys: 1, anonymous: 2, user: 4 } as const;
+const FLAG = { anonymous: 2, user: 4 } as const;
 
 const writer = new ByteWriter();
 
@@ -117,7 +116,6 @@ export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
     const client = readOrigin(reader, flags);
     reader.finish();
     if (type !== 'keepAlive' && type !== 'timeToLive') return { type, id };
-    if (type === 'timeToLive' && flags & FLAG.keys) return undefined;
     return { type, id: BigInt.asIntN(64, id), ...client };
   } catch {
     return undefined;

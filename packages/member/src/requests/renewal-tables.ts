@@ -7,8 +7,7 @@ type Row = { readonly renewal: Renewal; readonly done: CallDone };
 
 /**
  * Sends the renewals of one iteration of the event loop to the leader as one call. The leader skips those that would make
- * the others wait, and an older leader refuses the whole table. Such renewals are then sent one by one. The caller bounds
- * how many are under way.
+ * the others wait, and such renewals are then sent one by one. The caller bounds how many are under way.
  */
 export class RenewalTables {
   readonly #member: Requesting;
@@ -44,7 +43,7 @@ export class RenewalTables {
       for (const [i, row] of rows.entries()) {
         const ttlSeconds = answer?.type === 'renewals' ? answer.ttlSeconds[i] : 0;
         if (ttlSeconds) row.done({ type: 'keepAlive', ttlSeconds }, undefined);
-        else if (error && error.code !== 'BAD_REQUEST') row.done(undefined, error);
+        else if (error) row.done(undefined, error);
         else this.#sendAlone(row, endMs);
       }
     });

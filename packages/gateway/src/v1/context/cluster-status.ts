@@ -17,7 +17,6 @@ type Sources = Pick<V1Deps, 'queryPeers' | 'ownMetrics' | 'inspect'>;
 
 /** The time for the members to answer, and again for the timed read. */
 const TIMEOUT_MS = 1000;
-/** A member of an earlier version does not know this question, and gives no answer. */
 const QUESTION = utf8(JSON.stringify({ status: true }));
 /** etcd lists its alarms among the errors of a status, in protobuf's text format, whose spacing varies. */
 const ALARM = /^memberID:\s*(\d+)\s+alarm:\s*(\w+)/;
