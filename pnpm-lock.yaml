@@ -208,15 +208,9 @@ importers:
       '@node-rs/bcrypt':
         specifier: ^2.0.0
         version: 2.0.0
-      '@peculiar/x509':
-        specifier: ^3.1.0
-        version: 3.1.0(@peculiar/asn1-schema@2.11.1)(asn1js@3.1.0)
       lmdb:
         specifier: 3.5.9
         version: 3.5.9
-      reflect-metadata:
-        specifier: ^0.2.2
-        version: 0.2.2
       undici:
         specifier: ^7.30.5
         version: 7.30.5
@@ -272,12 +266,18 @@ importers:
       '@node-rs/bcrypt':
         specifier: ^2.0.0
         version: 2.0.0
+      '@peculiar/x509':
+        specifier: ^3.1.0
+        version: 3.1.0(@peculiar/asn1-schema@2.11.1)(asn1js@3.1.0)
       jose:
         specifier: ^6.3.1
         version: 6.3.1
       prom-client:
         specifier: ^15.1.3
         version: 15.1.3
+      reflect-metadata:
+        specifier: ^0.2.2
+        version: 0.2.2
       yaml:
         specifier: ^2.9.1
         version: 2.9.1

@@ -10,4 +10,3 @@ export { connectionsThatFit, descriptorLimit } from './process/descriptor-limit.
 export { acceptTls } from './tls/acceptor.ts';
 export { tlsReason } from './tls/alerts.ts';
 export { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
-export { selfSigned } from './tls/self-signed.ts';

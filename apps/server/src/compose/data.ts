@@ -30,7 +30,7 @@ export async function openData({
     onFatal,
   });
   undo.push(() => storage.close());
-  const tls = openTls(config, logger);
+  const tls = await openTls(config, logger);
   const ask = (url: string) => fetchClusterInfo(url, { clock, tls: tls.peer });
   const isKnown = storage.identity !== undefined;
   const adjusted = (await adjustConfig?.({ config, isKnown, ask, log: logger })) ?? config;

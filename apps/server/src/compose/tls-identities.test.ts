@@ -22,7 +22,11 @@ function writeBundle(authorities: readonly CertificateAuthority[]): string {
   return path;
 }
 
-function warns(clients: CertificateAuthority[], peers: CertificateAuthority[], ...flags: string[]): boolean {
+async function warns(
+  clients: CertificateAuthority[],
+  peers: CertificateAuthority[],
+  ...flags: string[]
+): Promise<boolean> {
   const config = startOf(flags, {
     ETCD_LISTEN_CLIENT_URLS: 'https://127.0.0.1:1',
     ETCD_ADVERTISE_CLIENT_URLS: 'https://127.0.0.1:1',
@@ -35,32 +39,32 @@ function warns(clients: CertificateAuthority[], peers: CertificateAuthority[], .
     ETCD_PEER_TRUSTED_CA_FILE: writeBundle(peers),
   });
   const warnings: unknown[] = [];
-  openTls(config, { warn: (...args: unknown[]) => warnings.push(...args) } as unknown as Logger);
+  await openTls(config, { warn: (...args: unknown[]) => warnings.push(...args) } as unknown as Logger);
   return /any client's certificate passes as a peer's/.test(warnings.join());
 }
 
 describe("the warning that a client's certificate passes as a peer's", () => {
-  it('is given for one authority, whatever its file is called and whatever else is in it', () => {
-    assert.ok(warns([root], [root]));
-    assert.ok(warns([other, root], [namesake, root]));
+  it('is given for one authority, whatever its file is called and whatever else is in it', async () => {
+    assert.ok(await warns([root], [root]));
+    assert.ok(await warns([other, root], [namesake, root]));
   });
 
-  it("is given for an intermediate authority under the peers' root", () => {
-    assert.ok(warns([services], [root]));
-    assert.ok(warns([services, root], [members, root]));
+  it("is given for an intermediate authority under the peers' root", async () => {
+    assert.ok(await warns([services], [root]));
+    assert.ok(await warns([services, root], [members, root]));
   });
 
-  it('is given if only the names of clients are restricted', () => {
-    assert.ok(warns([root], [root], '--client-cert-allowed-cn=orders'));
+  it('is given if only the names of clients are restricted', async () => {
+    assert.ok(await warns([root], [root], '--client-cert-allowed-cn=orders'));
   });
 
-  it('is not given for separate authorities, even of the same name', () => {
-    assert.ok(!warns([root], [other]));
-    assert.ok(!warns([services, root], [namesake]));
+  it('is not given for separate authorities, even of the same name', async () => {
+    assert.ok(!(await warns([root], [other])));
+    assert.ok(!(await warns([services, root], [namesake])));
   });
 
-  it('is not given if peers need certain names', () => {
-    assert.ok(!warns([root], [root], '--peer-cert-allowed-cn=member'));
-    assert.ok(!warns([root], [root], '--peer-cert-allowed-hostname=member.example'));
+  it('is not given if peers need certain names', async () => {
+    assert.ok(!(await warns([root], [root], '--peer-cert-allowed-cn=member')));
+    assert.ok(!(await warns([root], [root], '--peer-cert-allowed-hostname=member.example')));
   });
 });

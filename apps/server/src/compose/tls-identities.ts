@@ -4,20 +4,20 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { orElse } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
-import { selfSigned, TlsIdentity } from '@muster/http-server';
+import { TlsIdentity } from '@muster/http-server';
 import type { Config } from '../config/config.ts';
 import type { TlsConfig } from '../config/config-tls.ts';
 
-/** Reads the files, and makes those that `--auto-tls` asks for. A port without TLS gets `undefined`. Throws `StartRefused`. */
-export function openTls(config: Config, logger: Logger) {
+/** Reads the files, and makes those that `--auto-tls` asks for. A port without TLS gets `undefined`. Rejects with `StartRefused`. */
+export async function openTls(config: Config, logger: Logger) {
   const { clientTls, peerTls } = config;
   const clientUrls = [
     ...config.listenClientUrls,
     ...config.listenClientHttpUrls,
     ...config.listenMetricsUrls,
   ];
-  const client = clientTls && open('client', clientTls, clientUrls, config.dataDir, logger);
-  const peer = peerTls && open('peer', peerTls, config.listenPeerUrls, config.dataDir, logger);
+  const client = clientTls && (await open('client', clientTls, clientUrls, config.dataDir, logger));
+  const peer = peerTls && (await open('peer', peerTls, config.listenPeerUrls, config.dataDir, logger));
   if (client && peer?.admitsClientsFrom(client)) {
     logger.warn(
       "any client's certificate passes as a peer's, and a peer can write anything: give --peer-trusted-ca-file an " +
@@ -27,26 +27,28 @@ export function openTls(config: Config, logger: Logger) {
   return { client, peer };
 }
 
-function open(
+async function open(
   port: 'client' | 'peer',
   tls: TlsConfig,
   urls: readonly string[],
   dataDir: string,
   log: Logger,
-): TlsIdentity {
+): Promise<TlsIdentity> {
   const { selfSignedYears: years, policy } = tls;
   const hosts = urls
     .filter((url) => url.startsWith('https:'))
     .map((url) => new URL(url).hostname.replace(/^\[(.*)\]$/, '$1'));
-  const made = years === undefined ? {} : ensureCertificate(join(dataDir, 'fixtures', port), hosts, years);
+  const made =
+    years === undefined ? {} : await ensureCertificate(join(dataDir, 'fixtures', port), hosts, years);
   return new TlsIdentity({ name: `${port} port`, files: { ...tls.files, ...made }, policy, log });
 }
 
 /** Generates a self-signed certificate, and returns its files. As in etcd, later starts reuse it, unless it has expired. */
-export function ensureCertificate(directory: string, hosts: readonly string[], years: number) {
+export async function ensureCertificate(directory: string, hosts: readonly string[], years: number) {
   const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
   if (isUsable(files.cert) && existsSync(files.key)) return files;
-  const { cert, key } = selfSigned([...new Set([...hosts, 'localhost'])], years, Date.now());
+  const { createSelfSigned } = await import('./certificates.ts');
+  const { cert, key } = await createSelfSigned([...hosts, 'localhost'], years * 365);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeFileSync(files.key, key, { mode: 0o600 });
   writeFileSync(files.cert, cert);

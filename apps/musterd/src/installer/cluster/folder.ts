@@ -1,6 +1,6 @@
 /** The cluster's folder on the administrator's machine: `admin/`, one folder for each host, and `clients/`. */
 import { execFileSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import {
   appendFileSync,
   copyFileSync,
@@ -15,14 +15,14 @@ import {
 import { isIP } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Failure } from '../../process/failure.ts';
 import {
   createAuthority,
   issueCertificate,
   type KeyPair,
   type Purpose,
   readCommonName,
-} from './certificates.ts';
+} from '@muster/server/certificates';
+import { Failure } from '../../process/failure.ts';
 import { formatCluster, formatUrl, REMOVED_IDS, readHost, replaceFile, setVariables } from './files.ts';
 import { readUnit, TARBALL } from './templates.ts';
 
@@ -192,6 +192,9 @@ export class ClusterFolder {
   async #issue(into: string, purpose: Purpose, name: string, key?: string): Promise<void> {
     const files = FILES[purpose];
     const authority = readPair(join(this.path, ADMIN, files.authority));
+    const { subject, validTo } = new X509Certificate(authority.cert);
+    if (Date.parse(validTo) <= Date.now())
+      throw new Failure(`the authority ${subject} has expired, and can sign nothing more`);
     writePair(join(into, files.name), await issueCertificate(authority, purpose, name, this.#days, key));
     replaceFile(join(into, `${files.authority}.pem`), authority.cert, 0o644);
   }

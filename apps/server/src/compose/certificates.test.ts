@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { createSecureContext } from 'node:tls';
-import { selfSigned } from './self-signed.ts';
+import { createSelfSigned } from './certificates.ts';
 
 const NOW = Date.UTC(2026, 0, 15, 12);
 
 describe('a self-signed certificate', () => {
-  it('is one that OpenSSL reads, fits its key, and names the hosts', () => {
+  it('is one that OpenSSL reads, fits its key, and names the hosts', async () => {
     const hosts = ['localhost', '10.1.2.3', '::1', '2001:db8::ff00:42:8329', 'a.example'];
-    const { cert, key } = selfSigned(hosts, 1, NOW);
+    const { cert, key } = await createSelfSigned(hosts, 365);
     const certificate = new X509Certificate(cert);
     createSecureContext({ cert, key });
     assert.ok(certificate.verify(certificate.publicKey));
@@ -21,18 +21,20 @@ describe('a self-signed certificate', () => {
     assert.equal(certificate.subject, 'O=muster');
   });
 
-  it('is valid from a day ago for as many years as asked for, past 2049 too', () => {
+  it('is valid from a day ago for as many years as asked for, past 2049 too', async (t) => {
+    t.mock.timers.enable({ apis: ['Date'], now: NOW });
     for (const years of [1, 10, 40]) {
-      const { validFromDate, validToDate } = new X509Certificate(selfSigned(['x'], years, NOW).cert);
+      const { validFromDate, validToDate } = new X509Certificate(
+        (await createSelfSigned(['x'], years * 365)).cert,
+      );
       assert.equal(validFromDate.getTime(), NOW - 86_400_000);
       assert.equal(validToDate.getTime(), NOW + years * 365 * 86_400_000);
     }
   });
 
-  it('has a number of its own', () => {
-    const serials = new Set(
-      Array.from({ length: 20 }, () => new X509Certificate(selfSigned(['x'], 1, NOW).cert).serialNumber),
-    );
+  it('has a number of its own', async () => {
+    const pairs = await Promise.all(Array.from({ length: 20 }, () => createSelfSigned(['x'], 1)));
+    const serials = new Set(pairs.map(({ cert }) => new X509Certificate(cert).serialNumber));
     assert.equal(serials.size, 20);
   });
 });
