@@ -43,7 +43,6 @@ const PROGRAMS = {
   'sim:fleet': 'test/tools/sim/fleet/main.ts',
   planted: 'test/tools/planted/main.ts',
   chaos: 'test/tools/chaos/main.ts',
-  soak: 'test/tools/soak/main.ts',
   'power-cut': 'test/tools/power-cut/main.ts',
   coverage: 'test/tools/coverage/main.ts',
   release: 'apps/dev/src/release/main.ts',

@@ -20,6 +20,7 @@ import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
 import { configOf } from '../../support/proxies.ts';
+import { inParts, median, RISE_MAX, trendOf, VALUES } from '../../support/trend.ts';
 import { until } from '../../support/until.ts';
 
 const LENGTH_MS = Number(process.env.SOAK_MINUTES ?? 6) * 60_000;
@@ -27,6 +28,8 @@ const RESTARTS = 12;
 const INSTANCES = 4;
 /** A heap has grown if its peak in the last quarter exceeds that of the second by this much. */
 const GROWTH_MAX = { ratio: 1.05, bytes: 2 * 2 ** 20 };
+/** A series that rises steadily may gain this part of its median, and this much more. */
+const TREND_MAX = { heap: { part: 0.05, more: GROWTH_MAX.bytes }, files: { part: 0.1, more: 20 } };
 const [haproxy, traefik] = [debianProgram('haproxy'), condaProgram('traefik')];
 const locate = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const locateGuide = (name: string) => new URL(`../../../docs/guide/${name}.md`, import.meta.url);
@@ -123,6 +126,19 @@ function findHeapPeaks(log: string, startMs: number): number[] {
   return peaks;
 }
 
+/** Describes each series of the log that grows steadily after the first quarter of the run, in which caches fill. */
+function findTrends(log: string, startMs: number): string[] {
+  return Object.entries(TREND_MAX).flatMap(([series, { part, more }]) => {
+    const samples = [...log.matchAll(new RegExp(`^${series} (\\d+) (\\d+)$`, 'gm'))]
+      .filter(([, atMs]) => Number(atMs) >= startMs + LENGTH_MS / 4)
+      .map(([, , value]) => Number(value));
+    if (samples.length < VALUES) return `${series} has only ${samples.length} samples`;
+    const trend = trendOf(inParts(samples, VALUES).map(median));
+    const isGrowing = trend.rise > RISE_MAX && trend.growth > part * trend.median + more;
+    return isGrowing ? `${series} grew by ${trend.growth}, at a median of ${trend.median}` : [];
+  });
+}
+
 /** Each member restarts once in each quarter, by turns in order and by a kill. */
 async function restartMembers(members: readonly MusterMember[], startMs: number): Promise<void> {
   for (let i = 0; i < RESTARTS; i++) {
@@ -185,7 +201,11 @@ test('no call fails and no heap grows while instances are replaced and members r
   await Promise.all(grpcCallers.map((caller) => caller.next(1)));
   for (const { name, calls } of httpCallers) t.diagnostic(`${name} made ${calls} calls`);
   const sdkCallers = httpCallers.slice(0, 2).map(({ name, child }) => ({ name, log: () => child.output }));
-  const grown = [...members, { ...gateway, name: 'gateway' }, ...sdkCallers].filter(({ name, log }) => {
+  const processes = [...members, { ...gateway, name: 'gateway' }, ...sdkCallers];
+  const trends = processes.flatMap(({ name, log }) =>
+    findTrends(log(), startMs).map((trend) => `${name}: ${trend}`),
+  );
+  const grown = processes.filter(({ name, log }) => {
     const peaks = findHeapPeaks(log(), startMs);
     t.diagnostic(
       `heap of ${name} by quarter: ${peaks.map((bytes) => (bytes / 1e6).toFixed(1)).join(', ')} MB`,
@@ -199,8 +219,8 @@ test('no call fails and no heap grows while instances are replaced and members r
       : [],
   );
   assert.deepEqual(
-    { failed, unclean, grown: grown.map(({ name }) => name) },
-    { failed: [], unclean: [], grown: [] },
+    { failed, unclean, trends, grown: grown.map(({ name }) => name) },
+    { failed: [], unclean: [], trends: [], grown: [] },
   );
   for (const { name, calls, child } of httpCallers)
     assert.ok(calls > 0 && child.process.exitCode === null, name);

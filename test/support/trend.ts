@@ -5,7 +5,7 @@
  */
 import { assert } from '@muster/base';
 
-export type Trend = {
+type Trend = {
   readonly median: number;
   /** Gained over the whole time at the pace of the part that gained least; below 0 where some part lost. */
   readonly growth: number;
