@@ -12,7 +12,7 @@ export function comparison(before: readonly Results[], after: readonly Results[]
 }
 
 /** Formats three cells: the medians of two series, and the median and range of the ratios of their pairs. */
-export function formatPairs(a: readonly number[], b: readonly number[]): string {
+function formatPairs(a: readonly number[], b: readonly number[]): string {
   const ratios = b.map((value, i) => value / (a[i] as number));
   const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
   return `${rounded(a)} | ${rounded(b)} | ${median(ratios).toFixed(2)} x (${range})`;

@@ -9,7 +9,6 @@ export const HEADINGS = {
   calls: '## Calls by name',
   busy: '## Calls to a busy service',
   proxy: '## The proxy',
-  console: '## The console',
   adapters: "## DNS and Consul's API",
 };
 

@@ -8,7 +8,7 @@ import { SERVER } from '../../support/programs.ts';
 
 const START_TIMEOUT_MS = 120_000;
 /** What /proc counts CPU time in; it is 100 on every Linux that Node runs on. */
-export const TICKS_PER_SECOND = 100;
+const TICKS_PER_SECOND = 100;
 const QUOTA_BYTES = 8 * 1024 ** 3;
 
 export type Program = {
