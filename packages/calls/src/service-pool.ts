@@ -21,7 +21,7 @@ import type { Change, Instance, Source } from './source/source.ts';
 
 /** An error message lists at most this many instances or names. */
 const LISTED_MAX = 20;
-/** After a refresh, the source counts as up to date for this long, unless it changes or another instance is ejected. */
+/** After a refresh, the source counts as up to date for this long, unless the source changes or another instance is ejected. */
 const FRESH_MS = 1_000;
 
 export type ServicePoolOptions = ConnectionOptions & {
@@ -32,8 +32,8 @@ export type ServicePoolOptions = ConnectionOptions & {
   /** Resolves with the end of the error message for a source without instances. It must not reject. */
   readonly describeEmpty?: (service: string) => Promise<string>;
   /**
-   * Brings the source up to date, because calls have run out of good instances, and calls `done` later. Calls that have no
-   * instance wait for that, so it must take a bounded time. Returns false if it does nothing.
+   * Brings the source up to date, because calls have run out of good instances, and calls `done` afterwards. Calls without an instance
+   * wait for `done`, so the refresh must take a bounded time. Returns false if no refresh was started.
    */
   readonly refresh?: (done: () => void) => boolean;
   /** Counts the attempts for a report to the registry. */
@@ -68,7 +68,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly #connections = new Map<string, Connections>();
   readonly #protocolGuess = { isHttp2: false };
   readonly #off: Off;
-  /** The calls that wait for a refresh. This is absent while none is running. */
+  /** The calls that wait for a refresh. The list is `undefined` while no refresh is running. */
   #waiting: (() => void)[] | undefined;
   #freshUntilMs = 0;
   readonly #prng: Chance;
@@ -156,7 +156,7 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   readonly #isServing = (subset: Subset): boolean => this.#balancer.isServing(subset);
 
-  /** Returns whether the call starts later, when instances have reported their load. */
+  /** Probes the load of some instances before the call, if that is worthwhile. Returns whether the call starts only after the probes. */
   #probe(call: Call, target: Target, subset: Subset | undefined, nowMs: number): boolean {
     const balancer = this.#balancer;
     const improve =
@@ -178,7 +178,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     return true;
   }
 
-  /** Picks an instance for a client that connects by itself. The route sees of the request only what is given. */
+  /** Picks an instance for a client that connects by itself. Routes can match only the parts of the request that are given here. */
   pick({
     method = '',
     path = '',
@@ -193,8 +193,8 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   /**
-   * Has the source brought up to date, and calls `resume` at its next change or when that is done. Returns false instead if
-   * no news is to be expected.
+   * Starts a refresh of the source, and calls `resume` at the source's next change or when the refresh has ended. Returns false,
+   * without calling `resume`, if the source is up to date or cannot be refreshed.
    */
   refresh(resume?: () => void): boolean {
     if (this.#isClosed) return false;
@@ -227,7 +227,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   record(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number, nowMs?: number): void {
     const { ejectedUntilMs } = target;
     this.#balancer.record(target, outcome, sinceMs, latencyMs, nowMs);
-    // A developer's broken copy is no incident.
+    // Calls to a lane are not reported, because a developer's broken copy of a service is no incident.
     if (target.instance.lane === undefined)
       this.#options.meter?.record(
         target.instance,
@@ -313,7 +313,7 @@ const createSystemClock = (): CallClock => ({
 const createNoInstanceError = (message: string) =>
   new MusterError('NO_INSTANCE', message, { retryable: true });
 
-/** Joins the first of `count` items for an error message, and abridges a long list. */
+/** Joins `items` for an error message, and abridges a long list. `count` is the full number if `items` is abridged already. */
 export function formatList(items: readonly string[], count = items.length): string {
   const more = count - LISTED_MAX;
   return `${items.slice(0, LISTED_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;

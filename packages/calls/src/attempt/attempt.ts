@@ -25,14 +25,14 @@ const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDO
 /** `node:http` gives a request no error if its response is cut short. */
 const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
 
-/** Returns the code of an error. A name with several addresses counts as refused only if all of them refuse. */
+/** Returns the code of an error. If a host name has several addresses, the code is ECONNREFUSED only if every address refused. */
 export function getErrorCode(error: unknown): unknown {
   const { code, errors } = (error ?? {}) as { code?: unknown; errors?: unknown };
   const codes = Array.isArray(errors) ? errors.map(getErrorCode) : [];
   return codes.find((one) => one !== 'ECONNREFUSED' && one !== 'EADDRNOTAVAIL') ?? code;
 }
 
-/** Whether a request may have met a server that was closing its connection as idle. undici tells if that was a new one. */
+/** Whether the server may have closed the connection as idle just as the request arrived. undici's error shows if the connection was new. */
 export function mayBeIdleClose(error: unknown): boolean {
   const { code, socket } = (error ?? {}) as { code?: unknown; socket?: { bytesRead?: number } };
   return (
@@ -49,13 +49,13 @@ type ParentCall = Pick<
 /** The service that an attempt reports to. */
 type Service = Pick<Upstream, 'clock' | 'record'>;
 
-/** One request to one instance. It reports its outcome to the balancer. */
+/** An attempt sends one request to one instance, and reports the outcome to the balancer. */
 export class Attempt {
   readonly target: Target;
   readonly connections: Connections;
   readonly sinceMs: number;
   readonly isHttp2: boolean;
-  /** The instance broke connections before this request, which is therefore not to blame if it does so again. */
+  /** Whether the instance broke connections before this request. If it breaks this connection too, the request is not the cause. */
   readonly wasCutOff: boolean;
   readonly #service: Service;
   readonly #call: ParentCall;
@@ -76,8 +76,8 @@ export class Attempt {
   }
 
   /**
-   * Called before the request is written. Throws if another attempt has connected sooner. Unlike an abort, that leaves
-   * the new connection in undici's pool.
+   * Called before the request is written. Throws if another attempt of the call has connected sooner. Throwing leaves the new
+   * connection in undici's pool, whereas an abort would close it.
    */
   connected(): void {
     if (this.#call.connected(this)) return;
@@ -92,19 +92,19 @@ export class Attempt {
 
   /** Throws if the response is not fit to be passed on. The pool then fails the request. */
   answered(status: number, headers: RawHeaders): void {
-    // An informational response is followed by the final one.
+    // An informational response is skipped, because the final response follows it.
     if (this.#response || (status < 200 && status !== 101)) return;
     const nowMs = this.#service.clock.nowMs();
     const response = new ResponseProgress(status, headers, this.sinceMs, nowMs);
     if (response.isMisdirected) {
       this.#state = 'misdirected';
-      // If the body is gone, the 421 is passed on, and `fetch` repeats the request if it still has the body.
+      // If the request's body cannot be sent again, the 421 is passed on. `fetch` then repeats the request if it still has the body.
       if (this.#call.isBodyWhole) throw createMisdirectedError(this.target.instance);
     }
     this.#response = response;
     this.#call.span?.answered(status);
     this.target.isCutOff = false;
-    // An instance can send headers and then hang.
+    // An instance can send headers and then hang, so headers count as a sign of life only for an upgrade or a stream.
     if (status === 101 || response.isLabelledStream) this.target.responded();
     this.#record(
       this.#state === 'misdirected' ? 'connectionRefused' : status < 500 ? 'began' : 'failed',
@@ -156,11 +156,11 @@ export class Attempt {
   }
 
   /**
-   * Called instead of `finished`. `isPaused` means that the caller was not reading the body. Returns whether the request
+   * Called instead of `finished`. `isPaused` means that the caller was not reading the response's body. Returns whether the request
    * goes on at another instance.
    */
   failed(error: unknown, isAborted: boolean, isPaused: boolean): boolean {
-    // undici also reports what the caller's handler throws at the end of a response.
+    // undici also calls this method with an error that the caller's handler throws at the end of a response.
     if (this.#isOver) return !this.#response;
     this.#isOver = true;
     this.#isLong = this.target.requestEnded(this.sinceMs, false);
@@ -219,7 +219,7 @@ export class Attempt {
     if (!outcome || !this.#response || this.#response.status >= 500 || this.#state === 'misdirected') return;
     const { status } = this.#response;
     const latencyMs = this.#isLong ? Number.NaN : this.#response.latencyMs;
-    // After a redirect, the body that `fetch` returns is not this one.
+    // The caller can report a body that does not decompress. That report is ignored for a redirect, because `fetch` returns a later body.
     if (this.#call.decoding && outcome !== 'broken' && status < 300 && this.#response.isEncoded) {
       void this.#call.decoding().then((isCorrupt) => this.#record(isCorrupt ? 'broken' : outcome, latencyMs));
     } else this.#record(outcome, latencyMs, nowMs);

@@ -15,14 +15,14 @@ import type { RetryBudget } from './retry-budget.ts';
 
 /** A request that was sent is retried at most this often. */
 const RETRIES_MAX = 2;
-/** A request that has broken the connections of this many sound instances may be what crashes them, and goes no further. */
+/** A request that has broken the connections of this many healthy instances may be the cause of their crashes, and is not retried. */
 const CRASHES_MAX = 2;
-/** A retry waits this long, as Envoy's first does. If several instances have died at once, their idle connections close meanwhile. */
+/** A retry waits this long, like Envoy's first retry. If several instances have died at once, their idle connections close during the pause. */
 const RETRY_PAUSE_MS = 25;
 /** A request tries at most this many ejected instances. */
 const EJECTED_TRIED_MAX = 10;
 
-/** What the calls to one service share. */
+/** The state that all calls to one service share. */
 export type Upstream = Pick<Balancer, 'record'> & {
   readonly clock: CallClock;
   readonly budget: RetryBudget;
@@ -33,31 +33,32 @@ export type Upstream = Pick<Balancer, 'record'> & {
   refresh(resume?: () => void): boolean;
 };
 
-/** Observes a call, from the wait for the instances through all attempts to the end of the response. */
+/** A span observes a call, from the wait for the instances through all attempts to the end of the response. */
 export type CallSpan = {
   /** These headers, with lowercase names, make the span the parent of the instance's spans. */
   readonly headers: Readonly<Record<string, string>>;
   /** Records the start of an attempt. */
   tried(instance: Instance): void;
-  /** Names the instance. Of several attempts that are connecting, the last need not be the one that sends the request. */
+  /** Names the instance that gets the request. If several attempts are connecting, that need not be the instance that was tried last. */
   goesTo(instance: Instance): void;
   /** Records an attempt that has failed without a response. */
   attemptFailed(instance: Instance, error: unknown): void;
   answered(status: number): void;
-  /** Ends the span, without an error if the caller has cancelled the call. Only the first call counts. */
+  /** Ends the span, without an error if the caller has cancelled the call. Calling `end` again has no effect. */
   end(error?: unknown): void;
-  /** Runs `dispatch` hidden from an instrumentation of undici, whose second `traceparent` would make both invalid. */
+  /** Runs `dispatch` hidden from any instrumentation of undici, which would add a second `traceparent` header and so make both invalid. */
   suppress(dispatch: () => void): void;
 };
 
 const NONE = [] as const;
-/** Nearly all calls have one attempt, and `push` would make room for 17. */
+/** Appends to a copy of the list. Nearly all calls have one attempt, and V8's `push` would allocate room for 17 items. */
 const append = <T>(list: readonly T[], last: T): readonly T[] =>
   list.length === 0 ? [last] : [...list, last];
 
 /**
- * The fourth stage: a request goes from instance to instance until one has received it, and further only if a retry is
- * safe. Several attempts may be connecting at a time, but only the first that connects sends the request.
+ * The fourth stage of a call sends the request to one instance after another, until an instance has received it. After that, the
+ * request is sent again only if a retry is safe. Several attempts may be connecting at a time, but only the first attempt that
+ * connects sends the request.
  *
  * A subclass for each HTTP client moves the bytes: `DispatcherCall` for undici, and the SDK's `AgentCall` for `node:http`.
  */
@@ -66,9 +67,9 @@ export abstract class Call implements RoutedRequest {
   readonly method: string;
   readonly path: string;
   readonly affinity: string | undefined;
-  /** A tracer sets this before the call starts. A subclass sends its headers, and ends it in `fail`. */
+  /** A tracer sets the span before the call starts. A subclass sends the span's headers, and ends the span in `fail`. */
   span: CallSpan | undefined;
-  /** The lane of the caller, which the request is in unless it names one itself. Set it before the call starts. */
+  /** The caller's lane, which applies unless the request names a lane itself. Set it before the call starts. */
   lane: string | undefined;
   /** Tells whether the caller could decompress the response, if the client can find that out. */
   decoding: Decoding | undefined;
@@ -81,11 +82,11 @@ export abstract class Call implements RoutedRequest {
   #crashes = 0;
   #ejectedTried = 0;
   #onlyRemote = false;
-  /** This instance may get the request a second time, over a new connection. */
+  /** An instance that closed an idle connection under this request. It may get the request again, over a new connection. */
   #hungUp: Target | undefined;
   #secondChance: Target | undefined;
   #wait: Wait | undefined;
-  /** The attempt whose wait for a connection is to be cut short if another instance turns up. */
+  /** An attempt that is slow to connect. If the source reports another instance, the call connects to that instance too. */
   #slow: Attempt | undefined;
 
   constructor(scheme: Scheme, method: string, path: string, affinity: string | undefined) {
@@ -95,18 +96,18 @@ export abstract class Call implements RoutedRequest {
     this.affinity = affinity;
   }
 
-  /** The source of the request's body has failed, for example because it is an upload that was abandoned. */
+  /** Whether reading the request's body has failed, for example because the body is an upload that its sender aborted. */
   abstract get hasBodyFailed(): boolean;
-  /** The request can be sent from its start. */
+  /** Whether the request's body can still be sent from its start. */
   abstract get isBodyWhole(): boolean;
-  /** A read that a failed attempt had begun may outgrow the body's recording while the call waits for a retry. */
+  /** Whether the body outgrew its recording while the call waited for a retry. A read that the failed attempt had begun can cause that. */
   protected get isBodyLost(): boolean {
     return false;
   }
   protected abstract get isIdempotent(): boolean;
   /** Returns a header as the caller gave it. */
   protected abstract readHeader(name: string): string | undefined;
-  /** Sends the request to `path` of one instance, and reports what happens to `attempt`. */
+  /** Sends the request to `path` of one instance, and reports the request's progress to `attempt`. */
   protected abstract transmit(attempt: Attempt, path: string): void;
   /** Reports an error to a caller that has received nothing else yet. */
   abstract fail(error: Error): void;
@@ -115,7 +116,7 @@ export abstract class Call implements RoutedRequest {
     return (name === 'baggage' && this.addedHeaders?.baggage) || this.readHeader(name);
   }
 
-  /** The headers that a subclass sends in place of the caller's own. Their names are in lowercase. */
+  /** The headers that a subclass sends in place of the caller's headers of the same names. The names are in lowercase. */
   protected get addedHeaders(): Readonly<Record<string, string>> | undefined {
     const added = this.span?.headers;
     if (this.lane === undefined && added?.baggage === undefined) return added;
@@ -125,10 +126,10 @@ export abstract class Call implements RoutedRequest {
     return lane === readLane(baggage) ? added : { ...added, baggage: replaceLane(baggage, lane) };
   }
 
-  /** Called before a wait for `start`, during which the caller goes on with what it has passed. */
+  /** Called if `start` is delayed. The caller may change the request's options meanwhile, so a subclass copies them here. */
   prepareToWait(): void {}
 
-  /** Makes the first attempt. The later ones stay within `subset`. */
+  /** Makes the first attempt. Later attempts stay within `subset`. */
   start(service: Upstream, target: Target, subset: Subset | undefined, nowMs: number): void {
     assert(this.#tried.length === 0, 'a call starts once');
     this.#service = service;
@@ -187,14 +188,14 @@ export abstract class Call implements RoutedRequest {
   }
 
   /**
-   * Called after a failure without a response. Returns whether the request goes on at another instance, in which case
-   * `error` is reported only if none is left for it.
+   * Called after an attempt has failed without a response. Returns whether the request goes on at another instance. In that case, the
+   * caller gets `error` only if no instance is left to try.
    */
   tryNext(failed: Attempt, retry: 'unread' | 'unsent' | 'sent' | 'never', error: Error): boolean {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
     if (retry === 'sent' && this.#mayRepeat(failed)) {
-      // A sound instance that has only closed an idle connection is better than a last resort.
+      // A healthy instance that has only closed an idle connection is a better choice than a draining or critical instance.
       if (!failed.wasCutOff && mayBeIdleClose(error) && !this.#hasServingLeft(failed.target)) {
         this.#tried = this.#tried.filter((target) => target !== failed.target);
         this.#hungUp = failed.target;
@@ -202,7 +203,7 @@ export abstract class Call implements RoutedRequest {
       this.#service.clock.schedule(RETRY_PAUSE_MS, () => this.#goOn(true, error) || this.#giveUp(error));
       return true;
     }
-    // The instance wants another protocol or a new connection, so it gets a second chance.
+    // The instance has not read the request, because it wants another protocol or a new connection. So it is tried once more.
     if (retry === 'unread' && this.#secondChance !== failed.target && !failed.connections.isClosed) {
       this.#secondChance = failed.target;
       this.#tried = this.#tried.filter((target) => target !== failed.target);
@@ -214,7 +215,7 @@ export abstract class Call implements RoutedRequest {
     return false;
   }
 
-  /** Returns whether the request is on its way to an instance, or waits for news of further ones. */
+  /** Returns whether the request is on its way to an instance, or waits for the source to report further instances. */
   #goOn(wasSent: boolean, error: Error): boolean {
     if (this.#sendAgain(wasSent) || this.#attempts.length > 0) return true;
     this.#endWait();
@@ -224,7 +225,7 @@ export abstract class Call implements RoutedRequest {
   #awaitInstances(resume: () => void): boolean {
     const before = new Map(this.#tried.map((target) => [target, target.instance.url]));
     return this.#service.refresh(() => {
-      // A successor may have the id of an instance that was tried.
+      // An instance that was tried may have registered again at another URL, and can then be tried again.
       this.#tried = this.#tried.filter((one) => !before.has(one) || before.get(one) === one.instance.url);
       resume();
     });
@@ -236,8 +237,8 @@ export abstract class Call implements RoutedRequest {
   }
 
   /**
-   * The death of all local instances exhausts every limit on retries. So a request that has not been in another cluster may still go
-   * there, without the budget. Returns whether it does.
+   * Limits the further attempts to other clusters, and returns whether it did. If all local instances die, their failures use up every
+   * limit on retries. So a request that has not tried another cluster yet may still go there, without spending from the budget.
    */
   #leaveCluster(): boolean {
     if (!this.canLeaveCluster()) return false;
@@ -272,7 +273,7 @@ export abstract class Call implements RoutedRequest {
 
   #sendAgain(wasSent: boolean): boolean {
     let next = this.#next();
-    // A request that was not sent has put no load on the service.
+    // Only a request that was sent has put load on the service, so only its retry spends from the budget.
     if (!next || (wasSent && !this.#service.budget.spend()))
       next = this.#leaveCluster() ? this.#next() : undefined;
     if (!next) return false;
@@ -280,7 +281,10 @@ export abstract class Call implements RoutedRequest {
     return true;
   }
 
-  /** A host that is gone ignores attempts to connect. A slow connection is no reason for a last resort, though, unless a link may be cut. */
+  /**
+   * Starts a second attempt beside an attempt that is slow to connect, because a host that is gone ignores attempts to connect. The
+   * second attempt goes to an instance that is not serving only if the slow instance is in another cluster, whose link may be cut.
+   */
   connectToAnother(): void {
     const slow = this.#attempts.at(-1);
     if (!slow) return;
@@ -292,7 +296,7 @@ export abstract class Call implements RoutedRequest {
       this.#awaitInstances(() => this.#slow === slow && this.connectToAnother());
       return;
     }
-    // The budget spares a service that is slow to accept connections, which an ejected or stalled instance does not show.
+    // The budget protects a service that is slow to accept connections. A slow connection to an ejected or stalled instance is no sign of that.
     const isFree = slow.target.errorRate(nowMs) === 1 || (isRemote && this.#tried.length <= REMOTE_TRIES);
     if (isFree || this.#service.budget.spend()) this.#send(next);
   }

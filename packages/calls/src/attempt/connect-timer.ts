@@ -17,7 +17,7 @@ export class Wait {
     this.sinceMs = sinceMs;
   }
 
-  /** Leaves the ring. It is idempotent. */
+  /** Removes the wait from the ring. Calling `end` again has no effect. */
   end(): void {
     this.previous.next = this.next;
     this.next.previous = this.previous;
@@ -26,8 +26,8 @@ export class Wait {
 }
 
 /**
- * Tells calls when they have waited too long for a connection. They share one timer, because nearly all get one at once,
- * and a timer for each would cost a twentieth of the throughput.
+ * Tells calls when they have waited too long for a connection. The calls share one timer, because nearly all calls get a connection at
+ * once, and a timer for each call would cost a twentieth of the throughput.
  */
 export class ConnectTimer {
   readonly #clock: CallClock;

@@ -5,8 +5,8 @@ import { qualifyName } from './headers.ts';
 import { NO_HTTP2, openHttp2Pool, REFUSED_STREAM } from './http2-pool.ts';
 
 /**
- * An idle connection is closed after this time, unless the instance has announced its own in `Keep-Alive`. A request fails if
- * it meets the server's closing, which gunicorn does unannounced after 2 s, uvicorn after 5 s, and few servers before 1 s.
+ * An idle connection is closed after this time, unless the instance has announced a timeout in `Keep-Alive`. A request fails if the
+ * server closes the connection just then. gunicorn closes it unannounced after 2 s, uvicorn after 5 s, and few servers before 1 s.
  */
 export const INSTANCE_IDLE_MS = 750;
 
@@ -19,7 +19,7 @@ export type ConnectionOptions = {
   readonly openPool?: (origin: string) => HttpPool;
 };
 
-/** The instances of a service are usually alike, so each is first taken to speak what another was last found to. */
+/** The instances of a service are usually alike, so a new instance is assumed to speak the protocol that was last detected at any instance. */
 type ProtocolGuess = { isHttp2: boolean };
 
 type HttpPool = Pick<Dispatcher, 'dispatch'> & { close(): unknown };
@@ -27,21 +27,21 @@ type HttpPool = Pick<Dispatcher, 'dispatch'> & { close(): unknown };
 /** These schemes promise HTTP/2, without TLS unless they end in `s`. */
 const HTTP2_URL = /^(?:grpc(s?)|h2c):/i;
 
-/** Whether a server has begun with a SETTINGS frame, as those of HTTP/2 do. `bytes` has a character for each byte. */
+/** Whether a server has begun with a SETTINGS frame, as an HTTP/2 server does. `bytes` has a character for each byte. */
 export const startsWithSettings = (bytes: string): boolean =>
   bytes.startsWith('\x04\0\0\0\0\0', 3) && bytes[0] === '\0';
 
 /** The connections to one instance at one URL. */
 export class Connections {
   readonly url: string;
-  /** It is empty unless the URL's scheme stands for HTTP. */
+  /** The origin of the instance's URL. It is empty unless the URL's scheme stands for HTTP. */
   readonly origin: string;
   /** The path of the instance's URL, without a trailing slash. */
   readonly prefix: string;
   readonly serviceHeader: string;
   readonly tls: object | undefined;
   isClosed = false;
-  /** The connections of `node:http`. The first request that needs them sets this. */
+  /** The connections of `node:http`. The first request that needs them creates the agent. */
   agent: { close(): void } | undefined;
   readonly #openPool: ConnectionOptions['openPool'];
   readonly #guess: ProtocolGuess;
@@ -78,7 +78,10 @@ export class Connections {
     return (this.#http1 = this.#openPool?.(this.origin) ?? new Pool(this.origin, options));
   }
 
-  /** Returns whether the server has not processed a request that failed with this error, and may do so if it is sent again. */
+  /**
+   * Returns whether the server has not processed the request that failed with `error`, and may process it if it is sent again. If the
+   * error shows that the server speaks the other version of HTTP, later requests use that version.
+   */
   learnFrom(error: unknown, wasHttp2: boolean, needsHttp2: boolean): boolean {
     const { code, name, data } = (error ?? {}) as { code?: unknown; name?: unknown; data?: unknown };
     if (code === REFUSED_STREAM) return true;
@@ -90,7 +93,7 @@ export class Connections {
     return true;
   }
 
-  /** Gives the next request a new connection. undici cannot close only the idle ones of a pool. */
+  /** Gives the next request a new connection. The whole pool is replaced, because undici cannot close only a pool's idle connections. */
   renewPool(): void {
     void this.#http1?.close();
     this.#http1 = undefined;

@@ -1,29 +1,29 @@
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { type Dispatcher, errors } from 'undici/index.js';
 
-/** A request carries `NAMESPACE/SERVICE@HOST` in this header. A 421 carries it too, unlike one from the application. */
+/** A request carries `NAMESPACE/SERVICE@HOST` in this header. The SDK's 421 response carries the header too, but an application's 421 does not. */
 export const SERVICE_HEADER = 'muster-service';
 export const MISDIRECTED = 421;
 
-/** Returns the part of the header before the `@`. */
+/** Returns `NAMESPACE/SERVICE`, which is the part of `SERVICE_HEADER` before the `@`. */
 export const qualifyName = (namespace: string | undefined, service: string): string =>
   `${encodeURIComponent(namespace ?? DEFAULT_NAMESPACE)}/${encodeURIComponent(service)}`;
 
-/** Reads the header's value. Valid names need no decoding. */
+/** Parses the value of `SERVICE_HEADER`. Valid names need no decoding. */
 export function parseServiceHeader(value: string): { namespace: string; service: string } | undefined {
   const [, namespace, service] = /^([^/@]+)\/([^/@]+)@[^,]*$/.exec(value) ?? [];
   return namespace && service ? { namespace, service } : undefined;
 }
 
-/** Headers as either kind of handler gets them: by lowercase name, or as a list of alternating names and values. */
+/** Headers in either form that undici's handlers get: by lowercase name, or as a list of alternating names and values. */
 export type RawHeaders = Readonly<Record<string, unknown>> | readonly unknown[] | null;
 
 type Given = Dispatcher.DispatchOptions['headers'];
 
 /**
- * Copies a request's headers into a list of alternating names and values, which every attempt can read. `Host` is left
- * out, because undici would expect that name in the instance's certificate. The list ends with the header for the service,
- * whose value is still empty. It replaces any that a proxy has copied from its own request, and so do the headers of `trace`.
+ * Copies a request's headers into a list of alternating names and values, which every attempt can read. `Host` is left out, because
+ * undici would expect that name in the instance's certificate. The list ends with `SERVICE_HEADER`, whose value is still empty. That
+ * header and the headers of `trace` replace given headers of the same names, which a proxy may have copied from its own request.
  */
 export function copyHeaders(given: Given, trace?: Readonly<Record<string, string>>): string[] {
   if (!given && !trace) return [SERVICE_HEADER, ''];
@@ -64,10 +64,10 @@ export function readHeader(headers: RawHeaders, name: string): string | undefine
 const isNamed = (header: string | Buffer, name: string): boolean =>
   header.length === name.length && String(header).toLowerCase() === name;
 
-/** HTTP/2 forbids these, which concern one connection of HTTP/1.1. */
+/** HTTP/2 forbids these headers, because they concern one connection of HTTP/1.1. */
 const OF_HTTP1 = /^(?:connection|keep-alive|proxy-connection|transfer-encoding|upgrade|http2-settings)$/;
 
-/** Converts a list of alternating names and values to what `node:http2` sends. */
+/** Converts a list of alternating names and values to the object of headers that `node:http2` takes. */
 export function groupHeaders(list: readonly string[]): Record<string, string | string[]> {
   const grouped: Record<string, string | string[]> = Object.create(null);
   for (let i = 0; i < list.length; i += 2) {

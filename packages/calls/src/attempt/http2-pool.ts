@@ -1,6 +1,6 @@
 /**
- * Sends requests to one instance over HTTP/2, with or without TLS. gRPC needs what undici's own HTTP/2 lacks: both directions
- * streaming at once, and word of the requests that a server has refused unread.
+ * Sends requests to one instance over HTTP/2, with or without TLS. gRPC needs two things that undici's own HTTP/2 lacks: streaming in
+ * both directions at once, and an error that tells when a server has refused a request unread.
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { Readable } from 'node:stream';
@@ -12,16 +12,16 @@ import type { TrailerOptions } from './trailers.ts';
 
 /** The code of the error for a request that the server has not processed (RFC 9113, 8.7). */
 export const REFUSED_STREAM = 'REFUSED_STREAM';
-/** That for a server that has accepted the connection, and then not sent its settings. */
+/** The code of the error for a server that has accepted the connection, and then not sent its settings. */
 export const NO_HTTP2 = 'NO_HTTP2';
 const IDLE_MS = 30_000;
-/** The default of 64 KiB would limit a stream to that much for each round trip. */
+/** The default window of 64 KiB would limit a stream to 64 KiB for each round trip. */
 export const HTTP2_OPTIONS = { settings: { initialWindowSize: 2 ** 20 }, maxSessionMemory: 1024 };
 export const HTTP2_WINDOW = 2 ** 24;
 
 type Session = { readonly session: ClientHttp2Session; readonly ready: Promise<void>; streams: number };
 
-/** Returns a dispatcher that takes handlers of either kind. An `Agent` translates them. */
+/** Returns a dispatcher that takes undici's old and new kinds of handlers. The `Agent` translates between the kinds. */
 export function openHttp2Pool(origin: string, tls: object | undefined): Dispatcher {
   return new Agent({ factory: () => new Http2Pool(origin, tls) });
 }
@@ -58,7 +58,7 @@ class Http2Pool extends Dispatcher {
     for (const { session, streams } of this.#sessions) if (streams === 0) session.close();
   }
 
-  /** A forwarder accepts connections for a dead server, so only the server's settings show that it is there. */
+  /** Opens a session, which is ready once the server's settings arrive. A port forwarder accepts connections even for a dead server. */
   #connect(): Session {
     const options = { ...this.#tls, ...HTTP2_OPTIONS, keepAlive: true, keepAliveInitialDelay: IDLE_MS };
     const session = connect(this.#origin, options);
@@ -93,7 +93,7 @@ function hasRoom({ session, streams }: Session): boolean {
 
 const createError = (code: string, message: string) => Object.assign(new Error(message), { code });
 
-/** Resolves when the response is complete, and rejects with what the handler is to be told. */
+/** Runs one request. Resolves when the response is complete, and rejects with the error for the handler's `onError`. */
 function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptions, handler: LegacyHandler) {
   return new Promise<void>((resolve, reject) => {
     let stream: ClientHttp2Stream | undefined;
@@ -102,13 +102,13 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
     const end = (error?: Error) => {
       if (isOver) return;
       isOver = true;
-      // `close` would first end the body in order, and the instance would take a part of it for the whole.
+      // After an error the stream is reset. `close` would end the body in order, and the instance would take a partial body for the whole.
       if (error) cancelled.abort();
       else stream?.close();
       stream?.removeAllListeners('readable').resume();
       error ? reject(error) : resolve();
     };
-    /** What a handler throws fails the request, as in undici. */
+    /** An error that a handler throws fails the request, as in undici. */
     const guard =
       <T extends unknown[]>(run: (...values: T) => void) =>
       (...values: T) => {

@@ -3,17 +3,17 @@ import { MISDIRECTED, type RawHeaders, readHeader, SERVICE_HEADER } from './head
 
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
 const STREAM_STABLE_MS = 5_000;
-/** What happens within this time after the headers has not waited for the instance. */
+/** A part of the body that arrives within this time after the headers counts as sent together with the headers. */
 const AT_ONCE_MS = 50;
 
-/** What ended a response before it was complete: the caller on purpose, a timeout, or the connection. */
+/** The cause that ended a response before it was complete: the caller cancelled it, a timeout expired, or the connection was cut. */
 export type Ending = 'cancelled' | 'timeout' | 'cut';
 
 /** Responses of these types may be silent for any length of time. */
 const STREAM_TYPES =
   /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace|application\/grpc/i;
 
-/** The statuses of gRPC that stand for one from 500 on, or for 429. The others but 0 are the request's fault. */
+/** The gRPC statuses that correspond to HTTP's 5xx or 429. Any other status except 0 is a client error. */
 const GRPC_OUTCOMES: Readonly<Record<string, Outcome>> = {
   2: 'broken',
   4: 'broken',
@@ -62,7 +62,7 @@ export class ResponseProgress {
     return this.status < 400 ? 'redirected' : this.status === 429 ? 'throttled' : 'clientError';
   }
 
-  /** Works like `complete`, but knows that gRPC sends its failures with the status 200. */
+  /** Returns the outcome like `complete`, but reads `grpc-status`, because gRPC sends its failures with the HTTP status 200. */
   classifyGrpc(trailers: RawHeaders): Outcome {
     const status = readHeader(trailers, 'grpc-status') ?? this.#header('grpc-status') ?? '0';
     return status === '0' ? this.complete : (GRPC_OUTCOMES[Number(status)] ?? 'clientError');
@@ -85,18 +85,18 @@ export class ResponseProgress {
     return this.isWebSocket || STREAM_TYPES.test(this.#header('content-type') ?? '');
   }
 
-  /** Whether more has arrived than what the instance sent together with the headers. */
+  /** Whether a part of the body has arrived noticeably later than the headers. */
   get isFlowing(): boolean {
     return this.heardMs - this.#beganMs > AT_ONCE_MS;
   }
 
-  /** `isPaused` means that the caller was not reading, so that the instance could not send more. */
+  /** Classifies a response that did not complete. `isPaused` means that the caller was not reading, so the instance could not send more. */
   incomplete(ending: Ending, isPaused: boolean, nowMs: number): Outcome {
     const hasLength = this.#header('content-length') !== undefined;
     const flowedMs = this.heardMs - this.#beganMs;
     const silentMs = nowMs - this.heardMs;
     const isStream = !hasLength && (this.isLabelledStream || flowedMs >= STREAM_STABLE_MS);
-    // Every stream ends somehow, and proxies often cut those that have lasted.
+    // The end of a stream is no failure: every stream ends somehow, and proxies often cut streams that have lasted long.
     if (isStream && (ending !== 'cut' || nowMs - this.#beganMs >= STREAM_STABLE_MS)) return this.complete;
     if (ending === 'cancelled') {
       const wasWaiting = !isPaused && silentMs > Math.min(this.latencyMs, AT_ONCE_MS) + flowedMs;

@@ -4,7 +4,7 @@ import type { Instance } from '../source/source.ts';
 
 const { relativeAccuracy, lastBin } = LATENCY_SKETCH;
 const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy));
-/** Further instances share a row with those of their version and zone. Twice as many rows are allowed for errors. */
+/** This many instances get a row each, or twice as many if they have errors. Further instances share a row for each version and zone. */
 const ROWS_MAX = 250;
 
 /** A response counts when its headers arrive, so that a stream need not end first. It may become an error later. */
@@ -36,7 +36,7 @@ export class TrafficMeter {
     this.#onFirst = onFirst;
   }
 
-  /** Without `instance`, the call has found none. */
+  /** Counts an attempt. `instance` is `undefined` if the call has found no instance. */
   record(instance: Instance | undefined, outcome: Outcome, latencyMs: number): void {
     const counts = COUNTS[outcome];
     if (!counts) return;
@@ -48,7 +48,7 @@ export class TrafficMeter {
     counters.bins.set(bin, (counters.bins.get(bin) ?? 0) + 1);
   }
 
-  /** Returns what was recorded, and forgets it. */
+  /** Returns the rows of a report, and empties the meter. */
   take(): ReportRow[] {
     const rows = [...this.#rows.values()].map(({ labels, calls, errors, bins }) => {
       const latency: number[] = [];

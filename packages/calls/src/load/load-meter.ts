@@ -1,28 +1,28 @@
-/** What an instance measures to answer load probes. */
+/** Measures the load of an instance, which the instance reports in its answers to load probes. */
 import { performance } from 'node:perf_hooks';
 import type { LoadReport } from './exchange.ts';
 
 /** The statistics cover about this many of the latest requests. */
 const REQUESTS_KEPT = 256;
-/** Latency depends on load if their correlation is this many standard errors above 0. */
+/** Latency counts as dependent on load if the correlation between the two is this many standard errors above 0. */
 const SIGNIFICANCE = 3;
-/** A request that has taken so long is a stream or a long poll, and no longer counts as load. */
+/** A request that has taken both `ms` and `latencies` times the usual latency is a stream or a long poll, and no longer counts as load. */
 const LONG = { ms: 1000, latencies: 20 } as const;
-/** Failing is quick, so an instance that fails this part of its requests would look idle. It reports nothing. */
+/** An instance that fails more than this part of its requests reports no load. Failing is quick, so the instance would look idle. */
 const FAILURE_RATE_MAX = 0.2;
 const FAILURE_WEIGHT = 0.05;
-/** A probe costs too much beside less work than this, in milliseconds of the event loop. */
+/** If a request takes fewer milliseconds of the event loop than this, a probe would cost too much beside it, so no wait is reported. */
 const WORK_MIN_MS = 2;
 const LOOP_DECAY_MS = 1000;
 /** From this utilization on, requests wait for the event loop and not for anything else. */
 const LOOP_SATURATED = 0.9;
 
-/** The times are totals since any moment, as `performance.eventLoopUtilization()` gives them. */
+/** Returns the event loop's total active and idle milliseconds, as `performance.eventLoopUtilization()` does. */
 type ReadLoop = () => { readonly active: number; readonly idle: number };
 
-/** Requests that wait for the event loop are still in the kernel, so their wait is estimated from its utilization. */
+/** Estimates how long requests wait for the event loop, from the loop's utilization. The waiting requests are still in the kernel. */
 export class LoopMeter {
-  /** Each server on the loop counts its requests here. */
+  /** The number of requests since the last measurement. Every server on the event loop adds to it. */
   requests = 0;
   readonly #read: ReadLoop;
   #last: ReturnType<ReadLoop>;
@@ -33,13 +33,13 @@ export class LoopMeter {
     this.#last = read();
   }
 
-  /** Returns the wait in an M/M/1 queue, and whether the loop is saturated. */
+  /** Returns the wait that an M/M/1 queue has at the loop's utilization, and whether the loop is saturated. */
   measure(): { readonly waitMs: number; readonly isSaturated: boolean } {
     const [last, now, recent] = [this.#last, this.#read(), this.#recent];
     const active = now.active - last.active;
     const all = active + now.idle - last.idle;
     const kept = Math.exp(-all / LOOP_DECAY_MS);
-    // A long time without probes says little about now.
+    // An average over a long time without probes says little about the present, so it gets less weight.
     const weight = all > LOOP_DECAY_MS ? (LOOP_DECAY_MS / all) ** 2 : 1;
     recent.active = recent.active * kept + active * weight;
     recent.all = recent.all * kept + all * weight;
@@ -53,16 +53,16 @@ export class LoopMeter {
   }
 }
 
-/** A request in flight, and the number of those that were there before it. */
+/** A request in flight. `ahead` is the number of requests that were in flight when it arrived. */
 type Metered = { readonly sinceMs: number; readonly ahead: number };
 
 /**
- * Counts the requests of one server, and finds out whether they queue. Many in flight do not show that, because they may all
- * be waiting for a database. Requests queue if those that arrive at a busier moment take longer.
+ * Counts the requests of one server, and finds out whether they queue. A high number of requests in flight does not prove a queue,
+ * because the requests may all be waiting for a database. Requests queue if they take longer when they arrive at a busier moment.
  */
 export class LoadMeter {
   readonly #loop: LoopMeter;
-  /** Oldest first. */
+  /** The requests in flight, oldest first. */
   readonly #open = new Set<Metered>();
   /** Decaying sums for the regression of y, the logarithm of a latency, on x, the requests ahead. */
   readonly #sums = { n: 0, x: 0, y: 0, xx: 0, xy: 0, yy: 0 };
@@ -102,7 +102,7 @@ export class LoadMeter {
     this.#failureRate += (Number(status >= 500 || status === 429) - this.#failureRate) * FAILURE_WEIGHT;
   }
 
-  /** Returns `undefined` while many requests fail. */
+  /** Returns the answer to a load probe, or `undefined` while many requests fail. */
   report(nowMs: number): LoadReport | undefined {
     if (this.#failureRate > FAILURE_RATE_MAX) return undefined;
     const loop = this.#loop.measure();
@@ -114,7 +114,7 @@ export class LoadMeter {
     return Math.expm1(this.#sums.y / this.#sums.n || 0);
   }
 
-  /** Returns the difference that two standard deviations of load make, but at most half of the latency. */
+  /** Estimates the wait in the queue as the latency that two standard deviations of load add, but as at most half of the latency. */
   #estimateWaitMs(): number {
     const { n, x, y, xx, xy, yy } = this.#sums;
     const rise = (xy - (x * y) / n) / Math.sqrt(n * xx - x * x);

@@ -1,7 +1,7 @@
 /**
- * A caller that is one of many has hardly any requests in flight, so its own counts say nothing about an instance. While
- * instances queue, it therefore asks them for their load before each call. docs/internals/decisions/0055-load-probes.md
- * explains the design.
+ * Among many callers, each caller has hardly any requests in flight, so its own counts say nothing about an instance's load. While
+ * requests queue at the instances, a caller therefore asks a few instances for their load before each call.
+ * docs/internals/decisions/0055-load-probes.md explains the design.
  */
 import type { Chance } from '@muster/base';
 import { isServing } from '@muster/contract';
@@ -13,23 +13,23 @@ import type { ProbeConnection } from './probe-connection.ts';
 import { type Hear, ProbeRound } from './probe-round.ts';
 
 const CHOICES = 4;
-/** Calls ask first while a wait of at least `leastMs` was reported lately. They wait for answers that long, up to `mostMs`. */
+/** Calls probe while an instance has lately reported a wait of at least `leastMs`. A call awaits the answers for the reported wait, up to `mostMs`. */
 const WAIT = { leastMs: 2, mostMs: 200, decayMs: 3000 } as const;
-/** A probe pays only if the wait that it may save is this many round trips. */
+/** An instance is probed only if the wait that the probe may save is at least this many round trips to the instance. */
 const ROUND_TRIPS_MIN = 2;
-/** Probes that no call waits for come after pauses, which double. */
+/** Background probes, for which no call waits, are sent after pauses that double. */
 const SERVICE_PAUSE = { firstMs: 250, mostMs: 2000 } as const;
 const INSTANCE_PAUSE = { firstMs: 100, mostMs: 10_000 } as const;
-/** Those to a service without queues go to one instance for this long, so that they need no new connections. */
+/** The background probes of a service without queues go to the same instance for this long, so that they need no new connections. */
 const SAMPLED_MS = 30_000;
 const TIMEOUT_MS = 1000;
-/** The weight of one report in the average load. One that is far above counts less, or it would make the others look idle. */
+/** The weight of one report in the average load. A report far above the average is capped, or the other instances would look idle. */
 const LOAD_WEIGHT = 0.05;
-/** Two round trips that differ by at most this part show the distance. A busy event loop delays each answer differently. */
+/** Two probes whose times differ by at most this part show the network's round trip. A busy event loop would delay each answer differently. */
 const SAME_DISTANCE = 0.15;
 /** A caller probes a random subset of a large service, in which one instance is replaced in each period. */
 const SUBSET = { size: 48, periodMs: 1000 } as const;
-/** An instance may take another's call if its error rate is at most `times` that one's, `plus` some. */
+/** A probed instance may take the chosen instance's call if its error rate is at most `times` the chosen instance's rate, plus `plus`. */
 const ERRORS_TOLERATED = { times: 2, plus: 0.015 } as const;
 
 type LoadProbesOptions = {
@@ -37,7 +37,7 @@ type LoadProbesOptions = {
   readonly prng: Chance;
   /** Whether this process is so busy that it would read the answers late. */
   isSaturated(): boolean;
-  /** It may throw. */
+  /** Opens a connection for probes. It throws if the instance cannot be probed. */
   connect(target: Target, onAnswer: (report: LoadReport | undefined) => void): ProbeConnection;
 };
 
@@ -46,11 +46,11 @@ type Probed = {
   readonly target: Target;
   readonly url: string | undefined;
   connection: ProbeConnection | undefined;
-  /** When the probe was sent whose answer is due, and who waits for that. */
+  /** The time at which the unanswered probe was sent, and the calls that wait for its answer. */
   askedAtMs: number | undefined;
   readonly listeners: Hear[];
   lastTookMs: number;
-  /** The distance. It is 0 until that is known, and infinite after a failure. */
+  /** The network's round trip to the instance. It is 0 until it is known, and infinite after a failed probe. */
   roundTripMs: number;
   readonly pause: Pause;
 };
@@ -64,7 +64,7 @@ class Pause {
     this.#bounds = bounds;
   }
 
-  /** Returns whether the pause is over, and if so begins a longer one. */
+  /** Returns whether the pause is over, and if so begins a longer pause. */
   elapse(nowMs: number): boolean {
     if (nowMs < this.#untilMs) return false;
     this.#lengthMs = Math.min(2 * this.#lengthMs || this.#bounds.firstMs, this.#bounds.mostMs);
@@ -79,7 +79,7 @@ class Pause {
 
 export class LoadProbes {
   readonly #options: LoadProbesOptions;
-  /** By identity, oldest first. */
+  /** The probed instances by identity, oldest first. */
   readonly #probed = new Map<string, Probed>();
   readonly #wait = { ms: 0, atMs: 0 };
   readonly #pause = new Pause(SERVICE_PAUSE);
@@ -92,8 +92,8 @@ export class LoadProbes {
   }
 
   /**
-   * Returns `undefined` if a call should follow `choice` at once. Otherwise call the result, which probes and then gives the
-   * choice to follow. `latencyMs` is what the service's calls usually take.
+   * Returns `undefined` if a call should follow `choice` at once. Otherwise it returns a function that probes, and then passes the
+   * best choice to its callback. `latencyMs` is the usual latency of the service's calls.
    */
   prepare(choice: Choice, latencyMs: number, nowMs: number) {
     const { target, candidates } = choice;
@@ -106,7 +106,7 @@ export class LoadProbes {
     this.#pause.reset();
     if (this.#options.isSaturated()) return undefined;
     const asked = this.#draw(choice, waitMs, nowMs);
-    // An instance that has not answered for so long is busy, and not worth waiting for.
+    // An instance that has left a probe unanswered for longer than the reported wait is busy, so the call does not wait for it.
     const awaited = asked.filter(({ askedAtMs = nowMs }) => nowMs - askedAtMs < waitMs);
     if (asked.length < 2 || awaited.length === 0) return undefined;
     const { clock } = this.#options;
@@ -118,7 +118,7 @@ export class LoadProbes {
       new ProbeRound(clock, questions, this.#usualLoad, (best) => done(best ?? choice)).start(waitMs);
   }
 
-  /** Closes the connection to an instance. Calls that wait for its answer go on. */
+  /** Closes the connection for probes to an instance. Calls that wait for the instance's answer go on without it. */
   forget(identity: string): void {
     const probed = this.#probed.get(identity);
     this.#probed.delete(identity);
@@ -148,7 +148,7 @@ export class LoadProbes {
     this.#ask(probed, nowMs);
   }
 
-  /** Returns the instances to ask, the chosen one first. Those that are not asked keep their calls and get no others. */
+  /** Returns the instances to probe, with the chosen instance first. An instance that is not probed neither loses nor gains calls. */
   #draw({ target: chosen, candidates }: Choice, waitMs: number, nowMs: number): Probed[] {
     const { prng } = this.#options;
     const errorRateMax = chosen.errorRate(nowMs) * ERRORS_TOLERATED.times + ERRORS_TOLERATED.plus;
@@ -156,14 +156,14 @@ export class LoadProbes {
     const asked: Probed[] = [];
     const accepts = (one: Target) =>
       one.instance.loadProbes === true && !drawn.includes(one) && one.errorRate(nowMs) <= errorRateMax;
-    // A subset would not do for a caller that keeps its instances busy by itself.
+    // If the subset is full, an idle member of it replaces the drawn instance. A member that this caller keeps busy would be a poor choice.
     const standsIn = ({ target }: Probed) =>
       target.inFlight === 0 && candidates?.has(target) && accepts(target);
     for (let next: Target | undefined = chosen; next; ) {
       const probed: Probed | undefined = this.#find(next, nowMs) ?? this.#drawProbed(standsIn);
       const { weight } = probed?.target ?? next;
       drawn.push(probed?.target ?? next);
-      // Otherwise a small instance, being idle, would take every call for which it is drawn.
+      // An instance with a smaller weight is probed less often. Otherwise it would take every call for which it is drawn, since it is idle.
       const fits = weight >= chosen.weight || next === chosen || prng.float() * chosen.weight < weight;
       if (probed && fits && this.#isNear(probed, waitMs, nowMs)) asked.push(probed);
       next = asked.length > 0 && drawn.length < CHOICES ? candidates?.pickOne(prng, accepts) : undefined;
@@ -176,7 +176,7 @@ export class LoadProbes {
     return accepted[Math.floor(this.#options.prng.float() * accepted.length)];
   }
 
-  /** Returns `undefined` if there is no room for another instance. */
+  /** Finds the instance in the probed subset, or adds it. Returns `undefined` if the subset has no room for another instance. */
   #find(target: Target, nowMs: number): Probed | undefined {
     const { identity, instance } = target;
     const known = this.#probed.get(identity);
@@ -204,7 +204,7 @@ export class LoadProbes {
     return probed;
   }
 
-  /** Whether an instance answers quickly enough. If not, it is asked now and then in the background. */
+  /** Whether an instance answers probes quickly enough. A distant instance is probed now and then in the background. */
   #isNear(probed: Probed, waitMs: number, nowMs: number): boolean {
     const isNear = probed.roundTripMs * ROUND_TRIPS_MIN <= waitMs;
     if (isNear) probed.pause.reset();
@@ -212,7 +212,7 @@ export class LoadProbes {
     return isNear;
   }
 
-  /** Calls share a probe that is under way. */
+  /** Probes an instance. If a probe is already under way, `listener` gets the answer to that probe. */
   #ask(probed: Probed, nowMs: number, listener?: Hear): void {
     if (this.#probed.get(probed.target.identity) !== probed) return listener?.(undefined);
     if (listener) probed.listeners.push(listener);

@@ -8,18 +8,18 @@ import type { LoadReport } from './exchange.ts';
 export type Hear = (report: LoadReport | undefined) => void;
 type Question = { readonly target: Target; ask(hear: Hear): void };
 
-/** The latencies that a caller has seen are older than the reports, so only a great difference counts. */
+/** The latencies that a caller has measured are older than the reports, so they count only if they differ by more than this factor. */
 const LATENCY_TOLERANCE = 6;
-/** After this time without an answer, or half the time that the call may wait, it asks all the others. */
+/** After this time without an answer, or after half the time that the call may wait, all remaining instances are probed at once. */
 const HEDGE_MS = 5;
-/** A load ends the search if it is this many standard deviations below the usual one, were loads a matter of chance. */
+/** A reported load ends the search if it is this many standard deviations below the usual load, assuming a Poisson distribution. */
 const GOOD_MARGIN = 0.8;
-/** Instances that usually report less have their queues in the kernel, and tell by answering late. */
+/** If the usual load is below this, requests queue in the instances' kernels, and a busy instance shows its load by answering late. */
 const BLOCKING_LOAD = 0.25;
 
 /**
- * One call's search for an instance that is less loaded than usual. It asks one after another, which takes half the probes of
- * asking all. Where the first to answer is the best, it asks all at once.
+ * One call's search for an instance that is less loaded than usual. It probes one instance after another, which takes half as many
+ * probes as asking all instances. If the usual load is below `BLOCKING_LOAD`, the first answer is the best, so it probes all at once.
  */
 export class ProbeRound {
   readonly #clock: CallClock;
@@ -31,7 +31,7 @@ export class ProbeRound {
   #answered = 0;
   #timer: Timer | undefined;
 
-  /** The first question is for the instance that has the call unless another is better. `done` is called once. */
+  /** The first question is for the instance that gets the call unless another instance is better. `done` is called once. */
   constructor(
     clock: CallClock,
     questions: readonly Question[],
@@ -44,13 +44,13 @@ export class ProbeRound {
     this.#done = done;
   }
 
-  /** The round ends within `waitMs`. */
+  /** Starts the round, which ends within `waitMs`. */
   start(waitMs: number): void {
     const hedgeMs = Math.min(HEDGE_MS, waitMs / 2);
     const endMs = this.#clock.nowMs() + waitMs;
     const hedge = () => {
       const leftMs = endMs - this.#clock.nowMs();
-      // Once there is an answer, the silent ones are not worth a longer wait.
+      // Once any instance has answered, the silent instances are not worth a longer wait.
       if (this.#asked === this.#questions.length && (this.#reports.size > 0 || leftMs <= 0))
         return this.#decide();
       this.#timer = this.#clock.schedule(Math.min(hedgeMs, Math.max(0, leftMs)), hedge);
@@ -80,7 +80,7 @@ export class ProbeRound {
     else if (this.#answered === this.#asked) this.#ask(this.#asked + 1);
   }
 
-  /** Calls that share a probe would otherwise all go to the same instance. */
+  /** Returns the reported load, but at least this caller's own requests. Otherwise calls that share a probe would all pick the same instance. */
   #getLoad(target: Target): number {
     return Math.max(this.#reports.get(target) ?? 0, target.countQueued());
   }

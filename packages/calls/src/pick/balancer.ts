@@ -15,7 +15,7 @@ type BalancerOptions = {
   readonly zone?: string | undefined;
 };
 
-/** What a request can be sent to. One over `http` may also go to an instance with an `https` URL. */
+/** The instance URLs that fit each scheme of a request. A request over `http` may also go to an instance with an `https` URL. */
 const URLS_FOR = { http: /^https?:/i, https: /^https:/i, grpc: /^(?:grpcs?|h2c):/i, tcp: /^/ } as const;
 export type Scheme = keyof typeof URLS_FOR;
 
@@ -24,11 +24,11 @@ const fitsScheme = ({ url = '', cluster }: Instance, scheme: Scheme) =>
   URLS_FOR[scheme].test(url) || (cluster !== undefined && scheme === 'grpc' && URLS_FOR.http.test(url));
 
 export type ChoiceOptions = {
-  /** Instances whose URLs do not fit are chosen only if no other can be, so that the caller can say what is wrong. */
+  /** An instance whose URL does not fit the scheme is chosen only as a last resort, so that the call's error can name the mismatch. */
   readonly scheme?: Scheme | undefined;
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
-  /** The instances that the request's route allows. Default: all that are in no lane. */
+  /** The instances that the request's route allows. Default: all instances that are in no lane. */
   readonly subset?: Subset | undefined;
   /** The instances that this request has already tried. */
   readonly not?: readonly Target[] | undefined;
@@ -36,19 +36,19 @@ export type ChoiceOptions = {
   readonly onlyRemote?: boolean | undefined;
 };
 
-/** An instance that was chosen, and why. `candidates` are those that would have done as well, if there was such a choice. */
+/** An instance that was chosen, and why. `candidates` is the set from which it was drawn, if the set had other instances. */
 export type Choice = {
   readonly target: Target;
   readonly why: () => string;
   readonly candidates?: WeightedSet;
 };
 
-/** Weights follow slow start with at most this delay. */
+/** The weight of an instance in slow start is updated at most this often. */
 const REWEIGH_MS = 100;
 /** The weight of one latency in the average of the service. */
 const LATENCY_WEIGHT = 0.1;
 
-/** The priority levels for each scheme, with the number of changes that they have seen. */
+/** The priority levels for each scheme. `seen` is the value of `Balancer.#changes` when the levels were last updated. */
 type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; seen: number }>;
 
 const IN_LANES: Subset = { name: 'lanes', includes: ({ lane }) => lane !== undefined };
@@ -70,9 +70,9 @@ export type Explanation = {
 };
 
 /**
- * The third stage of a call picks its instance. It draws two by weight and takes the one expected to respond sooner, preferring
- * the client's zone while that has capacity, and instances without errors. It needs nothing from the registry, so it also works
- * on a stale view. What it has observed of an instance counts in every subset.
+ * The third stage of a call picks the instance. The balancer draws two instances by weight, and takes the instance that is expected to
+ * respond sooner. It prefers instances without errors, and the client's zone while that zone has capacity. It needs nothing from the
+ * registry, so it also works on a stale view. Its observations of an instance count in every subset.
  */
 export class Balancer {
   readonly #options: BalancerOptions;
@@ -80,10 +80,10 @@ export class Balancer {
   readonly #remote = new Set<Target>();
   readonly #trials = new Trials();
   readonly #levels = new WeakMap<Subset, Levels>();
-  /** The targets of the latest changes. Levels catch up on them when a request needs them, so unused ones cost nothing. */
+  /** The targets of the latest changes. Priority levels apply these changes only when a request needs them, so unused levels cost nothing. */
   readonly #log: Target[] = [];
   #changes = 0;
-  /** `explain` describes the choices for the scheme of the last request, and names its subset. */
+  /** The scheme and the subset of the last request, which `explain` describes. */
   #scheme: Scheme | undefined;
   #subset = ORDINARY;
   /** The instances in slow start. */
@@ -111,7 +111,7 @@ export class Balancer {
     return this.#targets.get(target.identity) === target;
   }
 
-  /** Adds an instance, or replaces the one with its id. */
+  /** Adds an instance, or updates the known instance with the same id. */
   set(instance: Instance): void {
     const known = this.#targets.get(instanceIdentity(instance));
     const target = known ?? new Target(instance);
@@ -152,10 +152,10 @@ export class Balancer {
     return ejected;
   }
 
-  /** Replaces an instance that is down by a local one of a wider subset. */
+  /** Replaces an instance that is down by a local instance of a wider subset. */
   #widen(target: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
     if (!subset.fallback || !target.isDown(nowMs)) return target;
-    // If the others are down as well, each subset keeps its share, so that none looks worse than it is.
+    // If the wider subsets are down as well, each subset keeps its share of the calls, so that no version looks worse than it is.
     for (let own = subset; own.fallback; own = own.fallback) {
       if (own.tolerates === 'anything' || (own.tolerates === 'stalls' && !target.wasEjected)) break;
       const { serving } = this.#getPriorities(own.fallback, this.#scheme, nowMs).groups;
@@ -166,7 +166,7 @@ export class Balancer {
     return target;
   }
 
-  /** Replaces an instance that is down, if its peers are down too. One that is only stalled is still better than an ejected one. */
+  /** Replaces an instance that is down, if all instances of its cluster and priority are down too. It prefers a stalled to an ejected instance. */
   #failOver(down: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
     const { last } = this;
     const tests: Accepts[] = [(one) => !one.isDown(nowMs)];
@@ -176,7 +176,7 @@ export class Balancer {
     const [own, others] = [down.instance, other.instance];
     if (other.lastFailure || own.cluster !== others.cluster || getPriority(own) !== getPriority(others))
       return other;
-    // A peer is sound, so the usual choice holds: keys stay, and the first to recover does not attract all calls.
+    // An equivalent instance is healthy, so the usual choice holds: affinity keys stay, and the first instance to recover does not attract all calls.
     this.last = last;
     return down;
   }
@@ -193,7 +193,7 @@ export class Balancer {
     const usual = locality && affinity === undefined ? locality.pick(this.#options.prng) : groups[first];
     const target = this.#pick(usual, undefined, affinity, describePriority(first), nowMs) as Target;
     const errorRate = target.errorRate(nowMs);
-    // A key moves only if its owner has been ejected, or would be if that were not limited to half.
+    // An affinity key moves only if its instance has been ejected, also if the limit on ejections keeps that instance in its level.
     if (affinity === undefined ? errorRate <= ERROR_RATE.tolerated : !target.isEjected(nowMs)) return target;
     const most = Math.min(ERROR_RATE.reliable, errorRate - ERROR_RATE.tolerated);
     const isReliable = (one: Target) => one.errorRate(nowMs) <= most;
@@ -221,7 +221,7 @@ export class Balancer {
     if (!target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) return;
     this.#logChange(target);
     if (!target.isRemote || (outcome !== 'connectionRefused' && outcome !== 'unreachable')) return;
-    // The instances behind one edge proxy are out of reach together.
+    // All instances behind the same edge proxy share its URL, so they become unreachable together.
     for (const other of this.#remote)
       if (
         other !== target &&
@@ -280,7 +280,7 @@ export class Balancer {
     }
   }
 
-  /** The log keeps as many changes as there are instances. Levels that have missed more are quicker to build again. */
+  /** Logs a change. The log keeps as many changes as there are instances, because levels that have missed more are quicker to build again. */
   #logChange(target: Target): void {
     this.#changes++;
     if (this.#log.push(target) > 2 * this.size) this.#log.splice(0, this.#log.length - this.size);
@@ -307,11 +307,11 @@ export class Balancer {
     priorities.settle(nowMs);
     if (!scheme || priorities.hasLocal) return priorities;
     const all = this.#getPriorities(subset, undefined, nowMs);
-    // A URL that fits better is no reason to leave the cluster, unless the request must be encrypted.
+    // A remote instance whose URL fits the scheme is no reason to leave the cluster, unless the request must be encrypted.
     return !priorities.first || (all.hasLocal && scheme !== 'https') ? all : priorities;
   }
 
-  /** A retry prefers any instance that neither fails nor is stalled, and among equals one in its own subset. */
+  /** A retry prefers an instance that neither fails nor is stalled. Among equal instances, it prefers the request's own subset. */
   #chooseForRetry(
     subset: Subset,
     tried: readonly Target[],
@@ -327,7 +327,7 @@ export class Balancer {
     return this.#search(subset, [...tests, isNew], orderForRetry(tried, onlyRemote), affinity, nowMs);
   }
 
-  /** Picks by the first test that any instance passes, then by `order`, and then by the narrowest subset. */
+  /** Picks an instance that passes the earliest possible of `tests`. Ties are broken by `order`, and then in favour of the narrowest subset. */
   #search(
     subset: Subset,
     tests: readonly Accepts[],
@@ -349,7 +349,7 @@ export class Balancer {
     return undefined;
   }
 
-  /** `remark` goes into the reason for the choice. */
+  /** Picks by affinity if the request has a key, and otherwise by load. `remark` becomes part of the reason for the choice. */
   #pick(
     candidates: WeightedSet,
     accepts: Accepts | undefined,

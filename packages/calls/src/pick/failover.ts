@@ -1,11 +1,11 @@
-/** When calls leave their cluster, and when they return. None of this runs for a service without remote instances. */
+/** Decides when calls leave their cluster, and when they return. None of this code runs for a service without remote instances. */
 import { isServing } from '@muster/contract';
 import type { Target } from './outlier-detection.ts';
 import { PRIORITIES, type Priority } from './priority-set.ts';
 
-/** After a request has tried this many remote instances, the link is in doubt, and the local last resorts come first. */
+/** After a request has tried this many remote instances, the link to them may be cut, so even local instances that are not serving come first. */
 export const REMOTE_TRIES = 2;
-/** The pause between two trials. Unless the instance's port was closed, a trial may cost a call, and so also waits for `calls` others. */
+/** Trials are `pauseMs` apart. A trial can lose a call unless the instance's port was closed, so such trials are also `calls` calls apart. */
 const TRIAL = { pauseMs: 2_000, calls: 20 } as const;
 
 const REMOTE = PRIORITIES.filter((priority) => priority.startsWith('remote'));
@@ -24,7 +24,7 @@ export function orderForRetry(
   return tried.filter(({ isRemote }) => isRemote).length < REMOTE_TRIES ? PRIORITIES : LOCAL_FIRST;
 }
 
-/** An ejection lasts for up to minutes. As in a half-open circuit breaker, single calls find out sooner that the rest can return. */
+/** An ejection can last minutes. As in a half-open circuit breaker, single trial calls find out sooner that all calls can return to a cluster. */
 export class Trials {
   #calls = 0;
   #nextMs = 0;

@@ -2,17 +2,17 @@ import type { Chance } from '@muster/base';
 import type { Target } from './outlier-detection.ts';
 import type { Accepts, WeightedSet } from './weighted-set.ts';
 
-/** An instance counts as slower than another only when it takes more than this many times as long. */
+/** An instance counts as slower than another instance only if it takes more than this many times as long. */
 const LATENCY_TOLERANCE = 2;
 /**
- * An instance is drawn much more often as the second of two than its small weight deserves. So between very unequal weights,
- * both the tolerance for latency and that for requests beyond an instance's share grow by up to this much.
+ * An instance with a small weight is drawn as the second of two much more often than its weight deserves. So between very unequal
+ * weights, the tolerance for latency and the tolerance for requests beyond an instance's share grow by up to this much.
  */
 const UNEQUAL_TOLERANCE = { latency: 2, requests: 1.5 } as const;
 
 /**
- * The power of two choices: draws two by weight, and keeps the first unless the second is expected to respond sooner.
- * `latencyMs` is what the service's calls usually take, and `remark` goes into the reason.
+ * The power of two choices: draws two instances by weight, and keeps the first unless the second is expected to respond sooner.
+ * `latencyMs` is the usual latency of the service's calls, and `remark` becomes part of the reason for the choice.
  */
 export function pickLeastLoaded(
   candidates: WeightedSet,
@@ -55,7 +55,7 @@ export function isSooner(
   return beyondShare > 0.25 + skew * UNEQUAL_TOLERANCE.requests;
 }
 
-/** Returns how many times as long `one` takes as `other`, or 1 if that is within the tolerance. */
+/** Returns the latency of `target` divided by the latency of `other`, or 1 if the ratio is within the tolerance. */
 function compareLatencies(one: Target, other: Target, tolerance: number, nowMs: number): number {
   if (!one.isMeasured || !other.isMeasured) return 1;
   // Adding 1 makes differences below a millisecond irrelevant.

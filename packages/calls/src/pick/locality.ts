@@ -2,12 +2,12 @@ import type { Chance } from '@muster/base';
 import type { Target } from './outlier-detection.ts';
 import { WeightedSet } from './weighted-set.ts';
 
-/** Splits the serving instances into those in the client's zone and the others. */
+/** Splits the serving instances into two sets: the instances in the client's zone, and the instances in all other zones. */
 export class Locality {
   readonly #zone: string;
   readonly #local = new WeightedSet();
   readonly #remote = new WeightedSet();
-  /** The number of instances in each zone, including those that are a last resort. */
+  /** The number of instances in each zone, including instances that are not serving. */
   readonly #zones = new Map<string | undefined, number>();
 
   constructor(zone: string) {
@@ -20,8 +20,8 @@ export class Locality {
   }
 
   /**
-   * The fraction of requests that stays in the client's zone. This assumes that clients are spread evenly over the zones.
-   * The zone gets all requests if it has its share of the service's weight. Otherwise the excess spills over to the others.
+   * The fraction of requests that stays in the client's zone, assuming that clients are spread evenly over the zones. The zone gets
+   * all requests if it has its share of the service's weight. Otherwise the excess spills over to the other zones.
    */
   get localRatio(): number {
     return Math.min(1, (this.#local.total / (this.#local.total + this.#remote.total)) * this.#zones.size);

@@ -5,45 +5,45 @@ import type { Instance } from '../source/source.ts';
 
 /** The time constant with which a measured latency or error rate decays. */
 const LATENCY_DECAY_MS = 10_000;
-/** The weight of one latency in the average is the time since the last, in these bounds. It counts as at most `ratio` times the average. */
+/**
+ * A sample's weight in the average latency is the time since the previous sample as a part of `fullMs`, between `least` and `most`. A
+ * sample counts as at most `ratio` times the average.
+ */
 const SAMPLE = { fullMs: 5_000, least: 0.03, most: 0.25, ratio: 4 } as const;
-/** A request is long, like a stream or a long poll, if one that was sent this much later is answered before it. */
+/** A request counts as long, like a stream or a long poll, if the instance first answers a request that was sent this much later. */
 const LONG = { leastMs: 10, latencies: 8 } as const;
 /** An instance is ejected after this many consecutive failures, or after one failure to connect. */
 export const CONSECUTIVE_FAILURES = 5;
 /** The weight of one request in an instance's error rate. */
 const ERROR_WEIGHT = 0.1;
 /**
- * An instance is avoided if its error rate exceeds that of a `reliable` one by `tolerated`, which two recent errors do.
- * It is ejected at the rate `ejected`.
+ * A call avoids an instance whose error rate is `tolerated` above the rate of another instance, which takes two recent errors. The
+ * other instance's rate must be at most `reliable`. An instance is ejected at the rate `ejected`.
  */
 export const ERROR_RATE = { tolerated: 0.15, reliable: 0.25, ejected: 0.45 } as const;
 /** A status from 400 to 499 counts as this fraction of an error, because it is usually the request's fault. */
 const CLIENT_ERROR_WEIGHT = 0.2;
 /**
- * An instance is stalled if it has not responded to so many requests, for `ms` and for `latencies` times its latency. It gets
- * another request after `trialMs`, and further ones after doubling pauses.
+ * An instance is stalled if it has left `requests` requests without a response, for `ms` and for `latencies` times its latency. A
+ * stalled instance gets a trial request after `trialMs`, and further trial requests after doubling pauses.
  */
 const STALL = { requests: 3, ms: 250, latencies: 4, trialMs: 1_000 } as const;
-/** Two aborts come from a timer if they waited at least `leastMs`, equally long within `part`, and ended `apartMs` apart. */
+/** Two aborts count as timeouts if both waited at least `leastMs`, their waits differ by at most `part`, and they ended `apartMs` apart. */
 const TIMED_ABORT = { leastMs: 50, part: 0.1, apartMs: 10 } as const;
-/**
- * The duration of an ejection. It outlasts the default ttl of a dead instance, and doubles until the instance responds
- * again.
- */
+/** The duration of an ejection. The first ejection outlasts a dead instance's default ttl, and each further ejection lasts twice as long. */
 export const EJECTION = { firstMs: 2 * REGISTRATION_TTL_MS, maxMs: 300_000 } as const;
 
-/** What a request has shown about an instance. */
+/** The result of one attempt, as far as it tells something about the instance. */
 export type Outcome =
   /** Headers arrived with a status below 500. Another outcome follows when the response ends. */
   | 'began'
   /** A response with a status below 300, or 304, was complete, or went on for as long as the application wanted it. */
   | 'answered'
-  /** The same with a redirect. */
+  /** A redirect was complete, or went on for as long as the application wanted it. */
   | 'redirected'
-  /** The same with a status from 400 to 499. */
+  /** A response with a status from 400 to 499, except 429, was complete, or went on for as long as the application wanted it. */
   | 'clientError'
-  /** The same with the status 429, by which an instance asks for fewer requests. */
+  /** The response had the status 429, by which an instance asks for fewer requests. */
   | 'throttled'
   /** The instance cut or stalled a response that had begun, or its body could not be decompressed. */
   | 'broken'
@@ -57,10 +57,10 @@ export type Outcome =
   | 'connectionRefused'
   /** The application aborted the request while it was waiting for the instance. */
   | 'aborted'
-  /** The same while it was waiting for the rest of a response. */
+  /** The application aborted the request while it was waiting for the rest of the response's body. */
   | 'bodyAborted';
 
-/** What an outcome adds to the error rate. The others say nothing about it. */
+/** The amount that each outcome adds to the error rate. Outcomes that are not listed leave the rate unchanged. */
 const ERRORS: Partial<Record<Outcome, number>> = {
   answered: 0,
   redirected: 0,
@@ -78,25 +78,25 @@ let targetsMade = 0;
 export class Target {
   instance: Instance;
   readonly identity: string;
-  /** This orders targets that are otherwise equal. */
+  /** A unique number, which orders targets that are otherwise equal. */
   readonly serial = targetsMade++;
   /** The hash of `identity`, for affinity. */
   readonly hash: number;
-  /** The instance's weight, as slow start leaves it. */
+  /** The instance's weight, which is reduced during slow start. */
   weight: number;
   inFlight = 0;
   /** The reason for the last ejection. */
   ejectionReason = '';
   ejectedUntilMs = 0;
-  /** A connection has broken instead of a response, and no response has begun since. The process may be dead. */
+  /** Whether a connection broke before its response, and no response has begun since. The instance's process may be dead. */
   isCutOff = false;
-  /** How the latest request failed, unless a response has been good since. */
+  /** The outcome of the latest failed request. A good response clears it. */
   lastFailure: Outcome | undefined;
-  /** The number of requests since the last response, and the times of the first and the last of them. */
+  /** The number of requests since the last response, and the times of the first and the last of these requests. */
   #unanswered = 0;
   #firstAskedMs = 0;
   #lastAskedMs = 0;
-  /** When the requests in flight began, without those that have turned out to be long. */
+  /** The start times of the requests in flight, except for requests that have turned out to be long. */
   readonly #queued: number[] = [];
   #lastAbort = { waitedMs: 0, atMs: 0 };
   /** The moving average of errors per request, now and at the last error. */
@@ -106,7 +106,7 @@ export class Target {
   #ejections = 0;
   #isEjectedByRate = false;
   #failures = 0;
-  /** Broken responses are counted apart, because the good headers of the next one must not excuse them. */
+  /** Broken responses are counted separately, because the good headers of the next response reset `#failures`. */
   #broken = 0;
   /** The geometric moving average of the time until response headers. */
   latencyMs: number | undefined;
@@ -156,14 +156,14 @@ export class Target {
     return false;
   }
 
-  /** Counts the requests in flight, without those that have turned out to be long. */
+  /** Counts the requests in flight, except for requests that have turned out to be long. */
   countQueued(): number {
     return this.#queued.length;
   }
 
   /**
-   * Counts the requests that a further one may have to wait for, in a service whose calls usually take `latencyMs`. If they
-   * are all overdue, only a further request can show whether they are long, so the result is 0 after growing pauses.
+   * Counts the requests that a new request may have to wait for, in a service whose calls usually take `latencyMs`. If all requests in
+   * flight are overdue, only a new request can show whether they are long, so the result is 0 after growing pauses.
    */
   getLoad(latencyMs: number, nowMs: number): number {
     const queued = this.#queued;
@@ -177,7 +177,7 @@ export class Target {
     this.#unanswered = 0;
   }
 
-  /** Whether requests pile up without a response. After an ejection, one request at a time has to prove the instance. */
+  /** Whether requests pile up without a response. After an ejection, a single unanswered request makes the instance count as stalled. */
   isStalled(nowMs: number): boolean {
     const isOnTrial = this.wasEjected;
     if (this.inFlight === 0 || this.#unanswered < (isOnTrial ? 1 : STALL.requests)) return false;
@@ -189,8 +189,8 @@ export class Target {
   }
 
   /**
-   * Estimates the chance that a request fails, from 0 to 1. Between errors it falls with time and not with successes. So an
-   * avoided instance is tried again, and the first to recover from a common outage does not attract all requests.
+   * Estimates the chance that a request fails, from 0 to 1. Between errors, the estimate falls with time and not with successes. So an
+   * avoided instance is tried again, and the first instance to recover from a common outage does not attract all requests.
    */
   errorRate(nowMs: number): number {
     if (this.isEjected(nowMs) || this.isStalled(nowMs)) return 1;
@@ -198,12 +198,12 @@ export class Target {
     return rate && rate * Math.exp((atMs - nowMs) / LATENCY_DECAY_MS);
   }
 
-  /** Whether it answers nothing or nothing well. One that is ejected for its rate of errors is not down. */
+  /** Whether the instance is stalled, or ejected for failures in a row. An instance that is ejected for its rate of errors is not down. */
   isDown(nowMs: number): boolean {
     return (this.isEjected(nowMs) && !this.#isEjectedByRate) || this.isStalled(nowMs);
   }
 
-  /** Whether it has been ejected, and has not recovered since. */
+  /** Whether the instance has been ejected, and has not recovered since. */
   get wasEjected(): boolean {
     return this.#ejections > 0;
   }
@@ -266,7 +266,7 @@ export class Target {
     }
   }
 
-  /** A timeout that is made of a timer and a plain abort looks like a user who cancels, except that it always takes as long. */
+  /** Whether an abort is really a timeout. An application's timer that aborts looks like a user who cancels, but it always waits equally long. */
   #isTimeout(waitedMs: number, atMs: number): boolean {
     const last = this.#lastAbort;
     this.#lastAbort = { waitedMs, atMs };
@@ -331,7 +331,10 @@ export class Target {
     this.#latencyAtMs = nowMs;
   }
 
-  /** Doing no work is quick, and must not attract requests. Skipping the sample would let the average decay to zero. */
+  /**
+   * Measures a redirect or an error as no faster than the average. Such responses take no work, and their speed must not attract
+   * requests. Skipping the sample would let the average decay to zero.
+   */
   #measureNoFaster(tookMs: number, nowMs: number): void {
     if (this.latencyMs !== undefined) this.#measure(Math.max(tookMs, this.latencyMs), nowMs);
   }

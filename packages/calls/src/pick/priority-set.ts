@@ -6,7 +6,7 @@ import { Locality } from './locality.ts';
 import type { Target } from './outlier-detection.ts';
 import { WeightedSet } from './weighted-set.ts';
 
-/** The priority levels, best first. A level is used only if the earlier ones have no instance left for the request. */
+/** The priority levels, best first. A level is used only if the better levels have no instance left for the request. */
 export const PRIORITIES = [
   'serving',
   'remote',
@@ -22,12 +22,12 @@ export const PRIORITIES = [
 ] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
-/** The local or the remote members. Each side limits its own ejections. */
+/** The local members of the set, or the remote members. Each side limits its own ejections. */
 type Side = {
   readonly failing: Priority;
   /**
-   * The ejected members, in the order in which their ejections end. The first `spared` keep their level, so that at most
-   * half of those that are up are left out: when more fail, the cause is probably this client or a shared dependency.
+   * The ejected members, in the order in which their ejections end. The first `spared` members keep their level, so that at most half
+   * of the members with the status `up` are left out. When more fail, the cause is probably this client or a shared dependency.
    */
   readonly ejected: Member[];
   spared: number;
@@ -37,12 +37,12 @@ type Side = {
 
 const createSide = (failing: Priority): Side => ({ failing, ejected: [], spared: 0, up: 0, size: 0 });
 
-/** An instance as it was when the set last heard of it. */
+/** An instance as it was when it was added to the set. */
 type Member = {
   readonly target: Target;
   readonly instance: Instance;
   readonly side: Side;
-  /** The end of its ejection, or 0 if it is not ejected or not up. */
+  /** The end of the instance's ejection, or 0 if the instance is not ejected or its status is not `up`. */
   readonly untilMs: number;
   priority: Priority;
 };
@@ -76,7 +76,10 @@ export class PrioritySet {
     return PRIORITIES.find((priority) => this.groups[priority].size > 0);
   }
 
-  /** This is absent if zones make no difference. If more fail than can be ejected, their weights no longer tell where requests succeed. */
+  /**
+   * The split by zones, or `undefined` if zones make no difference. Zones are also ignored while more instances fail than can be
+   * ejected, because the zones' weights then no longer tell where requests succeed.
+   */
   get locality(): Locality | undefined {
     return this.#sparedServing === 0 && this.#locality?.isSplit ? this.#locality : undefined;
   }
@@ -85,7 +88,7 @@ export class PrioritySet {
     return this.#local.size > 0;
   }
 
-  /** Draws one of the local or of the remote instances that are ejected. */
+  /** Draws an ejected instance, either from the remote or from the local side. */
   pickEjected(isRemote: boolean, chance: Chance): Target | undefined {
     const { ejected } = isRemote ? this.#remote : this.#local;
     return ejected[Math.floor(chance.float() * ejected.length)]?.target;
@@ -130,7 +133,7 @@ export class PrioritySet {
     this.#leave(member);
   }
 
-  /** Ends the ejections that are over, and limits the others to half. Call it after changes, before the set is read. */
+  /** Ends the ejections that are over, and leaves out at most half of the instances. Call it after changes, before the set is read. */
   settle(nowMs: number): void {
     this.#settle(this.#local, nowMs);
     if (this.#remote.size > 0) this.#settle(this.#remote, nowMs);

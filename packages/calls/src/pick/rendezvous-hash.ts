@@ -1,28 +1,28 @@
-/** With rendezvous hashing, all clients that see the same instances map a key to the same one, without coordination. */
+/** With rendezvous hashing, all clients that see the same instances map a key to the same instance, without coordination. */
 import { hashText, mix } from '../route/hash.ts';
 import type { Target } from './outlier-detection.ts';
 import type { Accepts } from './weighted-set.ts';
 
-/** An instance's hash puts it into one of these slots. The few that share a slot also share its keys. */
+/** An instance's hash puts it into one of `SLOTS` slots. The few instances that share a slot also share the slot's keys. */
 const HALF_BITS = 9;
 const HALF_MASK = 2 ** HALF_BITS - 1;
 const SLOTS = 4 ** HALF_BITS;
 const ROUNDS = 4;
 
 /**
- * Gives a key to the instance with the lowest score for it. Keys spread in proportion to weight, and when an instance
- * leaves only its own keys move.
+ * Gives a key to the instance with the lowest score for that key. Keys spread in proportion to weight, and when an instance leaves,
+ * only its own keys move.
  *
- * Each key ranks the slots in an order of its own, and a score grows with the rank of the instance's slot. So a large
- * set need not score all of its instances: it visits the slots by rank until no later one can win.
+ * Each key ranks the slots in an order of its own, and a score grows with the rank of the instance's slot. So a large set need not
+ * score all of its instances: it visits the slots by rank, until no later slot can have the lowest score.
  */
 export class RendezvousHash {
   readonly #targets: readonly Target[];
   readonly #slots = new Map<number, readonly Target[]>();
-  /** No instance has a greater weight. */
+  /** An upper bound for the weights of all instances. */
   #weightMax = 0;
 
-  /** The owner of `targets` reports each change of it with `add` or `delete`. */
+  /** The owner of `targets` must report each change of that array with `add` or `delete`. */
   constructor(targets: readonly Target[]) {
     this.#targets = targets;
     for (const target of targets) this.add(target);
@@ -52,7 +52,7 @@ export class RendezvousHash {
       owner = target;
     };
     const { length } = this.#targets;
-    // About one slot in `SLOTS / length` has an instance, so a small set is quicker to score.
+    // About one slot in `SLOTS / length` has an instance, so for a small set it is quicker to score all instances than to visit slots.
     const ranks = length > SLOTS / length ? Math.min(length, SLOTS) : 0;
     for (let rank = 0; rank < ranks; rank++) {
       if (rank / SLOTS / this.#weightMax >= lowest) return owner;
@@ -69,7 +69,7 @@ export class RendezvousHash {
 
 const getSlot = ({ hash }: Target) => hash & (SLOTS - 1);
 
-/** Scores are distributed exponentially, with the weight as the rate. It may return `limit` in place of a higher score. */
+/** Returns a score that is distributed exponentially, with the weight as the rate. It may return `limit` in place of a higher score. */
 export function computeScore(keyHash: number, target: Target, limit = Number.POSITIVE_INFINITY): number {
   const rank = permute(keyHash, getSlot(target), false);
   const { weight } = target.instance;

@@ -5,7 +5,7 @@ import { RendezvousHash } from './rendezvous-hash.ts';
 /** Narrows a pick to some of a set's instances. */
 export type Accepts = (target: Target) => boolean;
 
-/** After so many draws that were not accepted, a pick looks at every instance. */
+/** After this many draws that were not accepted, a pick looks at every instance. */
 const DRAWS_MAX = 16;
 
 /** Picks instances in proportion to their weights. Adding, deleting and drawing take logarithmic time. */
@@ -46,7 +46,7 @@ export class WeightedSet {
     this.#hash?.add(target);
   }
 
-  /** The last instance takes the place of the deleted one. */
+  /** Deletes an instance. The last instance of `#targets` moves to the freed place. */
   delete(target: Target): void {
     const index = this.#indexes.get(target);
     assert(index !== undefined, 'only a member of a set is deleted from it');
@@ -71,7 +71,7 @@ export class WeightedSet {
     return [first, second];
   }
 
-  /** Draws an instance. It gives up if few are accepted, and so takes logarithmic time in any case. */
+  /** Draws an accepted instance. It gives up after `draws` draws, so it takes logarithmic time even if few instances are accepted. */
   pickOne(chance: Chance, accepts: Accepts | undefined, draws = DRAWS_MAX): Target | undefined {
     for (let left = draws; left > 0; left--) {
       const target = this.#findAt(chance.float() * this.total);

@@ -21,19 +21,19 @@ type RetainingSourceOptions = {
 };
 
 type Retained = {
-  /** The instance as a suspect. */
+  /** The instance, with `suspect` set. */
   instance: Instance;
-  /** The number of unanswered probes in a row. Until the first answer, one more is enough to drop the instance. */
+  /** The number of unanswered probes in a row. It starts just below the limit, so the instance is dropped if its first probe is unanswered. */
   missed: number;
-  /** Cancels the probe, or the wait for the next one. */
+  /** Cancels the running probe, or the wait for the next probe. */
   cancel: Off;
 };
 
 /**
- * Adds the expired instances whose servers still run to the source of one service. An expiry shows only that an
- * instance has lost the registry. While such instances outnumber the registered ones, the registry is more likely
- * wrong than they are, so they are trusted. Envoy likewise keeps a host that has left service discovery
- * while its health check passes. Remote instances only pass through: they do not expire, and their URLs may be shared or in another network.
+ * Adds the expired instances whose servers still run to the source of one service. An expiry shows only that an instance has lost
+ * contact with the registry. While such suspects outnumber the registered instances, the registry is more likely wrong than the
+ * suspects are, so they are trusted. Envoy likewise keeps a host that has left service discovery while its health check passes. Remote
+ * instances are never retained: they do not expire, and their URLs may be shared or in another network.
  */
 export class RetainingSource implements Source {
   /** Fires whenever probes or calls have changed `suspects`. The changes of one moment are reported together. */
@@ -43,18 +43,18 @@ export class RetainingSource implements Source {
   readonly #options: RetainingSourceOptions;
   /** Until an instance is retained, changes only pass through, and the next three fields stay empty. */
   #hasRetained = false;
-  /** The registered instances by identity, their number at each URL, and the number of those that are serving. */
+  /** The registered instances by identity, the number of registered instances at each URL, and the number of serving instances. */
   readonly #registered = new Map<string, Instance>();
   readonly #registeredAt = new Map<string | undefined, number>();
   #serving = 0;
-  /** The retained instances by URL, their URLs by identity, and the number of those whose last probe was accepted. */
+  /** The retained instances by URL, their URLs by identity, and the number of retained instances whose last probe was accepted. */
   readonly #retained = new Map<string, Retained>();
   readonly #urls = new Map<string, string>();
   #answering = 0;
   #isTrusting = false;
-  /** The URLs whose processes have ended, with the times until which a registration of theirs may be left, oldest first. */
+  /** The URLs whose processes have ended, oldest first. Each URL has the time until which the dead process's registration may still expire. */
   readonly #vacant = new Map<string, number>();
-  /** The instances that the next change is about, by identity. */
+  /** The instances that the next emitted change includes, by identity. */
   readonly #touched = new Map<string, Instance>();
   readonly #off: Off;
   #unfiltered: Promise<Source | undefined> | undefined;
@@ -84,7 +84,7 @@ export class RetainingSource implements Source {
     return this.#changes.add(listener);
   }
 
-  /** Records that the instance's process has ended, so that whatever accepts connections at its URL is not retained. */
+  /** Records that the instance's process has ended. The instance is then not retained, even if another process accepts connections at its URL. */
   reportConnectionRefused(instance: Instance): void {
     this.#vacate(instance);
     this.#publish();
@@ -150,7 +150,7 @@ export class RetainingSource implements Source {
       this.#vacant.delete(oldest);
     }
     this.#vacant.delete(url);
-    // An election lets a lease outlast its ttl.
+    // The URL stays vacant for twice the ttl, because an election of the cluster's leader extends a lease.
     this.#vacant.set(url, nowMs + 2 * (ttl === undefined ? REGISTRATION_TTL_MS : ttl * 1000));
     this.#dropAt(url);
   }
@@ -181,7 +181,7 @@ export class RetainingSource implements Source {
     return whole;
   }
 
-  /** A registration replaces the retained instance with its id or at its URL, so that its status counts. */
+  /** A registration replaces the retained instance with the same id or URL, so that the registration's status counts. */
   #supersede(instances: readonly Instance[]): void {
     if (this.#retained.size > 0) for (const instance of instances) this.#dropLike(instance);
     this.#publish();
@@ -200,7 +200,7 @@ export class RetainingSource implements Source {
           this.#probe(probe, url, retained),
         );
         retained.cancel = () => clock.cancel(timer);
-        // Most expired instances are dead, and not worth a snapshot of the whole service.
+        // The unfiltered source is opened only now, because most expired instances are dead, and not worth a snapshot of the whole service.
         this.#unfiltered ??= this.#options.unfiltered?.().then(
           (whole) => this.#follow(whole),
           () => undefined,
@@ -242,7 +242,7 @@ export class RetainingSource implements Source {
     this.#reportSoon();
   }
 
-  /** Tells the listeners what has become of each instance that was touched. */
+  /** Emits a change with the present state of each instance in `#touched`. */
   #publish(): void {
     const isTrusting = this.#answering > this.#serving;
     if (isTrusting !== this.#isTrusting) {

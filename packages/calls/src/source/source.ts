@@ -2,8 +2,8 @@ import type { Instance as RegisteredInstance } from '@muster/contract';
 import type { Off } from '@muster/contract/client';
 
 /**
- * An instance to choose from. It is `suspect` if its registration has expired although it may still run. A suspect that is
- * `trusted` gets its usual share, and any other is a last resort.
+ * An instance to choose from. It is `suspect` if its registration has expired although it may still run. A suspect that is `trusted`
+ * gets its usual share of calls, and any other suspect is a last resort.
  */
 export type Instance = RegisteredInstance & { readonly suspect?: true; readonly trusted?: true };
 
@@ -11,7 +11,7 @@ export type Instance = RegisteredInstance & { readonly suspect?: true; readonly 
 export type Change = {
   readonly added: readonly Instance[];
   readonly changed: readonly { readonly after: Instance }[];
-  /** A `RetainingSource` keeps those that have `expired` but still accept connections. */
+  /** A `RetainingSource` keeps the instances that have `expired` but still accept connections. */
   readonly removed: readonly {
     readonly instance: Instance;
     readonly reason: 'deregistered' | 'expired' | 'filtered';
@@ -20,10 +20,10 @@ export type Change = {
 
 /** The first stage of a call says which instances exist. A view of the SDK is a source. */
 export type Source = {
-  /** This is built when it is read after a change, so read it once and then follow the changes. */
+  /** The current instances. The list is built again when it is read after a change, so read it once and then follow the changes. */
   readonly all: readonly Instance[];
   on(event: 'change', listener: (change: Change) => void): Off;
-  /** Hears that the instance's port is closed, or that another server has it. */
+  /** Tells the source that the instance's port is closed, or that another server has the port. */
   reportConnectionRefused?(instance: Instance): void;
   close(): Promise<void>;
 };
