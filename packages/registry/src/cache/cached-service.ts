@@ -1,4 +1,4 @@
-/** One service as one user may see it, which a watch keeps current and an outage does not take away. */
+/** Caches one service as one user may see it. A watch keeps the state current, and the last known state stays available in an outage. */
 
 import { type Timer, waitAtMost } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
@@ -11,28 +11,28 @@ import type { Login } from '../store/login.ts';
 import type { Overlay, OverlayProvider, Sources } from './overlay.ts';
 import { RoutedSnapshots } from './routed-snapshots.ts';
 
-/** What is known of a service. The same object is returned for as long as all of this holds. */
+/** The known state of a service. The same object is returned for as long as none of its fields changes. */
 export type KnownService = {
   /**
-   * What callers need, which includes the rules, and may include expired instances, marked `suspect`. It stays the same object
-   * while its content does, so answers can be kept by it in a `WeakMap`.
+   * The service as callers should see it: with its rules, and possibly with expired instances, which are marked `suspect`. The
+   * snapshot stays the same object while its content is unchanged, so it can be the key of answers in a `WeakMap`.
    */
   readonly snapshot: Snapshot;
-  /** What the store has. */
+  /** The service as it is in the store, without rules and overlays. */
   readonly registered: Snapshot;
   /** A revision at which the service was already as in `snapshot`. It rises with each change, deletions included. */
   readonly changedAt: number;
-  /** False if a quorum could not confirm this, so that it is only the last known state. */
+  /** False if a quorum could not confirm the state, which is then only the last known state. */
   readonly isCurrent: boolean;
 };
 
-/** Gets what `ServiceCache.read` would now resolve or reject with. It must not throw. */
+/** Gets the state with which `ServiceCache.read` would now resolve, or the error with which it would reject. It must not throw. */
 export type ServiceListener = (state: KnownService | KvError) => void;
 
 export type Reader = {
   /** The client's address, against which a wrong password counts. */
   readonly source?: string | undefined;
-  /** Whether the reader does with what subscribers know, which lags by up to a second while a large service keeps changing. */
+  /** Whether the reader accepts the state that subscribers have, which lags by up to a second while a large service keeps changing. */
   readonly mayLag?: boolean;
 };
 
@@ -41,18 +41,18 @@ type Reading = Awaited<ReturnType<Catalog['read']>> & {
   readonly call: CallOptions;
 };
 
-/** A reader waits this long for a quorum, and as long again for the state of one member. */
+/** A reader waits this long for a linearizable read, and as long again for a serializable read. */
 const QUORUM_MS = 400;
-/** Resolvers give up after 5 s. */
+/** The timeout of a read from the store. It is below the 5 s after which DNS resolvers give up. */
 const TIMEOUT_MS = 3000;
-/** A state is checked again when it is read after this time, because etcd keeps a watch whose permission has gone. */
+/** A state that is read after this time is checked again, because etcd keeps a watch open after its permission has been revoked. */
 const REVALIDATE_MS = 5000;
 const RETRY_MS = 1000;
 /** Subscribers learn of changes at most this often. */
 const NOTIFY_MS = 50;
 /**
- * An adapter encodes a changed service anew. The next change therefore waits `msPerInstance` for each instance beyond the
- * `free` ones, so that a burst of changes costs no more each second in a large service than in a small one.
+ * An adapter encodes a changed service anew. The next change therefore waits `msPerInstance` for each instance beyond the first `free`
+ * instances, so that a burst of changes costs no more each second in a large service than in a small service.
  */
 const REST = { free: 250, msPerInstance: 0.2, maxMs: 1000 } as const;
 /** After a wipe or a restore, the instances of a service have this long to register again before it counts as empty. */
@@ -72,9 +72,9 @@ export class CachedService {
   #epoch = '';
   #revision = 0;
   #checkedAtMs = Number.NEGATIVE_INFINITY;
-  /** Until then, readers wait for the refresh that is under way. */
+  /** Until this time, readers wait for the refresh that is under way. */
   #awaitedUntilMs = 0;
-  /** Until then, subscribers and readers that `mayLag` are not given a further change. */
+  /** Until this time, subscribers and readers with `mayLag` are not given a further change. */
   #restUntilMs = 0;
   #replacedAtMs: number | undefined;
   /** The latest revision that the watch has reported. */
@@ -84,7 +84,7 @@ export class CachedService {
   #timer: Timer | undefined;
   #poll: Timer | undefined;
   #overlay: Overlay | undefined;
-  /** How many changes the overlay and the rules have reported, and how many of them the state has. */
+  /** `#news` counts the changes that the overlay and the rules have reported, and `#appliedNews` the changes that the state includes. */
   #news = 0;
   #appliedNews = 0;
   #isClosed = false;
@@ -115,7 +115,7 @@ export class CachedService {
     return Math.max(this.#revision, passed);
   }
 
-  /** The same for the changes of rules. */
+  /** Every change of the rules up to this revision is in the state that `read` returns. */
   get rulesRevision(): number {
     return this.#routed.revision;
   }
@@ -144,19 +144,19 @@ export class CachedService {
     return isOutdated ? undefined : known;
   }
 
-  /** Asks the store now, after any read that began earlier. */
+  /** Reads the service from the store, after any read that began earlier has ended. */
   readConsistent(source: string | undefined): Promise<KnownService> {
     const earlier = this.#refreshing;
     const refreshed = earlier ? earlier.then(() => this.#refresh(source)) : this.#refresh(source);
     return refreshed.then(() => this.#result());
   }
 
-  /** What the listeners were last told. */
+  /** The state or the error that the listeners were last given. */
   get state(): KnownService | KvError | undefined {
     return this.#known ?? this.#failure;
   }
 
-  /** Keeps the state current for the listeners. Call it when one was added. */
+  /** Keeps the state current for the listeners. Call it after adding a listener. */
   follow(): void {
     if (this.listeners.size === 0 || this.#timer || this.#refreshing || this.#isClosed) return;
     const isCurrent = this.#known?.isCurrent === true;
@@ -176,7 +176,7 @@ export class CachedService {
     if (this.#known) this.#onNews();
   }
 
-  /** Gives up the watch, so that the store is asked again. */
+  /** Cancels the watch, so that the next refresh reads from the store and opens a new watch. */
   unwatch(): void {
     this.#watch?.cancel();
     this.#watch = undefined;
@@ -210,7 +210,7 @@ export class CachedService {
     });
   }
 
-  /** A refresh that is under way may have begun before the change. */
+  /** Refreshes until the state has the changes reported so far. That can take two refreshes, if the first began before a change. */
   async #catchUp(source: string | undefined): Promise<void> {
     const [reported, news] = [this.#reported, this.#news];
     await this.#refresh(source);
@@ -265,7 +265,7 @@ export class CachedService {
       const query = { ...this.#name, serializable: true };
       const read = await this.#catalog.read(query, { ...call, timeoutMs: TIMEOUT_MS });
       const isOlder = (read.header.revision ?? 0) < this.#revision;
-      // The member may be new, or may have missed the registrations.
+      // A member that is new or has missed the registrations knows no instances, so an empty serializable read proves nothing.
       const isDoubtful = this.isEmpty && read.snapshot.services.entries.length === 0;
       if (isOlder || isDoubtful) throw error;
       return { ...read, call, isCurrent: false };
@@ -291,7 +291,7 @@ export class CachedService {
     );
     const isShownSame = shown === known?.snapshot;
     if (isSame && isShownSame && this.#replacedAtMs === undefined) {
-      // The last refresh may have shown the news already, but under a revision from before it.
+      // The last refresh may have included a change of the overlay or the rules already, but with a revision from before that change.
       if (this.#news > this.#appliedNews) this.#known = { ...known, changedAt: revision };
       return this.#confirm(isCurrent);
     }
@@ -319,7 +319,7 @@ export class CachedService {
     }
     if (!this.#known) return void (this.#failure = error);
     this.#confirm(false);
-    // Hosts move and processes end during an outage too.
+    // The overlay is applied during an outage too, because hosts still move and processes still end.
     const { registered } = this.#known;
     const snapshot = this.#routed.apply((await this.#overlay?.apply(registered, 0)) ?? registered);
     if (snapshot !== this.#known.snapshot) this.#known = { ...this.#known, snapshot };

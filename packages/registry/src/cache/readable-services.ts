@@ -1,4 +1,4 @@
-/** Finds the services of a namespace that a user may read who may not read all of them. */
+/** Finds the services of a namespace that a user may read, if the user may not read the whole namespace. */
 import { binaryString, compareBytes, keyAfter, prefixEnd, waitAtMost } from '@muster/base';
 import { isRefusal, isServiceName, KvError, unless } from '@muster/contract';
 import type { CallOptions, EtcdApi, Permission } from '@muster/kv';
@@ -8,9 +8,9 @@ import type { Login } from '../store/login.ts';
 
 /** The services to read for a list of a namespace. */
 export type Readable = {
-  /** Sorted names, or only `*`. Reading one may still be refused, if the user may read just a part of it or no longer may. */
+  /** Sorted names, or only `*`. Reading a listed service may still be refused, if the permission covers only a part of it or has gone. */
   readonly names: readonly string[];
-  /** A revision at which the names were already these, or 0 for `*`. */
+  /** A revision at which the list had the same names already, or 0 for `*`. */
   readonly changedAt: number;
 };
 
@@ -28,14 +28,14 @@ type ReadableOptions = {
 
 /** The names are looked up again after this time, or later if there are so many that the store would notice the load. */
 const PAUSE_MS = { least: 1000, perName: 10 };
-/** A reader that knows older names waits this long for the new ones. */
+/** A reader waits this long for a new list if an older list is known. */
 const PATIENCE_MS = 400;
 const TIMEOUT_MS = 3000;
-/** Each name costs a read here, and a watch in the cache. */
+/** The limit on the names in a list. Each name costs a read here, and a watch in the cache. */
 const NAMES_MAX = 2000;
 const SLASH = 0x2f;
 
-/** Every call is made as the user, who may ask for its own roles. So this also works in a gateway that has no user itself. */
+/** Lists the services that a user's roles cover. Every call is made as that user, so this also works in a gateway without a user of its own. */
 export class ReadableServices {
   readonly #context: RegistryContext;
   readonly #options: ReadableOptions;
@@ -49,7 +49,7 @@ export class ReadableServices {
     this.#options = options;
   }
 
-  /** Whether the user has been given the whole namespace since. */
+  /** Whether the user has meanwhile been permitted the whole namespace. */
   get isWhole(): boolean {
     return this.#state === WHOLE_NAMESPACE;
   }
@@ -110,7 +110,7 @@ export class ReadableServices {
   }
 }
 
-/** Returns the part of `whole` that a permission lets its user read, if that is more than one key. */
+/** Returns the part of `whole` that a permission lets its user read, unless the permission is for a single key. */
 function intersect({ type, key, rangeEnd }: Permission, whole: Span): Span[] {
   if (type === 'write' || !rangeEnd?.length) return [];
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
@@ -119,13 +119,13 @@ function intersect({ type, key, rangeEnd }: Permission, whole: Span): Span[] {
   return compareBytes(from, to) < 0 ? [{ key: from, rangeEnd: to }] : [];
 }
 
-/** Adds the services in a span to `names`, by reading one key of each. Returns the revision of its last read, or 0. */
+/** Adds the services in a span to `names`, by reading one key of each service. Returns the revision of the last read, or 0. */
 async function findNames(api: EtcdApi, ns: string, span: Span, names: Set<string>, call: CallOptions) {
   const start = serviceSpan(ns, '*').key.length;
   const first = { rangeEnd: span.rangeEnd, limit: 1, keysOnly: true, uncounted: true, serializable: true };
   let [from, revision] = [span.key, 0];
   for (let reads = 0; compareBytes(from, span.rangeEnd) < 0; reads++) {
-    // A span that begins with a service's prefix names it even while it is empty, so that its first instance shows at once.
+    // If a span begins at a service's prefix, the service is listed even while it is empty, so that its first instance shows at once.
     let key: Uint8Array | undefined = from;
     if (reads > 0 || from.indexOf(SLASH, start) !== from.length - 1) {
       const { header, kvs } = await api.range({ ...first, key: from }, call);

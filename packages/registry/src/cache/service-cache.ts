@@ -7,41 +7,41 @@ import type { OverlayProvider, Sources } from './overlay.ts';
 import { type Readable, ReadableServices, WHOLE_NAMESPACE } from './readable-services.ts';
 
 export type ServiceQuery = Reader & {
-  /** Neither this nor `service` may contain a slash. */
+  /** Neither the namespace nor `service` may contain a slash. */
   readonly ns: string;
   /** `*` stands for all services. */
   readonly service: string;
-  /** Without any, a member reads as nobody, and a stand-alone gateway as its own user. */
+  /** Without credentials, a member reads anonymously, and a stand-alone gateway as its own user. */
   readonly credentials?: Credentials | undefined;
   /** `false` says that the reader calls no instance, so that a gateway's watch for it does not delay drains. */
   readonly calls?: false | undefined;
 };
 
 export type Subscription = {
-  /** The state that the listener was last given, or that was known at the start. It is absent until there is one. */
+  /** The state that the listener was last given, or that was known at the start. It is `undefined` until a state is known. */
   readonly state: KnownService | KvError | undefined;
-  /** The listener has been told of every change up to this revision. It rises without a call when nothing changes. */
+  /** The listener has been told of every change up to this revision. The revision also rises while the service is unchanged. */
   readonly revision: number;
-  /** The same for the changes of rules, which another watch reports. */
+  /** The listener has been told of every change of the rules up to this revision. A separate watch reports the rules. */
   readonly rulesRevision: number;
   close(): void;
 };
 
 type CacheOptions = {
   readonly servicesMax?: number | undefined;
-  /** Names the user of a token, which only a member can. */
+  /** Returns the user of a token. Only a member can know that. */
   readonly findUser?: (token: string) => string | undefined;
 };
 
-/** Each pair of a service and its credentials counts, and has a watch. */
+/** The limit on cached services. A service counts once for each set of credentials with which it is read, and has a watch for each. */
 const SERVICES_MAX = 20_000;
 const LOGINS_MAX = 1024;
-/** A service that nobody has read for this long is dropped when another one is added. */
+/** A service that nobody has read for this long is dropped when another service is added. */
 const IDLE_MS = 600_000;
 
 /**
- * Serves consumers that must get an answer in an outage too, such as resolvers and proxies. Unlike the catalog, on which it
- * builds, it asks the store only after a change, and falls back on the last known state.
+ * Serves consumers that must get an answer in an outage too, such as resolvers and proxies. The cache builds on the catalog. Unlike
+ * the catalog, the cache asks the store only after a change, and falls back on the last known state.
  */
 export class ServiceCache {
   readonly #context: RegistryContext;
@@ -50,7 +50,7 @@ export class ServiceCache {
   readonly #findUser: CacheOptions['findUser'];
   readonly #services = new Map<string, CachedService>();
   readonly #logins = new Map<string, Login>();
-  /** By namespace and login, for those who have been refused the whole namespace. */
+  /** The services that a user may read, by namespace and login. Only users who have been refused the whole namespace have an entry. */
   readonly #readable = new Map<string, ReadableServices>();
   #sweptAtMs = 0;
   #overlays: OverlayProvider | undefined;
@@ -63,18 +63,18 @@ export class ServiceCache {
   }
 
   /**
-   * Returns the service at once if it was read lately, and either has not changed or cannot be asked for. Otherwise it waits for the new
-   * state, for less than a second if an older one is known. A state that is younger than `maxAgeMs` is returned in spite of
+   * Returns the service at once if it was read lately, and either has not changed or the store cannot be asked. Otherwise it waits for
+   * the new state, for less than a second if an older state is known. A state that is younger than `maxAgeMs` is returned in spite of
    * a change, so that the store is asked at most that often.
    *
-   * It rejects with a `KvError` if the credentials are refused (see `isRefusal`), or if it cannot tell whether the service
-   * has instances. It never throws.
+   * It rejects with a `KvError` if the credentials are refused (see `isRefusal`), or if it cannot tell whether the service has
+   * instances. It never throws.
    */
   read(query: ServiceQuery, maxAgeMs?: number): KnownService | Promise<KnownService> {
     return this.#findService(query)?.read(maxAgeMs, query) ?? Promise.reject(full());
   }
 
-  /** Returns what `read` would return at once, and otherwise `undefined`. It never begins to follow a service. */
+  /** Returns the state if `read` would return it at once, and otherwise `undefined`. It never begins to follow a service. */
   peek(query: ServiceQuery, maxAgeMs?: number): KnownService | undefined {
     const service = this.#services.get(toKey(query, identifyLogin(query.credentials)));
     if (service !== undefined) service.usedAtMs = this.#context.clock.nowMs();
@@ -87,9 +87,9 @@ export class ServiceCache {
   }
 
   /**
-   * Says which services to read for a list of the namespace: `*`, or else those that the user's roles cover, as of about a
-   * second ago unless `isConsistent`. In an outage these are the last known names. It rejects as `read` does, and with
-   * PERMISSION_DENIED if the roles cover nothing there, or a token's user is not known.
+   * Says which services to read for a list of the namespace: `*`, or else the services that the user's roles cover, as of about a
+   * second ago unless `isConsistent`. In an outage it gives the last known names. It rejects as `read` does, and with
+   * PERMISSION_DENIED if the roles cover nothing in the namespace, or a token's user is not known.
    */
   listReadable(query: ServiceQuery, isConsistent = false): Readable | Promise<Readable> {
     const { ns, credentials, source } = query;
@@ -185,7 +185,7 @@ export class ServiceCache {
     return login;
   }
 
-  /** Empty services go first, so that questions for made-up names do not displace what an outage will need. */
+  /** Drops unused services. Empty services go first, so that queries for made-up names do not displace services that an outage will need. */
   #makeRoom(nowMs: number): boolean {
     const isFull = this.#services.size >= this.#servicesMax;
     if (!isFull && nowMs - this.#sweptAtMs < IDLE_MS) return true;

@@ -1,4 +1,4 @@
-/** Tells who calls a service and what they have seen, from the observers of all servers. */
+/** Tells which clients call a service and which revision each has seen, by adding up the observers of all servers. */
 import { type ClientId, LIMITS, Limiter } from '@muster/admission';
 import { deferred, onAbort, type Steps, waitAtMost } from '@muster/base';
 import { KvError } from '@muster/contract';
@@ -10,12 +10,12 @@ import { ReadAccess } from '../store/read-access.ts';
 import { type CallsQuestion, mergeCalls, reportCalls } from './calls.ts';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
 
-/** What only a server can offer, and `musterctl` lacks. */
+/** The options that only a server can give to a `Registry`. */
 export type ServerOptions = {
   readonly queryPeers?: QueryPeers;
-  /** The watches of a stand-alone gateway hear of a revision that changes nothing for them only if they ask. It never rejects. */
+  /** Asks a stand-alone gateway's watches for progress. Otherwise they do not hear of revisions that change none of their keys. It never rejects. */
   readonly catchUp?: (question: ObserverQuestion) => Promise<void> | undefined;
-  /** A member has this. It lets limits count all tokens of a user together, and lists find a token's roles. */
+  /** Returns the user of a token, which only a member can. Limits then count all tokens of a user together, and lists find a token's roles. */
   readonly findUser?: (token: string) => string | undefined;
 };
 
@@ -24,15 +24,15 @@ export type ObserversQuery = {
   readonly service: string;
   /** The revision that the callers should have seen. The default covers all changes so far. */
   readonly revision?: number | undefined;
-  /** Leaves out the callers in the clusters that import this one. */
+  /** Leaves out the callers in the clusters that import this cluster. */
   readonly isLocal?: boolean;
-  /** The answer waits for up to `ms` until all known callers have seen it, but not after `signal` has fired. */
+  /** The answer waits for up to `ms` until all known callers have seen the revision, but not after `signal` has fired. */
   readonly wait?: { readonly ms: number; readonly signal?: AbortSignal } | undefined;
 };
 
 /** The polling backoff starts low, because most clients acknowledge within milliseconds. */
 const POLL_BACKOFF_MS = { first: 5, most: 1_000 };
-/** Once all known clients have seen the change, a silent member is asked this many times: it may be busy. */
+/** Once all known clients have seen the change, a member that does not answer is asked this many times, because it may only be busy. */
 const SILENT_CHANCES = 2;
 
 export class Callers {
@@ -41,7 +41,7 @@ export class Callers {
   readonly #observerQuery;
   readonly #callQuery;
   readonly #options: ServerOptions;
-  /** Waiting requests count against both, so that neither one service nor one user can take all slots. */
+  /** A waiting request counts against both limiters, so that neither one service nor one user can take all slots. */
   readonly #heldByService: Limiter;
   readonly #heldByAsker = new Limiter({ capacity: LIMITS.observerWaits.capacity });
 
@@ -65,7 +65,7 @@ export class Callers {
     const { ns, service, wait, isLocal = false } = query;
     let access = await ReadAccess.check(this.#context, { ns, service }, call);
     const { header } = access;
-    // A deletion leaves no revision in the keys, so only the store's own covers it.
+    // A deletion leaves no revision in the service's keys, so only the store's revision is sure to cover it.
     const revision = query.revision ?? header.revision ?? 0;
     if (revision > (header.revision ?? 0)) {
       const detail = `query /revision: ${revision} given, but the store is at ${header.revision}: omit it to ask about all changes so far`;
@@ -145,7 +145,7 @@ export class Callers {
     }
   }
 
-  /** Returns the function that frees the slot. It is not a stream's slot, since anybody's watches can fill those. */
+  /** Takes a slot for a waiting request, and returns the function that frees it. The slots of streams would not do, since any watch can fill them. */
   #takeSlot(
     { ns, service }: ObserverQuestion,
     { address = '' }: ClientId,
@@ -192,7 +192,7 @@ export class Callers {
   }
 }
 
-/** An importer that has left one server may be connected to another. */
+/** Describes the clusters whose importers are connected nowhere. An importer that has left one server may be connected to another server. */
 function describeLostImporters(reports: readonly ObserverReport[]): string[] {
   const lost = new Set(reports.flatMap(({ importers }) => importers?.lost ?? []));
   for (const id of reports.flatMap(({ importers }) => importers?.present ?? [])) lost.delete(id);

@@ -3,7 +3,7 @@ import type { Steps } from '@muster/base';
 import type { Call, CallList } from '@muster/contract';
 import type { ObserverClient, Observers } from './observers.ts';
 
-/** With `services`, only the calls to and from those are wanted. */
+/** With `services`, only the calls to and from these services are wanted. */
 export type CallsQuestion = { readonly ns: string; readonly services?: readonly string[] | undefined };
 
 type Caller = Pick<Call, 'from' | 'program'>;
@@ -12,7 +12,7 @@ type Caller = Pick<Call, 'from' | 'program'>;
 const CALLS_MAX = 5000;
 /** One step looks at this many subscriptions. */
 const STEP_ENTRIES = 256;
-/** The SDK in Node adds this to the name of its program. */
+/** The SDK in Node appends its host and process id to the name of its program. */
 const HOST_AND_PROCESS = / on \S+, process \d+$/;
 
 /** Adds up the clients of equal calls, and keeps a bounded number of calls. */
@@ -40,7 +40,7 @@ class CallCounter {
 export function* reportCalls(table: Observers, { ns, services }: CallsQuestion): Steps<CallList> {
   const wanted = services && new Set(services);
   const counter = new CallCounter();
-  /** A client may subscribe to a service several times, with different filters. */
+  /** Each client is counted once for a service, although it may subscribe to the service several times with different filters. */
   const clients = new Map<ObserverClient, { readonly callers: readonly Caller[]; countedFor?: string }>();
   let undeclared = 0;
   let looked = 0;
@@ -72,7 +72,7 @@ export function listCallers({ client, registers }: ObserverClient, ns: string): 
     : [{ program: client.replace(HOST_AND_PROCESS, '') }];
 }
 
-/** Adds up the reports of all members. A caller that the client may not read stays without a name. */
+/** Adds up the reports of all servers. A calling service that the client may not read is counted without its name. */
 export function* mergeCalls(
   reports: readonly CallList[],
   mayRead: (name: string) => boolean,

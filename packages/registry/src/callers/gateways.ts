@@ -9,15 +9,15 @@ import type { RegistryContext } from '../store/context.ts';
 import type { QueryPeers, ServerAnswer } from '../store/peer-queries.ts';
 import type { ObserverQuestion } from './observers.ts';
 
-/** The gateways stand in this election. Whoever may read their keys may ask them, so the prefix is that of secrets. */
+/** The gateways are the candidates of this election. A client that may read their keys can query them, so the keys lie among the secrets. */
 const ELECTION = '/muster-secrets/gateways';
 export const GATEWAYS_SPAN = toSpan(`${ELECTION}/`);
 
 const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may write ${ELECTION}/`;
 const LIST_MS = 1000;
-/** A gateway that was listed this recently, and is gone, may have callers that are still looking for another. */
+/** If a gateway that was listed this recently is gone, its callers may still be looking for another server. */
 const RECENT_MS = 10_000;
-/** The longest time for which a gateway holds up its first subscription, or its end, to change its key. */
+/** A gateway delays its first subscription by at most this time to write its key, and its shutdown to remove the key. */
 const PATIENCE_MS = 1000;
 const PROGRESS_PAUSES_MS = [1, 2, 4, 8, 16, 32, 64];
 
@@ -31,7 +31,7 @@ type GatewayOptions = {
   readonly expectCallers: () => void;
 };
 
-/** The gateways of a cluster, as one of them or a member sees them. The context's API has the server's own permissions. */
+/** The gateways of a cluster, as a gateway or a member sees them. The context's API has the server's own permissions. */
 export class Gateways {
   readonly #session: Session;
   readonly #options: GatewayOptions;
@@ -50,7 +50,7 @@ export class Gateways {
     this.#options = options;
   }
 
-  /** Whether this gateway does the work of one server. In front of Muster, the members' leader does. */
+  /** Whether this gateway does the work that only one server may do. In front of a Muster cluster, the members' leader does that work. */
   get isElected(): boolean {
     return this.#state === 'elected' && this.#isEtcd;
   }
@@ -88,8 +88,8 @@ export class Gateways {
   };
 
   /**
-   * Makes this server a gateway, and returns the API for its `Registry`. It enters the store at the first read of a service, so
-   * that it leaves no trace in a cluster that is not used as a registry.
+   * Makes this server a gateway, and returns the API for its `Registry`. The gateway writes its key only at the first read of a
+   * service, so that it leaves no trace in a cluster that is not used as a registry.
    */
   serve(own: GatewayEntry, api: EtcdApi): EtcdApi {
     this.#own = own;
@@ -103,7 +103,7 @@ export class Gateways {
       const service = findService(request);
       if (!service) return api.watch(request, sink, call);
       void this.#enter();
-      // Members must count the watches of a gateway that they cannot ask.
+      // If the gateway could not write its key, the members cannot query it, and must count its watches as callers.
       const options: CallOptions = { ...call, ...(this.#state !== 'refused' && { calls: false }) };
       return this.#track(`${service.ns}/${service.name}`, api.watch(request, sink, options));
     };
@@ -127,7 +127,7 @@ export class Gateways {
     return behind.length > 0 ? wait() : undefined;
   };
 
-  /** Removes this gateway's key. It does not wait long for a store that is away. */
+  /** Removes this gateway's key. It waits at most `PATIENCE_MS` for the store. */
   async close(): Promise<void> {
     this.#closed.abort();
     if (this.#left) await waitAtMost(this.#session.context.clock, PATIENCE_MS, this.#left);
@@ -154,7 +154,7 @@ export class Gateways {
       .catch(() => [{ server: 'the cluster itself', answer: undefined }]);
   }
 
-  /** Resolves after the first attempt. A member has nothing to do. */
+  /** Enters the election, and resolves after the first attempt. At a member it does nothing. */
   #enter(): Promise<unknown> | undefined {
     if (!this.#own || this.#entered) return this.#entered;
     const [session, { signal }] = [this.#session, this.#closed];
@@ -175,7 +175,7 @@ export class Gateways {
     };
     this.#left = session.repeat('other servers cannot find this gateway', signal, async () => {
       try {
-        // A refusal comes before a lease is granted in vain.
+        // Reading first shows a missing permission before a lease is granted in vain.
         const { header } = await session.call((call) => session.context.api.range(GATEWAYS_SPAN, call));
         this.#isEtcd = header.epoch === undefined;
         await campaign(session, candidate, signal);
@@ -188,7 +188,7 @@ export class Gateways {
     return (this.#entered = waitAtMost(session.context.clock, PATIENCE_MS, tried.promise));
   }
 
-  /** This gateway may have had callers before it restarted, unless the store has never had a service. */
+  /** Expects the callers that this gateway may have had before it restarted, unless the store has no key of the registry. */
   async #expectFormerCallers(): Promise<void> {
     const request = { ...toSpan(REGISTRY_PREFIX), limit: 1, keysOnly: true, uncounted: true };
     const found = await this.#session
@@ -197,7 +197,7 @@ export class Gateways {
     if (found?.kvs.length !== 0) this.#options.expectCallers();
   }
 
-  /** Parses the keys of the gateways, and notes whether one has gone. */
+  /** Parses the keys of the gateways. If a gateway has gone, its callers are expected at this server. */
   #note(kvs: readonly KeyValue[]): GatewayEntry[] {
     const entries = kvs
       .filter(({ lease }) => lease !== 0n)

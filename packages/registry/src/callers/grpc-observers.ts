@@ -1,10 +1,10 @@
-/** Tells drains about those who watch a service over gRPC. A stand-alone gateway reports its own clients. */
+/** Tells drains about the clients that watch a service over gRPC. A stand-alone gateway reports its own clients. */
 import { binaryString } from '@muster/base';
 import { serviceOfPrefix } from '@muster/contract';
 import type { EtcdApi, WatchSink } from '@muster/kv';
 import type { Observers } from './observers.ts';
 
-/** No service has a longer prefix. */
+/** The key prefix of a service is never longer than this. */
 const PREFIX_BYTES_MAX = 512;
 
 /**

@@ -11,15 +11,15 @@ import {
 } from '@muster/contract';
 
 /**
- * A disconnected client may keep calling from its stale view, so drains wait this long for it. It has then most likely
- * died or moved, but it counts as unknown until `CALLER_RETURN_MS` have passed.
+ * A disconnected client may keep calling from its stale view, so drains wait this long for it. After that, the client has most likely
+ * died or moved to another server, but it counts as unknown until `CALLER_RETURN_MS` have passed.
  */
 const LOST_MS = 2_000;
 /** A service counts as polled for this long after its last lookup. */
 const POLLED_MS = 10_000;
 /**
- * How long callers that acknowledge nothing need to turn to other instances. Proxies ask DNS every second or two, and
- * Traefik applies changes every two seconds.
+ * Callers that acknowledge nothing need this long to turn to other instances. Proxies ask DNS every second or two, and Traefik applies
+ * changes every two seconds.
  */
 const LINGER_SECONDS = 3;
 /** The callers in a cluster whose importer has left count as unknown for this long. */
@@ -30,14 +30,14 @@ const NAMED_MAX = 100;
 /** One step of a report looks at this many subscriptions. */
 const STEP_ENTRIES = 512;
 
-/** A report waits this long to learn whether new subscriptions are permitted. Other members wait longer for it. */
+/** A report waits this long to learn whether new subscriptions are permitted. The server that has asked for the report waits longer. */
 const VERDICT_MS = 200;
 
 /** Tells whether a subscription's client may read the service. */
 export type Permission = {
-  /** The store has let the subscription begin. */
+  /** Whether the store has let the subscription begin, so that the client may have a view of the service. */
   readonly mayHaveView: boolean;
-  /** Asks the store. It resolves with false if the store gives no verdict, and never rejects. */
+  /** Asks the store whether the permission is denied. It resolves with false if the store gives no verdict, and never rejects. */
   isDenied(): Promise<boolean>;
 };
 
@@ -45,7 +45,7 @@ export type Permission = {
 export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
   /** Returns the services of a namespace that the client registers. */
   readonly registers?: (ns: string) => readonly string[];
-  /** An importer says this about the callers in its own cluster. */
+  /** If the client is an importer, this is its latest report on the callers in its own cluster. */
   readonly sync?: SyncFrame | undefined;
 };
 
@@ -67,7 +67,7 @@ type Entry = {
   seen: (() => number) | undefined;
   lostAtMs: number | undefined;
   permission: Permission | undefined;
-  /** The question to the store that is under way. */
+  /** The check of the permission, while it is under way. */
   verdict: Promise<void> | undefined;
   /** The store's latest verdict. It no longer matters once the subscription has begun. */
   isDenied: boolean;
@@ -77,7 +77,7 @@ export type ObserverQuestion = {
   readonly ns: string;
   readonly service: string;
   readonly revision: number;
-  /** Lists the observers as well as counting them. */
+  /** Whether the report lists the observers as well as counting them. */
   readonly named: boolean;
   /** Leaves out importers. Two clusters that import each other would otherwise wait for each other. */
   readonly isLocal?: boolean;
@@ -87,16 +87,16 @@ export type ObserverReport = Pick<
   ObserverList,
   'seen' | 'waiting' | 'unknown' | 'reconnecting' | 'linger' | 'observers'
 > & {
-  /** The ids of the clusters whose importers are connected here, and of those whose importers have left. */
+  /** The ids of the clusters whose importers are connected to this server, and the ids of the clusters whose importers have left. */
   readonly importers?: { readonly present: readonly string[]; readonly lost: readonly string[] };
 };
 
 type CallerCounts = {
-  /** The importing clusters, and whether all callers in each are known. */
+  /** The importing clusters, each with whether all of its callers are known. */
   readonly importers: Map<string, boolean>;
   /** The revision that each client has seen. */
   readonly clients: Map<ObserverClient, number>;
-  /** The same for those that have been disconnected for more than `LOST_MS`. */
+  /** The revision that each client has seen, for clients that have been disconnected for more than `LOST_MS`. */
   readonly gone: Map<ObserverClient, number>;
   /** The number of subscriptions that acknowledge nothing. */
   silent: number;
@@ -104,15 +104,16 @@ type CallerCounts = {
   skipped: number;
   /** The subscriptions that have not begun yet, each with the revision that its client has seen. */
   readonly doubtful: Map<Entry, number | undefined>;
-  /** Callers that the table does not know may be about to come back. */
+  /** Whether callers that the table does not know may be about to reconnect. */
   readonly reconnecting: boolean;
-  /** Somebody waits in a long poll, or has looked the service up lately. */
+  /** Whether a client waits in a long poll of the service, or has looked the service up lately. */
   readonly isPolled: boolean;
 };
 
 /**
- * Holds one entry per subscription with `calls`. Acknowledgements cost nothing here: `reports` polls for them. Open
- * subscriptions always get an entry, since their own limits bound them, so no service can take the room of another.
+ * Holds one entry for each subscription with `calls`. Acknowledgements cost nothing here, because `reports` polls for them. An open
+ * subscription always gets an entry, since the limits on subscriptions bound their number. So no service can take the room of another
+ * service.
  */
 export class Observers {
   readonly #clock: Clock;
@@ -121,20 +122,20 @@ export class Observers {
   /** Disconnected clients, oldest first. */
   readonly #lost = new Set<Entry>();
   readonly #lostLimiter: Limiter;
-  /** Until when each service expects callers that did not fit into `#lost`, earliest first. */
+  /** The time until which each service expects the return of callers that did not fit into `#lost`, earliest first. */
   readonly #expected = new Map<string, number>();
   /** The number of long polls that each service has. */
   readonly #polls = new Map<string, number>();
   /** When each service was last looked up, earliest first. */
   readonly #lookups = new Map<string, number>();
-  /** By namespace and cluster, earliest first. */
+  /** The importers that have left, by namespace and cluster, earliest first. */
   readonly #lostImporters = new Map<
     string,
     { readonly ns: string; readonly cluster: string; readonly atMs: number }
   >();
   #allExpectedUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** `countMax` bounds the subscriptions to one name that a report looks at, and the disconnected ones that are kept. */
+  /** `countMax` bounds the subscriptions to one service that a report looks at, and the disconnected subscriptions that are kept. */
   constructor(clock: Clock, countMax: number) {
     this.#clock = clock;
     this.#countMax = countMax;
@@ -150,12 +151,12 @@ export class Observers {
   noteLookup({ ns, name, token }: Followed): void {
     if (isScopedToken(token)) return;
     const [key, nowMs] = [toKey(ns, name), this.#clock.nowMs()];
-    // A busy name is asked for very often, and moving it in the map costs more than this look.
+    // A busy service is looked up very often, and moving it in the map costs more than checking its last time.
     if (nowMs - (this.#lookups.get(key) ?? Number.NEGATIVE_INFINITY) >= POLLED_MS / 100)
       setRecent(this.#lookups, key, nowMs, this.#countMax);
   }
 
-  /** Makes drains linger for a client that may read the service and waits for its next change. Call the result when it is answered. */
+  /** Makes drains linger for a client that may read the service and waits for its next change. Call the result when the poll is answered. */
   addLongPoll(followed: Followed): () => void {
     if (isScopedToken(followed.token)) return () => {};
     const key = toKey(followed.ns, followed.name);
@@ -169,8 +170,8 @@ export class Observers {
   }
 
   /**
-   * Makes the drains of a service wait for a client until `seen` has reached them. `name` may be `*`. Returns a function
-   * that removes the entry; pass `true` if the client may go on calling.
+   * Makes the drains of a service wait for a client until `seen` has reached the drain's revision. `name` may be `*`. Returns a
+   * function that removes the entry; pass `true` to it if the client may go on calling.
    */
   add(
     { ns, name, token }: Followed,
@@ -208,10 +209,10 @@ export class Observers {
   }
 
   /**
-   * Answers questions in steps. Those about one service share one look at its subscriptions.
+   * Answers questions in steps. Questions about the same service share one pass over its subscriptions.
    *
-   * A subscription that has not begun may belong to a caller that comes back with an old view, or to a user who may not
-   * read the service. The answers then wait for the store's verdict, and leave out only those that it denies.
+   * A subscription that has not begun may belong to a caller that comes back with an old view, or to a user who may not read the
+   * service. The answers then wait for the store's verdict, and leave out only the subscriptions that the store denies.
    */
   *reports(questions: readonly ObserverQuestion[]): Steps<ObserverReport[] | Promise<ObserverReport[]>> {
     this.#forgetLost();
@@ -229,7 +230,7 @@ export class Observers {
     );
   }
 
-  /** Lists the open and permitted subscriptions of a namespace, service by service. It yields `undefined` for each other one. */
+  /** Lists the open and permitted subscriptions of a namespace, service by service. It yields `undefined` for every other subscription. */
   *listCallings(ns: string): Generator<Calling | undefined> {
     const prefix = toKey(ns, '');
     for (const [key, entries] of this.#byService) {
@@ -273,7 +274,7 @@ export class Observers {
         }
         const { client, seen, lostAtMs = now, permission } = entry;
         if (isLocal && client.sync) continue;
-        // Doubtful ones do not count against the limit, or they could crowd out those that are permitted.
+        // Subscriptions that have not begun do not count against the limit, or they could crowd out the permitted subscriptions.
         if (permission && !permission.mayHaveView) {
           callers.doubtful.set(entry, seen?.());
           verdicts.push((entry.verdict ??= this.#checkPermission(entry, permission)));
@@ -292,7 +293,7 @@ export class Observers {
     return callers;
   }
 
-  /** The subscription's own refusal cannot be awaited, because its client can put that off by not reading. */
+  /** Asks the store for a verdict. The refusal of the subscription itself cannot be awaited, because its client can delay that by not reading. */
   async #checkPermission(entry: Entry, permission: Permission): Promise<void> {
     entry.isDenied = await permission.isDenied();
     entry.verdict = undefined;
@@ -360,7 +361,7 @@ export class Observers {
       this.#lost.add(entry);
       return;
     }
-    // Without room for the client, less is remembered: its service, or at last only that there was somebody.
+    // Without room for the client, only its service is remembered. Without room for that either, every service expects callers.
     this.#forget(entry);
     this.#expected.delete(service);
     if (this.#expected.size < this.#countMax) this.#expected.set(service, now + CALLER_RETURN_MS);

@@ -10,24 +10,24 @@ import { PROGRAM, type TrafficTable } from '../traffic/traffic-table.ts';
 import { listCallers } from './calls.ts';
 import type { ObserverClient, Observers, Permission } from './observers.ts';
 
-/** Each of a client's services counts as a caller of all that it calls, so their number is bounded. */
+/** Each service that a client registers counts as a caller of every service that the client calls, so their number is bounded. */
 const SERVICES_MAX = 16;
 
-/** A subscription has `delivered` something once the store has let its client read. */
+/** A subscription. `delivered` is set once the store has let the client read. */
 type Feed = Permission & { readonly delivered?: number | undefined };
 
 type Calling = {
   readonly ns: string;
   readonly name: string;
-  /** It is absent for a scoped token: any web page may have one, and must not make a service look broken. */
+  /** The feed is `undefined` for a scoped token: any web page may have such a token, and must not make a service look broken. */
   readonly feed: Feed | undefined;
   /** Removes the subscription from the observers. */
   readonly leave: (isLost: boolean) => void;
 };
 
 /**
- * Learns from the subscriptions on one socket which services its client calls, and which it registers. An owner watches the
- * key of each of its instances, to restore it if it is deleted, whereas callers and pages subscribe to services.
+ * Learns from the subscriptions on one socket which services the socket's client calls, and which services it registers. A client that
+ * registers an instance watches the instance's key, to restore the key if it is deleted. Callers and pages subscribe to services.
  */
 export class SocketClient implements ObserverClient {
   /** The name that the client has given itself. */
@@ -36,10 +36,10 @@ export class SocketClient implements ObserverClient {
   readonly address: string;
   readonly #observers: Observers;
   readonly #traffic: TrafficTable;
-  /** By the id of the subscription. */
+  /** The subscriptions with `calls`, by their id. */
   readonly #calling = new Map<string, Calling>();
   #hasReported = false;
-  /** By the id of the subscription. Most sockets have none. */
+  /** The instances whose keys the client watches, by the id of the subscription. Most sockets have none. */
   #instances: Map<string, { readonly namespace: string; readonly service: string }> | undefined;
 
   constructor(observers: Observers, traffic: TrafficTable, address: string) {
@@ -48,7 +48,7 @@ export class SocketClient implements ObserverClient {
     this.address = address;
   }
 
-  /** Notes a subscription. The last two arguments are those of `Observers.add`. */
+  /** Records a subscription. `seen` and `feed` are passed on to `Observers.add`. */
   add(
     id: string,
     selection: WatchSelection,
@@ -65,7 +65,7 @@ export class SocketClient implements ObserverClient {
     if (instance) (this.#instances ??= new Map()).set(id, instance);
   }
 
-  /** `isLost` says that the client may go on calling. */
+  /** Removes a subscription. `isLost` says that the client may go on calling. */
   delete(id: string, isLost: boolean): void {
     this.#instances?.delete(id);
     this.#calling.get(id)?.leave(isLost);
@@ -80,7 +80,7 @@ export class SocketClient implements ObserverClient {
     this.#hasReported = false;
   }
 
-  /** Counts the rows of those services that the client follows as a caller. */
+  /** Adds a report on traffic. Only the rows of services that the client follows as a caller count. */
   report(rows: readonly ReportRow[], ns = DEFAULT_NAMESPACE): void {
     const called = new Set<string>();
     for (const one of this.#calling.values())

@@ -8,27 +8,28 @@ import type { Snapshot } from './snapshot.ts';
 import { View } from './view.ts';
 
 export type CatalogLimits = ScanLimits & {
-  /** The estimated memory of all instances that are kept, with their encoded answers. One takes about 1.7 kB. */
+  /** The limit on the estimated memory of all instances that are kept, with their encoded answers. An instance takes about 1.7 kB. */
   readonly catalogBytes: number;
-  /** The namespaces and single services that are kept, each of which has a watch. */
+  /** The limit on the namespaces and single services that are kept, each of which has a watch. */
   readonly catalogViews: number;
 };
 
 export const CATALOG_LIMITS: CatalogLimits = { ...SCAN_LIMITS, catalogBytes: 1024 ** 3, catalogViews: 4096 };
 
-/** The timeout of a call that has none. */
+/** The timeout of a read whose call has no timeout. */
 const TIMEOUT_MS = 10_000;
-/** A view that nobody has read for this long is idle. A namespace that could not be kept is tried again after it. */
+/** A view that nobody has read for this long is idle. A namespace that could not be kept is loaded again after this time. */
 const IDLE_MS = 60_000;
 
 /**
- * Keeps the registry in memory. The first read in a namespace loads all of it, and one watch keeps it current. Until it is
- * loaded, and if it is too large or a remote cluster permits only a part, each service that is read has a view of its own.
+ * Keeps the registry in memory. The first read in a namespace loads the whole namespace, and one watch keeps it current. A service
+ * gets a view of its own while its namespace is loading, and if the namespace is too large or a remote cluster permits only a part of
+ * it.
  */
 export class Catalog {
   readonly #context: RegistryContext;
   readonly #limits: CatalogLimits;
-  /** By `<namespace>/<service>`. A namespace's view that has failed stays for a while, so that it is not loaded again. */
+  /** The views by `<namespace>/<service>`. A namespace's view that has failed stays for a while, so that it is not loaded again at once. */
   readonly #views = new Map<string, View>();
   #bytes = 0;
   #sweptAtMs = 0;
@@ -45,9 +46,9 @@ export class Catalog {
   }
 
   /**
-   * Resolves with exactly what the store held at `header.revision`, which includes every write that was acknowledged before
-   * the call. Rejects as a range over the same keys would with `call`, with UNPROCESSABLE if they exceed `catalogBytes`,
-   * and with DEADLINE if they are not loaded in time. The loading goes on then. The service has not changed since `changedAt`.
+   * Resolves with exactly the state of the store at `header.revision`, which includes every write that was acknowledged before the
+   * call. The service has not changed since `changedAt`. Rejects as a range over the same keys would with `call`, with UNPROCESSABLE
+   * if the keys exceed `catalogBytes`, and with DEADLINE if they are not loaded in time. The loading then goes on.
    */
   async read(
     query: CatalogQuery,
@@ -135,7 +136,7 @@ export class Catalog {
     view.close();
   }
 
-  /** An idle namespace stays unless it is empty, because it may take seconds to load. */
+  /** Drops idle views. The view of a namespace stays unless it is empty, because it may take seconds to load again. */
   #sweep(nowMs: number): void {
     this.#sweptAtMs = nowMs;
     for (const view of this.#views.values()) {
@@ -144,7 +145,7 @@ export class Catalog {
     }
   }
 
-  /** Idle views go first, and then the largest, so that whoever stores too much does not displace the others. */
+  /** Drops idle views first, and then the largest views, so that a namespace that stores too much does not displace the other namespaces. */
   #makeRoom(): void {
     const { catalogBytes } = this.#limits;
     while (this.#bytes > catalogBytes) {
@@ -172,7 +173,7 @@ export class Catalog {
   }
 }
 
-/** Whether a view of this reader's own would have failed as well. */
+/** Whether a view that this reader had opened itself would have failed as well. */
 function sharesFailure({ options, failure }: View, service: string, call: CallOptions): boolean {
   return options.service === service && (!isRefusal(failure) || options.token === call.token);
 }

@@ -7,14 +7,14 @@ export type Entry<T> = {
   readonly bytes: number;
   /** A checksum of the stored keys behind the value, with their content and revisions. */
   readonly checksum: number;
-  /** The revision at which the newest of those keys was written. */
+  /** The revision at which the newest of the stored keys was written. */
   readonly modRevision: number;
 };
 
-/** Encoding this much takes well under a millisecond. */
+/** The size of a chunk of a listing. Encoding this much takes well under a millisecond. */
 const CHUNK_BYTES = 64 * 1024;
 
-/** The answer to one query. It never changes, and is encoded once for all who send it. */
+/** The answer to one query. It never changes, and is encoded once for all responses that send it. */
 export class Listing<T> {
   readonly entries: readonly Entry<T>[];
   /** Whether a limit has left out entries. */
@@ -23,7 +23,7 @@ export class Listing<T> {
   readonly bytes: number = 0;
   /** The revision at which the newest entry was written, or 0. */
   readonly modRevision: number = 0;
-  /** Changes whenever the content does, and is the same on every server of one store. It suits an ETag. */
+  /** The digest changes whenever the content does, and is the same on every server of one store. It suits an ETag. */
   readonly digest: string;
   readonly #chunks: Uint8Array[] = [];
   /** The index of each chunk's first entry. */
@@ -53,8 +53,8 @@ export class Listing<T> {
   }
 
   /**
-   * Returns some whole values as JSON, encoded at the first call. All chunks but the first begin with a comma, so that
-   * together they are the inside of an array.
+   * Returns a chunk of whole values as JSON, which is encoded at the first call. Every chunk but the first begins with a comma, so
+   * that the chunks together are the inside of an array.
    */
   chunk(index: number): Uint8Array {
     return (this.#chunks[index] ??= this.#encode(index));

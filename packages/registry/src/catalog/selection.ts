@@ -1,4 +1,4 @@
-/** What a subscription to a service means: which keys it covers, and what their changes say about its instances. */
+/** Translates a subscription to a service into a range of keys, and the changes of these keys into events about instances. */
 import { instanceMatcher } from '@muster/calls/instance-filter';
 import { DEFAULT_NAMESPACE, type ServiceEvent, type ServiceSelection } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
@@ -20,9 +20,9 @@ export function selectInstances({
     const prev = show(prevKv);
     const instance = type === 'put' ? show(kv) : undefined;
     if (instance) return prev ? { type: 'put', instance, prev } : { type: 'put', instance };
-    // If the previous value was compacted, the delete is sent anyway: a redundant one is harmless.
+    // If the previous value was compacted, the delete is sent anyway, because a redundant delete is harmless.
     const isNew = type === 'put' && kv.version === 1;
-    // A caller may still keep an earlier registration of a new instance as a suspect.
+    // A caller gets a delete even for a new instance outside its filter, because it may still keep an earlier registration as a suspect.
     if (!prev && (isNew ? !calls : prevKv)) return undefined;
     const name = parseInstanceKey(kv.key, ns);
     const filtered = type === 'put' && { filtered: true };

@@ -1,4 +1,4 @@
-/** What readers get from the catalog. A snapshot never changes, so it keeps the answers that were computed from it. */
+/** Readers get snapshots from the catalog. A snapshot never changes, so it keeps the answers that were computed from it. */
 import type { Steps } from '@muster/base';
 import { instanceMatcher } from '@muster/calls/instance-filter';
 import { type CompiledRoute, computeShares } from '@muster/calls/rules';
@@ -28,15 +28,15 @@ export type ServiceState = {
   readonly healthy: number;
   /** How many of the instances have a check that the registry runs. */
   readonly checked: number;
-  /** Whether it was taken out of service on purpose: the last instance began to drain, and all that are left drain too. */
+  /** Whether the service was taken out of service on purpose: its last serving instance began to drain, and all remaining instances drain too. */
   readonly isDrained: boolean;
   /** The sum of the instances' `bytes`. */
   readonly bytes: number;
-  /** The traffic rules. Only the cache's snapshots have any. */
+  /** The traffic rules. Only the cache's snapshots have rules. */
   readonly routes?: readonly CompiledRoute[];
 };
 
-/** The instances that get calls, each with the sum of the weights up to its own under `route`. Slow start raises one at `untilMs`. */
+/** The instances that get calls. `upTo` has the running sum of their weights under `route`. Slow start raises a weight at `untilMs`. */
 type Choices = {
   readonly entries: readonly Entry<Instance>[];
   upTo: readonly number[];
@@ -48,7 +48,7 @@ type Choices = {
 const REWEIGH_MS = 100;
 const AT_ADDRESS_MAX = 16;
 const SEARCH_RESULTS_MAX = 1000;
-/** One step of a query looks at this much. */
+/** One step of a query looks at this many bytes of instances. */
 const STEP_BYTES = 128 * 1024;
 /** The kept answers may take this many times the size of the instances, which the catalog's limit allows for. */
 export const ANSWERS_FACTOR = 2;
@@ -56,13 +56,13 @@ export const ANSWERS_FACTOR = 2;
 const ANSWER_BYTES = 128;
 const REFERENCE_BYTES = 16;
 
-/** One service, or all of a namespace. The methods that return `Steps` yield the bytes that they add to their memory. */
+/** The state of one service, or of all services of a namespace. The methods that return `Steps` yield the bytes that they add to their memory. */
 export class Snapshot {
-  /** In the order of the names. A service's state stays the same object while it is unchanged. It may have no instances. */
+  /** The services in the order of their names. A state stays the same object while its service is unchanged. It may have no instances. */
   readonly states: readonly ServiceState[];
-  /** The latest services that have no state any more, each with whether it was drained. Only the snapshot of a namespace has any. */
+  /** The services that were removed last, each with whether it was drained. The list is empty except in the snapshot of a namespace. */
   readonly gone: readonly (readonly [string, boolean])[];
-  /** The addresses of the instances' host names. Only the cache's snapshot of one service has any. */
+  /** The addresses of the instances' host names. Only the cache's snapshot of a single service has this map. */
   readonly hosts?: ReadonlyMap<string, readonly string[]>;
   readonly #addresses: AddressIndex | undefined;
   #summaries: Listing<ServiceSummary> | undefined;
@@ -75,7 +75,7 @@ export class Snapshot {
     this.states = services;
   }
 
-  /** Counts the instances of each service that has any, in the order of the names. */
+  /** The summaries of the services that have instances, in the order of their names. */
   get services(): Listing<ServiceSummary> {
     return (this.#summaries ??= new Listing(
       this.states.filter(({ instances }) => instances.length > 0).map(({ summary }) => summary),
@@ -100,8 +100,8 @@ export class Snapshot {
   }
 
   /**
-   * Lists some of the instances at each address that `socketAddress` has returned. Only the snapshot of a namespace finds
-   * any. Unlike the other answers, this one includes changes that came after the snapshot.
+   * Lists some of the instances at each address that `socketAddress` has returned. Only the snapshot of a namespace finds instances.
+   * Unlike the other answers, this answer includes changes that came after the snapshot.
    */
   at(addresses: ReadonlySet<string>): Listing<Instance> {
     return new Listing(
@@ -129,7 +129,7 @@ export class Snapshot {
     return choices.entries[lowerBound(choices.upTo, (sum) => sum <= drawn)];
   }
 
-  /** Lists the operators' overrides, also those of instances that are not registered. */
+  /** Lists the operators' overrides, including the overrides of instances that are not registered. */
   *overrides(): Steps<Listing<OverrideList['overrides'][number]>> {
     const found = [];
     for (const { summary, instances, overrides } of this.states) {
@@ -163,7 +163,7 @@ export class Snapshot {
     return found;
   }
 
-  /** Returns the answer to use, which is another reader's if that one finished first. */
+  /** Keeps an answer if there is room. Returns the answer to use, which is another reader's answer if that reader finished first. */
   #keep<T extends Listing<Instance> | Choices>(query: string, answer: T, entryBytes: number): T {
     if (this.#answers.has(query)) return this.#answers.get(query) as T;
     const bytes = ANSWER_BYTES + query.length + entryBytes;

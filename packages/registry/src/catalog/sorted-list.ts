@@ -1,11 +1,11 @@
 import { binarySearch } from '@muster/base';
 
-/** Returns the first index whose item is not `isBefore`. Those that are must all come first. */
+/** Returns the first index whose item is not `isBefore`. All items that are `isBefore` must come first. */
 export function lowerBound<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
   return binarySearch(items.length, (i) => isBefore(items[i] as T));
 }
 
-/** Keeps items in the order of their names. It is an array, so that a snapshot is one quick copy. */
+/** Keeps items in the order of their names. They are in an array, so that a snapshot is one quick copy. */
 export class SortedList<T> {
   readonly items: T[] = [];
   readonly #getName: (item: T) => string;
@@ -18,7 +18,7 @@ export class SortedList<T> {
     return this.#getIfNamed(this.#findIndex(name), name);
   }
 
-  /** Removes the item of that name if `item` is `undefined`. Returns the former one. */
+  /** Sets the item of that name, or removes it if `item` is `undefined`. Returns the former item. */
   set(name: string, item: T | undefined): T | undefined {
     const at = this.#findIndex(name);
     const former = this.#getIfNamed(at, name);

@@ -8,7 +8,7 @@ import type { Compare, KeyValue } from '@muster/kv';
 import { type QueueEntry, type QueueStore, WaitQueue } from '@muster/kv/wait-queue';
 import type { Session } from './session.ts';
 
-/** After a crash of the elected server, its work rests for this long. */
+/** After a crash of the elected server, its work pauses for this long. */
 const TTL_SECONDS = 5;
 const RENEW_MS = 1000;
 const RESIGN_MS = 1000;
@@ -16,7 +16,7 @@ const RESIGN_MS = 1000;
 export type Candidate = {
   /** The election's name, which is the prefix of its keys. */
   readonly election: string;
-  /** Names this server in its key. */
+  /** The name of this server, which is the value of its key. */
   readonly name: string;
   /** Called once the server stands for election. `signal` fires before `lease` is revoked. */
   enter(lease: bigint, signal: AbortSignal): void;
@@ -55,7 +55,7 @@ export async function campaign(session: Session, candidate: Candidate, signal: A
         await queue.waitUntilFirst(entry, { ...(await session.watchOptions()), signal: ended.signal });
         break;
       } catch {
-        // The position lasts as long as the lease, and `renew` reports what is wrong.
+        // The server keeps its place in the queue as long as its lease lasts, and `renew` reports the problem.
         await sleep(clock, RENEW_MS, ended.signal);
       }
     }
@@ -65,14 +65,14 @@ export async function campaign(session: Session, candidate: Candidate, signal: A
   } finally {
     off();
     ended.abort();
-    // Another server can then take over at once. Otherwise the lease ends by itself.
+    // Revoking the lease lets another server take over at once. If that fails, the lease expires.
     await store.leaseRevoke({ id: lease }).catch(() => {});
   }
 }
 
 /**
- * Renews the entry's lease, and resolves when the entry is gone or the signal fires. An outage does not end it, because the
- * store then extends all leases.
+ * Renews the entry's lease, and resolves when the entry is gone or the signal fires. It keeps trying during an outage, because the
+ * store extends all leases afterwards.
  */
 async function renew(
   session: Session,
@@ -89,11 +89,11 @@ async function renew(
       if (ttlSeconds <= 0) return;
       const least = getRevision();
       const { header, kvs } = await session.call((call) => api.range(request, call));
-      // A restored store may have the key, but not what this server has seen since.
+      // A restored store may have the key, but lack changes that this server has seen since.
       const isRestored = formatEpoch(header) !== formatEpoch(entered) || (header.revision ?? 0) < least;
       if (isRestored || !kvs.some((kv) => kv.lease === lease)) return;
       candidate.onRenewed?.(kvs);
-      // A key without a lease, such as `make-mirror` copies, is no server's and would block the election for ever.
+      // A key without a lease, such as a copy by `make-mirror`, belongs to no server and would block the election for ever.
       for (const { key } of kvs.filter((kv) => kv.lease === 0n))
         await session.call((call) => api.deleteRange({ key }, call));
     } catch (error) {

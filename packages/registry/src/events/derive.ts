@@ -1,4 +1,4 @@
-/** Says what changes of keys mean for services and configurations. */
+/** Derives the events of services and configurations from the changes of their keys. */
 import { abridged, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import {
   CONFIG_PREFIX,
@@ -22,9 +22,9 @@ import { decodeRules, parseRoutingKey, ROUTING_PREFIX } from '../routing/keys.ts
 import { decodeOrigin, parseOriginKey, STOPPED } from '../routing/origins.ts';
 import { findAuthor, isSameOverride } from '../store/instances.ts';
 
-/** Stands for the namespace of events that belong to all of them. No real one has this name. */
+/** The namespace of events that belong to all namespaces. No real namespace can have this name. */
 export const EVERYWHERE = '_';
-/** Anybody who may write a key chooses these texts, and the size of an event is bounded. */
+/** The texts in an event are cut to this length, because any client that may write a key chooses them. */
 const TEXT_MAX = 500;
 
 type Fields = { readonly [Name in keyof RegistryEvent]?: RegistryEvent[Name] | undefined };
@@ -56,7 +56,7 @@ export function* deriveEvents(changes: readonly Event[]): Steps<Finding[]> {
       found.push(...describeRoutingKey(key, change), ...describeOriginKey(key, change));
     else if (name && isNamespace(name.namespace)) {
       const { namespace: ns, service, id: instance } = name;
-      // The writer changes a registered instance right before its override, and that change says more.
+      // For a registered instance, the same revision changes the instance's key right before the override's key, and that change says more.
       const isKnown = isOverride && previous === `${revision} ${key}`;
       const events = isOverride ? describeOverrideKey(change) : describeInstanceKey(change);
       if (!events) found.push(buildGap(revision));
@@ -81,7 +81,7 @@ function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undef
   const named = findAuthor(value);
   const version = abridge(after.version);
   if (type === 'delete') {
-    // The store does not say why a key has gone, but whoever deregisters an instance marks it first.
+    // The store does not say why a key has gone, but a deregistration marks the document before it deletes the key.
     const { user, address } = (named?.action === 'deregister' && named) || {};
     const isWanted = named?.action === 'deregister' || lease === 0n || after.status === 'draining';
     return [{ type: isWanted ? 'deregistered' : 'expired', version, user, address }];
@@ -113,7 +113,7 @@ function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undef
   return events;
 }
 
-/** Returns the health that callers see, with the reason of whoever has found it. */
+/** Returns the health that callers see. The reason is the check's if the check decides, and otherwise the owner's. */
 function findHealth(stored: StoredInstance) {
   const { health } = computeEffectiveFields(stored);
   return health
@@ -121,7 +121,7 @@ function findHealth(stored: StoredInstance) {
     : { health: stored.health, reason: stored.healthReason };
 }
 
-/** What happens in a lane is no event. */
+/** Describes a change of rules or of a rollout. Changes in lanes are no events. */
 function describeRoutingKey(key: string, { type, kv, prevKv }: Event): Finding[] {
   const name = parseRoutingKey(key);
   if (name?.kind !== 'rules') return [];
@@ -177,7 +177,7 @@ function formatOverride({ reason: _, ...fields }: InstanceOverride = {}): string
 const formatFields = (fields: readonly (readonly [string, unknown])[]): string | undefined =>
   abridge(fields.map(([name, value]) => `${name}=${value}`).join(', ')) || undefined;
 
-/** The value comes first in its revision. The last of the versions that follow it names the author. */
+/** Adds the event of a configuration. In its revision, the key of the value comes first, and the last version key after it names the author. */
 function addConfigEvent(found: Finding[], key: string, { type, kv }: Event): void {
   const [config = '', number] = key.slice(CONFIG_PREFIX.length).split('@');
   if (!isConfigName(config) || config.length > TEXT_MAX) return;

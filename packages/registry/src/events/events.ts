@@ -48,7 +48,7 @@ export class Events {
   readonly #limits: EventLimits;
   #recorder: Recorder | undefined;
 
-  /** `own` calls with the server's permissions. */
+  /** `own` is the API that calls with the server's own permissions. */
   constructor(context: StoreContext, own: EtcdApi, limits: EventLimits) {
     this.#context = context;
     this.#session = new Session({ ...context, api: own }, undefined, REMEDY);
@@ -56,13 +56,13 @@ export class Events {
     this.#limits = limits;
   }
 
-  /** Begins to record. A server that `isElected` writes sooner than the others. */
+  /** Begins to record events. A server that `isElected` writes them sooner than the other servers. */
   record(isElected: () => boolean): void {
     if (this.#limits.eventLimit > 0)
       this.#recorder ??= new Recorder(this.#session, this.#log, this.#limits, isElected);
   }
 
-  /** Runs a compaction after the changes that it removes have been recorded. If they cannot be, it runs all the same. */
+  /** Runs a compaction after the changes that it removes have been recorded. If they cannot be recorded in time, it runs all the same. */
   async guardCompaction<T>(compact: () => Promise<T>): Promise<T> {
     await this.#await(this.#recorder?.flush());
     const result = await compact();
@@ -161,7 +161,7 @@ export class Events {
   }
 }
 
-/** Lists the accepted events, newest first. Only the first `enough` are sure to be complete. */
+/** Lists the accepted events, newest first. Beyond the first `enough` events, the list may have gaps. */
 function* findNewest(
   chunks: Chunk[],
   accepts: (event: StoredEvent) => boolean,
@@ -195,7 +195,7 @@ function parseCursor(cursor: string | undefined, header: ResponseHeader): string
   });
 }
 
-/** A refusal of the server's own login must not look like one of the client's. */
+/** A refusal of the server's own login must not look like a refusal of the client's login. */
 function explainRefusal(error: unknown): never {
   throw isRefusal(error)
     ? new KvError('NOT_CAPABLE', { detail: `the events cannot be read: ${REMEDY}` })

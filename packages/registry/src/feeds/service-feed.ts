@@ -1,4 +1,4 @@
-/** One watch of a service, its recent changes, and the subscribers that it serves. */
+/** A feed has one watch of a service, the service's recent changes, and the subscribers that it serves. */
 import { getScheduler, type Release } from '@muster/admission';
 import { assert, type Steps, type Timer } from '@muster/base';
 import { CALLER_RETURN_MS } from '@muster/contract';
@@ -14,38 +14,38 @@ type Entry = { readonly response: Events; readonly bytes: number; readonly atMs:
 
 export type FeedHost = {
   readonly context: RegistryContext;
-  /** What all feeds together may still keep. It is negative while changes that do not fit are being delivered. */
+  /** The bytes of changes that all feeds together may still keep. It is negative while changes that do not fit are being delivered. */
   roomBytes: number;
-  /** Adds the subscriber to a feed that has its next revision. */
+  /** Adds the subscriber to a feed that has the subscriber's next revision. */
   attach(subscriber: Subscriber): void;
   forget(feed: ServiceFeed): void;
 };
 
 /** Changes are kept at least this long, for callers that come from another server. */
 const KEPT_MS = CALLER_RETURN_MS;
-/** A subscriber that is behind gets about this much in one batch, from which its protocol may merge them. */
+/** A subscriber that is behind gets about this many bytes of changes in one batch, within which its protocol may merge changes. */
 const BATCH_BYTES = 256 * 1024;
 /** This many batches are kept for other subscribers at the same position. */
 const BATCHES_MAX = 16;
 
 const getFirstRevision = ({ batch }: Events): number => batch.events[0]?.kv.modRevision ?? 0;
 
-/** A position in a feed. It has no queue, so one that is behind costs nothing until it can take more. */
+/** A subscriber is a position in a feed. It has no queue, so a subscriber that is behind costs nothing until it can take more. */
 export class Subscriber implements WatchHandle {
   readonly query: CatalogQuery;
   readonly sink: WatchSink;
   call: CallOptions;
-  /** Names whose permissions apply. It is empty for a client without a token. */
+  /** Names the user or the token whose permissions apply. It is empty for a client without a token. */
   holder = '';
-  /** The first revision that it has not been given. */
+  /** The first revision that the subscriber has not been given. */
   next: number;
   feed: ServiceFeed | undefined;
-  /** The header for `created`, if the store has been asked for one. */
+  /** The header for the `created` response, if the store was asked when the subscriber joined. */
   header: ResponseHeader | undefined;
   isCreated = false;
   isStalled = false;
   isClosed = false;
-  /** The number of the feed's progress response that it waits for, or 0. */
+  /** The number of the feed's progress response that the subscriber waits for, or 0. */
   awaitedProgress = 0;
   onCancel: (() => void) | undefined;
   readonly #release: Release | undefined;
@@ -102,7 +102,7 @@ export class ServiceFeed {
   readonly #host: FeedHost;
   readonly #subscribers = new Set<Subscriber>();
   #stalled = 0;
-  /** The subscribers for which there may be news. */
+  /** The subscribers that may have a response to be sent. */
   readonly #due = new Set<Subscriber>();
   #areAllDue = false;
   #isScheduled = false;
@@ -110,10 +110,10 @@ export class ServiceFeed {
   #header: ResponseHeader | undefined;
   readonly #log: Entry[] = [];
   #lastChange = 0;
-  /** By their first revision. They end with the log, so they are dropped when it changes. */
+  /** The batches for subscribers that are behind, by their first revision. They are dropped whenever the log changes. */
   readonly #batches = new Map<number, Events>();
   #timer: Timer | undefined;
-  /** The subscribers that wait for progress, the number of responses so far, and the last one. */
+  /** The subscribers that wait for progress, the number of progress responses so far, and the last progress response. */
   readonly #asking = new Set<Subscriber>();
   #progressCount = 0;
   #progress: WatchResponse | undefined;
@@ -126,7 +126,7 @@ export class ServiceFeed {
     this.handle = host.context.api.watch(request, (response) => this.#take(response), call);
   }
 
-  /** The store's header, with the newest revision that it is known to have. It is absent until the watch has begun. */
+  /** The store's header, with the newest revision that the store is known to have. It is `undefined` until the watch has begun. */
   get header(): ResponseHeader | undefined {
     const reached = this.handle.nextRevision - 1;
     const isNewer = reached >= this.#startRevision && reached > (this.#header?.revision ?? reached);
@@ -137,7 +137,7 @@ export class ServiceFeed {
     return next > this.#lastChange;
   }
 
-  /** Skips the revisions that have not changed the service. */
+  /** Returns the subscriber's next revision, skipping the revisions that have not changed the service. */
   findNextRevision({ next }: Subscriber): number {
     if (next < this.firstRevision) return next;
     const entry = this.#log[this.#findEntry(next)];
@@ -174,7 +174,7 @@ export class ServiceFeed {
     this.#schedule(subscriber);
   }
 
-  /** A response that is under way may be older than this request, so the one after it counts. */
+  /** Asks the store for progress. A response that is already under way may be older than this request, so only the following response counts. */
   requestProgress(subscriber: Subscriber): void {
     subscriber.awaitedProgress = this.#progressCount + (this.#asking.size > 0 ? 2 : 1);
     this.#asking.add(subscriber);
@@ -197,7 +197,7 @@ export class ServiceFeed {
     this.#host.roomBytes -= bytes;
     this.#lastChange = response.batch.lastRevision;
     this.#batches.clear();
-    // The store has the history, so nothing is collected that nobody can take.
+    // The watch pauses if there is no room, or no subscriber can take more. The store keeps the changes meanwhile.
     this.#isPaused = this.#host.roomBytes < 0 || this.#stalled === this.#subscribers.size;
     return !this.#isPaused;
   }
@@ -213,7 +213,7 @@ export class ServiceFeed {
     if (this.#asking.size > 0) this.handle.requestProgress();
   }
 
-  /** A compaction concerns only those who need what it has removed. */
+  /** Ends the subscribers when the watch is canceled. After a compaction, subscribers that need no compacted revision move to another feed. */
   #end(response: Canceled): void {
     this.#host.forget(this);
     const { compactRevision } = response;
@@ -229,7 +229,7 @@ export class ServiceFeed {
     this.#host.attach(subscriber);
   }
 
-  /** Changes that arrive in one iteration of the event loop are delivered together. */
+  /** Schedules a delivery. Changes that arrive in one iteration of the event loop are delivered together. */
   #schedule(subscriber?: Subscriber): void {
     if (subscriber) this.#due.add(subscriber);
     if (this.#isScheduled) return;
@@ -257,7 +257,7 @@ export class ServiceFeed {
     this.handle.resume();
   }
 
-  /** Sends one response, and leaves the subscriber due if there may be another. */
+  /** Sends one response, and leaves the subscriber due if there may be another response. */
   #serve(subscriber: Subscriber): void {
     const { next, awaitedProgress } = subscriber;
     if (next < this.firstRevision) return this.#move(subscriber);
@@ -282,7 +282,7 @@ export class ServiceFeed {
     } else if (!this.hasDelivered(subscriber) || subscriber.awaitedProgress > 0) this.#due.add(subscriber);
   }
 
-  /** Subscribers at the same position get the same object, so that it is encoded once. */
+  /** Returns a batch of the changes from `next` on. Subscribers at the same position get the same object, so that it is encoded once. */
   #readFrom(next: number): Events {
     const log = this.#log;
     const start = this.#findEntry(next);
@@ -303,7 +303,7 @@ export class ServiceFeed {
     return response;
   }
 
-  /** Drops the oldest changes for as long as `isDropped` holds, and sees to it that the others go in time. */
+  /** Drops the oldest changes for as long as `isDropped` holds, and sets a timer that drops the remaining changes after `KEPT_MS`. */
   #trim(isDropped: (entry: Entry) => boolean): void {
     const { clock } = this.#host.context;
     let count = 0;

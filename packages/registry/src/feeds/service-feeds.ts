@@ -8,9 +8,9 @@ import { type CatalogQuery, checkAccess } from '../store/instances.ts';
 import { type FeedHost, ServiceFeed, Subscriber } from './service-feed.ts';
 
 export type FeedLimits = {
-  /** Subscriptions to services, over all sockets and streams. */
+  /** The limit on subscriptions to services, over all sockets and streams. */
   readonly subscribers: number;
-  /** The recent changes that are kept for subscribers who are behind, over all services. */
+  /** The limit on the bytes of recent changes that are kept for subscribers that are behind, over all services. */
   readonly feedBytes: number;
 };
 
@@ -19,21 +19,21 @@ export const FEED_LIMITS: FeedLimits = {
   feedBytes: 32 * 1024 ** 2,
 };
 
-/** A new subscriber looks at this many feeds of its service for one that reaches back far enough. */
+/** A new subscriber looks at this many feeds of its service, to find a feed that reaches back far enough. */
 const JOINABLE_MAX = 4;
 const CHECK_TIMEOUT_MS = 10_000;
 const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
 
 /**
- * A feed watches with the credentials of its first subscriber, and only those of the same user join it. So the store
- * remains the only authority on permissions, and ends the feed before any change that its user may not see. A subscriber
- * that needs older changes than any feed has kept opens another one.
+ * A feed watches with the credentials of its first subscriber, and only subscribers of the same user join it. So the store remains the
+ * only authority on permissions, and ends the feed before any change that the user may not see. A subscriber that needs older changes
+ * than any feed has kept opens another feed.
  */
 export class ServiceFeeds implements FeedHost {
   readonly context: RegistryContext;
   roomBytes: number;
   readonly #limiter: Limiter;
-  /** By user and service, oldest first. */
+  /** The feeds that new subscribers may join, by user and service, oldest first. */
   readonly #joinable = new Map<string, ServiceFeed[]>();
 
   constructor(context: RegistryContext, limits: FeedLimits) {
@@ -78,8 +78,9 @@ export class ServiceFeeds implements FeedHost {
   }
 
   /**
-   * Whether an anonymous subscriber can join without asking the store. etcd, which has no epoch, keeps a watch open when
-   * authentication is enabled. And `created` needs the store's revision, of which a remote feed may not have heard.
+   * Whether an anonymous subscriber can join a feed without asking the store. That is unsafe in front of etcd, which is recognized by
+   * its lack of an epoch: etcd keeps a watch open when authentication is enabled. The `created` response also needs the store's
+   * revision, of which the feed of a remote store may not have heard.
    */
   #isKnown(subscriber: Subscriber): boolean {
     const header = this.#find(subscriber)?.header;
@@ -87,7 +88,7 @@ export class ServiceFeeds implements FeedHost {
     return header.epoch !== undefined && (header.revision ?? 0) + 1 >= subscriber.next;
   }
 
-  /** Checks the token, which may have ended since it opened a feed. A member also says whose it is. */
+  /** Checks the subscriber's token, which may have ended since it opened a feed. A member also tells the token's user. */
   async #admit(subscriber: Subscriber): Promise<void> {
     const { query, call } = subscriber;
     const login: NonNullable<CallOptions['login']> = { isProven: false };
@@ -96,7 +97,7 @@ export class ServiceFeeds implements FeedHost {
     if (subscriber.isClosed) return;
     subscriber.header = header;
     subscriber.next ||= (header.revision ?? 0) + 1;
-    // A scoped token has permissions and an end of its own.
+    // A scoped token has its own permissions and expiry, so it shares no feed with its user.
     if (login.user && !isScopedToken(call.token)) {
       subscriber.holder = `user ${login.user.authRevision} ${login.user.username}`;
       subscriber.call = { ...call, login: { ...login, isProven: true } };

@@ -1,4 +1,4 @@
-/** Runs the checks during one term, and stores the verdicts that change. */
+/** Runs the health checks while this server is elected for them, and stores the verdicts that change. */
 import { LIMITS, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import {
@@ -18,7 +18,7 @@ import { type ProbeResult, Results } from './results.ts';
 import { type Examine, type Question, SecondOpinions } from './second-opinions.ts';
 import { Stalls } from './stalls.ts';
 
-/** What to probe. `host` is a name or an IP address without brackets. */
+/** The target of a probe. `host` is a name or an IP address without brackets. */
 export type ProbeRequest = {
   readonly host: string;
   readonly port: number;
@@ -41,7 +41,7 @@ const STALLED_PART = 0.25;
 const WRITE_ATTEMPTS = 3;
 const NO_PORT: ProbeResult = { health: 'unknown', reason: 'not probed: the instance has no host and port' };
 
-/** What an instance's document says about its check. Equal `signature`s mean equal probes. */
+/** The check that an instance's document declares. Declarations with equal `signature`s lead to equal probes. */
 type Declaration = {
   readonly check: StoredCheck;
   readonly request: ProbeRequest | undefined;
@@ -59,7 +59,7 @@ type RunningCheck = Omit<Declaration, 'verdict'> & {
   pauseMs: number;
   timer: Timer | undefined;
   aborted: boolean;
-  /** How many of this server's own probes have failed in a row. */
+  /** The number of this server's own probes that have failed in a row. */
   failed: number;
   question?: Question | undefined;
 };
@@ -68,7 +68,7 @@ export class Prober {
   readonly #session: Session;
   readonly #probe: Probe;
   readonly #fence: readonly Compare[];
-  /** A check has at most one probe here, which bounds the queue. */
+  /** Limits the concurrent probes. A check has at most one probe in the limiter, which bounds the limiter's queue. */
   readonly #limiter: Limiter;
   readonly #stalls: Stalls;
   readonly #opinions: SecondOpinions;
@@ -143,7 +143,7 @@ export class Prober {
     one.timer = clock.schedule(delayMs, async () => {
       one.timer = undefined;
       const dueAtMs = clock.nowMs();
-      // The queue is fair among services, so one whose instances all hang does not hold up the others.
+      // The queue is fair among services, so a service whose instances all hang does not hold up the other services.
       const client = { address: `${one.name.ns}/${one.name.service}`, connection: this, aborted: false };
       await this.#limiter
         .run(client, () => (one.aborted ? undefined : this.#run(one, dueAtMs)))
@@ -177,7 +177,7 @@ export class Prober {
     if (verdict) await this.#store(one, verdict);
   }
 
-  /** Returns the result that counts. From the failure on that would be decisive, that is another server's if it is better. */
+  /** Returns the result that counts. Once enough probes have failed to decide, other servers probe too, and a better result of theirs counts. */
   async #confirm(one: RunningCheck, own: ProbeResult): Promise<ProbeResult> {
     const { name, request, check } = one;
     one.failed = own.health === 'critical' ? one.failed + 1 : 0;
@@ -192,7 +192,7 @@ export class Prober {
     return dissent;
   }
 
-  /** The questions of a term that has ended go with its lease. */
+  /** Withdraws the request for a second opinion. After this server's term has ended, its requests vanish with its lease. */
   #withdraw(one: RunningCheck): void {
     if (!one.question || this.#isClosed) return;
     one.question = undefined;
@@ -201,7 +201,7 @@ export class Prober {
       .catch((error) => this.#session.failed('cannot withdraw a question about a health check', error));
   }
 
-  /** A verdict that cannot be stored is dropped. The next result brings it again if it still holds. */
+  /** Stores a verdict. A verdict that cannot be stored is dropped, and the next result brings it again if it still holds. */
   async #store(one: RunningCheck, verdict: Verdict): Promise<void> {
     const { api, clock, log } = this.#session.context;
     const key = instanceKey(one.name);
@@ -222,7 +222,7 @@ export class Prober {
   }
 }
 
-/** Returns what probes an instance for a second opinion. It reads the check itself, and takes only the name from the question. */
+/** Returns a function that probes an instance for a second opinion. It takes only the name from the request, and reads the check from the store. */
 export function createExaminer(session: Session, probe: Probe): Examine {
   const { api, clock } = session.context;
   const limiter = new Limiter(LIMITS.healthProbes, clock);

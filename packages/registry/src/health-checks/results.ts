@@ -1,7 +1,7 @@
 /** Decides when the results of a check change its verdict. */
 import type { InstanceHealth, StoredCheck, Verdict } from '@muster/contract';
 
-/** What one probe found. `unknown` means that the probe could not be made. */
+/** The result of one probe. `unknown` means that the probe could not be made. */
 export type ProbeResult = { readonly health: InstanceHealth; readonly reason: string };
 
 const SEVERITY: Readonly<Record<InstanceHealth, number>> = {
@@ -10,24 +10,24 @@ const SEVERITY: Readonly<Record<InstanceHealth, number>> = {
   unknown: 2,
   critical: 3,
 };
-/** A dead host may refuse and time out by turns, and every write wakes all subscribers. */
+/** A verdict's reason alone changes at most this often. A dead host may alternately refuse and time out, and every write wakes all subscribers. */
 const NEW_REASON_EVERY_MS = 600_000;
 
-/** The latest results in a row that differ from the verdict in the same way. */
+/** Counts the latest results in a row that differ from the verdict in the same direction. */
 export class Results {
   #count = 0;
-  /** This is the one among those results that is nearest to the verdict. */
+  /** The counted result whose health is nearest to the verdict. */
   #nearest: ProbeResult | undefined;
   #rewordedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Counts a result, and returns the verdict to store, if any. Call `stored` once it is. */
+  /** Counts a result, and returns the verdict to store, if any. Call `stored` once the verdict is stored. */
   add(
     found: ProbeResult,
     check: StoredCheck,
     verdict: Verdict | undefined,
     nowMs: number,
   ): Verdict | undefined {
-    // That an instance cannot be probed is no reason to call it again.
+    // A critical instance stays critical if it cannot be probed.
     const staysCritical =
       found.health === 'unknown' && (!verdict?.hasPassed || verdict.health === 'critical');
     const result: ProbeResult = { health: staysCritical ? 'critical' : found.health, reason: found.reason };

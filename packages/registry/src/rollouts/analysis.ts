@@ -1,16 +1,19 @@
-/** Collects the callers' reports during one step of a rollout, and decides what follows from those of all servers. */
+/** Collects the callers' reports during one step of a rollout, and decides the next step from the findings of all servers. */
 import type { ReportRow, Rollout, TrafficCounts } from '@muster/contract';
 import { Counters, type Counts } from '../traffic/counters.ts';
 import { CallerSample, type Evidence } from './caller-sample.ts';
 import { addLogRatios, mixLogRatios, NO_LOG_RATIOS } from './sequential-test.ts';
 
-/** A server tells this many callers apart. Further ones share their places. */
+/** A server keeps separate samples for this many callers. Further callers share these samples. */
 const SAMPLES_MAX = 32;
-/** The chance that a version which is no worse is rolled back, at most. */
+/** The upper bound for the chance that a version is rolled back although it is no worse. */
 const ALPHA = 0.01;
-/** Without the caller that has the strongest evidence against the new version, the evidence must still reach `corroborated`. A step lasts up to twice as long from `suspicious` on. */
+/**
+ * Thresholds for the likelihood ratio. Without the caller that has the strongest evidence against the new version, the ratio must
+ * still reach `corroborated`. A step lasts up to twice as long if the ratio reaches `suspicious`.
+ */
 const EVIDENCE = { corroborated: 100, suspicious: 3 };
-/** A step needs this many calls to each side. */
+/** A step needs this many calls to the new version, and as many to the other versions. */
 const CALLS_MIN = 30;
 /**
  * The evidence of a single caller decides if the other callers have compared fewer `calls` than this. The other callers get `ms` to
@@ -18,7 +21,7 @@ const CALLS_MIN = 30;
  */
 const SINGLE_CALLER = { calls: 5, ms: 2500, callsPerSecond: 2 };
 
-/** One server's part. `intervalMs` is how often its callers report. */
+/** The findings of one server. `intervalMs` is how often the server's callers report. */
 export type Findings = {
   readonly canary: Counts;
   readonly baseline: Counts;
@@ -110,7 +113,7 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
 const count = (callers: readonly Evidence[], calls: 'reported' | 'compared') =>
   callers.reduce((sum, one) => sum + one[calls], 0);
 
-/** `without` has the ratio that remains if each one is left out. */
+/** Combines the callers' evidence. For each caller, `without` has the likelihood ratio that remains if that caller is left out. */
 function weigh(callers: readonly Evidence[]) {
   const sum = callers.reduce((total, { logRatios }) => addLogRatios(total, logRatios), NO_LOG_RATIOS);
   const without = callers.map(({ logRatios }) => mixLogRatios(addLogRatios(sum, logRatios, -1)).ratio);

@@ -1,19 +1,19 @@
-/** Cuts one caller's reports into strata, and adds up their evidence. */
+/** Cuts one caller's reports into strata, which are short runs of consecutive calls, and adds up the evidence of the strata. */
 import { Counters, type Counts } from '../traffic/counters.ts';
 import { addLogRatios, type LogRatios, NO_LOG_RATIOS, testStratum } from './sequential-test.ts';
 
 /**
- * A stratum ends with the report that brings it to this many calls, on whichever side. If it waited for a call to the new version,
- * that would always be among its last, and so be blamed for an outage that has just begun.
+ * A stratum ends with the report that brings it to this many calls, to whichever version. If a stratum waited for a call to the new
+ * version, that call would always be among the last, and so be blamed for an outage that has just begun.
  */
 const STRATUM_CALLS_MIN = 10;
-/** A count is unusual if it lies this many standard deviations from what the caller's earlier strata suggest. */
+/** A count is unusual if it lies this many standard deviations from the mean that the caller's earlier strata suggest. */
 const UNUSUAL = { errors: 2, share: 2.5 };
 
 export type Evidence = {
-  /** The calls to both sides. */
+  /** The number of calls to all versions. */
   reported: number;
-  /** The calls that had a counterpart on the other side in their stratum. */
+  /** The number of calls to the new version that can be paired with a call to another version in the same stratum. */
   compared: number;
   logRatios: LogRatios;
 };
@@ -57,8 +57,9 @@ export class CallerSample {
   }
 
   /**
-   * The test assumes that chance alone divides the calls. But when old instances begin to fail or to hang, a caller turns to the new
-   * version, which then gets more than its share of a common outage.
+   * Whether the stratum has the usual errors of the old versions and the usual share of the new version. The test assumes that chance
+   * alone divides the calls. But when old instances begin to fail or to hang, a caller turns to the new version, which then gets more
+   * than its share of a common outage.
    */
   #isSteady(canary: Counts, baseline: Counts): boolean {
     const past = this.#past;

@@ -1,4 +1,4 @@
-/** How the steps of a rollout change a service's rules. */
+/** Computes how the steps of a rollout change a service's rules. */
 import {
   checkValue,
   FieldError,
@@ -18,12 +18,12 @@ import type { RulesDocument } from '../routing/keys.ts';
 import type { Verdict } from './analysis.ts';
 
 const DEFAULTS = { steps: [5, 25, 50], every: 60 };
-/** A route has eight targets at most, and the new version and the rest need one each. */
+/** A route has at most eight targets. The new version needs one target, and all unlisted versions need another. */
 const KEPT_TARGETS_MAX = 6;
 
 /**
- * Begins a rollout. `versions` are those that have instances. What the rules said about them stays, so that one which was
- * rolled back or replaced gets no calls by this. Throws a `FieldError`.
+ * Returns the rules with which a rollout begins. `versions` are the versions that have instances. Their targets in the rules stay, so
+ * that a version which was rolled back or replaced does not get calls again. Throws a `FieldError`.
  */
 export function planStart(
   routes: readonly RouteRule[],
@@ -35,7 +35,7 @@ export function planStart(
   checkValue('version', INSTANCE_FILTERS.version, version);
   if (version.startsWith('^')) throw new FieldError('version', `an exact version, got ${version}`);
   checkValue('every', INSTANCE_FIELDS.warmup, every);
-  // With all calls on one side there is nothing to compare, so that step is the promotion.
+  // With all calls on the new version there is nothing to compare, so a last step of 100 is the promotion.
   const steps = given.at(-1) === 100 ? given.slice(0, -1) : given;
   const [share] = steps;
   if (share === undefined || !steps.every((step, at) => step > (steps[at - 1] ?? 0) && step < 100))
@@ -60,7 +60,7 @@ export function planStart(
   });
 }
 
-/** Returns the rollout after a verdict that is not to wait. */
+/** Returns the rollout after a verdict to advance or to roll back. */
 export function planNextStep(rollout: Rollout, { action, ...found }: Verdict, time: string): Rollout {
   const share = action === 'roll back' ? 0 : (rollout.steps.find((step) => step > rollout.share) ?? 100);
   const state = share === 0 ? 'rolled-back' : share === 100 ? 'promoted' : 'running';
@@ -76,7 +76,7 @@ export function planShare(routes: readonly RouteRule[], rollout: Rollout): Rules
   };
 }
 
-/** Ends the preference for a promoted version, which would keep all calls on its last instance during the next deploy. */
+/** Ends the preference for a promoted version. The preference would keep all calls on that version's last instance during the next deploy. */
 export function planUnpin({ routes, rollout }: RulesDocument): RulesDocument {
   const isNeedless =
     routes.findIndex(isCatchAll) === routes.length - 1 && splitCatchAll(routes).remote.length === 0;

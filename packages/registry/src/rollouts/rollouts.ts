@@ -1,4 +1,4 @@
-/** Runs rollouts. Every server analyses the reports of its own callers, and the elected one asks all of them and decides. */
+/** Runs rollouts. Every server analyses the reports of its own callers, and the elected server asks all servers and decides. */
 import { groupBy, type Steps, sleep } from '@muster/base';
 import {
   FieldError,
@@ -24,13 +24,13 @@ import { Analysis, decide, type Findings } from './analysis.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
 
 const EVALUATE_EVERY_MS = 500;
-/** This reads a service's instances, and is not urgent. */
+/** Only every so many rounds check whether a promoted version's route can go. That check reads all instances, and is not urgent. */
 const UNPIN_EVERY_ROUNDS = 10;
 
-/** Another cluster has rollouts of its own. */
+/** Rollouts ignore remote instances, because another cluster has rollouts of its own. */
 const isLocal = ({ cluster }: Instance) => cluster === undefined;
 
-/** `changedAt` names the step. */
+/** Identifies one step of a service's rollout by the time at which the step began. */
 type StepId = ServiceId & Pick<Rollout, 'changedAt'>;
 
 type RolloutHost = {
@@ -46,7 +46,7 @@ type RolloutHost = {
 export class Rollouts {
   readonly #host: RolloutHost;
   readonly #query;
-  /** By `<ns>/<service>`. */
+  /** The analyses of the running steps, by `<ns>/<service>`. */
   #analyses = new Map<string, { readonly changedAt: string; readonly analysis: Analysis }>();
   #isDriving = false;
 
@@ -103,7 +103,7 @@ export class Rollouts {
     };
   }
 
-  /** Reads the latest rollout of a service. One that runs has its present figures. Rejects with NOT_FOUND. */
+  /** Reads the latest rollout of a service. A running rollout includes its present figures. Rejects with NOT_FOUND. */
   async get(name: ServiceId, call: CallOptions) {
     const { context, rules } = this.#host;
     await context.refuseScopedToken(call);
@@ -115,7 +115,7 @@ export class Rollouts {
     return { header, result: { ...rollout, ...found, ...(lack && { reason: `${lack}; ${found.reason}` }) } };
   }
 
-  /** Rejects with a `FieldError`, or with CONFLICT if another one is running. */
+  /** Starts a rollout. Rejects with a `FieldError`, or with CONFLICT if another rollout is running. */
   async start(name: ServiceId, start: RolloutStart, call: CallOptions) {
     const versions = new Set((await this.#listInstances(name, call)).map(({ version = '' }) => version));
     return this.#change(name, call, undefined, (before) => {
@@ -160,7 +160,7 @@ export class Rollouts {
     const verdict = await this.#decide(name, rollout, {});
     if (verdict.action === 'wait') return;
     const next = planNextStep(rollout, verdict, this.#now());
-    // An operator, or a server that was elected before, may have been quicker.
+    // An operator, or a server that was elected before, may have changed the rollout meanwhile.
     const change = (before: RulesDocument) =>
       before.rollout?.changedAt === rollout.changedAt && before.rollout.state === 'running'
         ? planShare(before.routes, next)

@@ -1,14 +1,14 @@
-/** The keys of the health checks. No namespace has their prefix, because its name cannot begin with `_`. */
+/** The keys of the health checks. They clash with no namespace, because a namespace's name cannot begin with `_`. */
 import { prefixEnd, utf8, utf8Text } from '@muster/base';
 import type { InstanceId } from './instances.ts';
 
 /** The prefix of all namespaces, and of the keys below. */
 export const REGISTRY_PREFIX = '/muster/';
-/** Each instance with a check has an empty key here, so that the prober need not read the others. */
+/** Each instance with a check has an empty key under this prefix, so that the prober need not read the instances without a check. */
 export const CHECK_INDEX_PREFIX = `${REGISTRY_PREFIX}_health/checks/`;
 /** The servers that can run checks stand in this election. */
 export const PROBER_ELECTION = `${REGISTRY_PREFIX}_health/prober`;
-/** The prober asks the other candidates here whether they too find an instance critical, and they answer. */
+/** Under this prefix, the prober asks the other candidates whether they too find an instance critical, and they answer. */
 export const OPINIONS_PREFIX = `${REGISTRY_PREFIX}_health/opinions/`;
 /** A server writes this empty key to get a new revision when it has found out more about an expired instance. */
 export const EXPIRED_KEY = `${REGISTRY_PREFIX}_health/expired`;
@@ -19,7 +19,7 @@ export function toSpan(prefix: string): { readonly key: Uint8Array; readonly ran
   return { key, rangeEnd: prefixEnd(key) };
 }
 
-/** The headers of checks are kept here. It is outside `REGISTRY_PREFIX`, which the readers of all namespaces may read. */
+/** The prefix of the checks' headers. It is outside `REGISTRY_PREFIX`, which the readers of all namespaces may read. */
 export const CHECK_SECRETS_PREFIX = '/muster-secrets/checks/';
 
 /** Returns the key of the headers that belong to the instance with this key. */

@@ -26,7 +26,7 @@ import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
 /** Names an instance by its namespace, service and id. */
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };
 
-/** Names what is to be read. */
+/** Names the service or the namespace to read. */
 export type CatalogQuery = {
   readonly ns: string;
   /** `*` stands for all services. */
@@ -51,7 +51,7 @@ export function serviceSpan(ns: string, service: string): { key: Uint8Array; ran
   return { key, rangeEnd: prefixEnd(key) };
 }
 
-/** Reads no keys. It rejects unless the caller may read the service, and gives the store's revision. */
+/** Rejects unless the caller may read the service, and otherwise gives the store's revision. It reads no keys. */
 export function checkAccess(
   api: EtcdApi,
   { ns, service, serializable = false }: CatalogQuery,
@@ -73,8 +73,8 @@ const NOT_COPIED = new Set([
 ]);
 
 /**
- * Builds the document to store. It keeps the override and the registration time of `before`, and its verdict if that is
- * about the same address. It lacks the values of a check's headers.
+ * Builds the document to store. The document keeps the override and the registration time of `before`, and also the verdict if the
+ * address is unchanged. It lacks the values of a check's headers.
  */
 export function buildDocument(
   put: InstancePut,
@@ -127,7 +127,7 @@ export function updateDocument(
 
 const AUTHOR_MEMBER = Buffer.from('"changedBy":');
 
-/** Works like `decodeAuthor`, but spares most documents the parsing. */
+/** Works like `decodeAuthor`, but does not parse a document that names no author. */
 export function findAuthor(value: Uint8Array): Author | undefined {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
   return bytes.includes(AUTHOR_MEMBER) ? decodeAuthor(value) : undefined;
@@ -151,7 +151,7 @@ export function isSameDocument(
   );
 }
 
-/** Every write stays in the history and wakes every subscriber, whereas a load differs at every heartbeat. */
+/** A changed load alone is written at most this often. A load differs at every heartbeat, and every write wakes every subscriber. */
 const LOAD_EVERY_MS = 60_000;
 const LOAD_TOLERANCE = 0.1;
 
@@ -171,7 +171,7 @@ export function diffHeartbeat(
   return { ...news, load, loadReportedAt: new Date(nowMs).toISOString() };
 }
 
-/** An absent override equals an empty one. */
+/** Compares two overrides. An absent override equals an empty override. */
 export function isSameOverride(a: InstanceOverride = {}, b: InstanceOverride = {}): boolean {
   const encode = ({ status, weight, tags, reason }: InstanceOverride) =>
     JSON.stringify([status, weight, tags, reason]);
@@ -205,7 +205,7 @@ export function decodeInstance(kv: KeyValue, ns: string): Instance | undefined {
   return name && (lane ? { ...shownInstance(name, kv), lane } : shownInstance(name, kv));
 }
 
-/** The store hands the same objects to all watches. */
+/** The decoded instances of events. The store hands the same objects to all watches, so each is decoded once. */
 const changes = new WeakMap<KeyValue, Instance | undefined>();
 
 /** Like `decodeInstance`, for the key of a watch's event. The catalog and all subscribers share the result. */

@@ -7,15 +7,15 @@ import type { CallOptions } from '@muster/kv';
 /** `answer` is `undefined` if the server times out or does not understand the question. */
 export type ServerAnswer = { readonly server: string; readonly answer: Uint8Array | undefined };
 
-/** Asks all other servers, which it names like `member m1`. It resolves with `undefined` if it cannot know them. */
+/** Asks all other servers, and names each like `member m1`. It resolves with `undefined` if the other servers cannot be listed. */
 export type QueryPeers = (question: Uint8Array) => Promise<readonly ServerAnswer[] | undefined>;
 
 type PeerQueryKind<Question, Report> = {
   /** A message has its questions under this name, so that later versions can add other kinds. */
   readonly name: string;
-  /** Bounds one message, so that its answer comes before the member who asks gives up. */
+  /** The limit on the questions in one message, so that the answer comes before the server that asks gives up. */
   readonly questionsMax: number;
-  /** Gives this member's report for each question. */
+  /** Gives this server's report for each question. */
   report(questions: readonly Question[]): Steps<Report[] | Promise<Report[]>>;
 };
 
@@ -30,12 +30,13 @@ type PendingQuestion<Question, Report> = {
   readonly reject: (error: unknown) => void;
 };
 
-/** Each member has one message of a kind in flight, so only messages that it has given up can exceed this number. */
+/** The limit on concurrent answers of one kind. Each server has one such message in flight, so only messages that have timed out exceed it. */
 const ANSWERING_MAX = 16;
 
 /**
- * Asks and answers one kind of question, so that a map of calls never delays a drain. It keeps one message in flight. Questions
- * that arrive meanwhile wait for the next ones, and their clients are served round-robin.
+ * Asks and answers one kind of question. Each kind has its own queue, so that a slow kind, such as the map of calls, never delays a
+ * drain. One message is in flight at a time. Questions that arrive meanwhile wait for later messages, and their clients are served
+ * round-robin.
  */
 export class PeerQuery<Question, Report> {
   readonly #kind: PeerQueryKind<Question, Report>;
@@ -57,8 +58,8 @@ export class PeerQuery<Question, Report> {
   }
 
   /**
-   * Returns `undefined` if there is nobody to ask. Rejects with CANCELED if the client leaves before its question is sent, so
-   * the open requests bound what waits.
+   * Returns `undefined` if there is no server to ask. Rejects with CANCELED if the client leaves before its question is sent, so the
+   * number of open requests bounds the queue.
    */
   ask(question: Question, client: ClientId): Promise<MemberReports<Report>> | undefined {
     const queryPeers = this.#queryPeers;
@@ -73,7 +74,7 @@ export class PeerQuery<Question, Report> {
     });
   }
 
-  /** Answers another member in slices. The result is `undefined` for another kind, or if too many are being answered. */
+  /** Answers another server in time slices. The result is `undefined` for a message of another kind, or if too many are being answered. */
   async answer(message: Readonly<Record<string, unknown>>): Promise<Uint8Array | undefined> {
     const questions = message[this.#kind.name] as Question[] | undefined;
     if (!questions || this.#answering === ANSWERING_MAX) return undefined;
@@ -137,7 +138,7 @@ export class PeerQueries {
   }
 }
 
-/** A call that names no client counts as one of its own. */
+/** Returns the client of a call for a fair queue. A call that names no client counts as a client of its own. */
 export const identify = (call: CallOptions): ClientId => call.caller ?? { address: '', connection: call };
 
 const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself';
@@ -153,7 +154,7 @@ export function describeUnknown(
   return [...(silent ?? [NOBODY_TO_ASK]), ...mergeSentences(reports.flatMap((report) => report.unknown))];
 }
 
-/** Says each sentence once. If it begins with a count, the counts are added up. */
+/** Removes repeated sentences. If sentences differ only in a count at their beginning, the counts are added up. */
 function mergeSentences(sentences: readonly string[]): string[] {
   const sums = new Map<string, number>();
   for (const sentence of sentences) {

@@ -5,11 +5,11 @@ import type { CallOptions, RangeRequest, ResponseHeader } from '@muster/kv';
 import { toSpan } from './check-keys.ts';
 import { type CatalogQuery, checkAccess } from './instances.ts';
 
-/** Each name costs a read. Further ones count as not readable. */
+/** The limit on the names that one answer checks, since each name costs a read. Further names count as not readable. */
 const NAMES_MAX = 1000;
 const CONFIG_SPAN = toSpan(CONFIG_PREFIX);
 
-/** Finds out what one client may read, for an answer that comes from a server's memory. The store remains the authority. */
+/** Finds out which keys one client may read, for an answer that comes from a server's memory. The store remains the authority. */
 export class ReadAccess {
   readonly header: ResponseHeader;
   readonly #context: StoreContext;
@@ -29,14 +29,14 @@ export class ReadAccess {
   static async check(context: StoreContext, { ns, service }: CatalogQuery, call: CallOptions) {
     await context.refuseScopedToken(call);
     const read = checkAccess(context.api, { ns, service }, call);
-    // The store refuses a missing or bad login in other words than a missing permission.
+    // The store's error for a missing or bad login differs from its error for a missing permission, so `*` rejects only for the login.
     const { header } =
       (await (service === '*' ? permitted(read) : read)) ??
       (await context.api.memberList({ linearizable: true }, call));
     return new ReadAccess(context, ns, call, header);
   }
 
-  /** Returns those of the services that the client may read. */
+  /** Returns the services that the client may read. */
   async filter(services: Iterable<string>): Promise<ReadonlySet<string>> {
     const names = new Set(services);
     for (const name of names) if (!(await this.mayRead(name))) names.delete(name);

@@ -1,7 +1,7 @@
 import { DDSketch } from '@datadog/sketches-js';
 import { LATENCY_SKETCH, type TrafficCounts } from '@muster/contract';
 
-/** Counts as they are kept and sent between servers. `latency` has the form that it has in a report. */
+/** Counts as they are kept and sent between servers. `latency` alternates the indexes of bins and their counts, as in a report. */
 export type Counts = {
   readonly calls: number;
   readonly errors: number;
@@ -14,7 +14,7 @@ export class Counters implements Counts {
   calls = 0;
   errors = 0;
   noInstance = 0;
-  /** A sketch takes more than a kilobyte, and most have few bins, so counters at rest keep only those. */
+  /** A sketch takes more than a kilobyte, although most sketches use few bins. So compressed counters keep only a list of the used bins. */
   #latency: DDSketch | readonly number[] = [];
 
   add({ calls, errors, noInstance, latency }: Counts): this {
@@ -33,7 +33,7 @@ export class Counters implements Counts {
     return pairs;
   }
 
-  /** Frees the sketch until more is added. */
+  /** Replaces the sketch by the list of its bins, until more is added. */
   compress(): void {
     this.#latency = this.latency;
   }

@@ -1,27 +1,27 @@
-/** Keeps what this server's clients have reported on their calls in the last five minutes. */
+/** Keeps the reports of this server's clients on their calls in the last five minutes, in time slots of `SLOT_MS`. */
 import { type Clock, type Steps, sortInSteps } from '@muster/base';
 import { LATENCY_SKETCH, type ReportRow, type TrafficBy } from '@muster/contract';
 import { Counters, type Counts } from './counters.ts';
 
 export const SLOT_MS = 10_000;
 export const WINDOW_MS = 300_000;
-/** An answer has at most this many rows, and points for this many. */
+/** An answer has at most `counts` rows, of which at most `points` have a time series. */
 export const ROWS_MAX = { counts: 5000, points: 20 };
-/** The label of a caller that registers nothing. The name of a service has no space. */
+/** The prefix of the label of a caller that registers no service. It cannot clash with a service's name, which has no space. */
 export const PROGRAM = 'program ';
 
-/** A slot is failing from this share of errors on. An incident ends when no slot has failed for `pauseMs`. */
+/** A slot counts as failing if at least `share` of its calls are errors. An incident ends when no slot has failed for `pauseMs`. */
 const FAILING = { share: 0.05, pauseMs: 60_000 };
-/** No service may take more rows of one kind in a slot. */
+/** The limit on one service's rows of one kind, such as instances or callers, in a slot. */
 const LABELS_MAX = 2000;
-/** The versions that have totals, and how long one keeps its place without calls if others need it. */
+/** At most `max` versions have totals. If room is short, the totals of a version without calls are dropped after `idleMs`. */
 const TOTALS = { max: 500, idleMs: 600_000 };
 /** Clients report at the shortest of these intervals at which the server gets no more than `perSecond` reports. */
 const PACE = { intervalsMs: [1000, 2000, 5000, 10_000], perSecond: 50 };
 
-/** `null` collects the calls that found no instance, and those for whose label there is no room. */
+/** The label `null` collects the calls that found no instance, and the calls whose own label found no room. */
 type Label = string | null;
-/** `failingSinceMs` is set by the first error. */
+/** The counters of one label in one slot. The first error sets `failingSinceMs`. */
 type Cell = Counters & { failingSinceMs?: number };
 type ServiceCells = Readonly<Record<TrafficBy, Map<Label, Cell>>>;
 type Slot = { readonly timeMs: number; readonly services: Map<string, ServiceCells>; cells: number };
@@ -59,12 +59,12 @@ export const compareRows = (a: Pick<Counts, 'calls' | 'errors'>, b: typeof a): n
   b.errors - a.errors || b.calls - a.calls;
 
 export class TrafficTable {
-  /** The numbers of reports, by what became of them. One that is `forbidden` or meets a `full` table may count in part. */
+  /** The numbers of reports by their result. A report that is `forbidden` or meets a `full` table may still count in part. */
   readonly reports = { accepted: 0, malformed: 0, oversized: 0, forbidden: 0, full: 0 };
   readonly totals = new Map<string, VersionTotal>();
-  /** The open sockets that have sent a report. */
+  /** The number of open sockets that have sent a report. */
   reporters = 0;
-  /** Gets the rows of each report that its client may send. `client` is the same object for one socket. */
+  /** Gets the permitted rows of each report. `client` is the same object for all reports on one socket. */
   onReport = (_ns: string, _client: object, _rows: readonly ReportRow[]): void => {};
   readonly #clock: Clock;
   readonly #cellsMax: number;
@@ -130,7 +130,7 @@ export class TrafficTable {
       yield;
     }
     const sorted = yield* sortInSteps(sums, compareRows);
-    // One row more shows that some were left out.
+    // One row beyond the limit shows the reader that rows were left out.
     return sorted.slice(0, ROWS_MAX.counts + 1).map(({ cells, ...row }, at) => {
       if (!points || at >= 2 * ROWS_MAX.points) return row;
       return { ...row, points: cells.map(([timeMs, cell]) => ({ timeMs, ...cell.toCounts() })) };
@@ -156,7 +156,7 @@ export class TrafficTable {
     const counts = { calls, errors, noInstance: isFound ? 0 : calls, latency };
     const count = (by: TrafficBy, wanted: Label): void => {
       const table = cells[by];
-      // A quarter of the room is left to versions and errors, which matter most, and another to further services.
+      // A quarter of the room is reserved for versions and errors, which matter most, and another quarter for further services.
       const room = this.#cellsMax * (errors > 0 || by === 'version' ? 0.75 : 0.5);
       const label = table.has(wanted) || (slot.cells < room && table.size < LABELS_MAX) ? wanted : null;
       let cell = table.get(label);
@@ -176,7 +176,7 @@ export class TrafficTable {
     return true;
   }
 
-  /** Returns since when the slots before `current` have been failing, if they still were a moment ago. */
+  /** Returns the time since which the slots before `current` have been failing, if a slot has failed within `FAILING.pauseMs`. */
   #findIncident(current: Slot, name: string, by: TrafficBy, label: Label): number | undefined {
     return this.#slots
       .filter(({ timeMs }) => timeMs < current.timeMs && timeMs >= current.timeMs - FAILING.pauseMs)
@@ -218,7 +218,7 @@ export class TrafficTable {
   }
 }
 
-/** Checks what the schema cannot say. */
+/** Whether the bins of a row's latencies exist and add up to at most its calls, which the schema cannot check. */
 function hasValidBins({ calls, latency = [] }: ReportRow): boolean {
   let sum = 0;
   for (let at = 0; at < latency.length; at += 2) {

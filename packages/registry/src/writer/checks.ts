@@ -1,4 +1,4 @@
-/** What a registration with a health check needs besides its document. */
+/** Writes and deletes the keys that a registration with a health check needs besides its document. */
 
 import { EMPTY_BYTES, equalBytes, prefixEnd, utf8, utf8Text } from '@muster/base';
 import {
@@ -14,12 +14,12 @@ import { checkIndexKey, PROBER_ELECTION, toSecretsKey } from '../store/check-key
 import { encodeSecrets, findDestination } from '../store/check-secrets.ts';
 import type { Change, Transaction } from './compare-and-set.ts';
 
-/** A registration is answered without the warning rather than late. */
+/** The timeout of the read for `noProberWarning`. A registration is answered without the warning rather than late. */
 const WARNING_TIMEOUT_MS = 500;
 
 /**
- * Returns the compares and operations that enter an instance into the index of checks and store its check's `headers`, both
- * under its own lease. There are no operations if the store has all that already.
+ * Returns the compares and operations that enter an instance into the index of checks and store its check's `headers`, both under the
+ * instance's lease. There are no operations if the store has both keys already.
  */
 export async function planCheckKeys(
   change: Change,
@@ -64,7 +64,7 @@ export async function deleteCheckKeys(
     ...(before && !after ? [checkIndexKey(name)] : []),
     ...(before?.headers && !after?.headers ? [utf8(toSecretsKey(key))] : []),
   ];
-  // In front of a remote cluster, the caller may have the permission for only one of them.
+  // The keys are deleted separately, because at a remote cluster the caller may have the permission for only one key.
   for (const one of unused) {
     const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key: one } }];
     await context.api
@@ -73,7 +73,7 @@ export async function deleteCheckKeys(
   }
 }
 
-/** A search is cheaper than parsing, and most instances have no check. */
+/** Returns an instance's check. It searches the text first, because that is cheaper than parsing and most instances have no check. */
 export function decodeCheck({ value }: KeyValue): HealthCheck | undefined {
   return utf8Text(value).includes('"check"') ? decodeStored(value)?.check : undefined;
 }

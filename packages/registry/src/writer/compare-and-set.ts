@@ -1,11 +1,11 @@
-/** Every change reads an instance's key, and writes it only if it is still the same. */
+/** Every change reads an instance's key, and writes the key only if it is still the same. */
 import { type Author, ifModRevision, KvError } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { InstanceId } from '../store/instances.ts';
 
-/** An instance's key at the revision of `header`. It is absent if the instance is not registered. */
+/** An instance's key at the revision of `header`. `kv` is `undefined` if the instance is not registered. */
 type InstanceRecord = { readonly header: ResponseHeader; readonly kv: KeyValue | undefined };
 
 /** Throws to refuse a write. The write takes effect only if the key is still as this function has seen it. */
@@ -19,7 +19,7 @@ export type Change = {
   readonly key: Uint8Array;
   readonly call: CallOptions;
   readonly precondition: Precondition | undefined;
-  /** The name that the author gives. A server that knows the user puts that name in its place. */
+  /** The name that the author gives. A server that knows the logged-in user replaces it by that user's name. */
   readonly user: string | undefined;
 };
 
@@ -28,7 +28,7 @@ export function buildAuthor({ user }: Change, action: Author['action'], kv: KeyV
   return { action, replaces: kv?.modRevision ?? 0, user };
 }
 
-/** What a write of an instance's key adds to its transaction. */
+/** The compares and operations that a write of an instance's key adds to its transaction. */
 export type Transaction = {
   readonly compares: readonly Compare[];
   readonly operations: readonly RequestOp[];

@@ -1,4 +1,4 @@
-/** Removes instances, in a way that tells their callers that they have not just expired. */
+/** Removes instances in a way that lets their callers tell a deregistration from an expiry. */
 import {
   computeEffectiveFields,
   decodeStored,
@@ -25,7 +25,7 @@ export async function deregister(change: Change, lease: bigint | undefined): Pro
     precondition?.(current);
     const marked =
       (lease ?? kv.lease) === kv.lease ? await markLeaving(change, kv, lease !== undefined) : undefined;
-    // A newer document may be `up` again. But one that changes all the time must not prevent its deletion.
+    // The delete compares the revision, because a newer document may be `up` again. The last attempt does not, or constant changes would prevent it.
     const modRevision = precondition || left > 1 ? (marked ?? kv.modRevision) : undefined;
     const header = await deleteIf(change, lease, modRevision);
     if (header !== 'conflict') return header;
@@ -34,9 +34,9 @@ export async function deregister(change: Change, lease: bigint | undefined): Pro
 }
 
 /**
- * Callers cannot tell a deletion from an expiry, and may go on calling an instance that expires while it is `up`. Such
- * an instance is therefore set to `draining` first. The same write names the author for the event, unless that is an owner
- * who has drained already. Returns the new revision, if there was a write.
+ * Marks an instance before its deletion. Callers cannot tell a deletion from an expiry, and may go on calling an instance that expires
+ * while it is `up`. Such an instance is therefore set to `draining` first. The same write names the author for the event, unless the
+ * author is an owner that has drained already. Returns the new revision, if there was a write.
  */
 async function markLeaving(change: Change, kv: KeyValue, isOwner: boolean): Promise<number | undefined> {
   const { context, name, call } = change;

@@ -21,14 +21,14 @@ export async function renewOwnLease(
   wanted: bigint | undefined,
   ttlSeconds: number,
 ): Promise<Lease | undefined> {
-  // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a longer one, `grantLease` checks it.
+  // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a lease with a longer TTL, `grantLease` checks that lease.
   const isNamedAndShort = wanted !== undefined && (before?.ttl ?? ttlSeconds) < ttlSeconds;
   if (before?.ttl !== ttlSeconds && !isNamedAndShort) return undefined;
   const renewed = await context.api.leaseKeepAlive({ id: kv.lease }, call);
   return renewed.ttlSeconds > 0 ? { lease: kv.lease, ttlSeconds: renewed.ttlSeconds } : undefined;
 }
 
-/** If the caller's chosen lease exists already, this is taken for a retry and the lease is renewed. */
+/** Grants a lease. If a lease with the id that the caller chose exists already, the call is taken for a retry and that lease is renewed. */
 export async function grantLease(
   change: Change,
   wanted: bigint | undefined,
@@ -44,7 +44,7 @@ export async function grantLease(
   } catch (error) {
     if (wanted === undefined || KvError.from(error).code !== 'LEASE_EXISTS') throw error;
     const renewed = await api.leaseKeepAlive({ id: wanted }, call);
-    // A longer lease may come from somebody who guessed the id, and would keep a dead instance registered.
+    // A lease with a longer TTL may come from a client that guessed the id, and would keep a dead instance registered.
     if (renewed.ttlSeconds > ttlSeconds && renewed.ttlSeconds > (await findGrantedTtl(change, ttlSeconds))) {
       const detail =
         `leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
@@ -52,15 +52,15 @@ export async function grantLease(
       throw new KvError('LEASE_EXISTS', { detail });
     }
     if (renewed.ttlSeconds > 0) return { lease: wanted, ttlSeconds: renewed.ttlSeconds };
-    // An expired lease still accepts keys, and takes them along when the leader revokes it. A revoke from here would
-    // not help, because the leader's could then follow the new grant.
+    // An expired lease still accepts keys, which are deleted when the leader revokes it. So this waits for the leader's revoke. A
+    // revoke from here would not help, because the leader's revoke could then follow the new grant.
     if (pauseMs > REVOKE_PAUSE_MS_MAX || call.caller?.aborted) throw notRevokedYet(wanted);
     await sleep(clock, pauseMs);
     return grantLease(change, wanted, ttlSeconds, 2 * pauseMs);
   }
 }
 
-/** A store raises a short TTL to its own minimum, and only a grant shows what that is. */
+/** Returns the TTL that the store would grant. A store raises a short TTL to its own minimum, which only a grant reveals. */
 async function findGrantedTtl(change: Change, ttlSeconds: number): Promise<number> {
   const { context, call } = change;
   const trial = await grantLease(change, undefined, ttlSeconds);
@@ -72,9 +72,9 @@ async function findGrantedTtl(change: Change, ttlSeconds: number): Promise<numbe
 const RENEW_AFTER_MS = 250;
 
 /**
- * Awaits `read`, a linearizable read of the key. That must not expire for want of it, so if it is slow or fails, the
- * lease that this member knows for the key is renewed, unless that differs from `lease`. Even that local read can wait
- * behind other requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
+ * Awaits `read`, a linearizable read of the instance's key. The instance must not expire meanwhile. So if the read is slow or fails,
+ * the lease that this member knows for the key is renewed, unless it differs from `lease`. Even that local read can wait behind other
+ * requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
  */
 export async function renewIfLate<T>(
   { context, key, call }: Change,
@@ -88,7 +88,7 @@ export async function renewIfLate<T>(
     void readLeaseLocally(context, key, call, false).then(near.resolve);
     const id = (await near.promise)?.lease;
     context.clock.cancel(late);
-    // The caller's own calls report what is wrong.
+    // An error is ignored here, because the request's own calls report it.
     if (id && (lease ?? id) === id) await context.api.leaseKeepAlive({ id }, call).catch(() => {});
   };
   const timer = context.clock.schedule(RENEW_AFTER_MS, () => (renewing = renew()));

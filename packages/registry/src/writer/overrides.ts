@@ -30,11 +30,11 @@ import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './c
 import { conflict, malformed, noSuchInstance } from './errors.ts';
 
 /**
- * Overrides kept per service for unregistered instances. A service with new ids at each start leaves one behind for
+ * The limit on the overrides of a service's unregistered instances. A service with new ids at each start leaves an override behind for
  * every drained instance.
  */
 const UNREGISTERED_MAX = 100;
-/** A request waits for these deletions, one after the other. It adds one override, so any surplus still shrinks. */
+/** One request deletes at most this many old overrides, because it waits for each deletion. It adds only one override, so a surplus still shrinks. */
 const PRUNED_MAX = 16;
 
 type StoredOverride = {
@@ -62,7 +62,7 @@ export async function readOverride(
   return { override: kv && decodeOverride(kv.value), unchanged };
 }
 
-/** The override's own key wins over the copy in the document, which the owner may have rewritten. */
+/** Applies the override's own key, which wins over the copy in the document, because the owner may have rewritten the document. */
 export function withOverride(
   stored: StoredInstance | undefined,
   { override }: StoredOverride,
@@ -114,7 +114,7 @@ export async function patchOverride(
   throw conflict();
 }
 
-/** A reason explains the status that it came with, and means nothing by itself. */
+/** Merges a patch into an override. A reason explains the status that it came with, so a new status drops the old reason. */
 function mergePatch(before: InstanceOverride | undefined, patch: InstancePatch): InstanceOverride {
   const isNewStatus = patch.status !== undefined && patch.status !== before?.status;
   const { reason, ...merged } = { ...before, ...(isNewStatus && { reason: null }), ...patch };

@@ -1,4 +1,4 @@
-/** What the owner of an instance writes: registrations and heartbeats. */
+/** The writes of an instance's owner: registrations and heartbeats. */
 
 import { assert } from '@muster/base';
 import {
@@ -33,7 +33,7 @@ import { readOverride, withOverride } from './overrides.ts';
 export type Registered = {
   readonly header: ResponseHeader;
   readonly created: boolean;
-  /** This and the TTL are 0 for a permanent instance. */
+  /** The lease and the TTL are 0 for a permanent instance. */
   readonly lease: bigint;
   readonly ttlSeconds: number;
   /** The revision at which the instance's key last changed. */
@@ -59,12 +59,12 @@ export async function register(
   try {
     for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
       const read = isMember && attempt === 0 ? readLocallyIfNew(change) : readForOwner(change);
-      // A repeated registration may be its owner's only renewal. Unless it names its lease, it may be another client's.
+      // A repeated registration may be its owner's only renewal. But only a registration that names its lease is known to come from the owner.
       const { header, kv, lasting, listed } = await (wanted === undefined
         ? read
         : renewIfLate(change, wanted, read));
       const before = withOverride(listed, lasting);
-      // Otherwise the declared instance would be gone when that lease ends.
+      // A permanent instance cannot get a lease, or it would be gone when that lease ends.
       if (listed?.permanent && kv?.lease === 0n && !put.permanent) throw takesNoLease(name);
       const own = !put.permanent && isOwner(put, wanted, kv, before) ? kv : undefined;
       const stored = buildDocument(put, ttlSeconds, before, context.clock.wallMs());
@@ -105,7 +105,7 @@ export async function register(
     }
     throw conflict();
   } finally {
-    // A lease whose id the caller chose stays with the caller.
+    // A lease that was granted in vain is revoked, unless the caller chose its id.
     if (granted && granted !== used && wanted === undefined) await revokeUnused(context, granted.lease, call);
   }
 }
@@ -146,8 +146,8 @@ export async function heartbeat(change: Change, beat: Heartbeat): Promise<Regist
 }
 
 /**
- * Spares a new instance the round trip of a linearizable read. A stale state does no harm there, because a write follows and
- * compares both keys. Whatever would be decided without such a compare, be it a refusal, needs the current state.
+ * Spares a new instance the round trip of a linearizable read. A stale state does no harm for a new instance, because a write follows
+ * and compares both keys. Any result without such a compare, even a refusal, needs the current state.
  */
 async function readLocallyIfNew(change: Change): ReturnType<typeof readForOwner> {
   if (change.precondition) return readForOwner(change);
@@ -177,8 +177,8 @@ function readForOwner(change: Change) {
 }
 
 /**
- * Whether a registration comes from the present owner. One that names no lease is recognized by its address, and only
- * if the gateway chose the lease. Anybody else must get another lease, which the former owner's heartbeats do not renew.
+ * Whether a registration comes from the present owner. A registration that names no lease is recognized by its address, and only if
+ * the gateway chose the lease. Any other client must get another lease, which the former owner's heartbeats do not renew.
  */
 function isOwner(
   put: InstancePut,
