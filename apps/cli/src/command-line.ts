@@ -1,7 +1,17 @@
 /** The parser, the help and the types of flags, which the other commands of `musterd` share with `ctl`. */
 export { LOOKUP_FLAGS } from './commands/service/definitions.ts';
+export type { Duration } from './flags/duration.ts';
 export { createFieldFlags, readFieldFlags } from './flags/field-flags.ts';
-export { bool, duration, type Flags, type FlagValues, groupFlags, int, string } from './flags/flag.ts';
+export {
+  bool,
+  duration,
+  type Flag,
+  type Flags,
+  type FlagValues,
+  groupFlags,
+  int,
+  string,
+} from './flags/flag.ts';
 export { LANE_FIELD, resolveLane } from './flags/lane.ts';
 export { describeCommand, formatUsage } from './parser/help.ts';
 export { describeUnknownCommand, parseLine } from './parser/parse.ts';
