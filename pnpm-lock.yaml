@@ -62,6 +62,9 @@ importers:
       '@muster/registry':
         specifier: workspace:*
         version: link:../../packages/registry
+      '@muster/sdk':
+        specifier: workspace:*
+        version: link:../../packages/sdk
       yaml:
         specifier: ^2.9.1
         version: 2.9.1

@@ -1082,6 +1082,10 @@ paths:
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/lane"
+        - name: field
+          in: query
+          description: Clears only this field with its reason, and keeps the rest of the override.
+          schema: { type: string, enum: [status] }
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       responses:

@@ -314,10 +314,6 @@ describe('services', { timeout: 120_000 }, () => {
       await watcher.ready(async () => assert.match(watcher.output, /added, a,[^\n]*\nadded, b,/));
       const drain = await ctl('drain', 'orders', 'a');
       assert.equal(drain.out, 'Instance a of orders is draining\n');
-      const [, observers] = /cannot know whether all callers .* GET (\S+)/.exec(drain.err) ?? [];
-      assert.partialDeepStrictEqual(await (await fetch(`${servers.endpoints[0]}${observers}`)).json(), {
-        allSeen: false,
-      });
       assert.ok((await put('a')).ok);
       assert.match((await ctl('show', 'orders')).out, /^a, http:\/\/a:80\/, draining \(override\), /m);
       await watcher.ready(async () =>

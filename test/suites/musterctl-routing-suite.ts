@@ -1,4 +1,4 @@
-/** The commands for rules and lanes that work on Muster and on plain etcd alike. */
+/** The commands for rules and lanes at a member and at a gateway in front of etcd. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { run } from '../../apps/cli/src/run.ts';

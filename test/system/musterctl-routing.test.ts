@@ -1,13 +1,20 @@
-/** musterctl's commands for rules, rollouts and lanes. */
+/** musterctl's commands for services, rules, rollouts and lanes. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { after, before, type TestContext, test } from 'node:test';
+import type { ObserverList } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import { musterctlRoutingSuite, runMusterctl } from '../suites/musterctl-routing-suite.ts';
+import { temporaryDirectory } from '../support/at-exit.ts';
+import { CertificateAuthority } from '../support/certificates.ts';
 import { Child } from '../support/child.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { awaitOutput, listen } from '../support/musterd-proxy.ts';
-import { MUSTERCTL } from '../support/programs.ts';
+import { freePorts } from '../support/ports.ts';
+import { MUSTERCTL, SERVER } from '../support/programs.ts';
+import { callRest } from '../support/reports.ts';
+import { slowCaller } from '../support/slow-caller.ts';
+import { until } from '../support/until.ts';
 
 let cluster: MusterCluster;
 before(async () => {
@@ -29,6 +36,49 @@ function start(t: TestContext, line: string): Child {
 }
 
 musterctlRoutingSuite(getEndpoint);
+
+test('service drain waits for a caller, names it, and fails if the caller is too late', async (t) => {
+  await ctl('service register stock --id a --url http://10.0.0.1:80 --permanent');
+  const caller = await slowCaller(getEndpoint(), 'stock', 'shop');
+  t.after(() => caller.close());
+  await until(
+    async () => (await callRest<ObserverList>(`${getEndpoint()}/v1/services/stock/observers`)).seen === 1,
+  );
+  await assert.rejects(ctl('service drain stock a --timeout 100ms'), {
+    code: 1,
+    stderr: /the drain holds, but after 0.1 s these callers have not seen it: shop at 127.0.0.1/,
+  });
+  const drain = start(t, 'service drain stock a --timeout 1h');
+  await awaitOutput(drain, /Waiting for shop at 127.0.0.1/);
+  await caller.acknowledge();
+  await awaitOutput(drain, /Callers that have seen the drain: 1/);
+  assert.equal(await drain.exited, 'exit code 0');
+});
+
+test('the commands for services take the flags for TLS, and a Unix socket', async (t) => {
+  const [directory, authority] = [temporaryDirectory('ctl'), new CertificateAuthority()];
+  const { cert, key } = authority.issue({ name: '127.0.0.1' });
+  const [clientPort, peerPort] = await freePorts(2);
+  const [secure, socket] = [`https://127.0.0.1:${clientPort}`, `unix://${directory}/s`];
+  const member = new Child(process.execPath, [
+    SERVER,
+    `--data-dir=${directory}/data`,
+    `--listen-client-urls=${secure},${socket}`,
+    `--advertise-client-urls=${secure}`,
+    `--listen-peer-urls=http://127.0.0.1:${peerPort}`,
+    `--cert-file=${cert}`,
+    `--key-file=${key}`,
+  ]);
+  t.after(() => member.stop('SIGKILL'));
+  await awaitOutput(member, /ready to serve client requests/);
+  await runMusterctl(socket, 'service register cron --url http://10.0.0.1:80 --permanent');
+  assert.match(await runMusterctl(socket, 'service list'), /^cron, 1, 1/m);
+  for (const flag of [`--cacert=${authority.cert}`, '--insecure-skip-tls-verify'])
+    assert.match(await runMusterctl(`127.0.0.1:${clientPort}`, `service list ${flag}`), /^cron, 1, 1/m);
+  await assert.rejects(runMusterctl(secure, 'service list --user=ann:pw --command-timeout=1s'), {
+    stderr: /has a certificate that is not trusted/,
+  });
+});
 
 test('lane list shows the instances of all lanes', async () => {
   await ctl('lane allow --namespace dev');

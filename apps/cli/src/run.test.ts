@@ -255,15 +255,10 @@ test('a watch ends where the member has lost the others, instead of waiting in s
       return { cancel() {}, resume() {}, requestProgress() {}, synced: true, nextRevision: 6 };
     },
   };
-  for (const line of [
-    ['watch', 'k'],
-    ['service', 'watch', 's'],
-  ]) {
-    const { code, err } = await command(line, api);
-    assert.notEqual(code, 0);
-    assert.match(err, /etcdserver: no leader/);
-  }
-  assert.deepEqual(asked, ['lasting', 'lasting'], 'both outlast an election');
+  const { code, err } = await command(['watch', 'k'], api);
+  assert.notEqual(code, 0);
+  assert.match(err, /etcdserver: no leader/);
+  assert.deepEqual(asked, ['lasting'], 'the watch outlasts an election');
 });
 
 test('service register says why a name or id of dots is refused', async () => {
@@ -271,37 +266,6 @@ test('service register says why a name or id of dots is refused', async () => {
     const { err } = await command(['service', 'register', ...line], {});
     assert.match(err, /begins with a letter or a digit/);
   }
-});
-
-test('service watch reports the difference after a compaction has overtaken it', async () => {
-  const kv = (id: string, modRevision: number) => ({
-    key: Buffer.from(`/muster/default/services/s/${id}`),
-    value: Buffer.from(`{"url":"http://${id}"}`),
-    createRevision: 2,
-    modRevision,
-    version: 1,
-    lease: 0n,
-  });
-  const states = [
-    [kv('a', 2), kv('b', 2), kv('c', 2)],
-    [kv('b', 7), kv('c', 2), kv('d', 8)],
-  ];
-  const api: Partial<EtcdApi> = {
-    range: async () => ({ header, revision: 5, kvs: states.shift() ?? [], more: false, count: 3 }),
-    watch: (_request, sink) => {
-      // The previous value of a deletion at the compacted revision is gone.
-      const events = [{ type: 'delete', kv: { ...kv('c', 9), value: Buffer.alloc(0) } }] as const;
-      const isLast = states.length === 0;
-      if (isLast) sink({ type: 'events', header, batch: { events, headerRevision: 9, lastRevision: 9 } });
-      sink({ type: 'canceled', header, compactRevision: isLast ? 0 : 8, reason: 'the end' });
-      return { cancel() {}, resume() {}, requestProgress() {}, synced: true, nextRevision: 6 };
-    },
-  };
-  const { out } = await command(['service', 'watch', 's'], api);
-  assert.deepEqual(
-    [...out.matchAll(/^(\w+),.* http:\/\/(\w)/gm)].map(([, change, id]) => `${change} ${id}`),
-    ['added a', 'added b', 'added c', 'removed a', 'changed b', 'added d', 'removed c'],
-  );
 });
 
 test('a copy that a compaction overtakes says what to do', async () => {

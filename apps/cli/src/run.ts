@@ -40,13 +40,13 @@ type RunOptions = {
 };
 
 /** These explain a refusal. All others print what etcdctl does, which scripts may compare. */
-const OWN_COMMANDS = ['access', 'config', 'lane', 'rollout', 'service'];
+const OWN_COMMANDS = ['access', 'config'];
 
 /** Runs one command line to its end, errors printed; resolves with the exit code. */
 export async function run(options: RunOptions): Promise<number> {
   const { name, argv, io, signal, guard, credentials, findLogin, connect } = options;
-  const opened: Promise<EtcdClient>[] = [];
-  const kept = (client: Promise<EtcdClient>) => {
+  const opened: Promise<Pick<EtcdClient, 'close'>>[] = [];
+  const kept = <Client extends Pick<EtcdClient, 'close'>>(client: Promise<Client>) => {
     opened.push(client);
     return client;
   };
@@ -89,9 +89,11 @@ export async function run(options: RunOptions): Promise<number> {
         guard?.onOpen();
         return kept(readSpec().then((spec) => dial({ ...spec, ...(endpoints && { endpoints }) })));
       },
-      async connectRest() {
+      connectRegistry(namespace) {
         guard?.onOpen();
-        return (await connector()).connectRest(await readSpec(), globals);
+        const open = async () =>
+          (await import('./client/registry.ts')).connectRegistry(await readSpec(), call, namespace);
+        return kept(open());
       },
       async send(one) {
         const client = await call.connect();

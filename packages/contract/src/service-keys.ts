@@ -51,6 +51,13 @@ export const toLaneNamespace = (namespace: string, lane: string | undefined): st
 export const describeLanesOff = (namespace: string): string =>
   `lanes are off in the namespace ${namespace}; an operator allows them with: musterd ctl lane allow --namespace ${namespace}`;
 
+/** The servers that may run health checks hold their election under this name. */
+export const PROBER_ELECTION = '/muster/_health/prober';
+
+export const NO_PROBER_WARNING =
+  'no server runs health checks, so verdicts do not change and a new instance with a check gets no calls: ' +
+  'start a member or gateway with --health-check-networks, such as --health-check-networks 10.0.0.0/8';
+
 /** As a filter, this name stands for the cluster's own instances. */
 export const LOCAL_CLUSTER = 'local';
 

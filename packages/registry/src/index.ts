@@ -1,4 +1,3 @@
-export { instanceMatcher } from '@muster/calls/instance-filter';
 export type { KnownService } from './cache/cached-service.ts';
 export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';
 export { GATEWAYS_SPAN, type GatewayEntry, Gateways } from './callers/gateways.ts';
@@ -15,7 +14,6 @@ export {
   type RegistryLimits,
   type RegistryOptions,
 } from './registry.ts';
-export { decodeRules, toRulesKey } from './routing/keys.ts';
 export { Origins } from './routing/origins.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
 export { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX } from './store/check-keys.ts';
@@ -30,7 +28,5 @@ export {
 export type { Credentials } from './store/login.ts';
 export type { QueryPeers } from './store/peer-queries.ts';
 export type { VersionTotal } from './traffic/traffic-table.ts';
-export { noProberWarning } from './writer/checks.ts';
 export type { Precondition } from './writer/compare-and-set.ts';
-export { loopbackWarning } from './writer/loopback-warning.ts';
 export type { Registered } from './writer/register.ts';

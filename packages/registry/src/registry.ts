@@ -207,8 +207,8 @@ export class Registry {
   }
 
   /** Clears the status of the override, whether or not the instance is registered. */
-  undrain(name: InstanceId, call: CallOptions, reason?: string) {
-    return undrain(this.#begin(name, call), reason);
+  undrain(name: InstanceId, call: CallOptions) {
+    return undrain(this.#begin(name, call));
   }
 
   /** Clears the whole override, whether or not the instance is registered. Rejects with NOT_FOUND if there is none. */

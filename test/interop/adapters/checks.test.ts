@@ -169,7 +169,12 @@ describe('checks that the registry runs', { concurrency: true }, () => {
     await v3('enable', {});
     const as = (user: string, args: string[], input = '') =>
       ctl([etcd.url], [`--user=${user}:secret`, ...args], input);
-    const apply = (user: string, file = server.file) => as(user, ['service', 'apply', '-'], file);
+    const [plainPort, ...ports] = await freePorts(4);
+    const plain = makeGateway(plainPort as number, [etcd.url]);
+    t.after(() => plain.stop('SIGKILL'));
+    await plain.start();
+    const apply = (user: string, file = server.file) =>
+      ctl([plain.url], [`--user=${user}:secret`, 'service', 'apply', '-'], file);
     await assert.rejects(apply('ann'), /readwrite on the prefix \/muster\/_health\/checks\/default\//);
     assert.match((await apply('root')).stderr, /no server runs health checks.*--health-check-networks/);
     const shop = await guarded(t);
@@ -179,7 +184,6 @@ describe('checks that the registry runs', { concurrency: true }, () => {
     );
     await apply('root', shop);
 
-    const ports = await freePorts(3);
     const user = '--health-check-user=checks:secret';
     const flags = [[user], [user, '--listen-dns=127.0.0.1:0', '--dns-user=ann:secret'], []];
     const gateways = ports.map((port, i) => makeGateway(port, [etcd.url], [NETWORKS, ...(flags[i] ?? [])]));

@@ -38,11 +38,11 @@ test('no route under /v1 knows how the registry stores instances, or reads its c
   );
 });
 
-test('a server builds one Registry, and musterctl its own', () => {
+test('only the daemon builds a Registry', () => {
   assert.deepEqual(
     listSources(/^(packages|apps)\/[^/]+\/src\//)
       .filter((path) => read(path).includes('new Registry({'))
       .map((path) => path.split('/')[1]),
-    ['cli', 'daemon'],
+    ['daemon'],
   );
 });

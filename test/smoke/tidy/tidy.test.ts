@@ -111,7 +111,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
   'apps/cli': {
-    values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'registry'],
+    values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk'],
     types: ['kv'],
   },
   'apps/dashboard': { values: ['sdk', 'base', 'contract', 'calls', 'sign-in'], types: [] },
@@ -128,7 +128,15 @@ const EXCEPTIONS = new Set([
   // All locks and elections over `EtcdApi` use one queue.
   'apps/cli @muster/kv/wait-queue',
   'packages/registry @muster/kv/wait-queue',
-  'apps/cli http-server:NodeClock', // the registry's writer needs a clock
+  'apps/cli http-server:NodeClock', // its pauses run on the real clock
+  // The commands for services use the SDK. `doctor`, `make-mirror` and `access` need the registry's layout of keys.
+  'apps/cli registry:decodeInstance',
+  'apps/cli registry:Origins',
+  'apps/cli registry:EVENTS_SPAN',
+  'apps/cli registry:GATEWAYS_SPAN',
+  'apps/cli registry:REGISTRY_PREFIX',
+  'apps/cli registry:CHECK_SECRETS_PREFIX',
+  'apps/cli registry:CHECK_INDEX_PREFIX',
   // `doctor` checks names and explains failed handshakes as the servers do.
   'apps/cli http-server:checkHost',
   'apps/cli http-server:tlsReason',

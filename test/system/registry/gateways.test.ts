@@ -1,9 +1,7 @@
 /** Members and the stand-alone gateways before them ask each other about their callers. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { connect as connectHttp2 } from 'node:http2';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import type { ObserverList } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import { ASSIGNMENT } from '../../../packages/adapters/src/xds/resources.ts';
@@ -12,7 +10,6 @@ import { RawCall } from '../../../packages/etcd/test/grpc-harness.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
-import { MUSTERD } from '../../support/programs.ts';
 import { callRest, countTraffic } from '../../support/reports.ts';
 import { slowCaller } from '../../support/slow-caller.ts';
 import { until } from '../../support/until.ts';
@@ -87,7 +84,4 @@ test('a drain at a member or a gateway waits for the callers at all of them', as
     await until(async () =>
       assert.deepEqual(await countTraffic(server, 'payments', 'caller'), { shop: [2, 2] }),
     );
-
-  const drain = ['ctl', 'service', 'drain', 'stock', 'a', `--endpoints=${gateway}`, '--dial-timeout=200ms'];
-  await assert.rejects(promisify(execFile)(process.execPath, [MUSTERD, ...drain]), /gateways serve no gRPC/);
 });

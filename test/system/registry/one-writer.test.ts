@@ -97,5 +97,5 @@ test('a loopback address draws one warning if the cluster has a member on anothe
   assert.match(warnings.join('\n'), /^Muster: local: http:..localhost:3 is a loopback address, .*$/);
   const child = new Child(MUSTERCTL, line('register', 'local', '--address=::1'));
   t.after(() => child.stop('SIGKILL'));
-  await child.ready(async () => assert.match(child.output, /^Warning: ::1 is a loopback address/m));
+  await child.ready(async () => assert.match(child.output, /^Warning: local: ::1 is a loopback address/m));
 });

@@ -4,7 +4,6 @@ import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { callTimeoutMs, type Globals } from '../flags/globals.ts';
 import { badArgs, Exit, Failure } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
-import type { RestClient } from './rest.ts';
 
 /** A connection to a cluster. */
 export type EtcdClient = {
@@ -87,19 +86,6 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
     options: (signal) => (signal ? { timeoutMs, signal } : { timeoutMs }),
     close: () => remote.close(),
   };
-}
-
-export async function connectRest(spec: ConnectSpec, globals: Globals): Promise<RestClient> {
-  const [{ RestClient }, tls] = await Promise.all([import('./rest.ts'), loadTls(spec)]);
-  const { credentials, refusal } = spec;
-  const endpoints = spec.endpoints.map((endpoint) => parseAddress(endpoint, spec));
-  return new RestClient({
-    endpoints,
-    tls,
-    credentials,
-    refusal,
-    timeoutMs: callTimeoutMs(globals['command-timeout']),
-  });
 }
 
 /** etcd's clients never ping more often than this (docs/internals/etcd-behaviour.md#64-limits-and-keepalive). */

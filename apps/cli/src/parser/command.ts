@@ -1,6 +1,6 @@
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import type { ConnectSpec, EtcdClient } from '../client/connect.ts';
-import type { RestClient } from '../client/rest.ts';
+import type { RegistryClient } from '../client/registry.ts';
 import type { Flags, FlagValues } from '../flags/flag.ts';
 import type { Format, Globals } from '../flags/globals.ts';
 import type { Printer, View } from '../print/printer.ts';
@@ -22,8 +22,8 @@ export type Call<F extends Flags = Flags> = {
   connect(endpoints?: readonly string[]): Promise<EtcdClient>;
   /** Connects to the endpoints of the flags, and makes one call within --command-timeout. */
   send<T>(call: (api: EtcdApi, options: CallOptions) => Promise<T>): Promise<T>;
-  /** Returns a client of the REST API at the endpoints of the flags. */
-  connectRest(): Promise<RestClient>;
+  /** Returns a client of the SDK for the endpoints of the flags, and for a namespace. Closed when the command ends. */
+  connectRegistry(namespace?: string): Promise<RegistryClient>;
   /** Returns the endpoints, certificates and login that the flags name. */
   spec(): Promise<ConnectSpec>;
   /** Connects to another cluster; closed with the rest. */

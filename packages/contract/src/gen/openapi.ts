@@ -3524,6 +3524,8 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
                 /** @description The instances in this lane, instead of the ordinary ones. */
                 lane?: components["parameters"]["lane"];
+                /** @description Clears only this field with its reason, and keeps the rest of the override. */
+                field?: "status";
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */

@@ -2,11 +2,18 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { ManualClock, Prng, utf8, utf8Text } from '@muster/base';
-import { type InstancePut, isServing, KvError, parseCheck, type StoredCheck } from '@muster/contract';
+import {
+  type InstancePut,
+  isServing,
+  KvError,
+  PROBER_ELECTION,
+  parseCheck,
+  type StoredCheck,
+} from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Registry } from '../registry.ts';
-import { OPINIONS_PREFIX, PROBER_ELECTION, toSpan } from '../store/check-keys.ts';
+import { OPINIONS_PREFIX, toSpan } from '../store/check-keys.ts';
 import { decodeInstance, instanceKey } from '../store/instances.ts';
 import { HealthChecks, type Probe, type ProbeResult } from './health-checks.ts';
 

@@ -1,9 +1,10 @@
 /** The health checks that the registry runs. docs/internals/decisions/0041-one-elected-prober.md explains the design. */
+
 import { type Log, onAbort, waitAtMost } from '@muster/base';
+import { PROBER_ELECTION } from '@muster/contract';
 import type { Compare } from '@muster/kv';
 import { campaign } from '../election/election.ts';
 import { Session } from '../election/session.ts';
-import { PROBER_ELECTION } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import type { Credentials } from '../store/login.ts';
 import { CheckedInstances } from './checked-instances.ts';

@@ -6,8 +6,6 @@ import type { InstanceId } from './instances.ts';
 export const REGISTRY_PREFIX = '/muster/';
 /** Each instance with a check has an empty key under this prefix, so that the prober need not read the instances without a check. */
 export const CHECK_INDEX_PREFIX = `${REGISTRY_PREFIX}_health/checks/`;
-/** The servers that can run checks stand in this election. */
-export const PROBER_ELECTION = `${REGISTRY_PREFIX}_health/prober`;
 /** Under this prefix, the prober asks the other candidates whether they too find an instance critical, and they answer. */
 export const OPINIONS_PREFIX = `${REGISTRY_PREFIX}_health/opinions/`;
 /** A server writes this empty key to get a new revision when it has found out more about an expired instance. */

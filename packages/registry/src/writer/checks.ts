@@ -6,11 +6,13 @@ import {
   type HealthCheck,
   ifModRevision,
   KvError,
+  NO_PROBER_WARNING,
+  PROBER_ELECTION,
   permitted,
   type StoredInstance,
 } from '@muster/contract';
 import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
-import { checkIndexKey, PROBER_ELECTION, toSecretsKey } from '../store/check-keys.ts';
+import { checkIndexKey, toSecretsKey } from '../store/check-keys.ts';
 import { encodeSecrets, findDestination } from '../store/check-secrets.ts';
 import type { Change, Transaction } from './compare-and-set.ts';
 
@@ -83,9 +85,5 @@ export async function noProberWarning(api: EtcdApi, call: CallOptions): Promise<
   const options = { ...call, internal: true, timeoutMs: WARNING_TIMEOUT_MS };
   const key = utf8(`${PROBER_ELECTION}/`);
   const found = await permitted(api.range({ key, rangeEnd: prefixEnd(key) }, options)).catch(() => undefined);
-  if (found?.kvs.length !== 0) return undefined;
-  return (
-    'no server runs health checks, so verdicts do not change and a new instance with a check gets no calls: ' +
-    'start a member or gateway with --health-check-networks, such as --health-check-networks 10.0.0.0/8'
-  );
+  return found?.kvs.length === 0 ? NO_PROBER_WARNING : undefined;
 }

@@ -53,7 +53,7 @@ export async function readOverride(
   // The override also binds a caller who cannot read it. A remote cluster denies this second read too.
   const found = own ?? (await read({ ...call, internal: true }));
   if (!found) {
-    const detail = `through a stand-alone gateway or musterctl, this call needs the permission to read ${utf8Text(key)}`;
+    const detail = `through a stand-alone gateway, this call needs the permission to read ${utf8Text(key)}`;
     throw new KvError('PERMISSION_DENIED', { detail });
   }
   const [kv] = found.kvs;
@@ -127,15 +127,16 @@ function mergePatch(before: InstanceOverride | undefined, patch: InstancePatch):
   return Object.fromEntries(reason && fields.length > 0 ? [...fields, ['reason', reason]] : fields);
 }
 
-export async function undrain(change: Change, reason?: string): Promise<void> {
+export async function undrain(change: Change): Promise<ResponseHeader> {
   const { context, name, key, call } = change;
   const { override: { status, reason: _, ...others } = {}, unchanged } = await readOverride(change);
   if (status !== undefined) {
     const compare = [ifAbsent(key), ...unchanged];
     const success = [buildOverrideOp(name, others)];
-    if ((await context.api.txn({ compare, success, failure: [] }, call)).succeeded) return;
+    const { header, succeeded } = await context.api.txn({ compare, success, failure: [] }, call);
+    if (succeeded) return header;
   }
-  await patchOverride(change, { status: null, ...(reason && { reason }) });
+  return (await patchOverride(change, { status: null })).header;
 }
 
 export async function clearOverride(change: Change): Promise<ResponseHeader> {

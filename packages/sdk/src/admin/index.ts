@@ -6,13 +6,18 @@ import type {
   EventList,
   EventType,
   Instance,
+  InstanceFilter,
+  InstanceList,
   InstancePatch,
+  InstancePut,
   Lanes,
   LanesPut,
+  RegistrationResult,
   Rollout,
   RolloutPatch,
   RolloutStart,
   Rules,
+  ServiceList,
   SyncStatus,
   Traffic,
   TrafficBy,
@@ -109,9 +114,24 @@ export function overrideInstance(instance: InstanceName, patch: InstancePatch): 
   return { method: 'PATCH', ...locateInstance(instance), body: patch };
 }
 
-/** Deletes the registration of any instance. A program that still runs will register again. */
-export function deregisterInstance(instance: InstanceName): ApiRequest<undefined> {
-  return { method: 'DELETE', ...locateInstance(instance) };
+/** Clears the override of an instance, or only its `field`, whether or not the instance is registered. */
+export function clearOverride(instance: InstanceName, field?: 'status'): ApiRequest<undefined> {
+  const { path, query } = locateInstance(instance);
+  return { method: 'DELETE', path: `${path}/override`, query: { ...query, field } };
+}
+
+/** Registers an instance once, and renews nothing, which suits a permanent instance. The status is 201 if the instance is new. */
+export function putInstance(instance: InstanceName, body: InstancePut): ApiRequest<RegistrationResult> {
+  return { method: 'PUT', ...locateInstance(instance), body };
+}
+
+/**
+ * Deletes the registration of any instance. A program that still runs will register again. With `leaseId` it is refused with
+ * `CONFLICT` unless the instance has that lease, which is `0` for a permanent instance.
+ */
+export function deregisterInstance(instance: InstanceName, leaseId?: string): ApiRequest<undefined> {
+  const { path, query } = locateInstance(instance);
+  return { method: 'DELETE', path, query: { ...query, leaseId } };
 }
 
 /** Lists the members and the leader, as the answering server sees them. */
@@ -164,6 +184,22 @@ const locate = ({ service, ns }: ServiceName, what: string) => ({
   path: `/v1/services/${encodeURIComponent(service)}/${what}`,
   query: { ns },
 });
+
+/** Counts the instances of each service. */
+export const listServices = (query: { ns?: string } = {}): ApiRequest<ServiceList> => ({
+  path: '/v1/services',
+  query,
+});
+
+/** Lists the instances of a service that pass the filter, in the order of their ids. An unknown service has none. */
+export function listInstances(
+  service: Omit<InstanceName, 'id'>,
+  { metadata = {}, ...filter }: InstanceFilter = {},
+): ApiRequest<InstanceList> {
+  const { path, query } = locate(service, 'instances');
+  const meta = Object.entries(metadata).map(([name, value]) => `${name}=${value}`);
+  return { path, query: { ...query, lane: service.lane, ...filter, meta } };
+}
 
 export const getRules = (service: ServiceName): ApiRequest<Rules> => locate(service, 'rules');
 

@@ -1,12 +1,10 @@
 import { hostname } from 'node:os';
 import { basename } from 'node:path';
-import { Prng, TextMap } from '@muster/base';
-import { type ConnectOptions as CommonOptions, checkConnectOptions, createClient } from '../client.ts';
+import { type ConnectOptions as CommonOptions, checkConnectOptions } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random-id.ts';
 import type { Instance } from '../services/service-view.ts';
-import { DynamicEndpoints } from '../transport/endpoints.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { SOCKET_CONTEXTS, type SocketContext } from '../watch/socket-context.ts';
 import { type InstanceTls, parseInstanceTls } from './calls/instance-tls.ts';
@@ -14,6 +12,7 @@ import { listServices } from './calls/service-names.ts';
 import { CALLS_OF_CLIENTS, CallsByName } from './calls-by-name.ts';
 import type { Client } from './client-types.ts';
 import { withWarning } from './codec-warning.ts';
+import { type CoreClient, createCoreClient } from './core-client.ts';
 import { CacheFile } from './discovery/cache-file.ts';
 import type { ViewManagerOptions } from './discovery/view-manager.ts';
 import { agent, createAgent } from './integrations/agent/name-agent.ts';
@@ -26,7 +25,6 @@ import { tracing } from './integrations/tracing/call-span.ts';
 import { withListRetry } from './list-retry.ts';
 import { liveConfig } from './live-config.ts';
 import { createTlsReader, readAuth, type Tls } from './process/environment.ts';
-import { nodeClock } from './process/node-clock.ts';
 import { findRegistry } from './process/project.ts';
 import { closeAtEnd, interruptible } from './process/shutdown-hooks.ts';
 import { detached } from './process/trace-context.ts';
@@ -34,8 +32,6 @@ import { createProcessLocks } from './process-locks.ts';
 import { type RegisterOptions, registerInstance } from './registration/register.ts';
 import { withLocation } from './registration/register-options.ts';
 import { intervalMs } from './registration/validation.ts';
-import { explainFailure } from './transport/network-errors.ts';
-import { createUndiciTransport } from './transport/undici-transport.ts';
 
 /** The longest client name that a member accepts, in characters. */
 const CLIENT_NAME_MAX = 200;
@@ -96,23 +92,14 @@ export function connect(given: ConnectOptions = {}): Client {
   if (registry?.notice) logger.warn(`Muster: ${registry.notice}`);
   const auth = options.auth ?? readAuth(env);
   const tls = options.tls ?? createTlsReader(env);
-  const prng = new Prng(String(randomId()));
-  const core = createClient(
+  const core = createCoreClient(
     { clientName: programName(), ...common, ...(auth && { auth }) },
-    {
-      clock: nodeClock,
-      prng,
-      randomId,
-      transport: createUndiciTransport(tls, registry?.refusal),
-      shuffle: (urls) => prng.shuffle(urls),
-      explain: explainFailure,
-      keyMap: TextMap,
-      defaultEndpoints: registry?.members ?? (() => ''),
-      dynamicEndpoints: DynamicEndpoints,
-    },
+    tls,
+    registry,
   );
+  const { restClient, prng } = core;
   const { connection } = SOCKET_CONTEXTS.get(core.client) as SocketContext;
-  return buildClient(core, self, lane, { ...calls, restClient: core.restClient, connection, prng, logger });
+  return buildClient(core, self, lane, { ...calls, restClient, connection, prng, logger });
 }
 
 /** Puts calls that have no lane in that of the client's registrations, from the moment when one begins and unless it fails. */
@@ -134,7 +121,7 @@ function createLaneAdopter(calls: CallsByName) {
 
 /** Builds the client for Node on the one that all platforms share. */
 function buildClient(
-  core: ReturnType<typeof createClient>,
+  core: CoreClient,
   self: string,
   lane: string | undefined,
   options: ViewManagerOptions,

@@ -12,6 +12,7 @@ export { type ConnectOptions, connect } from './connect.ts';
 export type { ConfigChange, InvalidConfig, LiveConfig } from './live-config.ts';
 export type { Tls } from './process/environment.ts';
 export type { NodeServer } from './registration/app-server.ts';
-export type { DrainOptions, DrainReport, ShutdownOptions } from './registration/graceful-shutdown.ts';
+export type { DrainOptions, ShutdownOptions } from './registration/graceful-shutdown.ts';
 export type { Check } from './registration/health-check.ts';
+export type { DrainReport } from './registration/observers.ts';
 export type { RegisterOptions, Registration } from './registration/register.ts';

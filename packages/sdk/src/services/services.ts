@@ -113,10 +113,11 @@ export interface Services {
 }
 
 export interface InternalServices extends Services {
-  /** `begun` receives the registration before it is confirmed. */
+  /** `begun` receives the registration before it is confirmed. An operator may register an address without a port, as for DNS. */
   register(
     options: RegisterOptions,
     begun?: (registration: InternalRegistration) => void,
+    isPortOptional?: boolean,
   ): Promise<InternalRegistration>;
   discover(name: string, options?: DiscoverOptions): Promise<InternalView>;
 }
@@ -146,8 +147,8 @@ export const REGISTER_OPTIONS = {
 
 export function createServices(options: ServicesOptions): InternalServices {
   return {
-    register: async (what, begun) =>
-      calledHere(`register(${JSON.stringify(what.name)})`, register(what, options, begun)),
+    register: async (what, begun, isPortOptional) =>
+      calledHere(`register(${JSON.stringify(what.name)})`, register(what, options, begun, isPortOptional)),
     discover: async (name, filter = {}) => {
       checkWatchable(name, filter);
       const call = `discover(${JSON.stringify(name)})`;
@@ -199,11 +200,15 @@ async function register(
   what: RegisterOptions,
   options: ServicesOptions,
   begun?: (registration: InternalRegistration) => void,
+  isPortOptional = false,
 ): Promise<InternalRegistration> {
   const { name, id, ttl = REGISTRATION_TTL_MS, warmup, healthInterval, signal, ...description } = what;
   checkName(name);
   checkOptions('services.register', what, REGISTER_OPTIONS);
-  if (what.url === undefined && (what.address === undefined || what.port === undefined)) {
+  if (
+    what.url === undefined &&
+    (what.address === undefined || (what.port === undefined && !isPortOptional))
+  ) {
     const expected = 'expected url, or address and port, so that the instance can be called';
     throw new MusterError('BAD_REQUEST', `register ${name}: ${expected}`);
   }

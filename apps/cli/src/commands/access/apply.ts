@@ -96,7 +96,7 @@ async function refuseLockout(call: ApplyCall, { demoted, document }: Plan): Prom
 async function findOwnUser(call: ApplyCall, { credentials, cert }: ConnectSpec): Promise<string | undefined> {
   if (credentials && 'name' in credentials) return credentials.name;
   if (credentials)
-    return (await (await call.connectRest()).send<CurrentUser>({ path: '/v1/auth/user' }, call.signal)).user;
+    return (await (await call.connectRegistry()).send<CurrentUser>({ path: '/v1/auth/user' })).body.user;
   return cert === ''
     ? undefined
     : new X509Certificate(await readFile(cert)).subject.match(/(?<=^CN=).*/gm)?.at(-1);

@@ -1,6 +1,15 @@
 /** `service apply` makes the permanent instances and the rules of a namespace what a file declares. */
-import { isLoopback, isServing, KvError, NO_VERDICT, type Registration, type Rules } from '@muster/contract';
-import { type InstanceId, instanceKey, loopbackWarning } from '@muster/registry';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type Instance,
+  isServing,
+  NO_PROBER_WARNING,
+  NO_VERDICT,
+  type Registration,
+  type Rules,
+} from '@muster/contract';
+import { deregisterInstance, getRules, listInstances, putInstance, putRules } from '@muster/sdk/admin';
+import type { RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
@@ -9,22 +18,23 @@ import { pause } from '../../process/pause.ts';
 import { readInput } from '../../process/yaml-file.ts';
 import { type Declarations, parseDeclarations } from './declarations.ts';
 import type { APPLY_FLAGS } from './definitions.ts';
-import { decodeInstanceDocument, type InstanceDocument } from './documents.ts';
-import { write } from './register.ts';
-import { read, readNamespace, warnWithoutProber } from './service.ts';
-import { withRegistry } from './with-registry.ts';
+import { openRegistry, readAllInstances } from './service.ts';
 
 type ApplyCall = Call<typeof APPLY_FLAGS>;
 
 /** What happens to one instance, or to a service's rules. An instance that the file does not have is `surplus`. */
 type Step = {
-  readonly name: InstanceId;
+  readonly name: { readonly service: string; readonly id: string };
   readonly registration?: Registration;
   readonly rules?: Rules;
-  readonly surplus?: InstanceDocument;
+  readonly surplus?: Instance;
+  /** The revision of the instance before the write. */
+  readonly modRevision?: number | undefined;
+  /** The registry's reason why the instance may get no calls. */
+  warning?: string | undefined;
   result: 'not applied' | 'created' | 'changed' | 'unchanged' | 'removed' | 'not in the file';
   /** What the store has after the write. */
-  stored?: InstanceDocument | undefined;
+  stored?: Instance | undefined;
 };
 
 const CALLS_AT_A_TIME = 16;
@@ -42,48 +52,54 @@ export const serviceApply: Run<typeof APPLY_FLAGS> = async (call) => {
   const declarations = parseDeclarations(text, name, call.flags.service);
   if (call.flags.all && declarations.services.size === 0 && declarations.rules.size > 0)
     throw badArgs('the file has only rules, so --all would remove all permanent instances');
-  // Each `connect` and `send` would otherwise connect and log in anew.
-  const client = await call.connect();
-  const send: ApplyCall['send'] = (one) => one(client.api, client.options(call.signal));
-  await apply({ ...call, connect: async () => client, send }, declarations);
-};
-
-async function apply(call: ApplyCall, declarations: Declarations): Promise<void> {
-  const steps = await plan(call, declarations);
+  const registry = await openRegistry(call);
+  const steps = await plan(registry, declarations, call.flags.all);
   const declared = steps.filter((step) => step.registration);
   try {
     // Rules come first, so that a new version never gets more than its share.
-    await each(steps, (step) => putRules(call, step));
-    await each(declared, (step) => register(call, step));
+    await each(steps, (step) => replaceRules(registry, step));
+    await each(declared, (step) => register(registry, step));
     // Removals come last, so that a service whose instances are replaced is never empty.
-    await readBack(call, declared);
-    if (call.flags.prune) await prune(call, steps);
+    await readBack(registry, declared, call.signal);
+    if (call.flags.prune) await prune(registry, steps);
   } finally {
     await report(call, steps);
   }
+};
+
+const collectServices = (steps: readonly Step[]) => new Set(steps.map(({ name }) => name.service));
+const formatName = ({ service, id }: Step['name']) => `${service}/${id}`;
+
+/** Reads the instances of the services, by the results of `formatName`. */
+async function readInstances(
+  registry: RegistryClient,
+  services: Iterable<string>,
+): Promise<Map<string, Instance>> {
+  const instances = new Map<string, Instance>();
+  for (const service of services)
+    for (const instance of (await registry.send(listInstances({ service }))).body.instances)
+      instances.set(formatName(instance), instance);
+  return instances;
 }
 
 async function plan(
-  call: ApplyCall,
+  registry: RegistryClient,
   { services: declarations, rules: routed }: Declarations,
+  isForAllServices: boolean,
 ): Promise<Step[]> {
-  const ns = readNamespace(call);
+  const present = await readInstances(registry, declarations.keys());
   const steps: Step[] = [];
   for (const [service, rules] of routed)
-    steps.push({ name: { ns, service, id: '(rules)' }, rules, result: 'not applied' });
+    steps.push({ name: { service, id: '(rules)' }, rules, result: 'not applied' });
   for (const [service, instances] of declarations)
-    for (const [id, registration] of instances)
-      steps.push({ name: { ns, service, id }, registration, result: 'not applied' });
-  for (const service of call.flags.all ? [''] : declarations.keys()) {
-    for (const surplus of (await read(call, service)).instances) {
-      if (!surplus.permanent || surplus.origin || declarations.get(surplus.service)?.has(surplus.id))
-        continue;
-      steps.push({
-        name: { ns, service: surplus.service, id: surplus.id },
-        surplus,
-        result: 'not in the file',
-      });
+    for (const [id, registration] of instances) {
+      const { modRevision } = present.get(formatName({ service, id })) ?? {};
+      steps.push({ name: { service, id }, registration, modRevision, result: 'not applied' });
     }
+  for (const surplus of isForAllServices ? await readAllInstances(registry) : present.values()) {
+    const { service, id, permanent, origin } = surplus;
+    if (permanent && !origin && !declarations.get(service)?.has(id))
+      steps.push({ name: { service, id }, surplus, result: 'not in the file' });
   }
   return steps;
 }
@@ -94,38 +110,37 @@ async function each(steps: readonly Step[], work: (step: Step) => Promise<void>)
   let failure: Failure | undefined;
   await inParallel(CALLS_AT_A_TIME, async () => {
     for (let step = steps[next++]; step && !failure; step = steps[next++]) {
-      const { service, id } = step.name;
+      const name = formatName(step.name);
       await work(step).catch((error) => {
-        const { code, detail } = KvError.from(error);
-        const why = (code === 'PERMISSION_DENIED' && detail) || errorText(error);
-        failure ??= new Failure(`${service}/${id}: ${why}`);
+        failure ??= new Failure(`${name}: ${errorText(error)}`);
       });
     }
   });
   if (failure) throw failure;
 }
 
-async function putRules(call: ApplyCall, step: Step): Promise<void> {
+async function replaceRules(registry: RegistryClient, step: Step): Promise<void> {
   const { name, rules } = step;
   if (!rules) return;
-  const { isChanged } = await withRegistry(call, await call.connect(), (registry, options) =>
-    registry.rules.put(name, rules, options),
-  );
-  step.result = isChanged ? 'changed' : 'unchanged';
+  const { body: before } = await registry.send(getRules(name));
+  const { body: after } = await registry.send(putRules(name, rules));
+  step.result = JSON.stringify(before) === JSON.stringify(after) ? 'unchanged' : 'changed';
 }
 
-async function register(call: ApplyCall, step: Step): Promise<void> {
-  const { created, written } = await write(call, await call.connect(), step.name, (registry, options) =>
-    registry.register(step.name, (step.registration as Registration).put, options),
+async function register(registry: RegistryClient, step: Step): Promise<void> {
+  const { status, body } = await registry.send(
+    putInstance(step.name, (step.registration as Registration).put),
   );
-  step.result = created ? 'created' : written ? 'changed' : 'unchanged';
+  // A write is the store's latest change. That tells it from a verdict that the prober has written since the plan.
+  const isWritten = body.modRevision === body.revision && body.modRevision !== step.modRevision;
+  step.result = status === 201 ? 'created' : isWritten ? 'changed' : 'unchanged';
+  step.warning = body.warning;
 }
 
-const getsCalls = (one: InstanceDocument | undefined): boolean => one !== undefined && isServing(one);
+const getsCalls = (instance: Instance | undefined): boolean => instance !== undefined && isServing(instance);
 
 /** Keeps the working instances of a service whose declared ones get no calls because of their checks, and then throws. */
-async function prune(call: ApplyCall, steps: readonly Step[]): Promise<void> {
-  const collectServices = (some: readonly Step[]) => new Set(some.map(({ name }) => name.service));
+async function prune(registry: RegistryClient, steps: readonly Step[]): Promise<void> {
   const working = collectServices(steps.filter(({ stored }) => getsCalls(stored)));
   const failing = collectServices(
     steps.filter(
@@ -138,7 +153,7 @@ async function prune(call: ApplyCall, steps: readonly Step[]): Promise<void> {
   const isKept = ({ name, surplus }: Step) => failing.has(name.service) && getsCalls(surplus);
   await each(
     steps.filter((step) => !isKept(step)),
-    (step) => remove(call, step),
+    (step) => remove(registry, step),
   );
   const kept = [...collectServices(steps.filter(isKept))].join(', ');
   if (kept !== '')
@@ -147,29 +162,28 @@ async function prune(call: ApplyCall, steps: readonly Step[]): Promise<void> {
     );
 }
 
-async function remove(call: ApplyCall, step: Step): Promise<void> {
+async function remove(registry: RegistryClient, step: Step): Promise<void> {
   if (!step.surplus) return;
   // The lease 0 keeps an instance safe that has registered itself under this id meanwhile.
-  await write(call, await call.connect(), step.name, (registry, options) =>
-    registry.deregister(step.name, 0n, options),
-  );
+  await registry.send(deregisterInstance(step.name, '0'));
   step.result = 'removed';
 }
 
 /** Reads what was stored, and waits a little for first verdicts. */
-async function readBack(call: ApplyCall, steps: readonly Step[]): Promise<void> {
+async function readBack(
+  registry: RegistryClient,
+  steps: readonly Step[],
+  signal: AbortSignal,
+): Promise<void> {
   let waiting = steps;
-  const isProbed = steps.some((step) => step.registration?.put.check) && !(await warnWithoutProber(call));
+  const isProbed = steps.every(({ warning }) => warning !== NO_PROBER_WARNING);
   const deadlineMs = isProbed ? performance.now() + VERDICT_WAIT_MS : 0;
   for (;;) {
-    await each(waiting, async (step) => {
-      const [kv] = (await call.send((api, options) => api.range({ key: instanceKey(step.name) }, options)))
-        .kvs;
-      step.stored = kv && decodeInstanceDocument(kv, step.name.ns);
-    });
-    waiting = waiting.filter((step) => step.stored?.verdict === NO_VERDICT);
-    if (waiting.length === 0 || performance.now() >= deadlineMs || call.signal.aborted) return;
-    await pause(VERDICT_POLL_MS, call.signal);
+    const stored = await readInstances(registry, collectServices(waiting));
+    for (const step of waiting) step.stored = stored.get(formatName(step.name));
+    waiting = waiting.filter((step) => isDeepStrictEqual(step.stored?.verdict, NO_VERDICT));
+    if (waiting.length === 0 || performance.now() >= deadlineMs || signal.aborted) return;
+    await pause(VERDICT_POLL_MS, signal);
   }
 }
 
@@ -194,14 +208,11 @@ async function report(call: ApplyCall, steps: readonly Step[]): Promise<void> {
     const status = stored?.override?.status ?? 'up';
     if (status !== 'up')
       call.io.err(
-        `Warning: an operator has set ${name.service}/${name.id} to ${status}. service drain --undo clears that.\n`,
+        `Warning: an operator has set ${formatName(name)} to ${status}. service drain --undo clears that.\n`,
       );
   }
-  const put = steps.find(({ result, registration }) => result === 'created' && isLocal(registration))
-    ?.registration?.put;
-  const warning = put && (await call.send((api, options) => loopbackWarning(api, put, options)));
-  if (warning) call.io.err(`Warning: ${warning}\n`);
+  // A loopback address draws a warning only when its instance is new.
+  const warned = steps.filter(({ result, warning }) => result === 'created' || warning === NO_PROBER_WARNING);
+  for (const warning of new Set(warned.flatMap(({ warning }) => warning ?? [])))
+    call.io.err(`Warning: ${warning}\n`);
 }
-
-const isLocal = (registration: Registration | undefined): boolean =>
-  isLoopback(registration?.put.url ?? registration?.put.address ?? '');

@@ -1,6 +1,6 @@
 import { INSTANCE_FILTERS, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
 import { createFieldFlags } from '../../flags/field-flags.ts';
-import { bool, int, string, strings } from '../../flags/flag.ts';
+import { bool, duration, int, string, strings } from '../../flags/flag.ts';
 import { LANE_FIELD } from '../../flags/lane.ts';
 import { type Group, verb } from '../../parser/command.ts';
 
@@ -18,6 +18,7 @@ const INSTANCE_FLAGS = {
 export const DRAIN_FLAGS = {
   ...INSTANCE_FLAGS,
   reason: string('Why, for the event'),
+  timeout: duration('The longest wait for callers to see the drain, or 0 for no wait', '10s'),
   undo: bool('stop draining the instance'),
 };
 
@@ -97,7 +98,7 @@ export const ROLLOUT: Group = {
       usage: '<service> <version> [options]',
       flags: START_FLAGS,
       formats: ['simple', 'json'],
-      run: async (call) => (await import('./rollout.ts')).startRollout(call),
+      run: async (call) => (await import('./rollout.ts')).beginRollout(call),
     }),
     verb({
       name: 'status',
@@ -133,7 +134,7 @@ export const LANE: Group = {
       summary: 'Lists the instances in all lanes',
       flags: SERVICE_FLAGS,
       formats: FORMATS,
-      run: async (call) => (await import('./routing.ts')).listLanes(call),
+      run: async (call) => (await import('./routing.ts')).showLanes(call),
     }),
   ],
 };
@@ -164,7 +165,7 @@ export const SERVICE: Group = {
     }),
     verb({
       name: 'drain',
-      summary: 'Marks an instance as draining, so that clients stop calling it',
+      summary: 'Marks an instance as draining, and waits until its callers have seen that',
       usage: '<service> <instance>',
       flags: DRAIN_FLAGS,
       formats: FORMATS,

@@ -1,17 +1,17 @@
 import { Balancer } from '@muster/calls/balancer';
 import { Router } from '@muster/calls/router';
-import { isServing } from '@muster/contract';
+import { type Instance, isServing } from '@muster/contract';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import type { EXPLAIN_FLAGS } from './definitions.ts';
-import type { InstanceDocument } from './documents.ts';
-import { readRoutes, readServiceName, readSome, toJson } from './service.ts';
+import { openRegistry, readRoutes, readServiceName, requireInstances, toJson } from './service.ts';
 
 /** Uses a fresh balancer, so that the wording matches the SDK's `explain()`. */
 export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
   const { zone } = call.flags;
   const service = readServiceName(call.args, 'explain');
-  const documents = await readSome(call, service);
+  const registry = await openRegistry(call);
+  const documents = await requireInstances(call, registry, { service });
   const prng = { float: Math.random };
   const balancer = new Balancer({
     clock: { nowMs: () => performance.now(), wallMs: Date.now },
@@ -19,7 +19,7 @@ export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeo
     zone: zone === '' ? undefined : zone,
   });
   for (const document of documents) balancer.set(document);
-  const router = new Router({ routes: await readRoutes(call, service), lanes: [] }, prng);
+  const router = new Router({ routes: await readRoutes(call, registry, service), lanes: [] }, prng);
   const [serving, served] = [documents.filter(isServing), new Map<object, boolean>()];
   const instances = router.explain(balancer.explain().instances, (subset) => {
     if (!served.has(subset)) served.set(subset, serving.some(subset.includes));
@@ -32,7 +32,7 @@ export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeo
     );
   const json = () => ({
     instances: instances.map(({ instance, called, why }) => ({
-      instance: toJson(instance as InstanceDocument),
+      instance: toJson(instance as Instance),
       called,
       why,
     })),

@@ -1,86 +1,64 @@
+/** The commands that change one instance. */
 import { randomBytes } from 'node:crypto';
+import { printable } from '@muster/base';
 import {
   checkValues,
   FieldError,
-  idToHex,
-  KvError,
   NAME_FIELDS,
   parseRegistration,
   REASON,
   REGISTRATION_FIELDS,
-  type Registration,
   readVariables,
 } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
-import { type InstanceId, instanceKey, type Registry } from '@muster/registry';
-import type { EtcdClient } from '../../client/connect.ts';
-import { guard } from '../../client/mutex.ts';
-import { openSession } from '../../client/session.ts';
+import { type ApiRequest, clearOverride, deregisterInstance, overrideInstance } from '@muster/sdk/admin';
+import {
+  computeLingerMs,
+  type DrainReport,
+  pollObservers,
+  type RegisterOptions,
+} from '@muster/sdk/core-client';
+import { isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
 import type { Call, Run } from '../../parser/command.ts';
-import { badArgs, errorText, Failure } from '../../process/failure.ts';
+import { badArgs, Failure } from '../../process/failure.ts';
 import { aborted, pause } from '../../process/pause.ts';
 import type { DRAIN_FLAGS } from './definitions.ts';
-import { requireLanes } from './routing.ts';
-import { describeNamespace, readLaneNamespace, readNamespace, readServiceName } from './service.ts';
-import { withRegistry } from './with-registry.ts';
+import { describeNamespace, openRegistry, readLane, readServiceName } from './service.ts';
 
-/** The pause between attempts to restore a lost registration. */
-const RETRY_MS = 1000;
-/** How long a stopped command tries to announce its end. */
-const LEAVE_MS = 1000;
+type InstanceName = { readonly service: string; readonly id: string; readonly lane: string | undefined };
 
-/** Keeps an instance registered under its own lease until stopped, and registers again if the lease or the key is lost. */
+const CALLERS_SHOWN_MAX = 10;
+
+/** Keeps an instance registered until stopped. The SDK registers it again if the lease or the key is lost. */
 export const serviceRegister: Run<Flags> = async (call) => {
-  const { name, put, ttlSeconds } = readRegistration(call);
-  const isInLane = name.ns !== readNamespace(call);
-  if (isInLane) await requireLanes(call);
-  const client = await call.connect();
-  const shown = `Instance ${name.id} of ${name.service}${isInLane ? ` in ${describeNamespace(name.ns)}` : ''}`;
-  let isKnown = false;
-  const register = (lease?: { leaseId: string }) =>
-    write(call, client, name, async (registry, options) => {
-      const registered = await registry.register(name, { ...put, ...lease }, options);
-      call.io.out(`${shown} is registered${isKnown ? ' again' : ''}\n`);
-      const warning = !isKnown && (await registry.findWarning(put, options));
-      if (warning) call.io.err(`Warning: ${warning}\n`);
-      isKnown = true;
-      return registered;
-    });
-  if (put.permanent) return void (await register());
-  while (!call.signal.aborted) {
-    try {
-      const session = await openSession(client, ttlSeconds, call.signal);
-      let isGone = false;
-      try {
-        const { header, createRevision } = await register({ leaseId: idToHex(session.lease) });
-        void guard(client, session, { kv: { key: instanceKey(name), createRevision }, header });
-        await aborted(session.ended);
-        // Callers and events would take the end of the lease for a crash, unless the instance is draining.
-        const leaving = { ...put, status: 'draining', leaseId: idToHex(session.lease) } as const;
-        if (!session.lost)
-          await write({ ...call, signal: AbortSignal.timeout(LEAVE_MS) }, client, name, (registry, options) =>
-            registry.register(name, leaving, options, ({ kv }) => {
-              if (kv?.lease !== session.lease) throw new KvError('CONFLICT');
-            }),
-          ).catch(() => {});
-      } finally {
-        isGone = await session.close();
-      }
-      if (session.lost) call.io.err(`${shown} was lost\n`);
-      else if (isGone) call.io.out(`${shown} is deregistered\n`);
-      else throw new Failure(`${shown} could not be deregistered: it ends within ${ttlSeconds} s`);
-    } catch (error) {
-      if (!isKnown || error instanceof Failure) throw error;
-      call.io.err(`${shown} cannot be registered: ${errorText(error)}\n`);
-      await pause(RETRY_MS, call.signal);
-    }
-  }
+  const options = readRegistration(call);
+  const { name, id, lane } = options;
+  const shown = `Instance ${id} of ${name}${lane ? ` in ${describeNamespace(call, lane)}` : ''}`;
+  const registry = await openRegistry(call);
+  const registration = await registry.limit((signal) => {
+    const isPortOptional = true;
+    let attempt: { readonly lastError: unknown } | undefined;
+    return registry.client.services
+      .register({ ...options, signal }, (begun) => void (attempt = begun), isPortOptional)
+      .catch((error) => Promise.reject(attempt?.lastError ?? error));
+  });
+  call.io.out(`${shown} is registered\n`);
+  if (options.permanent) return;
+  let lastCause = '';
+  registration.on('state', ({ state, cause }) => {
+    lastCause = cause;
+    if (state === 'lost') call.io.err(`${shown} was lost\n`);
+    else if (state !== 'gone' && !call.signal.aborted) call.io.out(`${shown} is registered again\n`);
+  });
+  await aborted(call.signal);
+  await registration.close();
+  if (lastCause !== 'deregistered') throw new Failure(`${shown} was ${lastCause}`);
+  call.io.out(`${shown} is deregistered\n`);
 };
 
-function readRegistration(call: Call): Registration & { readonly name: InstanceId } {
-  const service = readServiceName(call.args, 'register');
+function readRegistration(call: Call): RegisterOptions {
+  const name = readServiceName(call.args, 'register');
   const given = readFieldFlags(REGISTRATION_FIELDS, call.flags);
   const variables = readVariables(REGISTRATION_FIELDS, call.io.env, given, call.globals.endpoints);
   const {
@@ -91,58 +69,91 @@ function readRegistration(call: Call): Registration & { readonly name: InstanceI
   } = { ...variables, ...given };
   if ((fields.url ?? fields.address) === undefined)
     throw new FieldError('url', 'a value, or else address and port');
-  return { name: { ns: readLaneNamespace(call), service, id: id as string }, ...parseRegistration(fields) };
+  const { put, ttlSeconds } = parseRegistration(fields);
+  // A bare number counts seconds in a flag, and milliseconds in the SDK.
+  const warmup = typeof put.warmup === 'number' ? `${put.warmup}s` : put.warmup;
+  return { ...put, name, id, lane: readLane(call), ttl: `${ttlSeconds}s`, warmup } as RegisterOptions;
 }
 
 export const serviceDeregister: Run<Flags> = async (call) => {
-  const name = readInstanceId(call, 'deregister');
-  await write(call, await call.connect(), name, (registry, options) =>
-    registry.deregister(name, undefined, options),
-  );
+  const name = readInstanceName(call, 'deregister');
+  await changeInstance(call, await openRegistry(call), name, deregisterInstance(name));
   call.io.out(`Instance ${name.id} of ${name.service} is deregistered\n`);
 };
 
-/** Sets an override that survives the instance's own writes. Clients then stop calling the instance. */
+/** Sets an override that survives the instance's own writes, and waits until the callers have seen it. */
 export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
-  const name = readInstanceId(call, 'drain');
+  const name = readInstanceName(call, 'drain');
   const { undo, reason } = call.flags;
   checkValues({ reason: REASON }, { reason });
-  await write<unknown>(call, await call.connect(), name, (registry, options) =>
-    undo
-      ? registry.undrain(name, options, reason)
-      : registry.patchOverride(name, { status: 'draining', ...(reason && { reason }) }, options),
-  );
-  call.io.out(`Instance ${name.id} of ${name.service} is ${undo ? 'no longer drained' : 'draining'}\n`);
-  if (undo) return;
-  const path = `/v1/services/${name.service}/observers?ns=${readNamespace(call)}&wait=10s`;
-  call.io.err(
-    `musterctl cannot know whether all callers have seen that. Before you stop it, ask GET ${path}\n`,
-  );
+  const registry = await openRegistry(call);
+  const request = overrideInstance(name, { status: undo ? null : 'draining', ...(reason && { reason }) });
+  if (undo) {
+    await registry.send(request).catch((error) => {
+      if (!isRefusedWith(error, 'NOT_FOUND')) throw error;
+      // An override outlives its instance.
+      return changeInstance(call, registry, name, clearOverride(name, 'status'));
+    });
+    return call.io.out(`Instance ${name.id} of ${name.service} is no longer drained\n`);
+  }
+  await changeInstance(call, registry, name, request);
+  call.io.out(`Instance ${name.id} of ${name.service} is draining\n`);
+  if (call.flags.timeout.ms > 0) await waitForCallers(call, registry, name.service);
 };
 
-function readInstanceId(call: Call, verb: string): InstanceId {
+/** Says on standard error for whom it waits. Throws a `Failure` if a known caller has not seen the drain in time. */
+async function waitForCallers(
+  { io, signal, flags: { timeout } }: Call<typeof DRAIN_FLAGS>,
+  { restClient }: RegistryClient,
+  service: string,
+): Promise<void> {
+  const sinceMs = performance.now();
+  let shown = '';
+  const showWait = (callers: readonly string[]) => {
+    const text = printable(callers.join('; '));
+    if (text !== '' && text !== shown) io.err(`Waiting for ${text}\n`);
+    shown = text;
+  };
+  const report = await pollObservers(restClient, service, timeout.ms, signal, (latest) =>
+    showWait([
+      ...listLateCallers(latest),
+      ...(latest.reconnecting || latest.memberSilent || latest.linger ? latest.unknown : []),
+    ]),
+  );
+  await pause(computeLingerMs(report, timeout.ms) - (performance.now() - sinceMs), signal);
+  if (signal.aborted) return;
+  for (const callers of report.unknown)
+    io.err(`Warning: it is not known who else has seen the drain: ${printable(callers)}\n`);
+  if (report.waiting > 0)
+    throw new Failure(
+      `the drain holds, but after ${timeout.ms / 1000} s these callers have not seen it: ${listLateCallers(report).join('; ')}. ` +
+        'Run the command again to wait longer, or raise --timeout',
+    );
+  if (report.seen > 0) io.err(`Callers that have seen the drain: ${report.seen}\n`);
+}
+
+function listLateCallers({ observers, waiting }: DrainReport): string[] {
+  const late = observers.filter(({ seen }) => !seen).slice(0, CALLERS_SHOWN_MAX);
+  const names = late.map(({ client, address }) => `${client} at ${address}`);
+  return waiting > names.length ? [...names, `${waiting - names.length} more`] : names;
+}
+
+function readInstanceName(call: Call, verb: string): InstanceName {
   const [service, id] = call.args;
   if (!service || !id || call.args.length !== 2)
     throw badArgs(`service ${verb} command needs a service and an instance as its arguments`);
   checkValues(NAME_FIELDS, { name: service, id });
-  return { ns: readLaneNamespace(call), service, id };
+  return { service, id, lane: readLane(call) };
 }
 
-/** Works like `withRegistry`, for a change of one instance. */
-export function write<T>(
+async function changeInstance(
   call: Call,
-  client: EtcdClient,
-  { ns, service, id }: InstanceId,
-  change: (registry: Registry, options: CallOptions) => Promise<T>,
-): Promise<T> {
-  return withRegistry(call, client, change).catch((error) => {
-    const { code, message } = KvError.from(error);
-    // An operator who has just read the events at a gateway is likely to try the same endpoint.
-    if (message.startsWith('no connection to any of'))
-      throw new Failure(
-        `${message}: give --endpoints of a running member or of etcd, since gateways serve no gRPC`,
-      );
-    if (code !== 'NOT_FOUND') throw error;
-    throw new Failure(`no instance ${id} of service ${service} in ${describeNamespace(ns)}`);
+  registry: RegistryClient,
+  { service, id, lane }: InstanceName,
+  request: ApiRequest,
+): Promise<void> {
+  await registry.send(request).catch((error) => {
+    if (!isRefusedWith(error, 'NOT_FOUND')) throw error;
+    throw new Failure(`no instance ${id} of service ${service} in ${describeNamespace(call, lane)}`);
   });
 }

@@ -1,12 +1,13 @@
 /** What the servers have seen of services: their events and their traffic. */
-import type { EventList, RegistryEvent, Traffic, TrafficBy } from '@muster/contract';
-import { isOutage } from '../../client/rest.ts';
+import type { EventType, RegistryEvent, TrafficBy } from '@muster/contract';
+import { getTraffic, listEvents } from '@muster/sdk/admin';
+import { isOutage } from '../../client/registry.ts';
 import type { Run } from '../../parser/command.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
 import type { EVENTS_FLAGS, TRAFFIC_FLAGS } from './definitions.ts';
-import { readNamespace, readServiceName } from './service.ts';
+import { openRegistry, readServiceName } from './service.ts';
 
 const EVENT_COLUMNS = ['TIME', 'TYPE', 'SERVICE', 'INSTANCE', 'CHANGE', 'USER', 'REASON'];
 const PAGE_MAX = 1000;
@@ -45,18 +46,18 @@ export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
     throw badArgs('--follow prints no table: use -w simple or -w json');
   if (flags.limit < 1) throw badArgs(`--limit ${flags.limit}: expected at least 1`);
   const service = call.args.length > 0 ? readServiceName(call.args, 'events') : flags.service;
-  const filter = { ns: readNamespace(call), service, instance: flags.instance, type: flags.type.join() };
-  const rest = await call.connectRest();
-  const read = (query: object, waitMs = 0) =>
-    rest.send<EventList>({ path: '/v1/events', query: { ...filter, ...query }, waitMs }, signal);
+  const filter = {
+    service: service || undefined,
+    instance: flags.instance || undefined,
+    type: flags.type as readonly EventType[],
+  };
+  const registry = await openRegistry(call);
   const events: RegistryEvent[] = [];
   let [after, before]: (string | undefined)[] = [];
   do {
-    const page = await read({
-      since: flags.since,
-      limit: Math.min(PAGE_MAX, flags.limit - events.length),
-      before,
-    });
+    const limit = Math.min(PAGE_MAX, flags.limit - events.length);
+    const request = listEvents({ ...filter, since: flags.since || undefined, limit, before });
+    const { body: page } = await registry.send(request);
     events.push(...page.events);
     after ??= page.cursor;
     before = page.next;
@@ -71,7 +72,8 @@ export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
     for (const event of events.splice(0))
       await printer.print({ simple: () => [rowText(toCells(event))], json: () => event });
     try {
-      const page = await read({ after, limit: PAGE_MAX, wait: `${WAIT_MS}ms` }, WAIT_MS);
+      const request = listEvents({ ...filter, after, limit: PAGE_MAX, wait: `${WAIT_MS}ms` });
+      const { body: page } = await registry.poll(request, WAIT_MS);
       events.push(...page.events.toReversed());
       [after, isAway] = [page.cursor, false];
     } catch (error) {
@@ -87,10 +89,9 @@ export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
 
 export const serviceTraffic: Run<typeof TRAFFIC_FLAGS> = async (call) => {
   const by = call.flags.by as TrafficBy;
-  const path =
-    call.args.length > 0 ? `/v1/services/${readServiceName(call.args, 'traffic')}/traffic` : '/v1/traffic';
-  const query = { ns: readNamespace(call), by, window: call.flags.window };
-  const { rows, unknown } = await (await call.connectRest()).send<Traffic>({ path, query }, call.signal);
+  const selection = call.args.length > 0 && { service: readServiceName(call.args, 'traffic') };
+  const request = getTraffic({ ...selection, by, window: call.flags.window });
+  const { rows, unknown } = (await (await openRegistry(call)).send(request)).body;
   for (const text of unknown) call.io.err(`Warning: this lacks ${text}\n`);
   const label = by === 'service' ? [] : [by];
   const cells = rows.map((row) => [

@@ -1,65 +1,80 @@
 /** The commands of `rollout`. The servers run a rollout, so it goes on if the command ends. */
 import { checkValues, NAME_FIELDS, type Rollout, type RolloutPatch } from '@muster/contract';
-import { isOutage, RestFailure, type RestRequest } from '../../client/rest.ts';
+import { getRollout, patchRollout, startRollout } from '@muster/sdk/admin';
+import { isOutage, isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { rowText, type View } from '../../print/printer.ts';
 import { badArgs, Exit, errorText, Failure, onlyArg } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
 import type { END_FLAGS, START_FLAGS, WAIT_FLAGS } from './definitions.ts';
-import { readNamespace } from './service.ts';
+import { openRegistry } from './service.ts';
 
 const POLL_MS = 500;
 /** Within a step, the figures are printed this often. */
 const PROGRESS_MS = 10_000;
 
-type Send = (request?: Pick<RestRequest, 'method' | 'body'>) => Promise<Rollout>;
-
-async function connectToRollout(call: Call, name: string | undefined): Promise<Send> {
+function readService({ args }: Call, verb: string): string {
+  const name = onlyArg(args, `rollout ${verb} command needs a service as its argument`);
   checkValues(NAME_FIELDS, { name });
-  const place = { path: `/v1/services/${name}/rollout`, query: { ns: readNamespace(call) } };
-  const rest = await call.connectRest();
-  return (request) => rest.send({ ...place, ...request }, call.signal);
+  return name;
 }
 
-const readService = ({ args }: Call, verb: string) =>
-  onlyArg(args, `rollout ${verb} command needs a service as its argument`);
+const readRollout = async (registry: RegistryClient, service: string): Promise<Rollout> =>
+  (await registry.send(getRollout({ service }))).body;
 
 function toView(rollout: Rollout): View {
   const { version, state, share, reason } = rollout;
   return { simple: () => [rowText([version, state, `${share} %`, reason])], json: () => rollout };
 }
 
-export const startRollout: Run<typeof START_FLAGS> = async (call) => {
-  const [service, version] = call.args;
+export const beginRollout: Run<typeof START_FLAGS> = async (call) => {
+  const [service = '', version = ''] = call.args;
   if (call.args.length !== 2)
     throw badArgs('rollout start command needs a service and a version as its arguments');
   const steps = call.flags.steps.map(Number);
   if (steps.some(Number.isNaN))
     throw badArgs(`--steps ${call.flags.steps}: expected numbers such as 5,25,50`);
-  const send = await connectToRollout(call, service);
-  const body = { version, steps, every: call.flags.every };
-  const rollout = await send({ method: 'POST', body }).catch(async (error) => {
-    // The response to an earlier attempt may have been lost, or a pipeline runs its job again.
-    const running = error instanceof RestFailure && error.problem?.status === 409 && (await send());
-    if (!running || running.version !== version) throw error;
-    call.io.err(`Warning: ${version} is being rolled out already, and keeps its steps\n`);
-    return running;
-  });
-  return call.flags.wait ? follow(call, send, rollout) : toView(rollout);
+  checkValues(NAME_FIELDS, { name: service });
+  const registry = await openRegistry(call);
+  const rollout = await registry
+    .send(startRollout({ service }, { version, steps, every: call.flags.every }))
+    .then(
+      ({ body }) => body,
+      async (error) => {
+        // The response to an earlier attempt may have been lost, or a pipeline runs its job again.
+        const running = isRefusedWith(error, 'CONFLICT') && (await readRollout(registry, service));
+        if (!running || running.version !== version) throw error;
+        call.io.err(`Warning: ${version} is being rolled out already, and keeps its steps\n`);
+        return running;
+      },
+    );
+  return call.flags.wait ? follow(call, registry, service, rollout) : toView(rollout);
 };
 
 export const showRollout: Run<typeof WAIT_FLAGS> = async (call) => {
-  const send = await connectToRollout(call, readService(call, 'status'));
-  return call.flags.wait ? follow(call, send, await send()) : toView(await send());
+  const service = readService(call, 'status');
+  const registry = await openRegistry(call);
+  const rollout = await readRollout(registry, service);
+  return call.flags.wait ? follow(call, registry, service, rollout) : toView(rollout);
 };
 
-export async function endRollout(call: Call<typeof END_FLAGS>, verb: string, state: RolloutPatch['state']) {
-  const send = await connectToRollout(call, readService(call, verb));
-  return toView(await send({ method: 'PATCH', body: { state, reason: call.flags.reason || undefined } }));
+export async function endRollout(
+  call: Call<typeof END_FLAGS>,
+  verb: string,
+  state: NonNullable<RolloutPatch['state']>,
+) {
+  const { reason } = call.flags;
+  const request = patchRollout({ service: readService(call, verb) }, { state, ...(reason && { reason }) });
+  return toView((await (await openRegistry(call)).send(request)).body);
 }
 
 /** Prints the progress. It fails unless the rollout is promoted. */
-async function follow({ printer, io, signal }: Call, send: Send, first: Rollout): Promise<void> {
+async function follow(
+  { printer, io, signal }: Call,
+  registry: RegistryClient,
+  service: string,
+  first: Rollout,
+): Promise<void> {
   let [rollout, shown, shownAtMs, isAway] = [first, '', 0, false];
   while (!signal.aborted) {
     const { version, state, changedAt, startedAt } = rollout;
@@ -75,7 +90,7 @@ async function follow({ printer, io, signal }: Call, send: Send, first: Rollout)
     if (state === 'rolled-back') throw new Failure(`${version} was rolled back`, Exit.ROLLED_BACK);
     await pause(POLL_MS, signal);
     try {
-      [rollout, isAway] = [await send(), false];
+      [rollout, isAway] = [(await registry.poll(getRollout({ service }))).body, false];
     } catch (error) {
       if (signal.aborted || !isOutage(error)) throw error;
       if (!isAway) io.err(`Warning: ${errorText(error)}. Trying again\n`);

@@ -3,28 +3,25 @@ import {
   checkValues,
   DEFAULT_NAMESPACE,
   INSTANCE_FILTERS,
+  type Instance,
   type InstanceFilter,
+  leaseIdFromHex,
   NAME_FIELDS,
+  NO_PROBER_WARNING,
+  PROBER_ELECTION,
   type RouteRule,
-  type Rules,
   readVariables,
-  servicesPrefix,
-  toLaneNamespace,
 } from '@muster/contract';
-import { chained } from '@muster/etcd';
-import type { Event } from '@muster/kv';
-import { decodeRules, instanceMatcher, noProberWarning, toRulesKey } from '@muster/registry';
-import { prefixRange } from '../../client/key-range.ts';
-import { RestFailure } from '../../client/rest.ts';
-import { watchMessages } from '../../client/watch-iterator.ts';
+import { getRules, listInstances, listServices } from '@muster/sdk/admin';
+import { isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
 import { LANE_FIELD, resolveLane } from '../../flags/lane.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import type { GoValue } from '../../print/go-text.ts';
 import { listView, rowText } from '../../print/printer.ts';
-import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
-import { decodeInstanceDocument, type InstanceDocument } from './documents.ts';
+import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { aborted } from '../../process/pause.ts';
 
 /** Returns the namespace that the flag or else the variable names. */
 export function readNamespace({ flags, io }: Call): string {
@@ -33,77 +30,80 @@ export function readNamespace({ flags, io }: Call): string {
   return (given.namespace ?? readVariables(fields, io.env, given).namespace ?? DEFAULT_NAMESPACE) as string;
 }
 
-/** Returns the namespace of the instances' keys, for a command that takes `--lane`. */
-export function readLaneNamespace(call: Call): string {
+export const openRegistry = (call: Call): Promise<RegistryClient> =>
+  call.connectRegistry(readNamespace(call));
+
+/** Returns the lane that the flag or else the variable names, for a command that takes `--lane`. */
+export function readLane(call: Call): string | undefined {
   const fields = { lane: LANE_FIELD };
   const given = readFieldFlags(fields, call.flags);
   const { lane } = { ...readVariables(fields, call.io.env, given), ...given };
-  return toLaneNamespace(readNamespace(call), resolveLane(lane as string | undefined));
+  return resolveLane(lane as string | undefined);
 }
 
-export const describeNamespace = (namespace: string): string =>
-  namespace.replace(/^(?:~(.+?)\.)?/, (_, lane) => `${lane ? `lane ${lane} of ` : ''}namespace `);
+export const describeNamespace = (call: Call, lane?: string): string =>
+  `${lane ? `lane ${lane} of ` : ''}namespace ${readNamespace(call)}`;
 
 const readFilter = (call: Call): InstanceFilter => readFieldFlags(INSTANCE_FILTERS, call.flags);
 
-/** Reads the instances of a service, or of all if `service` is empty. */
-export async function read(
-  call: Call,
-  service: string,
+/** Reads the instances of all services. REST lists only one service at a time, so they come from a view's snapshot. */
+export async function readAllInstances(
+  registry: RegistryClient,
   filter: InstanceFilter = {},
-  namespace = readNamespace(call),
-) {
-  const range = prefixRange(servicesPrefix(namespace, service));
-  const { header, kvs } = await call.send((api, options) => api.range(range, options));
-  const instances = kvs.flatMap((kv) => decodeInstanceDocument(kv, namespace) ?? []);
-  return { header, instances: instances.filter(instanceMatcher(filter)) };
+): Promise<readonly Instance[]> {
+  // A view would wait where this request fails with a reason, such as at etcd.
+  await registry.send(listServices());
+  const view = await registry.limit((signal) =>
+    registry.client.services.discover('*', { ...filter, signal }),
+  );
+  await view.close();
+  return view.all;
 }
 
-/** Works like `read`, but fails if there are no instances. */
-export async function readSome(
+/** Reads the instances of a service, and fails if there are none. */
+export async function requireInstances(
   call: Call,
-  service: string,
+  registry: RegistryClient,
+  { service, lane }: { readonly service: string; readonly lane?: string | undefined },
   filter: InstanceFilter = {},
-  namespace = readNamespace(call),
-): Promise<InstanceDocument[]> {
-  const { instances } = await read(call, service, filter, namespace);
+): Promise<Instance[]> {
+  const { instances } = (await registry.send(listInstances({ service, lane }, filter))).body;
   if (instances.length > 0) return instances;
   const passing = Object.keys(filter).length > 0 ? ' pass the filters' : '';
-  throw new Failure(`no instances of service ${service} in ${describeNamespace(namespace)}${passing}`);
+  throw new Failure(`no instances of service ${service} in ${describeNamespace(call, lane)}${passing}`);
 }
 
-/** Reads a service's rules from their key. A user who may read only the service gets them from a server's REST API. */
-export async function readRoutes(call: Call, service: string): Promise<readonly RouteRule[]> {
-  const ns = readNamespace(call);
-  const key = toRulesKey({ ns, service });
-  const read = await call.send((api, options) =>
-    api
-      .range({ key }, options)
-      .catch((error) => (error.code === 'PERMISSION_DENIED' ? undefined : Promise.reject(error))),
-  );
-  if (read) return (read.kvs[0] && decodeRules(read.kvs[0].value)?.routes) ?? [];
+/** A gateway in front of etcd may lack the permission to read the rules. */
+export async function readRoutes(
+  call: Call,
+  registry: RegistryClient,
+  service: string,
+): Promise<readonly RouteRule[]> {
   try {
-    const request = { path: `/v1/services/${service}/rules`, query: { ns } };
-    return (await (await call.connectRest()).send<Rules>(request, call.signal)).routes;
+    return (await registry.send(getRules({ service }))).body.routes;
   } catch (error) {
-    if (!(error instanceof RestFailure)) throw error;
-    call.io.err(`Warning: traffic rules are ignored, since they cannot be read: ${error.message}\n`);
+    if (!isRefusedWith(error, 'PERMISSION_DENIED')) throw error;
+    call.io.err(`Warning: traffic rules are ignored, since they cannot be read: ${errorText(error)}\n`);
     return [];
   }
 }
 
 export const serviceList: Run<Flags> = async (call) => {
   if (call.args.length > 0) throw badArgs('service list command accepts no arguments');
-  const { instances } = await read(call, '', readFilter(call));
-  const names = [...new Set(instances.map((one) => one.service))];
-  const hasChecks = instances.some((one) => one.check);
-  const hasRemote = instances.some((one) => one.cluster);
+  const filter = readFilter(call);
+  const registry = await openRegistry(call);
+  const instances = await readAllInstances(registry, filter);
+  const names = [...new Set(instances.map((instance) => instance.service))];
+  const hasChecks = instances.some((instance) => instance.check);
+  const hasRemote = instances.some((instance) => instance.cluster);
   const rows = names.map((name) => {
-    const all = instances.filter((one) => one.service === name);
-    const own = all.filter((one) => !one.cluster);
+    const all = instances.filter((instance) => instance.service === name);
+    const own = all.filter((instance) => !instance.cluster);
     const remote = hasRemote && { remote: all.length - own.length };
-    const count = (status: string) => own.filter((one) => one.status === status).length;
-    const critical = hasChecks && { critical: own.filter((one) => one.health === 'critical').length };
+    const count = (status: string) => own.filter((instance) => instance.status === status).length;
+    const critical = hasChecks && {
+      critical: own.filter((instance) => instance.health === 'critical').length,
+    };
     return {
       name,
       instances: own.length,
@@ -118,33 +118,30 @@ export const serviceList: Run<Flags> = async (call) => {
   const head = ['SERVICE', 'INSTANCES', 'UP', 'DRAINING', ...(hasChecks ? ['CRITICAL'] : [])];
   if (hasRemote) head.push('REMOTE');
   await call.printer.print(listView(head, cells, json));
-  if (hasChecks) await warnWithoutProber(call);
+  if (hasChecks) await warnWithoutProber(call, registry);
 };
 
-/** Resolves with whether it has warned that no server runs the checks. */
-export async function warnWithoutProber(call: Call): Promise<boolean> {
-  const warning = await call.send(noProberWarning);
-  if (warning) call.io.err(`Warning: ${warning}\n`);
-  return warning !== undefined;
+/** Warns if no server runs the checks. It says nothing to a user who may not read their election. */
+async function warnWithoutProber({ io, signal }: Call, { client }: RegistryClient): Promise<void> {
+  const listing = client.kv.list({ prefix: `${PROBER_ELECTION}/` }, { keysOnly: true, signal });
+  const candidates = await listing.then(undefined, () => undefined);
+  if (candidates?.items.length === 0) io.err(`Warning: ${NO_PROBER_WARNING}\n`);
 }
 
 export const serviceShow: Run<Flags> = async (call) => {
-  const instances = await readSome(
-    call,
-    readServiceName(call.args, 'show'),
-    readFilter(call),
-    readLaneNamespace(call),
-  );
-  const hasChecks = instances.some((one) => one.check);
-  const hasOrigins = instances.some((one) => one.origin);
-  const rows = instances.map((one) => [
-    ...toCells(one, hasChecks),
-    ...(hasOrigins ? [one.origin ?? ''] : []),
+  const [service, filter, lane] = [readServiceName(call.args, 'show'), readFilter(call), readLane(call)];
+  const registry = await openRegistry(call);
+  const instances = await requireInstances(call, registry, { service, lane }, filter);
+  const hasChecks = instances.some((instance) => instance.check);
+  const hasOrigins = instances.some((instance) => instance.origin);
+  const rows = instances.map((instance) => [
+    ...toCells(instance, hasChecks),
+    ...(hasOrigins ? [instance.origin ?? ''] : []),
   ]);
   const head = [...COLUMNS, ...(hasChecks ? ['CHECK'] : []), ...(hasOrigins ? ['ORIGIN'] : [])];
   const json = () => instances.map(toJson);
   await call.printer.print(listView(head, rows, json));
-  if (hasChecks) await warnWithoutProber(call);
+  if (hasChecks) await warnWithoutProber(call, registry);
 };
 
 const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', 'LEASE'];
@@ -152,92 +149,87 @@ const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', '
 export const servicePick: Run<Flags> = async (call) => {
   const service = readServiceName(call.args, 'pick');
   const filter = readFilter(call);
-  const { instances } = await read(call, service, filter);
-  const picked = pickServing(instances, filter, await readRoutes(call, service), Math.random());
+  const registry = await openRegistry(call);
+  const { instances } = (await registry.send(listInstances({ service }, filter))).body;
+  const picked = pickServing(instances, filter, await readRoutes(call, registry, service), Math.random());
   if (!picked)
     throw new Failure(
       `no instance of ${service} is up, not critical, has a URL or an address with a port, and passes the filters`,
     );
-  await call.printer.print({ simple: () => [rowText([picked.location])], json: () => toJson(picked) });
+  await call.printer.print({ simple: () => [rowText([formatLocation(picked)])], json: () => toJson(picked) });
 };
 
-const formatStatus = (one: InstanceDocument) => (one.malformed ? 'malformed' : one.status);
-
-function toCells(one: InstanceDocument, withCheck = one.check !== undefined): string[] {
-  const status = one.override?.status === undefined ? formatStatus(one) : `${one.status} (override)`;
-  const lease = one.permanent ? 'permanent' : (one.leaseId ?? 'none');
-  const cells = [one.id, one.location, status, one.health, one.zone ?? '', one.version ?? '', lease];
-  return withCheck ? [...cells, one.verdict?.reason ?? ''] : cells;
+/** Returns the URL as registered, or else the address and the port. The registry shows those two as a URL with `http://`. */
+function formatLocation({ url, address = '', port }: Instance): string {
+  const hostAndPort = `${address.includes(':') ? `[${address}]` : address}:${port}`;
+  return url === `http://${hostAndPort}` ? hostAndPort : (url ?? address);
 }
 
-export function toJson(one: InstanceDocument): GoValue {
-  const { service, id, health, zone = '', version = '', override, kv } = one;
+const formatStatus = (instance: Instance) => (instance.malformed ? 'malformed' : instance.status);
+
+function toCells(instance: Instance, withCheck = instance.check !== undefined): string[] {
+  const status =
+    instance.override?.status === undefined ? formatStatus(instance) : `${instance.status} (override)`;
+  const lease = instance.permanent ? 'permanent' : (instance.leaseId ?? 'none');
+  const cells = [
+    instance.id,
+    formatLocation(instance),
+    status,
+    instance.health,
+    instance.zone ?? '',
+    instance.version ?? '',
+    lease,
+  ];
+  return withCheck ? [...cells, instance.verdict?.reason ?? ''] : cells;
+}
+
+export function toJson(instance: Instance): GoValue {
+  const { service, id, health, zone = '', version = '', override } = instance;
   return {
     service,
     id,
-    address: one.location,
-    status: formatStatus(one),
+    address: formatLocation(instance),
+    status: formatStatus(instance),
     health,
     zone,
     version,
-    lane: one.lane,
-    origin: one.origin,
-    cluster: one.cluster,
+    lane: instance.lane,
+    origin: instance.origin,
+    cluster: instance.cluster,
     override: override as GoValue | undefined,
-    permanent: one.permanent,
-    check: one.check,
-    verdict: one.verdict,
-    lease: kv.lease,
-    create_revision: kv.createRevision,
-    mod_revision: kv.modRevision,
+    permanent: instance.permanent,
+    check: instance.check,
+    verdict: instance.verdict,
+    lease: leaseIdFromHex(instance.leaseId ?? '0'),
+    create_revision: instance.createRevision,
+    mod_revision: instance.modRevision,
   };
 }
 
-/** Prints the current instances as `added`, then each change. If a compaction overtakes it, it prints the difference. */
+/** Prints the current instances as `added`, then each change. After an outage, the SDK's view reports the difference. */
 export const serviceWatch: Run<Flags> = async (call) => {
-  const service = readServiceName(call.args, 'watch');
-  const [namespace, filter] = [readNamespace(call), readFilter(call)];
-  const matches = instanceMatcher(filter);
-  const known = new Map<string, InstanceDocument>();
-  /** Prints how an instance has changed, if it has. Without `after`, it is gone or no longer passes the filters. */
-  const tell = async (id: string, after?: InstanceDocument): Promise<void> => {
-    const before = known.get(id);
-    const instance = after ?? before;
-    if (!instance || before?.kv.modRevision === after?.kv.modRevision) return;
-    if (after) known.set(id, after);
-    else known.delete(id);
-    const change = !after ? 'removed' : before ? 'changed' : 'added';
-    const row = [change, ...toCells(instance)];
-    await call.printer.print({
-      simple: () => [rowText(row)],
+  const [service, filter] = [readServiceName(call.args, 'watch'), readFilter(call)];
+  const registry = await openRegistry(call);
+  // A view would wait where this request fails with a reason, such as at etcd.
+  await registry.send(listInstances({ service }, filter));
+  const view = await registry.limit((signal) =>
+    registry.client.services.discover(service, { ...filter, signal }),
+  );
+  const print = (change: string, instance: Instance) =>
+    void call.printer.print({
+      simple: () => [rowText([change, ...toCells(instance)])],
       json: () => ({ change, instance: toJson(instance) }),
     });
-  };
-  for (let isFirst = true; !call.signal.aborted; isFirst = false) {
-    const { header, instances } = await read(call, service, filter);
-    const head = ['CHANGE', ...COLUMNS, ...(instances.some((one) => one.check) ? ['CHECK'] : [])];
-    if (isFirst && call.printer.format === 'simple') call.io.out(`${head.join(', ')}\n`);
-    const present = new Set(instances.map(({ id }) => id));
-    for (const id of known.keys()) if (!present.has(id)) await tell(id);
-    for (const instance of instances) await tell(instance.id, instance);
-    const events = watchEventsAfter(call, servicesPrefix(namespace, service), header.revision ?? 0);
-    for await (const { type, kv } of events) {
-      const instance = decodeInstanceDocument(kv, namespace);
-      if (instance) await tell(instance.id, type === 'put' && matches(instance) ? instance : undefined);
-    }
-  }
+  const head = ['CHANGE', ...COLUMNS, ...(view.all.some(({ check }) => check) ? ['CHECK'] : [])];
+  if (call.printer.format === 'simple') call.io.out(rowText(head));
+  for (const instance of view.all) print('added', instance);
+  view.on('change', ({ added, changed, removed }) => {
+    for (const { instance } of removed) print('removed', instance);
+    for (const { after } of changed) print('changed', after);
+    for (const instance of added) print('added', instance);
+  });
+  await aborted(call.signal);
 };
-
-/** Ends when the command is stopped or the history is compacted. */
-async function* watchEventsAfter(call: Call, prefix: string, revision: number): AsyncGenerator<Event> {
-  const { api } = await call.connect();
-  const request = { ...prefixRange(prefix), startRevision: revision + 1 };
-  for await (const message of watchMessages(api, request, call.signal, { requireLeader: 'lasting' })) {
-    if (message.type === 'canceled' && message.compactRevision === 0)
-      throw new Failure(`watch was canceled (${message.reason})`);
-    if (message.type === 'events') yield* chained(message.batch.events);
-  }
-}
 
 export function readServiceName(args: readonly string[], action: string): string {
   const name = onlyArg(args, `service ${action} command needs a service as its argument`);

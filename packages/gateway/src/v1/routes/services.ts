@@ -245,7 +245,10 @@ async function listOverrides(context: V1Context, request: V1Request<'listOverrid
 }
 
 async function deleteOverride(context: V1Context, request: V1Request<'deleteOverride'>): Promise<Reply> {
-  const header = await context.registry.clearOverride(parseInstanceId(request), request.call);
+  const [{ registry }, name] = [context, parseInstanceId(request)];
+  const header = await (request.query.field === 'status'
+    ? registry.undrain(name, request.call)
+    : registry.clearOverride(name, request.call));
   return emptyReply(204, storeHeaders(context, header));
 }
 

@@ -1,26 +1,23 @@
 import { deferred, sleep, waitAtMost } from '@muster/base';
-import type { ObserverList } from '@muster/contract';
 import { abortable } from '../../core/abort.ts';
 import { type Duration, durationMs } from '../../core/duration.ts';
-import { toMusterError } from '../../core/errors.ts';
 import {
   DRAIN_MS,
   FINISH_MS,
   HANG_UP_MS,
   LAST_CALLS_MS,
   LAST_DELETE_MS,
-  OBSERVERS_GRACE_MS,
-  OBSERVERS_POLL_MS,
   STOP_LINGER_MS,
   STOP_MS,
 } from '../../core/limits.ts';
 import { checkOptions } from '../../core/options.ts';
 import type { InternalRegistration } from '../../services/services.ts';
-import { getJson, type RestClient } from '../../transport/rest-client.ts';
+import type { RestClient } from '../../transport/rest-client.ts';
 import { withAnySignal } from '../process/any-signal.ts';
 import { foregroundClock } from '../process/node-clock.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import type { AppServer } from './app-server.ts';
+import { computeLingerMs, createEmptyReport, type DrainReport, pollObservers } from './observers.ts';
 import type { RegisterContext } from './register.ts';
 import { settingMs } from './validation.ts';
 
@@ -36,9 +33,6 @@ export type DrainOptions = {
   /** Skips the remaining waits and deregisters at once. */
   readonly signal?: AbortSignal;
 };
-
-/** Lists the callers of the service and whether each had seen the drain. */
-export type DrainReport = Omit<ObserverList, 'service' | 'revision'>;
 
 /**
  * Controls the shutdown on a signal. The instance is marked as `draining` and keeps serving until its callers have seen
@@ -199,10 +193,10 @@ export class GracefulShutdown {
     // Callers cannot see a drain that the registry has not recorded, so waiting for them would be pointless.
     const isConfirmed = this.#registration.state === 'draining';
     const report = isConfirmed
-      ? await this.#pollObservers(observersMs - lateMs, cut)
+      ? await pollObservers(this.#restClient, this.#registration.name, observersMs - lateMs, cut)
       : createEmptyReport(UNCONFIRMED);
     const doubtMs = hasWork && isConfirmed && !report.allSeen ? STOP_LINGER_MS : 0;
-    const leastMs = lingerMs ?? Math.max(doubtMs, Math.min(1000 * (report.linger ?? 0), observersMs));
+    const leastMs = lingerMs ?? Math.max(doubtMs, computeLingerMs(report, observersMs));
     const leftMs = leastMs - (foregroundClock.nowMs() - sinceMs);
     await sleep(foregroundClock, Math.max(leftMs, report.seen > 0 ? LAST_CALLS_MS : 0), cut);
     return report;
@@ -215,36 +209,6 @@ export class GracefulShutdown {
     for (; waitedMs < timeoutMs && isDue(); waitedMs += LAST_CALLS_MS)
       await sleep(foregroundClock, LAST_CALLS_MS, cut);
     return waitedMs;
-  }
-
-  /** Waits for the observers in short polls, so that one frozen member cannot block the drain. */
-  async #pollObservers(observersMs: number, cut: AbortSignal): Promise<DrainReport> {
-    const endMs = foregroundClock.nowMs() + observersMs;
-    const path = `/v1/services/${encodeURIComponent(this.#registration.name)}/observers`;
-    let report = createEmptyReport('the observers were not queried');
-    let revision = '';
-    for (let leftMs = observersMs; leftMs > 0 && !cut.aborted; leftMs = endMs - foregroundClock.nowMs()) {
-      const heldMs = Math.ceil(Math.min(leftMs, OBSERVERS_POLL_MS));
-      try {
-        const options = { timeout: heldMs + OBSERVERS_GRACE_MS, signal: cut };
-        const list = await getJson<ObserverList>(
-          this.#restClient,
-          `${path}?wait=${heldMs}ms${revision}`,
-          options,
-        );
-        const { service: _, revision: asked, ...found } = list;
-        report = found;
-        // Later polls keep this revision, so that changes to other instances do not extend the wait.
-        revision = `&revision=${asked}`;
-      } catch (error) {
-        return { ...report, allSeen: false, unknown: [...report.unknown, toMusterError(error).message] };
-      }
-      if (report.waiting > 0 || report.reconnecting) continue;
-      if (!report.memberSilent) break;
-      // The callers of that member go on calling until they have moved, and the registry does not hold a poll for them.
-      await sleep(foregroundClock, Math.min(OBSERVERS_POLL_MS, endMs - foregroundClock.nowMs()), cut);
-    }
-    return report;
   }
 
   /** Finishes the requests in flight, and then the other work. Later calls wait for the first. */
@@ -280,11 +244,3 @@ async function runUnlessCut(stop: () => void | Promise<void>, cut?: AbortSignal)
 }
 
 const UNCONFIRMED = 'the registry has not confirmed that this instance is draining';
-
-const createEmptyReport = (why: string): DrainReport => ({
-  allSeen: false,
-  seen: 0,
-  waiting: 0,
-  unknown: [why],
-  observers: [],
-});

@@ -12,7 +12,6 @@ import type { RestClient } from '../../transport/rest-client.ts';
 import { AppServer, type BunServer, type DenoServer, type NodeServer } from './app-server.ts';
 import {
   type DrainOptions,
-  type DrainReport,
   GracefulShutdown,
   parseShutdownOptions,
   type ShutdownOptions,
@@ -20,6 +19,7 @@ import {
 import { type Check, createHealthCheck } from './health-check.ts';
 import { answerLoadProbes } from './load-probes.ts';
 import { serveName } from './misdirected.ts';
+import type { DrainReport } from './observers.ts';
 import { resolveOptions, toRestCheck } from './register-options.ts';
 import { ServerUrl } from './server-url.ts';
 import { validate } from './validation.ts';
