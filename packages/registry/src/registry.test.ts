@@ -76,7 +76,7 @@ test('a member registers a new instance without a linearizable read, and no stal
   assert.deepEqual([first.created, linearizable], [true, 0]);
 
   const again = await member.register(A, fields, {});
-  assert.deepEqual([again.written, again.lease], [false, first.lease]);
+  assert.deepEqual([again.modRevision, again.lease], [first.modRevision, first.lease]);
   assert.equal((await api.leaseLeases()).leases.length, 1);
   await member.register(A, fields, {}, ({ kv }) => assert.ok(kv));
 

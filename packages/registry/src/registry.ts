@@ -70,8 +70,6 @@ export type RegistryOptions = StoreOptions &
     readonly trafficRows?: number;
     /** Whether lanes are allowed in the namespaces that have no setting of their own. */
     readonly allowsLanes?: boolean;
-    /** The name that `musterctl` gives for the author of its changes. A server that knows the user replaces it. */
-    readonly user?: string;
   };
 
 const ROUTING_REMEDY =
@@ -111,7 +109,6 @@ export class Registry {
   readonly rules: RulesStore;
   readonly rollouts: Rollouts;
   readonly #events: Events;
-  readonly #user: string | undefined;
   readonly #isMember: boolean;
   readonly #peerQueries: PeerQueries;
   readonly #trafficReader: TrafficReader;
@@ -128,13 +125,12 @@ export class Registry {
       ROUTING_REMEDY,
     );
     const table = (this.routing = new RoutingTable(session, options.allowsLanes ?? false));
-    this.rules = new RulesStore(context, session, table, options.user);
+    this.rules = new RulesStore(context, session, table);
     this.cache = new ServiceCache(context, this, options);
     this.observers = new Observers(context.clock, limits.observers);
     const { trafficRows, ...eventLimits } = { ...HISTORY_LIMITS, ...options };
     this.traffic = new TrafficTable(context.clock, trafficRows);
     this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);
-    this.#user = options.user;
     this.#isMember = options.isMember ?? false;
     this.#peerQueries = new PeerQueries(context.scheduler, options.queryPeers);
     const { catalog, rules, traffic } = this;
@@ -395,7 +391,6 @@ export class Registry {
       key: instanceKey(name),
       call,
       precondition,
-      user: this.#user,
     };
   }
 }

@@ -55,11 +55,11 @@ export async function acquire(
 }
 
 /** Loses the session when its key is gone, or when the read `ahead` finds one. In a queue, another holds from then on. */
-export async function guard(
+async function guard(
   client: EtcdClient,
   session: Session,
   { kv, header }: Written,
-  ahead?: RangeRequest,
+  ahead: RangeRequest,
 ): Promise<void> {
   const { released } = session;
   const read = (range: RangeRequest) => client.api.range(range, client.options(released));
@@ -70,7 +70,7 @@ export async function guard(
       seen = undefined;
       const now = await read({ key: kv.key, keysOnly: true });
       if (now.kvs[0]?.createRevision !== kv.createRevision) return session.lose();
-      if (ahead && (await read(ahead)).kvs.length > 0) return session.lose();
+      if ((await read(ahead)).kvs.length > 0) return session.lose();
       seen = now.header;
     } catch {
       // A key that cannot be read is still held for as long as the lease is renewed.

@@ -178,8 +178,8 @@ test('a reader of all configurations sees their events, however many there are',
   assert.deepEqual(await list({ limit: 1 }), ['config flags/1099']);
 });
 
-test("the log names the user of an operator's change, whatever the change claims, and omits an owner's", async () => {
-  const { cluster, member, registry, register, read, lines, wait } = await setup({ user: 'somebody else' });
+test("the log names the user of an operator's change, and omits an owner's", async () => {
+  const { cluster, member, registry, register, read, lines, wait } = await setup();
   await withUsers(cluster, [['readwrite', '/', '0']]);
   const call = { ...(await login(cluster, member, 'ann')), source: '10.0.0.9' };
   const name = toName('orders/a');
@@ -196,15 +196,17 @@ test("the log names the user of an operator's change, whatever the change claims
   assert.partialDeepStrictEqual(named, [{ ...author, type: 'override' }]);
 });
 
-test('a write that claims an address is logged with the one that it came from', async () => {
-  const { api, lines, wait } = await setup();
+test('a write that claims an author is logged with its real user and the address that it came from', async () => {
+  const { cluster, member, api, lines, wait } = await setup();
+  await withUsers(cluster, [['readwrite', '/', '0']]);
+  const call = { ...(await login(cluster, member, 'ann')), source: '10.6.6.6' };
   const key = utf8('/muster/default/services/orders/a');
-  const value = utf8(JSON.stringify({ changedBy: { action: 'register', replaces: 0, address: '10.0.0.1' } }));
-  const request = { compare: [ifModRevision(key, 0)], failure: [] };
-  await wait(
-    api.txn({ ...request, success: [{ type: 'put', put: { key, value } }] }, { source: '10.6.6.6' }),
+  const value = utf8(
+    JSON.stringify({ changedBy: { action: 'register', replaces: 0, user: 'bob', address: '10.0.0.1' } }),
   );
-  assert.partialDeepStrictEqual(lines, [{ address: '10.0.0.1', via: '10.6.6.6' }]);
+  const request = { compare: [ifModRevision(key, 0)], failure: [] };
+  await wait(api.txn({ ...request, success: [{ type: 'put', put: { key, value } }] }, call));
+  assert.partialDeepStrictEqual(lines, [{ user: 'ann', address: '10.0.0.1', via: '10.6.6.6' }]);
 });
 
 test('changes that were compacted while no server recorded are shown as a gap', async () => {

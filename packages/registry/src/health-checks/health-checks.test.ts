@@ -171,7 +171,7 @@ test('registering again keeps the verdict unless the address changes', async (t)
   await feed(PASS);
   await writer.patchOverride(toName('a'), { weight: 3 }, {});
   const before = await revision();
-  assert.equal((await register('a', { metadata: { b: '2', a: '1' } })).written, false);
+  await register('a', { metadata: { b: '2', a: '1' } });
   assert.equal(await revision(), before);
   await register('a', { zone: 'z', check: { interval: '5s' } });
   assert.equal((await shown('a')).health, 'passing');
@@ -245,8 +245,9 @@ test("a check's headers are kept apart, go only where they were meant for, and e
   assert.deepEqual(await probed(), ['a s3cret']);
   assert.deepEqual((await shown('a')).check?.headers, { key: '(hidden)' });
   assert.deepEqual(await findHolders(), ['/muster-secrets/checks/default/db/a']);
-  assert.equal((await register('a', { check: check('s3cret') })).written, false);
-  assert.equal((await register('a', { check: check('s3cret 2') })).written, true);
+  const { modRevision } = await shown('a');
+  assert.equal((await register('a', { check: check('s3cret') })).modRevision, modRevision);
+  assert.ok((await register('a', { check: check('s3cret 2') })).modRevision > modRevision);
   assert.deepEqual(await probed(), ['a s3cret 2']);
 
   const key = instanceKey(toName('a'));

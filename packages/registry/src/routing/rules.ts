@@ -26,7 +26,7 @@ export async function updateRules(
   name: ServiceId,
   call: CallOptions,
   change: (before: RulesDocument) => RulesDocument,
-  author?: { readonly user?: string | undefined; readonly reason?: string | undefined },
+  author?: { readonly reason?: string | undefined },
 ) {
   const key = toRulesKey(name);
   try {
@@ -76,13 +76,11 @@ export class RulesStore {
   readonly #context: StoreContext;
   readonly #session: Session;
   readonly #table: RoutingTable;
-  readonly #user: string | undefined;
 
-  constructor(context: StoreContext, session: Session, table: RoutingTable, user: string | undefined) {
+  constructor(context: StoreContext, session: Session, table: RoutingTable) {
     this.#context = context;
     this.#session = session;
     this.#table = table;
-    this.#user = user;
   }
 
   /** Reads the rules and the rollout, for which the permission to read the service suffices. */
@@ -99,10 +97,8 @@ export class RulesStore {
       refuseIfRunning(before);
       return { routes, rollout: before.rollout };
     };
-    const { header, isChanged } = await updateRules(this.#context.api, name, call, change, {
-      user: this.#user,
-    });
-    return { header, result: { routes } satisfies Rules, isChanged };
+    const { header } = await updateRules(this.#context.api, name, call, change, {});
+    return { header, result: { routes } satisfies Rules };
   }
 
   /** `result` is a `Lanes`, with the services that the client may read. */

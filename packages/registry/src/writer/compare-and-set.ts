@@ -19,13 +19,11 @@ export type Change = {
   readonly key: Uint8Array;
   readonly call: CallOptions;
   readonly precondition: Precondition | undefined;
-  /** The name that the author gives. A server that knows the logged-in user replaces it by that user's name. */
-  readonly user: string | undefined;
 };
 
-/** Returns the `changedBy` for a document that replaces `kv`. */
-export function buildAuthor({ user }: Change, action: Author['action'], kv: KeyValue | undefined): Author {
-  return { action, replaces: kv?.modRevision ?? 0, user };
+/** Returns the `changedBy` for a document that replaces `kv`. `withAudit` adds the user and the address. */
+export function buildAuthor(action: Author['action'], kv: KeyValue | undefined): Author {
+  return { action, replaces: kv?.modRevision ?? 0 };
 }
 
 /** The compares and operations that a write of an instance's key adds to its transaction. */

@@ -47,11 +47,7 @@ async function markLeaving(change: Change, kv: KeyValue, isOwner: boolean): Prom
   if (isOwner && stored.status === 'draining') return undefined;
   try {
     await context.yieldToParse(kv, call);
-    const value = withMembers(
-      kv.value,
-      isUp ? { status: 'draining' } : {},
-      buildAuthor(change, 'deregister', kv),
-    );
+    const value = withMembers(kv.value, isUp ? { status: 'draining' } : {}, buildAuthor('deregister', kv));
     const header = await putIf(change, kv, { value, ignoreLease: true });
     return typeof header === 'string' ? undefined : (header.revision ?? 0);
   } catch (error) {

@@ -96,7 +96,7 @@ export async function patchOverride(
       before,
       { override: isEmpty ? undefined : override },
       context.clock,
-      { ...buildAuthor(change, 'override', kv), reason: patch.reason || undefined },
+      { ...buildAuthor('override', kv), reason: patch.reason || undefined },
     );
     const header = await putIf(
       change,

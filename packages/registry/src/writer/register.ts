@@ -43,11 +43,7 @@ export type Registered = {
 const NO_LEASE: Lease = { lease: 0n, ttlSeconds: 0 };
 
 /** See `Registry.register`. */
-export async function register(
-  change: Change,
-  fields: InstancePut,
-  isMember: boolean,
-): Promise<Registered & Pick<KeyValue, 'createRevision'> & { readonly written: boolean }> {
+export async function register(change: Change, fields: InstancePut, isMember: boolean): Promise<Registered> {
   const { context, name, key, call } = change;
   const { put, ttlSeconds, lease: wanted } = parseRegistration(fields);
   assert(
@@ -82,13 +78,12 @@ export async function register(
       // A lease that the caller named may exist already with a shorter TTL.
       if (!put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
       const value = encodeStored(
-        put.permanent ? { ...stored, changedBy: buildAuthor(change, 'register', kv) } : stored,
+        put.permanent ? { ...stored, changedBy: buildAuthor('register', kv) } : stored,
       );
       const index = await planCheckKeys(change, held.lease, stored, put.check?.headers);
       const isIndexed = index.operations.length === 0;
       if (kept && kv?.lease === kept.lease && isIndexed && isSameDocument(kv, value, stored)) {
-        const { modRevision, createRevision } = kv;
-        return { header, created: false, written: false, ...kept, modRevision, createRevision };
+        return { header, created: false, ...kept, modRevision: kv.modRevision };
       }
       const transaction = { ...index, compares: [...index.compares, ...lasting.unchanged] };
       const write = { value, lease: held.lease };
@@ -100,8 +95,7 @@ export async function register(
       if (listed?.check) await deleteCheckKeys(change, modRevision, listed.check, stored.check);
       // The lease changes with the owner and with the TTL.
       if (kv && kv.lease !== held.lease) await revokePrevious(context, key, kv, call);
-      const createRevision = kv?.createRevision ?? modRevision;
-      return { header: outcome, created: !kv, written: true, ...held, modRevision, createRevision };
+      return { header: outcome, created: !kv, ...held, modRevision };
     }
     throw conflict();
   } finally {
