@@ -1,5 +1,5 @@
 /** The parser, the help and the types of flags, which the other commands of `musterd` share with `ctl`. */
-export { LOOKUP_FLAGS } from './commands/service/definitions.ts';
+export { LOOKUP_FLAGS } from './commands/service/flags.ts';
 export type { Duration } from './flags/duration.ts';
 export { createFieldFlags, readFieldFlags } from './flags/field-flags.ts';
 export {

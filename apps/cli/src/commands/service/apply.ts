@@ -17,7 +17,7 @@ import { inParallel } from '../../process/parallel.ts';
 import { pause } from '../../process/pause.ts';
 import { readInput } from '../../process/yaml-file.ts';
 import { type Declarations, parseDeclarations } from './declarations.ts';
-import type { APPLY_FLAGS } from './definitions.ts';
+import type { APPLY_FLAGS } from './flags.ts';
 import { openRegistry, readAllInstances } from './service.ts';
 
 type ApplyCall = Call<typeof APPLY_FLAGS>;

@@ -3,7 +3,7 @@ import { Router } from '@muster/calls/router';
 import { type Instance, isServing } from '@muster/contract';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
-import type { EXPLAIN_FLAGS } from './definitions.ts';
+import type { EXPLAIN_FLAGS } from './flags.ts';
 import { openRegistry, readRoutes, readServiceName, requireInstances, toJson } from './service.ts';
 
 /** Uses a fresh balancer, so that the wording matches the SDK's `explain()`. */

@@ -23,7 +23,7 @@ import type { Flags } from '../../flags/flag.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import { aborted, pause } from '../../process/pause.ts';
-import type { DRAIN_FLAGS } from './definitions.ts';
+import type { DRAIN_FLAGS } from './flags.ts';
 import { describeNamespace, openRegistry, readLane, readServiceName } from './service.ts';
 
 type InstanceName = { readonly service: string; readonly id: string; readonly lane: string | undefined };

@@ -6,7 +6,7 @@ import type { Run } from '../../parser/command.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
-import type { EVENTS_FLAGS, TRAFFIC_FLAGS } from './definitions.ts';
+import type { EVENTS_FLAGS, TRAFFIC_FLAGS } from './flags.ts';
 import { openRegistry, readServiceName } from './service.ts';
 
 const EVENT_COLUMNS = ['TIME', 'TYPE', 'SERVICE', 'INSTANCE', 'CHANGE', 'USER', 'REASON'];

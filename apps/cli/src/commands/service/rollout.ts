@@ -6,7 +6,7 @@ import type { Call, Run } from '../../parser/command.ts';
 import { rowText, type View } from '../../print/printer.ts';
 import { badArgs, Exit, errorText, Failure, onlyArg } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
-import type { END_FLAGS, START_FLAGS, WAIT_FLAGS } from './definitions.ts';
+import type { END_FLAGS, START_FLAGS, WAIT_FLAGS } from './flags.ts';
 import { openRegistry } from './service.ts';
 
 const POLL_MS = 500;
