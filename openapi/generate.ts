@@ -36,6 +36,7 @@ function formatNames(yaml: string): string {
     INSTANCE_FIELD_NAMES: Object.keys(schemas.InstancePut.properties),
     INSTANCE_HEALTHS: schemas.InstanceHealth.enum,
     INSTANCE_STATUSES: schemas.InstanceStatus.enum,
+    ORIGIN_SOURCES: schemas.Origin.properties.source.enum,
   };
   const lines = Object.entries(lists).map(
     ([name, list]) => `export const ${name} = ${JSON.stringify(list)} as const;\n`,

@@ -41,7 +41,7 @@ const COMMANDS = groupCommands<Branch>({
     {
       name: 'sync',
       summary: "Imports the pods of Kubernetes, or another cluster's instances",
-      load: async () => (await import('./sync-command.ts')).SYNC,
+      load: async () => (await import('./sync/command.ts')).SYNC,
     },
   ],
   'The registry': [

@@ -1,4 +1,4 @@
-import type { Sink, SourceInstance } from '../src/sync/source.ts';
+import type { Sink, SourceInstance } from '../src/sync/sources/source.ts';
 
 /** Keeps what a source says. */
 export class RecordingSink implements Sink {

@@ -56,7 +56,7 @@ export {
   KvError,
 } from './errors.ts';
 export { parseAnyNames } from './exact-json.ts';
-export { INSTANCE_FIELD_NAMES, INSTANCE_HEALTHS, INSTANCE_STATUSES } from './gen/names.ts';
+export { INSTANCE_FIELD_NAMES, INSTANCE_HEALTHS, INSTANCE_STATUSES, ORIGIN_SOURCES } from './gen/names.ts';
 export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
 export {
   hostAndPort,

@@ -9,8 +9,8 @@ import { after, before, describe, type TestContext, test } from 'node:test';
 import {
   createKubernetesSource,
   type KubernetesOptions,
-} from '../../../apps/musterd/src/sync/kubernetes/index.ts';
-import type { SourceInstance } from '../../../apps/musterd/src/sync/source.ts';
+} from '../../../apps/musterd/src/sync/sources/kubernetes/index.ts';
+import type { SourceInstance } from '../../../apps/musterd/src/sync/sources/source.ts';
 import { RecordingSink } from '../../../apps/musterd/test/recording-sink.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { ADMIN_TOKEN } from '../../support/kubernetes.ts';

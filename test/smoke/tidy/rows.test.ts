@@ -1,10 +1,11 @@
 /** A name that is added to the OpenAPI document needs one row in each of these tables, as CONTRIBUTING.md shows. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { SOURCES } from '../../../apps/musterd/src/sync/command.ts';
 import type { XDS_CONDITIONS } from '../../../packages/adapters/src/xds/routes.ts';
 import { decodeStored, type REGISTRY_MEMBERS } from '../../../packages/contract/src/instance-document.ts';
 import { INSTANCE_FIELDS } from '../../../packages/contract/src/instance-schema.ts';
-import type { Instance, InstancePut, RouteRule } from '../../../packages/contract/src/resources.ts';
+import type { Instance, InstancePut, Origin, RouteRule } from '../../../packages/contract/src/resources.ts';
 import type { ROUTE_CONDITIONS } from '../../../packages/contract/src/rules.ts';
 
 /** Is `true` only if the table's type demands a row for each name, and admits no other row. */
@@ -18,6 +19,7 @@ true satisfies HasRows<typeof ROUTE_CONDITIONS, Condition>;
 true satisfies HasRows<typeof XDS_CONDITIONS, Condition>;
 true satisfies HasRows<typeof INSTANCE_FIELDS, keyof InstancePut & keyof Instance>;
 true satisfies HasRows<typeof REGISTRY_MEMBERS, keyof typeof REGISTRY_MEMBERS & keyof Instance>;
+true satisfies HasRows<typeof SOURCES, Origin['source']>;
 
 test("a stored document keeps each field that the field's row accepts", () => {
   const samples = [1, true, 'a', 'up', 'passing', 'http://a', ['a'], { a: 'b' }, { tcp: true }];

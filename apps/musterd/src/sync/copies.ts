@@ -11,7 +11,7 @@ import {
   servicesPrefix,
 } from '@muster/contract';
 import type { Entry, RawValue, Txn } from '@muster/sdk';
-import type { SourceInstance } from './source.ts';
+import type { SourceInstance } from './sources/source.ts';
 
 const ID_CHARS_MAX = 128;
 /** Stores allow 128 comparisons and 1.5 MiB in a transaction unless they are told otherwise. A write takes two comparisons. */

@@ -18,7 +18,7 @@ import {
 import { type ChangeBatch, type Client, type Lock, MusterError, type RawValue, rawCodec } from '@muster/sdk';
 import { nodeClock, parseCursor } from '@muster/sdk/subscription';
 import { Copies, joinWrites, type OriginId, TXN, type Write } from './copies.ts';
-import type { Sink, Source, SourceInstance } from './source.ts';
+import type { Sink, Source, SourceInstance } from './sources/source.ts';
 
 /** A shorter outage of the source, such as the restart of one of its servers, is not reported. */
 const QUIET_MS = 2000;
@@ -27,6 +27,7 @@ const WARNINGS_MAX = 100_000;
 
 type ImporterOptions = OriginId & {
   readonly muster: Client;
+  readonly kind: Origin['source'];
   readonly source: Source;
   readonly say: (text: string) => void;
 };
@@ -37,11 +38,11 @@ type Status = Condition & Pick<Origin, 'source'> & { readonly store?: string | u
 
 /** Imports until the lock is lost or given up. Rejects if the local registry refuses, and with CONFLICT if the name is another source's. */
 export async function importWhileLeading(options: ImporterOptions, lock: Lock): Promise<void> {
-  const { muster, source, name } = options;
+  const { muster, kind, name } = options;
   const [holder, entry] = await Promise.all([muster.getHolder(lock.name), muster.kv.get(lock.name)]);
   if (holder?.fence !== lock.fence || !holder.leaseId) return;
   const last: Status | undefined = orElse(() => JSON.parse(entry?.value ?? ''), undefined);
-  if (last?.source && last.source !== source.kind)
+  if (last?.source && last.source !== kind)
     throw new MusterError(
       'CONFLICT',
       `the name ${name} belongs to \`sync ${last.source}\`: give another --name, or run \`musterd sync remove ${name}\``,
@@ -118,7 +119,7 @@ class Importer implements Sink {
 
   put(instance: SourceInstance): void {
     const { service, id, servingSince, ...fields } = instance;
-    const { name: origin, source } = this.#options;
+    const { name: origin, kind } = this.#options;
     const key = this.#copies.toKey(instance);
     try {
       if (!instanceOfKey(key)) checkValues(NAME_FIELDS, { name: service, id });
@@ -127,7 +128,7 @@ class Importer implements Sink {
       this.warn(`${service}/${id} is skipped: ${(error as Error).message}`);
       return this.delete(instance);
     }
-    const marks = { permanent: true, origin, ...(source.kind === 'cluster' && { cluster: origin }) } as const;
+    const marks = { permanent: true, origin, ...(kind === 'cluster' && { cluster: origin }) } as const;
     this.#wanted.set(key, { ...fields, ...(servingSince && { servingSince }), ...marks });
     this.#gone.delete(key);
     this.#touch(key);
@@ -288,7 +289,7 @@ class Importer implements Sink {
       last && (last.state === 'synced' ? state === 'synced' && this.#isStatusWritten : state !== 'synced');
     const since = (goesOn ? last.since : failure?.since) ?? new Date().toISOString();
     return {
-      source: this.#options.source.kind,
+      source: this.#options.kind,
       state,
       since,
       ...(reason && { reason }),

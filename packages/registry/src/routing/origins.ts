@@ -3,7 +3,7 @@
  * one under its lease, whose end shows that it has stopped.
  */
 import { abridged, type Clock, orElse, utf8Text } from '@muster/base';
-import { isNamespace, isOriginName, type Origin, toOriginKey } from '@muster/contract';
+import { isNamespace, isOriginName, ORIGIN_SOURCES, type Origin, toOriginKey } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 
 const VALUE_BYTES_MAX = 4096;
@@ -25,8 +25,7 @@ export function decodeOrigin(name: string, value: Uint8Array): Origin | undefine
   return orElse(() => {
     const { source, state, since, reason } = JSON.parse(utf8Text(value.subarray(0, VALUE_BYTES_MAX)));
     const isValid =
-      ['kubernetes', 'cluster'].includes(source) &&
-      ['synced', 'unreachable', 'refused', 'empty'].includes(state);
+      ORIGIN_SOURCES.includes(source) && ['synced', 'unreachable', 'refused', 'empty'].includes(state);
     const why = typeof reason === 'string' && { reason: abridged(reason, 500).toWellFormed() };
     return isValid ? { name, source, state, since: new Date(since).toISOString(), ...why } : undefined;
   }, undefined);

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
-import { temporaryDirectory } from '../../../../../test/support/at-exit.ts';
+import { temporaryDirectory } from '../../../../../../test/support/at-exit.ts';
 import { Kubeconfig } from './kubeconfig.ts';
 
 const HOME = temporaryDirectory('kubeconfig');

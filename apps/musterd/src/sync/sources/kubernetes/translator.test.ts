@@ -1,7 +1,7 @@
 /** The orders of events that a real cluster shows only by chance. test/interop/sync has the real one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RecordingSink } from '../../../test/recording-sink.ts';
+import { RecordingSink } from '../../../../test/recording-sink.ts';
 import { chooseScheme, type Kind, type KubeObject } from './objects.ts';
 import { REMOVAL_DELAY_MS, Translator } from './translator.ts';
 

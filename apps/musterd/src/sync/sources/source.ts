@@ -1,5 +1,6 @@
 /** What the importer asks of the place from which it copies instances. */
-import { INSTANCE_FIELD_NAMES, type Origin, type StoredInstance } from '@muster/contract';
+import { type Field, type Fields, INSTANCE_FIELD_NAMES, type StoredInstance } from '@muster/contract';
+import type { Client } from '@muster/sdk';
 
 /** A `load` changes too often, and lanes, leases, checks and load probes are the origin's business. */
 const NOT_IMPORTED = ['lane', 'load', 'loadProbes', 'ttl', 'leaseId', 'permanent', 'check'] as const;
@@ -37,7 +38,30 @@ export type Sink = {
 };
 
 export type Source = {
-  readonly kind: Origin['source'];
   /** Follows the source through any outage, and resolves when the signal has fired. It is called once for each term. */
   run(sink: Sink, signal: AbortSignal): Promise<void>;
 };
+
+/** `muster` is the client of the local registry. `values` has the fields that were given as flags, and the origin's `name`. */
+export type Invocation = {
+  readonly muster: Client;
+  readonly ns: string;
+  readonly values: Readonly<Record<string, unknown>>;
+};
+
+/** Describes a source as a command of `musterd sync`. Each of the `fields` becomes a flag, beside `--name`. */
+export type SourceCommand = {
+  readonly usage?: string;
+  readonly summary: string;
+  readonly fields: Fields;
+  readonly required?: readonly string[];
+  /** Throws a `Failure` if the flags cannot work. */
+  open(invocation: Invocation): Source;
+};
+
+export const describeText = (help: string): Field => ({
+  type: 'text',
+  expected: 'a text',
+  accepts: Boolean,
+  help,
+});

@@ -2,7 +2,9 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { onAbort } from '@muster/base';
-import type { Source } from '../source.ts';
+import { INSTANCE_FIELDS } from '@muster/contract';
+import { Failure } from '../../../process/failure.ts';
+import { describeText, type Source, type SourceCommand } from '../source.ts';
 import { Collection } from './api.ts';
 import { Kubeconfig, type KubeconfigOptions, LoginError } from './kubeconfig.ts';
 import { KINDS } from './objects.ts';
@@ -21,12 +23,34 @@ export type KubernetesOptions = KubeconfigOptions & {
   readonly watchSeconds?: number;
 };
 
+export const KUBERNETES: SourceCommand = {
+  summary: 'Imports the pods of the Services that have the annotation muster/sync: "true"',
+  fields: {
+    kubeconfig: describeText("The default is KUBECONFIG, ~/.kube/config, or else the pod's service account."),
+    context: describeText('The context in the kubeconfig. The default is its current one.'),
+    all: { ...INSTANCE_FIELDS.permanent, help: 'Also imports the Services without that annotation.' },
+    namespaces: {
+      type: 'words',
+      flag: 'kube-namespace',
+      expected: 'names of namespaces in Kubernetes, such as shop',
+      accepts: (names) => (names as string[]).every((name) => /^[a-z\d][a-z\d-]{0,62}$/.test(name)),
+      help: 'Reads only this namespace of Kubernetes. Repeat the flag for more.',
+    },
+  },
+  open({ values }) {
+    try {
+      return createKubernetesSource(values);
+    } catch (error) {
+      throw error instanceof LoginError ? new Failure(error.message) : error;
+    }
+  },
+};
+
 /** Throws a `LoginError` if neither a valid kubeconfig nor a service account is found. */
 export function createKubernetesSource(options: KubernetesOptions): Source {
   const config = new Kubeconfig(options, process.env);
   const refusedClaims = new Map<string, string>();
   return {
-    kind: 'kubernetes',
     async run(sink, signal) {
       for (let failures = 0; !signal.aborted; failures++) {
         const translator = new Translator(sink, options.all ?? false, refusedClaims);

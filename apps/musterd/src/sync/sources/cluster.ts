@@ -1,26 +1,40 @@
 /** The source for `musterd sync cluster`: another Muster's own instances, from one subscription. */
 import { sleep } from '@muster/base';
 import {
+  INSTANCE_FIELDS,
   type Instance,
   instanceIdentity,
   isServing,
   LOCAL_CLUSTER,
+  NAME_FIELDS,
   type ServiceEvent,
   type StatusResource,
 } from '@muster/contract';
-import { type Client, MusterError } from '@muster/sdk';
+import { type Client, connect, MusterError } from '@muster/sdk';
 import { send } from '@muster/sdk/admin';
 import {
+  createTlsReader,
   nodeClock,
   type Position,
+  readAuth,
   SERVICE_SHAPE,
   type SessionBatch,
   SOCKET_CONTEXTS,
   type SocketContext,
   Subscription,
 } from '@muster/sdk/subscription';
+import { formatClientName } from '../../client/registry-client.ts';
+import { Failure } from '../../process/failure.ts';
 import { Drains } from './drains.ts';
-import { IMPORTED_FIELDS, type Sink, type Source, type SourceInstance } from './source.ts';
+import {
+  describeText,
+  IMPORTED_FIELDS,
+  type Invocation,
+  type Sink,
+  type Source,
+  type SourceCommand,
+  type SourceInstance,
+} from './source.ts';
 
 /**
  * Attempts to connect begin at this pace and overlap, so that none which a cut link has swallowed delays the first after it. Wrong
@@ -40,13 +54,74 @@ type ClusterOptions = {
   readonly via?: string | undefined;
 };
 
-export const createClusterSource = (options: ClusterOptions): Source => ({
-  kind: 'cluster',
-  async run(sink, signal) {
-    const { body } = await send<StatusResource>(options.muster, { path: '/v1/status' }, { signal });
-    await new Follower(options, body, sink, signal).run();
+/** Each of these fields is a flag such as --from-user, and a variable such as MUSTER_FROM_USER. */
+const LOGIN_FIELDS = {
+  'from-user': describeText('The user in that cluster. Its password is in MUSTER_FROM_PASSWORD.'),
+  'from-password-file': describeText('The password is in this file instead.'),
+  'from-token-file': describeText('The file of a token for that cluster.'),
+  'from-cacert': describeText("The file of the authority that signed that cluster's certificate."),
+  'from-cert': describeText('The file of a certificate for that cluster.'),
+  'from-key': describeText("The file of that certificate's key."),
+};
+
+export const CLUSTER: SourceCommand = {
+  usage: '--from URL --name NAME',
+  summary: "Imports another Muster's own instances, which callers here use as a fallback",
+  fields: {
+    from: describeText("The URLs of that cluster's members or gateways, with commas between them."),
+    service: {
+      ...NAME_FIELDS.name,
+      type: 'words',
+      accepts: (names) => (names as string[]).every(NAME_FIELDS.name.accepts),
+      help: 'Imports only this service. Repeat the flag for more.',
+    },
+    via: {
+      ...INSTANCE_FIELDS.url,
+      accepts: (url) => INSTANCE_FIELDS.url.accepts(String(url).replaceAll('{service}', 'service')),
+      help: "Callers reach all instances at this URL, such as an edge proxy's. {service} stands for their service.",
+    },
+    ...LOGIN_FIELDS,
   },
-});
+  required: ['from', 'name'],
+  open: openCluster,
+};
+
+/** The login for the local registry must never go to the other cluster, so the other cluster's login has variables of its own. */
+function openCluster({ muster, ns, values }: Invocation): Source {
+  const env: Record<string, string | undefined> = {};
+  for (const flag of [...Object.keys(LOGIN_FIELDS), 'from-password', 'from-token']) {
+    const variable = `MUSTER_${flag.toUpperCase().replaceAll('-', '_')}`;
+    env[variable.replace('FROM_', '')] = (values[flag] as string | undefined) ?? process.env[variable];
+  }
+  const {
+    from: endpoints,
+    service: services,
+    via,
+  } = values as { from: string; service?: string[]; via?: string };
+  const options = {
+    endpoints,
+    namespace: ns,
+    clientName: formatClientName('sync'),
+    logger: { info() {}, warn() {} },
+  };
+  try {
+    const [auth, readTls] = [readAuth(env), createTlsReader(env)];
+    const open = () => connect({ ...options, tls: readTls(), ...(auth && { auth }) });
+    // A mistake must show now, and not when this copy is elected.
+    void open().close();
+    return {
+      async run(sink, signal) {
+        const { body } = await send<StatusResource>(muster, { path: '/v1/status' }, { signal });
+        await new Follower({ muster, connect: open, ns, services, via }, body, sink, signal).run();
+      },
+    };
+  } catch (error) {
+    throw new Failure(
+      (error as Error).message.replaceAll('MUSTER_', 'MUSTER_FROM_').replace(/^endpoints/, '--from'),
+      2,
+    );
+  }
+}
 
 type Attempt = Pick<SocketContext, 'connection'> & { close(): void };
 
@@ -106,8 +181,8 @@ class Follower {
   }
 
   #connect(): void {
-    const { ns, connect } = this.#options;
-    const client = connect();
+    const { ns } = this.#options;
+    const client = this.#options.connect();
     const { connection } = SOCKET_CONTEXTS.get(client) as SocketContext;
     const close = () => {
       this.#attempts.delete(attempt);
