@@ -219,6 +219,22 @@ test("only connect() imports the SDK's integrations", () => {
   );
 });
 
+test("only the tree of ctl's commands imports their definitions, and no command imports the tree", () => {
+  const wrong = sources
+    .filter(({ path }) => path.startsWith('apps/cli/src/') && !isTest(path))
+    .filter(({ path, imports }) =>
+      imports.some(({ from }) =>
+        from.endsWith('/definitions.ts')
+          ? !path.endsWith('/commands/root.ts')
+          : from.endsWith('/root.ts') && path.includes('/commands/'),
+      ),
+    );
+  assert.deepEqual(
+    wrong.map(({ path }) => path),
+    [],
+  );
+});
+
 test('the private names of Node and of other libraries are in one file on each side', () => {
   // Subclasses of streams are meant to implement the first ones. The others belong to bundlers and OpenTelemetry's conventions.
   const documented = /\b_(read|write|writev|final|destroy)\b|__PURE__|'_OTHER'/g;

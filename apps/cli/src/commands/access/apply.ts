@@ -11,7 +11,7 @@ import { errorText, Failure, onlyArg } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { readInput } from '../../process/yaml-file.ts';
 import { parseAccessFile } from './access-file.ts';
-import type { ACCESS_FLAGS } from './definitions.ts';
+import type { ACCESS_FLAGS } from './flags.ts';
 import { type AuthState, type Plan, planAccess } from './plan.ts';
 
 type ApplyCall = Call<typeof ACCESS_FLAGS>;

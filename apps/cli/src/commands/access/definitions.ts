@@ -1,11 +1,6 @@
-import { bool } from '../../flags/flag.ts';
 import { FORMATS } from '../../flags/globals.ts';
 import { type Group, verb } from '../../parser/command.ts';
-
-export const ACCESS_FLAGS = {
-  'dry-run': bool('print what would change, and write nothing'),
-  prune: bool('remove the services, users and issuers that an earlier file declared and this one does not'),
-};
+import { ACCESS_FLAGS } from './flags.ts';
 
 export const ACCESS: Group = {
   name: 'access',

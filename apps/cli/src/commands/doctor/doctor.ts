@@ -12,7 +12,7 @@ import {
   checkPeerPorts,
   checkUsers,
 } from './cluster.ts';
-import type { DOCTOR_FLAGS } from './definitions.ts';
+import type { DOCTOR_FLAGS } from './flags.ts';
 import { checkInstances } from './instances.ts';
 import { type Check, type Remark, surveyCluster } from './survey.ts';
 

@@ -8,7 +8,7 @@ import { type EtcdClient, loadTls, parseAddress } from '../../client/connect.ts'
 import { callTimeoutMs } from '../../flags/globals.ts';
 import type { Call } from '../../parser/command.ts';
 import { errorText } from '../../process/failure.ts';
-import type { DOCTOR_FLAGS } from './definitions.ts';
+import type { DOCTOR_FLAGS } from './flags.ts';
 import { type Probe, probePort } from './probe.ts';
 import { fetchMetrics } from './server-metrics.ts';
 

@@ -17,7 +17,7 @@ import { parseDecimal, parseLeaseId } from '../../flags/numbers.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { deleteView, getView, putView } from '../../print/kv-views.ts';
 import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
-import type { COMPACTION_FLAGS, DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './definitions.ts';
+import type { COMPACTION_FLAGS, DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './flags.ts';
 
 const PUT_ARGS = 'put command needs 1 argument and input from stdin or 2 arguments';
 

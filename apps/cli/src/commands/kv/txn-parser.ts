@@ -2,10 +2,9 @@ import { rawBytes, rawText } from '@muster/base';
 import type { Compare, CompareResult, RequestOp } from '@muster/kv';
 import type { FlagValues } from '../../flags/flag.ts';
 import { parseDecimal, parseHex } from '../../flags/numbers.ts';
-import type { Group } from '../../parser/command.ts';
 import { parseLine } from '../../parser/parse.ts';
 import { Exit, Failure } from '../../process/failure.ts';
-import { type DEL_FLAGS, type GET_FLAGS, KV_COMMANDS, type PUT_FLAGS } from './definitions.ts';
+import { DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './flags.ts';
 import { deleteRequest, getRequest, putRequest } from './kv.ts';
 
 const TARGETS: ReadonlyMap<string, 'version' | 'create' | 'mod' | 'value' | 'lease'> = new Map([
@@ -61,7 +60,7 @@ function parseOperand(
   return { kind: target, number: parseDecimal(text, invalid) };
 }
 
-const OPERATIONS: Group = { name: 'txn', summary: '', children: KV_COMMANDS };
+const OPERATIONS = { put: PUT_FLAGS, get: GET_FLAGS, del: DEL_FLAGS };
 
 /** `put k v`, `get k`, `del k` with the flags that these commands have. */
 export function parseOperation(line: string): RequestOp {
@@ -71,7 +70,7 @@ export function parseOperation(line: string): RequestOp {
   if (!words) throw invalid('unbalanced quotes');
   const verb = words[0];
   if (verb !== 'put' && verb !== 'get' && verb !== 'del') throw invalid('expected put, get or del');
-  const { args, values } = parseWords(words, invalid);
+  const { args, values } = parseWords(verb, words.slice(1), invalid);
   if (verb === 'put') return { type: 'put', put: putRequest(args, values as FlagValues<typeof PUT_FLAGS>) };
   if (verb === 'get') {
     return { type: 'range', range: getRequest(args, values as FlagValues<typeof GET_FLAGS>) };
@@ -80,9 +79,13 @@ export function parseOperation(line: string): RequestOp {
   return { type: 'deleteRange', deleteRange };
 }
 
-function parseWords(words: readonly string[], invalid: (reason: string) => Failure) {
+function parseWords(
+  name: keyof typeof OPERATIONS,
+  words: readonly string[],
+  invalid: (reason: string) => Failure,
+) {
   try {
-    return parseLine(OPERATIONS, {}, words);
+    return parseLine({ name, summary: '' }, OPERATIONS[name], words);
   } catch (error) {
     if (error instanceof Failure) throw invalid(error.message.split('\n')[0] as string);
     throw error;

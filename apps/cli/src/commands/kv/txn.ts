@@ -3,7 +3,7 @@ import type { Run } from '../../parser/command.ts';
 import { txnView } from '../../print/kv-views.ts';
 import { badArgs, Exit, Failure } from '../../process/failure.ts';
 import { readLines } from '../../process/io.ts';
-import type { TXN_FLAGS } from './definitions.ts';
+import type { TXN_FLAGS } from './flags.ts';
 import { parseCompare, parseOperation } from './txn-parser.ts';
 
 export const txn: Run<typeof TXN_FLAGS> = async (call) => {

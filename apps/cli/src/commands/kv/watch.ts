@@ -10,7 +10,7 @@ import { canceledWatchText, watchView } from '../../print/kv-views.ts';
 import { runProgram } from '../../process/child.ts';
 import { badArgs, Exit, errorText, Failure } from '../../process/failure.ts';
 import { readLines } from '../../process/io.ts';
-import { KV_COMMANDS, type WATCH_FLAGS } from './definitions.ts';
+import { WATCH_FLAGS } from './flags.ts';
 import { splitWords } from './txn-parser.ts';
 
 type WatchCall = Call<typeof WATCH_FLAGS>;
@@ -83,8 +83,6 @@ async function runFor(program: NonNullable<Program>, event: Event, revision: num
   });
 }
 
-const COMMANDS = { name: 'watch -i', summary: '', children: KV_COMMANDS };
-
 /** All interactive watches share one connection. An invalid line is reported and skipped. */
 async function interactive(call: WatchCall): Promise<void> {
   const client = await call.connect();
@@ -129,7 +127,7 @@ function parseWatchLine(call: WatchCall, words: readonly string[]): WatchArgumen
     return undefined;
   }
   try {
-    const { args, dashAt, values } = parseLine(COMMANDS, {}, words);
+    const { args, dashAt, values } = parseLine({ name: 'watch', summary: '' }, WATCH_FLAGS, words.slice(1));
     return parseWatchArguments(args, dashAt, values as WatchFlags, call.io.env);
   } catch (error) {
     call.io.err(`Invalid command ${shown} (${errorText(error).split('\n')[0] as string})\n`);

@@ -1,7 +1,7 @@
 import { type EtcdClient, parseLogin } from '../../client/connect.ts';
 import type { Call } from '../../parser/command.ts';
 import { badArgs } from '../../process/failure.ts';
-import type { MIRROR_FLAGS } from './definitions.ts';
+import type { MIRROR_FLAGS } from './flags.ts';
 
 /** `endpoints` are separated by commas. */
 export function connectDestination(call: Call<typeof MIRROR_FLAGS>, endpoints: string): Promise<EtcdClient> {

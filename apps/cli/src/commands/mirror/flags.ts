@@ -1,0 +1,25 @@
+import { bool, int, string } from '../../flags/flag.ts';
+
+export const MIRROR_FLAGS = {
+  'dest-cacert': string('Verify certificates of TLS enabled secure servers using this CA bundle', '', {
+    file: true,
+  }),
+  'dest-cert': string(
+    'Identify secure client using this TLS certificate file for the destination cluster',
+    '',
+    {
+      file: true,
+    },
+  ),
+  'dest-insecure-transport': bool('Disable transport security for client connections', true),
+  'dest-key': string('Identify secure client using this TLS key file', '', { file: true }),
+  'dest-password': string('Destination password for authentication'),
+  'dest-user': string('Destination username[:password] for authentication'),
+  'dest-prefix': string(
+    'destination prefix to mirror a prefix to a different prefix in the destination cluster',
+  ),
+  'max-txn-ops': int('Maximum number of operations permitted in a transaction during syncing updates', 128),
+  'no-dest-prefix': bool('mirror key-values to the root of the destination cluster'),
+  prefix: string('Key-value prefix to mirror'),
+  rev: int('Specify the kv revision to start to mirror'),
+};
