@@ -9,7 +9,7 @@ export const ACCESS: Group = {
     verb({
       name: 'apply',
       summary: 'Makes users, roles and OIDC issuers what a file declares',
-      usage: '<file> [options]',
+      usage: 'FILE',
       description:
         'The file is YAML or JSON, and - reads standard input. For example: ' +
         '{services: {orders: {calls: [payments], config: [orders]}}, users: {ann: {role: operator}}}. ' +

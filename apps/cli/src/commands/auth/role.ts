@@ -17,7 +17,7 @@ export const ROLE_VERBS = [
   verb({
     name: 'add',
     summary: 'Adds a new role',
-    usage: '<role name>',
+    usage: 'ROLE',
     async run(call) {
       const name = roleName(call.args, 'add');
       const result = await call.send((api, options) => api.roleAdd({ name }, options));
@@ -27,7 +27,7 @@ export const ROLE_VERBS = [
   verb({
     name: 'delete',
     summary: 'Deletes a role',
-    usage: '<role name>',
+    usage: 'ROLE',
     async run(call) {
       const role = roleName(call.args, 'delete');
       const result = await call.send((api, options) => api.roleDelete({ role }, options));
@@ -37,7 +37,7 @@ export const ROLE_VERBS = [
   verb({
     name: 'get',
     summary: 'Gets detailed information of a role',
-    usage: '<role name>',
+    usage: 'ROLE',
     async run(call) {
       const role = roleName(call.args, 'get');
       return roleView(role, await call.send((api, options) => api.roleGet({ role }, options)));
@@ -46,7 +46,7 @@ export const ROLE_VERBS = [
   verb({
     name: 'grant-permission',
     summary: 'Grants a key to a role',
-    usage: '[options] <role name> <permission type> <key> [endkey]',
+    usage: 'ROLE PERMISSION_TYPE KEY [RANGE_END]',
     flags: PERMISSION_FLAGS,
     async run(call) {
       const [name, kind, ...range] = call.args;
@@ -76,7 +76,7 @@ export const ROLE_VERBS = [
   verb({
     name: 'revoke-permission',
     summary: 'Revokes a key from a role',
-    usage: '<role name> <key> [endkey]',
+    usage: 'ROLE KEY [RANGE_END]',
     flags: PERMISSION_FLAGS,
     async run(call) {
       const [role, ...range] = call.args;

@@ -12,7 +12,7 @@ export const USER_VERBS = [
   verb({
     name: 'add',
     summary: 'Adds a new user',
-    usage: '<user name or user:password> [options]',
+    usage: 'USER[:PASSWORD]',
     flags: {
       interactive: bool('Read password from stdin instead of interactive terminal', true),
       'new-user-password': string('Supply password from the command line flag'),
@@ -38,7 +38,7 @@ export const USER_VERBS = [
   verb({
     name: 'delete',
     summary: 'Deletes a user',
-    usage: '<user name>',
+    usage: 'USER',
     async run(call) {
       const name = onlyArg(call.args, 'user delete command requires user name as its argument');
       const result = await call.send((api, options) => api.userDelete({ name }, options));
@@ -48,7 +48,7 @@ export const USER_VERBS = [
   verb({
     name: 'get',
     summary: 'Gets detailed information of a user',
-    usage: '<user name> [options]',
+    usage: 'USER',
     flags: { detail: bool('Show permissions of roles granted to the user') },
     async run(call) {
       const name = onlyArg(call.args, 'user get command requires user name as its argument');
@@ -71,7 +71,7 @@ export const USER_VERBS = [
   verb({
     name: 'grant-role',
     summary: 'Grants a role to a user',
-    usage: '<user name> <role name>',
+    usage: 'USER ROLE',
     async run(call) {
       const [user, role] = pair(call, 'user grant command requires user name and role name as its argument');
       const result = await call.send((api, options) => api.userGrantRole({ user, role }, options));
@@ -91,7 +91,7 @@ export const USER_VERBS = [
   verb({
     name: 'passwd',
     summary: 'Changes password of user',
-    usage: '<user name> [options]',
+    usage: 'USER',
     flags: {
       interactive: bool('If true, read password from stdin instead of interactive terminal', true),
     },
@@ -105,7 +105,7 @@ export const USER_VERBS = [
   verb({
     name: 'revoke-role',
     summary: 'Revokes a role from a user',
-    usage: '<user name> <role name>',
+    usage: 'USER ROLE',
     async run(call) {
       const [name, role] = pair(call, 'user revoke-role requires user name and role name as its argument');
       const result = await call.send((api, options) => api.userRevokeRole({ name, role }, options));

@@ -60,7 +60,7 @@ export const MAINTENANCE_VERBS = [
   verb({
     name: 'move-leader',
     summary: 'Transfers leadership to another etcd cluster member.',
-    usage: '<transferee-member-id>',
+    usage: 'TRANSFEREE_MEMBER_ID',
     /** Asks the leader, which must be among the endpoints. */
     async run(call) {
       const text = onlyArg(call.args, 'move-leader command needs 1 argument');
@@ -88,7 +88,7 @@ export const DOWNGRADE_VERBS = (['validate', 'enable', 'cancel'] as const).map((
   verb({
     name: action,
     summary: DOWNGRADE_SUMMARIES[action],
-    usage: action === 'cancel' ? '' : '<TARGET_VERSION>',
+    usage: action === 'cancel' ? '' : 'TARGET_VERSION',
     async run(call) {
       const [version = ''] = call.args;
       if (action !== 'cancel' && version === '') throw badArgs('TARGET_VERSION not provided');

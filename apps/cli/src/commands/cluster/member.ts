@@ -15,7 +15,7 @@ export const MEMBER_VERBS = [
   verb({
     name: 'add',
     summary: 'Adds a member into the cluster',
-    usage: '<memberName> [options]',
+    usage: 'MEMBER_NAME',
     flags: {
       learner: bool('indicates if the new member is raft learner'),
       'peer-urls': strings('comma separated peer URLs for the new member'),
@@ -49,7 +49,7 @@ export const MEMBER_VERBS = [
   verb({
     name: 'promote',
     summary: 'Promotes a non-voting member in the cluster',
-    usage: '<memberID>',
+    usage: 'MEMBER_ID',
     run: (call) =>
       change(call, 'promoted in', 'MemberPromoteResponse', (id) =>
         call.send((api, options) => api.memberPromote({ id }, options)),
@@ -58,7 +58,7 @@ export const MEMBER_VERBS = [
   verb({
     name: 'remove',
     summary: 'Removes a member from the cluster',
-    usage: '<memberID>',
+    usage: 'MEMBER_ID',
     run: (call) =>
       change(call, 'removed from', 'MemberRemoveResponse', (id) =>
         call.send((api, options) => api.memberRemove({ id }, options)),
@@ -67,7 +67,7 @@ export const MEMBER_VERBS = [
   verb({
     name: 'update',
     summary: 'Updates a member in the cluster',
-    usage: '<memberID> [options]',
+    usage: 'MEMBER_ID',
     flags: {
       'peer-urls': strings('comma separated peer URLs for the updated member'),
     },

@@ -13,7 +13,7 @@ const ELECT_FLAGS = { listen: bool('observation mode', false, { short: 'l' }) };
 export const ELECT = verb({
   name: 'elect',
   summary: 'Observes and participates in leader election',
-  usage: '<election-name> [proposal]',
+  usage: 'ELECTION_NAME [PROPOSAL]',
   flags: ELECT_FLAGS,
   async run(call) {
     const [name, proposal] = call.args;

@@ -9,7 +9,7 @@ import { aborted } from '../../process/pause.ts';
 export const LOCK = verb({
   name: 'lock',
   summary: 'Acquires a named lock',
-  usage: '<lockname> [exec-command arg1 arg2 ...]',
+  usage: 'NAME [FLAGS] [-- COMMAND ...]',
   flags: { ttl: int('timeout for session', 10) },
   /** Holds the lock while the program runs, or until the command is stopped; then gives it back. */
   async run(call) {

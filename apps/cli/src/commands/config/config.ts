@@ -58,7 +58,7 @@ export const CONFIG_VERBS = [
   verb({
     name: 'diff',
     summary: 'Shows what has changed between two versions (default: the last change)',
-    usage: '<name> [<version> [<version>]]',
+    usage: 'NAME [VERSION [VERSION]]',
     description: 'If only one version is given, it is compared with the current value.',
     formats: FORMATS,
     async run(call) {
@@ -80,7 +80,7 @@ export const CONFIG_VERBS = [
   verb({
     name: 'get',
     summary: 'Prints the current value, or the given version',
-    usage: '<name> [<version>]',
+    usage: 'NAME [VERSION]',
     formats: FORMATS,
     async run(call) {
       const [name, version] = atMost(call, 2, 'get');
@@ -96,7 +96,7 @@ export const CONFIG_VERBS = [
   verb({
     name: 'history',
     summary: 'Lists the versions that are kept, the newest first',
-    usage: '<name>',
+    usage: 'NAME',
     formats: [...FORMATS, 'table'],
     async run(call) {
       const [name] = atMost(call, 1, 'history');
@@ -115,7 +115,7 @@ export const CONFIG_VERBS = [
   verb({
     name: 'rollback',
     summary: 'Undoes the last change, or restores the given version',
-    usage: '<name> [<version>] [options]',
+    usage: 'NAME [VERSION]',
     description:
       'Each further rollback goes one version further back: after 1, 2 and 3 it gives 2, and then 1. Versions that are not ' +
       'JSON are skipped. You can name any version that config history lists, including a later one.',
@@ -139,7 +139,7 @@ export const CONFIG_VERBS = [
   verb({
     name: 'set',
     summary: 'Writes JSON from an argument or from standard input',
-    usage: '<name> [<json>] [options]',
+    usage: 'NAME [JSON]',
     description:
       'Writes the key config/<name>, which programs follow with muster.config(). They validate it and keep ' +
       'the last value that matched their schema.',

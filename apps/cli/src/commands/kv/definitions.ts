@@ -6,9 +6,9 @@ export const KV_COMMANDS = [
   verb({
     name: 'put',
     summary: 'Puts the given key into the store',
-    usage: '[options] <key> <value> (<value> can also be given from stdin)',
+    usage: 'KEY [VALUE]',
     description:
-      "A value that begins with '-' goes after '--': put <key> -- <value>. Without a value, and without " +
+      "A value that begins with '-' goes after '--': put KEY -- VALUE. Without a value, and without " +
       '--ignore-value, it is read from standard input.',
     flags: PUT_FLAGS,
     run: async (call) => (await import('./kv.ts')).put(call),
@@ -16,21 +16,20 @@ export const KV_COMMANDS = [
   verb({
     name: 'get',
     summary: 'Gets the key or a range of keys',
-    usage: '[options] <key> [range_end]',
+    usage: 'KEY [RANGE_END]',
     flags: GET_FLAGS,
     run: async (call) => (await import('./kv.ts')).get(call),
   }),
   verb({
     name: 'del',
     summary: 'Removes the specified key or range of keys [key, range_end)',
-    usage: '[options] <key> [range_end]',
+    usage: 'KEY [RANGE_END]',
     flags: DEL_FLAGS,
     run: async (call) => (await import('./kv.ts')).del(call),
   }),
   verb({
     name: 'txn',
     summary: 'Txn processes all the requests in one transaction',
-    usage: '[options]',
     description:
       'Reads three paragraphs, each ended by an empty line: comparisons such as mod("key") > "0", the requests for ' +
       'success, and the requests for failure. Comparisons test value, version, create, mod or lease ' +
@@ -41,10 +40,10 @@ export const KV_COMMANDS = [
   verb({
     name: 'watch',
     summary: 'Watches events stream on keys or prefixes',
-    usage: '[options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]',
+    usage: '[KEY] [RANGE_END] [FLAGS] [-- COMMAND ...]',
     description:
       'The command runs once per event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ' +
-      'ETCD_WATCH_VALUE in its environment. In interactive mode lines such as "watch [options] key" and "progress" ' +
+      'ETCD_WATCH_VALUE in its environment. In interactive mode lines such as "watch KEY [FLAGS]" and "progress" ' +
       'are read from standard input.',
     flags: WATCH_FLAGS,
     run: async (call) => (await import('./watch.ts')).watch(call),
@@ -52,7 +51,7 @@ export const KV_COMMANDS = [
   verb({
     name: 'compaction',
     summary: 'Compacts the event history in etcd',
-    usage: '[options] <revision>',
+    usage: 'REVISION',
     flags: COMPACTION_FLAGS,
     formats: FORMATS,
     run: async (call) => (await import('./kv.ts')).compaction(call),

@@ -13,7 +13,7 @@ export const LEASE_VERBS = [
   verb({
     name: 'grant',
     summary: 'Creates leases',
-    usage: '<ttl>',
+    usage: 'TTL',
     async run(call) {
       const text = onlyArg(call.args, 'lease grant command needs TTL argument');
       const ttlSeconds = parseDecimal(text, (reason) => badArgs(`bad TTL (${reason})`));
@@ -25,7 +25,7 @@ export const LEASE_VERBS = [
   verb({
     name: 'keep-alive',
     summary: 'Keeps leases alive (renew)',
-    usage: '[options] <leaseID>',
+    usage: 'LEASE_ID',
     flags: {
       once: bool('Resets the keep-alive time to its original value and exits immediately'),
     },
@@ -56,7 +56,7 @@ export const LEASE_VERBS = [
   verb({
     name: 'revoke',
     summary: 'Revokes leases',
-    usage: '<leaseID>',
+    usage: 'LEASE_ID',
     async run(call) {
       const text = onlyArg(call.args, 'lease revoke command needs 1 argument');
       const id = parseLeaseId(text, BAD_ID);
@@ -68,7 +68,7 @@ export const LEASE_VERBS = [
   verb({
     name: 'timetolive',
     summary: 'Get lease information',
-    usage: '<leaseID> [options]',
+    usage: 'LEASE_ID',
     flags: { keys: bool('Get keys attached to this lease') },
     async run(call) {
       const text = onlyArg(call.args, 'lease timetolive command needs lease ID as argument');

@@ -5,7 +5,7 @@ import { MIRROR_FLAGS } from './flags.ts';
 export const MAKE_MIRROR = verb({
   name: 'make-mirror',
   summary: 'Makes a mirror at the destination etcd cluster',
-  usage: '[options] <destination>',
+  usage: 'DESTINATION',
   flags: MIRROR_FLAGS,
   formats: FORMATS,
   run: async (call) => (await import('./mirror.ts')).makeMirror(call),

@@ -19,7 +19,7 @@ const FORMATS = ['simple', 'json', 'table'] as const;
 export const EVENTS = verb({
   name: 'events',
   summary: 'Prints what has happened to services and configurations, when, and who did it',
-  usage: '[service] [options]',
+  usage: '[SERVICE]',
   flags: EVENTS_FLAGS,
   formats: FORMATS,
   run: async (call) => (await import('./reports.ts')).printEvents(call),
@@ -29,7 +29,7 @@ const defineEnd = (name: string, state: 'promoted' | 'rolled-back', summary: str
   verb({
     name,
     summary,
-    usage: '<service> [options]',
+    usage: 'SERVICE',
     flags: END_FLAGS,
     formats: ['simple', 'json'],
     run: async (call) => (await import('./rollout.ts')).endRollout(call, name, state),
@@ -44,7 +44,7 @@ export const ROLLOUT: Group = {
     verb({
       name: 'start',
       summary: "Moves a service's calls to a version in steps, and back if that does worse",
-      usage: '<service> <version> [options]',
+      usage: 'SERVICE VERSION',
       flags: START_FLAGS,
       formats: ['simple', 'json'],
       run: async (call) => (await import('./rollout.ts')).beginRollout(call),
@@ -52,7 +52,7 @@ export const ROLLOUT: Group = {
     verb({
       name: 'status',
       summary: "Prints the state of a service's latest rollout, with the figures",
-      usage: '<service> [options]',
+      usage: 'SERVICE',
       flags: WAIT_FLAGS,
       formats: ['simple', 'json'],
       run: async (call) => (await import('./rollout.ts')).showRollout(call),
@@ -95,7 +95,7 @@ export const SERVICE: Group = {
     verb({
       name: 'apply',
       summary: 'Writes the permanent instances and the traffic rules that a file declares',
-      usage: '<file> [options]',
+      usage: 'FILE',
       description:
         'The file is YAML or JSON, and - reads standard input. For example: ' +
         '{services: {redis: {main: {address: 10.0.0.5, port: 6379, check: {tcp: true}}}}, ' +
@@ -108,14 +108,14 @@ export const SERVICE: Group = {
     verb({
       name: 'deregister',
       summary: 'Removes an instance, no matter who registered it',
-      usage: '<service> <instance>',
+      usage: 'SERVICE INSTANCE',
       flags: INSTANCE_FLAGS,
       run: async (call) => (await import('./register.ts')).serviceDeregister(call),
     }),
     verb({
       name: 'drain',
       summary: 'Marks an instance as draining, and waits until its callers have seen that',
-      usage: '<service> <instance>',
+      usage: 'SERVICE INSTANCE',
       flags: DRAIN_FLAGS,
       formats: FORMATS,
       run: async (call) => (await import('./register.ts')).serviceDrain(call),
@@ -123,7 +123,7 @@ export const SERVICE: Group = {
     verb({
       name: 'explain',
       summary: 'Says which instances get calls by name, which do not, and why',
-      usage: '<service> [options]',
+      usage: 'SERVICE',
       description:
         'This shows what a client knows before its first call. A running program also knows which instances ' +
         'fail or are slow for it, and where its last call went. Call explain() on its service view to see that.',
@@ -141,7 +141,7 @@ export const SERVICE: Group = {
     verb({
       name: 'pick',
       summary: 'Prints the address of an instance that can be called, chosen by weight',
-      usage: '<service>',
+      usage: 'SERVICE',
       flags: LOOKUP_FLAGS,
       formats: ['simple', 'json'],
       run: async (call) => (await import('./service.ts')).servicePick(call),
@@ -149,7 +149,7 @@ export const SERVICE: Group = {
     verb({
       name: 'register',
       summary: 'Registers an instance until this command is stopped',
-      usage: '<service> (--url <url> | --address <host> --port <port>) [options]',
+      usage: 'SERVICE (--url URL | --address HOST --port PORT)',
       description:
         'Prints the id of the instance once it is registered. Ctrl-C deregisters it; when this command is killed, ' +
         'the instance expires after --ttl. With --permanent the command ends at once, and the instance stays.',
@@ -160,7 +160,7 @@ export const SERVICE: Group = {
     verb({
       name: 'rules',
       summary: 'Prints the traffic rules of a service. With -w json, apply takes the output',
-      usage: '<service>',
+      usage: 'SERVICE',
       flags: SERVICE_FLAGS,
       formats: FORMATS,
       run: async (call) => (await import('./routing.ts')).showRules(call),
@@ -168,7 +168,7 @@ export const SERVICE: Group = {
     verb({
       name: 'show',
       summary: 'Lists the instances of a service',
-      usage: '<service>',
+      usage: 'SERVICE',
       flags: { ...LOOKUP_FLAGS, ...INSTANCE_FLAGS },
       formats: FORMATS,
       run: async (call) => (await import('./service.ts')).serviceShow(call),
@@ -176,7 +176,7 @@ export const SERVICE: Group = {
     verb({
       name: 'traffic',
       summary: 'Counts the recent calls to a service or to all, with their errors and latency',
-      usage: '[service] [options]',
+      usage: '[SERVICE]',
       flags: TRAFFIC_FLAGS,
       formats: FORMATS,
       run: async (call) => (await import('./reports.ts')).serviceTraffic(call),
@@ -184,7 +184,7 @@ export const SERVICE: Group = {
     verb({
       name: 'watch',
       summary: 'Prints each change of the instances of a service',
-      usage: '<service>',
+      usage: 'SERVICE',
       flags: LOOKUP_FLAGS,
       formats: ['simple', 'json'],
       run: async (call) => (await import('./service.ts')).serviceWatch(call),

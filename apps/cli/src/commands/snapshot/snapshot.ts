@@ -67,7 +67,7 @@ export const SNAPSHOT_VERBS = [
   verb({
     name: 'restore',
     summary: 'Restores a member snapshot to a Muster data directory',
-    usage: '<filename> [options]',
+    usage: 'FILE',
     flags: {
       'bump-revision': int('How much to increase the latest revision after restore'),
       'data-dir': string('Path to the output data directory', '', { file: true }),
@@ -126,7 +126,7 @@ export const SNAPSHOT_VERBS = [
   verb({
     name: 'save',
     summary: 'Stores a member backend snapshot to a given file',
-    usage: '<filename>',
+    usage: 'FILE',
     formats: FORMATS,
     /** Writes another file first, so that FILE exists only once it is complete, verified and synced. */
     async run(call) {
@@ -162,7 +162,7 @@ export const SNAPSHOT_VERBS = [
   verb({
     name: 'status',
     summary: 'Gets backend snapshot status of a given file',
-    usage: '<filename>',
+    usage: 'FILE',
     description: 'The items in the simple list are hash, revision, total keys, total size.',
     formats: ['simple', 'fields', 'json', 'table'],
     async run(call) {
