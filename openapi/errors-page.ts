@@ -15,7 +15,7 @@ const HEAD = `<!-- Generated from openapi/errors.yaml by \`npm run generate\`. D
 # Errors
 
 Every failure has a stable code: \`code\` in a problem document of the [REST API](rest.md), and \`error.code\` in the
-[SDK](sdk.md). Check the code and not the message, which says more about the single case. etcd's clients and \`musterctl\` get
+[SDK](sdk.md). Check the code and not the message, which says more about the single case. etcd's clients and \`musterd ctl\` get
 the text and the gRPC status instead, so search this page for the text.
 
 The HTTP status is that of \`/v1\`. *Retryable* means that the same request may succeed later, but not that it had no effect:

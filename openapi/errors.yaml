@@ -44,7 +44,7 @@ Services:
 Keys and transactions:
   EMPTY_KEY:
     cause: The request has no key.
-    remedy: Name a key of at least one byte. To read all keys with `musterctl`, use `get "" --prefix`.
+    remedy: Name a key of at least one byte. To read all keys with `musterd ctl`, use `get "" --prefix`.
   KEY_NOT_FOUND:
     cause: The key that is read under `/v1`, or put with `ignore_value` or `ignore_lease`, does not exist. As in etcd, an empty operation in a transaction gets it too.
     remedy: Check the key, or create it with a plain put. The SDK's `kv.get` returns `undefined` instead.
@@ -125,7 +125,7 @@ Availability:
     remedy: Try again, or try another member. If it lasts, start the missing members and check their peer ports.
   NOT_LEADER:
     cause: A request that only the leader serves, such as `move-leader`, reached another member.
-    remedy: Send it to the leader. `musterctl` finds it if you pass all endpoints.
+    remedy: Send it to the leader. `musterd ctl` finds it if you pass all endpoints.
   LEADER_CHANGED:
     cause: The leader lost its role while the request was under way.
     remedy: Try again. If leaders change often, look for slow disks or links, or raise `--election-timeout`.
@@ -191,13 +191,13 @@ Logins and permissions:
     remedy: Send a token, a name and password, or a client certificate; see [users and permissions](../operating/authentication.md).
   AUTH_FAILED:
     cause: The user or the password is wrong, the `Basic` header is malformed, or this member has no private key to sign tokens.
-    remedy: Check the login. Root sets a new password with `musterctl user passwd`. For the key, check `--auth-token`.
+    remedy: Check the login. Root sets a new password with `musterd ctl user passwd`. For the key, check `--auth-token`.
   AUTH_NO_PASSWORD_USER:
     cause: The user was added without a password, and so cannot log in with one.
     remedy: Use a client certificate whose common name is the user's name.
   AUTH_NOT_ENABLED:
     cause: A client logs in while authentication is off.
-    remedy: Leave the login out, or run `musterctl auth enable`.
+    remedy: Leave the login out, or run `musterd ctl auth enable`.
   TOO_MANY_LOGINS:
     cause: Too many logins wait for their password check. The text is the one on which etcd's Go client retries.
     remedy: Try again in a moment, and reuse tokens. Look for a client that [guesses passwords](../operating/authentication.md#guessing).
@@ -209,7 +209,7 @@ Logins and permissions:
     remedy: Log in again, and repeat the request.
   PERMISSION_DENIED:
     cause: The user's roles or the token's scope do not cover the key, lease or service, or the call needs root. A gRPC call from a [web page](../operating/browsers.md) whose origin is not allowed gets it too.
-    remedy: Grant the permission with `musterctl role grant-permission`, or issue a wider token. For a page, add its origin to `--cors`.
+    remedy: Grant the permission with `musterd ctl role grant-permission`, or issue a wider token. For a page, add its origin to `--cors`.
   NOT_CAPABLE:
     cause: A gateway in front of etcd lacks the root login with which it issues and checks scoped tokens. etcd itself raises it if its cluster's version is too old for a call.
     remedy: Start the gateway with `--token-user`, for a user who has the role root, or upgrade etcd.
@@ -217,34 +217,34 @@ Logins and permissions:
 Managing users and roles:
   ROOT_USER_MISSING:
     cause: Authentication cannot be enabled, because there is no user root.
-    remedy: Run `musterctl user add root` first.
+    remedy: Run `musterd ctl user add root` first.
   ROOT_ROLE_MISSING:
     cause: Authentication cannot be enabled, because the user root lacks the role root.
-    remedy: Run `musterctl user grant-role root root` first.
+    remedy: Run `musterd ctl user grant-role root root` first.
   USER_EXISTS:
     cause: A user of this name exists.
-    remedy: Choose another name, or change that user's password with `musterctl user passwd`.
+    remedy: Choose another name, or change that user's password with `musterd ctl user passwd`.
   USER_NOT_FOUND:
     cause: There is no user of this name.
-    remedy: Check the name with `musterctl user list`, or add the user.
+    remedy: Check the name with `musterd ctl user list`, or add the user.
   ROLE_EXISTS:
     cause: A role of this name exists.
     remedy: Choose another name, or use that role.
   ROLE_NOT_FOUND:
     cause: There is no role of this name.
-    remedy: Check the name with `musterctl role list`, or add the role.
+    remedy: Check the name with `musterd ctl role list`, or add the role.
   ROLE_EMPTY:
     cause: The new role has an empty name.
     remedy: Give it a name.
   ROLE_NOT_GRANTED:
     cause: The user does not have the role that is to be revoked.
-    remedy: List the user's roles with `musterctl user get`.
+    remedy: List the user's roles with `musterd ctl user get`.
   PERMISSION_NOT_GIVEN:
     cause: A request to grant a permission contains none.
     remedy: Send `perm` with a type and a key.
   PERMISSION_NOT_GRANTED:
     cause: The role has no permission with exactly this key and range end.
-    remedy: Revoke it as `musterctl role get` shows it, with `--prefix` if it was granted so.
+    remedy: Revoke it as `musterd ctl role get` shows it, with `--prefix` if it was granted so.
   INVALID_AUTH_MANAGEMENT:
     cause: The change would remove root or its role while authentication is on, a name or password is too long, a hash is not bcrypt's, or a permission covers no key.
     remedy: Keep root, or disable authentication first. Use a password of at most 72 bytes, and a range end above the key.
@@ -252,10 +252,10 @@ Managing users and roles:
 Managing members:
   MEMBER_NOT_FOUND:
     cause: No member has this id, or it was removed.
-    remedy: Take the hexadecimal id from `musterctl member list`.
+    remedy: Take the hexadecimal id from `musterd ctl member list`.
   MEMBER_EXISTS:
     cause: The id that was derived for the new member is in use.
-    remedy: See in `musterctl member list` whether the member was added. If not, add it again.
+    remedy: See in `musterd ctl member list` whether the member was added. If not, add it again.
   PEER_URL_EXISTS:
     cause: Another member has one of these peer URLs.
     remedy: Use another URL, or first remove the member that is being replaced.
@@ -282,7 +282,7 @@ Managing members:
     remedy: Leave the learner out of the endpoints until it is promoted.
   BAD_LEADER_TRANSFEREE:
     cause: The target of `move-leader` is not a voter, or its disk is full or failing.
-    remedy: Choose a healthy voter from `musterctl member list`.
+    remedy: Choose a healthy voter from `musterd ctl member list`.
   TIMEOUT_LEADER_TRANSFER:
     cause: The target of `move-leader` did not become the leader in time.
     remedy: Check that it runs and has caught up, and try again.
@@ -323,7 +323,7 @@ Only in the SDK:
     remedy: Check that the endpoint is a registry. Correct the value, or read it with `bytesCodec` or `rawCodec`.
   INVALID_CONFIG:
     cause: The configuration is missing or does not match its schema, and no earlier version does.
-    remedy: Write a valid one with `musterctl config`, or give the schema a default.
+    remedy: Write a valid one with `musterd ctl config`, or give the schema a default.
   LOCKED:
     cause: The lock was not free within `wait`.
     remedy: Try again later, or wait longer. The lock of a holder that died is free once its TTL has passed.

@@ -8,7 +8,7 @@ import { type Guard, run } from './run.ts';
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 /**
- * Runs musterctl as a process. The first signal lets the command clean up, for example release a lock; the second ends
+ * Runs musterd ctl as a process. The first signal lets the command clean up, for example release a lock; the second ends
  * it at once, unless a child program runs. Child programs inherit the real environment, not `env`.
  */
 export async function main(

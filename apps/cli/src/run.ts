@@ -17,7 +17,7 @@ const connector = () => import('./client/connect.ts');
 
 type Connect = (spec: ConnectSpec, globals: Globals, io: Io) => Promise<EtcdClient>;
 
-/** Lets the program that embeds musterctl decide whether the default endpoints may be used. */
+/** Lets the program that embeds this client decide whether the default endpoints may be used. */
 export type Guard = {
   /** Called before connecting. If it throws, the command fails. */
   readonly onOpen: () => void;

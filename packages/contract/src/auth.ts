@@ -27,7 +27,7 @@ export function unless<T>(code: KvError['code'], asked: Promise<T>): Promise<T |
 
 /** Explains NO_SPACE, with its remedy. */
 export const NO_SPACE_REMEDY =
-  'the store has reached --quota-backend-bytes (alarm NOSPACE): compact it, delete what is not needed, and run `musterctl alarm disarm`';
+  'the store has reached --quota-backend-bytes (alarm NOSPACE): compact it, delete what is not needed, and run `musterd ctl alarm disarm`';
 
 /** Whether the store has refused the credentials (HTTP 401 or 403), as opposed to being unable to answer. */
 export function isRefusal(thrown: unknown): boolean {

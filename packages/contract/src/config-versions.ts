@@ -1,5 +1,5 @@
 /**
- * How the versions of a configuration are read, written and rolled back (decision 0026). `musterctl config` and the
+ * How the versions of a configuration are read, written and rolled back (decision 0026). `musterd ctl config` and the
  * console both use this, each with its own client. Texts are those of `rawText`.
  */
 import { utf8 } from '@muster/base';

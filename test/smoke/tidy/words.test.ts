@@ -44,6 +44,15 @@ test('product code has no retired words and no comments without a subject', () =
   assert.deepEqual(wrong, []);
 });
 
+test('documents say musterd ctl, because the package has no musterctl', () => {
+  // The word may be part of a path, and the name of the alias that shell completion needs.
+  const retired = /(?<![/-]|alias )\bmusterctl\b(?![.-]\w)/;
+  assert.deepEqual(
+    files.filter((path) => path.endsWith('.md') && retired.test(read(path))),
+    [],
+  );
+});
+
 test('the rules match names and comments, but not parts of other words', () => {
   for (const bad of ['GrpcDoor', 'TALLIES_MAX', 'leaderLink', '// Of it', '/** Who asks', '/**\n * Whose']) {
     assert.equal(problemsIn(bad).length, 1, bad);

@@ -178,7 +178,7 @@ class Host {
       shell.emit('said');
     });
     // The five seconds of a command are for people, and tests may share their machine.
-    shell.stdin.write('exec 2>&1; cd; shopt -s expand_aliases; export ETCDCTL_COMMAND_TIMEOUT=40s\n');
+    shell.stdin.write('exec 2>&1; cd; export ETCDCTL_COMMAND_TIMEOUT=40s\n');
     return shell;
   }
 }

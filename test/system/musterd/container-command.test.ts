@@ -8,6 +8,6 @@ const run = (...args: readonly string[]) =>
 
 test("a container's arguments may begin with the path of one of etcd's programs", () => {
   assert.match(run('/usr/local/bin/etcd', '--version').stdout, /^Muster Version: /m);
-  assert.match(run('/opt/bitnami/etcd/bin/etcdctl', 'version').stdout, /^musterctl version: /);
+  assert.match(run('/opt/bitnami/etcd/bin/etcdctl', 'version').stdout, /^musterd ctl version: /);
   assert.match(run('/bin/sh').stderr, /^unknown command "sh" for "musterd container"/);
 });

@@ -49,7 +49,8 @@ describe('the image', () => {
       const run = (name: string, arg: string) =>
         execFileSync(join(folder, bin, name), [arg], { encoding: 'utf8', env: { ...env, PATH: path } });
       assert.match(run('etcd', '--version'), /^Muster Version: /m);
-      for (const name of ['etcdctl', 'musterctl']) assert.match(run(name, 'version'), /^musterctl version: /);
+      for (const name of ['etcdctl', 'musterctl'])
+        assert.match(run(name, 'version'), /^musterd ctl version: /);
     });
   }
 });

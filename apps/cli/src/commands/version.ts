@@ -5,5 +5,5 @@ import type { Run } from '../parser/command.ts';
 const API_VERSION = '3.7';
 
 export const version: Run = async (call) => {
-  call.io.out(`musterctl version: ${manifest.version}\nAPI version: ${API_VERSION}\n`);
+  call.io.out(`musterd ctl version: ${manifest.version}\nAPI version: ${API_VERSION}\n`);
 };

@@ -112,7 +112,7 @@ function describeSamples(url: string | undefined, proxyPort: number | undefined)
 `;
   return `The samples call each other. Version 1.1.0 of orders fails now and then on purpose: find it in the console.
 Try it as a canary, from this folder, and see it rolled back:
-  npm run -s musterctl -- --endpoints ${url} rollout start orders 1.1.0 --steps 25,50 --wait
+  npm run -s ctl -- --endpoints ${url} rollout start orders 1.1.0 --steps 25,50 --wait
 ${proxyPort ? lane : ''}
 `;
 }

@@ -8,10 +8,10 @@ import { dropInheritedLogin, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 
 const LOGIN = ['user', 'password', 'token'] as const;
-/** Settings that belong together. If a flag or musterctl variable sets one, `MUSTER_*` is ignored for its group. */
+/** Settings that belong together. If a flag or a variable of `ctl` sets one, `MUSTER_*` is ignored for its group. */
 const GROUPS = [['endpoints'], LOGIN, ['cacert'], ['cert', 'key']] as const;
 
-/** Runs `musterctl`, with defaults from the project's registry and the `MUSTER_*` variables. */
+/** Runs `musterd ctl`, with defaults from the project's registry and the `MUSTER_*` variables. */
 export async function ctl(args: readonly string[]): Promise<void> {
   dropInheritedLogin(process.env);
   const env = { ...process.env };
@@ -30,7 +30,7 @@ export async function ctl(args: readonly string[]): Promise<void> {
   // Shell completion needs a one-word command: `alias musterctl='musterd ctl'`.
   env.MUSTERCTL_NAME = args[0] === 'completion' ? 'musterctl' : 'musterd ctl';
   process.noDeprecation = true;
-  // musterctl reads `process.argv`.
+  // `main` reads `process.argv`.
   process.argv.splice(2, process.argv.length, ...args);
   const guard = {
     onOpen: () => checkOwner(registry),

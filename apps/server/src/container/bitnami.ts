@@ -8,8 +8,8 @@ type Environment = Record<string, string | undefined>;
 /** Bitnami's scripts implemented these. They are refused, because an operator would otherwise rely on them. */
 const REFUSED: Readonly<Record<string, string>> = {
   ETCD_START_FROM_SNAPSHOT:
-    'restore the snapshot into the data directory first, with "musterctl snapshot restore"',
-  ETCD_DISASTER_RECOVERY: 'save snapshots with "musterctl snapshot save" from a job of your own',
+    'restore the snapshot into the data directory first, with "musterd ctl snapshot restore"',
+  ETCD_DISASTER_RECOVERY: 'save snapshots with "musterd ctl snapshot save" from a job of your own',
   ETCD_ON_K8S:
     "Bitnami's chart needs the scripts of Bitnami's image; Muster's own chart takes the same values",
 };

@@ -78,7 +78,7 @@ function namesIn(fs: Fs, directory: string): Promise<readonly string[]> {
 }
 
 const RESTORE_AGAIN =
-  'After a restore, empty both directories and pass the same --wal-dir to "musterctl snapshot restore" and the member.';
+  'After a restore, empty both directories and pass the same --wal-dir to "musterd ctl snapshot restore" and the member.';
 
 function foreignLog({ walPath, kvPath }: Pair): WalDamaged {
   mark('disk: foreign-log-refused');

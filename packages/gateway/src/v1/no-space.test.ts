@@ -16,7 +16,7 @@ async function changeWhenFull(path: string, change: RequestInit, own: object = O
   api.machine.apply({ type: 'alarm', action: 'activate', memberId: 1n, alarm: 'nospace' });
   const problem = await json<Problem>(ask(path, change));
   assert.equal(problem.code, 'NO_SPACE');
-  assert.match(problem.detail ?? '', /compact.*musterctl alarm disarm/);
+  assert.match(problem.detail ?? '', /compact.*musterd ctl alarm disarm/);
   return { removed: problem.removed, status: (await ask(AT)).status, warnings: warnings.length };
 }
 

@@ -1,6 +1,6 @@
 /**
  * Elects one server for work that must not be done twice. It is etcd's election, so it works on any etcd cluster, and
- * `musterctl elect --listen NAME` shows who leads. Renewals take no revision.
+ * `musterd ctl elect --listen NAME` shows who leads. Renewals take no revision.
  */
 import { onAbort, prefixEnd, sleep, utf8 } from '@muster/base';
 import { formatEpoch, ifLease } from '@muster/contract';

@@ -72,9 +72,9 @@ describe('keys, configurations and locks in the console', NEEDS_CHROMIUM, () => 
   test('without data, each view says how to begin', async () => {
     await shows('There are no keys here');
     await go('#/config');
-    await shows('musterctl config set');
+    await shows('musterd ctl config set');
     await go('#/locks');
-    await shows('musterctl lock');
+    await shows('musterd ctl lock');
   });
 
   test('the tree opens folders, follows changes, pages and jumps', tree);

@@ -123,7 +123,7 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     const atLearner = await fetch(`${client}/v1/members/status`, { headers });
     assert.equal(atLearner.status, 200, await atLearner.text());
     await rowOf(page, name).filter({ hasText: 'learnerNOSPACEMuster' }).waitFor();
-    const notice = page.getByRole('alert').filter({ hasText: 'musterctl alarm disarm' });
+    const notice = page.getByRole('alert').filter({ hasText: 'musterd ctl alarm disarm' });
     await notice.getByRole('link', { name }).click();
     await page.getByRole('region', { name: 'Membership' }).getByText(peer).waitFor();
     await checkView(page, 'member');

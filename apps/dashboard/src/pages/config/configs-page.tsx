@@ -70,7 +70,7 @@ function ListPage() {
             ) : (
               <Empty title={typed ? `No name begins with “${typed}”` : 'There are no configurations here'}>
                 A configuration is JSON with a history, which programs follow with muster.config().
-                <pre>{`musterctl config set orders '{"limit": 10}'`}</pre>
+                <pre>{`musterd ctl config set orders '{"limit": 10}'`}</pre>
               </Empty>
             )}
             <Pager next={next} />

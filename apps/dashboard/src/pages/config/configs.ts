@@ -1,4 +1,4 @@
-/** Reads configurations, and describes the transaction that `musterctl config` would send for a change. */
+/** Reads configurations, and describes the transaction that `musterd ctl config` would send for a change. */
 import {
   type Config,
   type ConfigChange,

@@ -93,7 +93,7 @@ function Results({ found, name, onRevoke }: ResultsProps) {
         ) : (
           <Empty title={name === undefined ? 'No lock is held here' : 'Nobody holds this lock'}>
             A lock exists while it is held, with muster.lock(), with a client of etcd, or like this:
-            <pre>musterctl lock nightly-report</pre>
+            <pre>musterd ctl lock nightly-report</pre>
             {name === undefined && 'If your locks have other keys than NAME/LEASE, type their prefix above.'}
           </Empty>
         )}

@@ -50,13 +50,13 @@ function NoSpace({ revision }: { readonly revision: number }) {
       <ol class="remedy">
         <li>
           Delete what is not needed, and drop the history:{' '}
-          <code>musterctl compaction {revision} --physical</code>
+          <code>musterd ctl compaction {revision} --physical</code>
         </li>
         <li>
-          Shrink the files: <code>musterctl defrag --cluster</code>
+          Shrink the files: <code>musterd ctl defrag --cluster</code>
         </li>
         <li>
-          Allow writes again: <code>musterctl alarm disarm</code>
+          Allow writes again: <code>musterd ctl alarm disarm</code>
         </li>
         <li>
           Keep it from recurring with <code>--auto-compaction-retention</code> or a larger{' '}
@@ -74,12 +74,12 @@ function Corrupt() {
       <ol class="remedy">
         <li>
           Confirm which member differs from the majority:{' '}
-          <code>musterctl endpoint hashkv --cluster --rev=REVISION</code>
+          <code>musterd ctl endpoint hashkv --cluster --rev=REVISION</code>
         </li>
         <li>Save a backup from a member of the majority, and keep every data directory.</li>
         <li>Check the faulty member's disk, and replace the member, starting from an empty directory.</li>
         <li>
-          Allow writes again: <code>musterctl alarm disarm</code>
+          Allow writes again: <code>musterd ctl alarm disarm</code>
         </li>
       </ol>
     </>
