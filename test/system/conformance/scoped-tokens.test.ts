@@ -22,6 +22,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { type MusterCluster, makeMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 
 const READ = 'GET /v1/entry?key=flags/a';
 const urls = async (count: number) => (await freePorts(count)).map((port) => `http://127.0.0.1:${port}`);
@@ -54,7 +55,8 @@ describe('scoped tokens', { concurrency: true }, () => {
     });
     after(() => Promise.all([gateway?.stop('SIGKILL'), muster?.close()]));
 
-    for (const name of ['member', 'gateway'] as const) {
+    // The interop tier runs these suites through a gateway in front of etcd.
+    for (const name of IS_STRESS ? (['member', 'gateway'] as const) : (['member'] as const)) {
       describe(`at a ${name}`, () => {
         for (const tests of [requestTests, watchTests, tableTests]) tests(() => servers[name], `-${name}`);
       });
