@@ -75,9 +75,7 @@ async function load(remote: RemoteEtcd, prng: Prng, stop: AbortSignal): Promise<
   }
 }
 
-test('a snapshot taken under load is restored into a new cluster with the content of its revision', {
-  timeout: 120_000,
-}, async () => {
+test('a snapshot taken under load is restored into a new cluster with the content of its revision', async () => {
   const source = await startMuster(3);
   const remote = connectEtcd({ endpoints: source.endpoints });
   let restored: MusterCluster | undefined;
@@ -118,7 +116,7 @@ test('a snapshot taken under load is restored into a new cluster with the conten
   }
 });
 
-test('etcd reads, restores and serves a snapshot of Muster', { skip, timeout: 60_000 }, async () => {
+test('etcd reads, restores and serves a snapshot of Muster', { skip }, async () => {
   const dir = temporaryDirectory('backup');
   const source = await startMuster(1);
   const remote = connectEtcd({ endpoints: source.endpoints });
@@ -188,7 +186,7 @@ test('etcd reads, restores and serves a snapshot of Muster', { skip, timeout: 60
   }
 });
 
-test("Muster restores etcd's snapshot: history, leases, users", { skip, timeout: 60_000 }, async () => {
+test("Muster restores etcd's snapshot: history, leases, users", { skip }, async () => {
   const dir = temporaryDirectory('backup');
   const source = await startEtcd(etcd as string);
   const remote = connectEtcd({ endpoints: [source.url] });
@@ -248,7 +246,6 @@ test("Muster restores etcd's snapshot: history, leases, users", { skip, timeout:
 
 test('a snapshot that was cut short or altered is refused by name, as etcd refuses it', {
   skip,
-  timeout: 60_000,
 }, async () => {
   const dir = temporaryDirectory('backup');
   const source = await startMuster(1);

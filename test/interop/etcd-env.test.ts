@@ -117,7 +117,7 @@ class Shell {
   }
 }
 
-describe('a cluster out of /etc/etcd.env', { timeout: 120_000 }, () => {
+describe('a cluster out of /etc/etcd.env', () => {
   const directory = temporaryDirectory('etcd-env');
   const children: Child[] = [];
   let nodes: Node[] = [];

@@ -8,7 +8,7 @@ import { canRun, KINDS, type Servers, startServers } from './servers.ts';
 for (const kind of KINDS) {
   for (const tls of [false, true]) {
     const skip = !canRun(kind);
-    describe(`etcd3 of npm on ${kind}, ${tls ? 'TLS' : 'plain'}`, { skip, timeout: 120_000 }, () => {
+    describe(`etcd3 of npm on ${kind}, ${tls ? 'TLS' : 'plain'}`, { skip }, () => {
       let servers: Servers;
       let client: Etcd3;
       before(async () => {

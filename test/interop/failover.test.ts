@@ -24,7 +24,6 @@ async function reached(watch: Child, value: string): Promise<void> {
 
 test('no watch of etcdctl ends or skips an event when leaders are killed or stopped', {
   skip: etcdctl === undefined,
-  timeout: 600_000,
 }, async (t) => {
   const cluster = await startMuster(3);
   t.after(() => cluster.close());

@@ -10,7 +10,7 @@ import { goProgram } from '../support/go.ts';
 import { freePorts } from '../support/ports.ts';
 import { startServers } from './servers.ts';
 
-describe("etcd's Go client 3.5.0", { timeout: 240_000 }, () => {
+describe("etcd's Go client 3.5.0", () => {
   const program = goProgram('etcd-client-3.5.0');
   const skip = program === undefined;
   for (const tls of [false, true]) {
@@ -39,7 +39,7 @@ function wasOvertaken(output: string): boolean {
   );
 }
 
-describe('h2spec 2.2.1', { timeout: 240_000 }, () => {
+describe('h2spec 2.2.1', () => {
   const h2spec = goProgram('h2spec');
   const skip = h2spec === undefined;
   // etcd 3.7.5 passes 139 over TLS and 112 without. More streams than this it would open one by one.

@@ -12,7 +12,7 @@ const proxyProgram = debianProgram('etcd');
 
 for (const kind of KINDS) {
   const skip = proxyProgram === undefined || !canRun(kind);
-  describe(`etcd grpc-proxy before ${kind}`, { skip, timeout: 60_000 }, () => {
+  describe(`etcd grpc-proxy before ${kind}`, { skip }, () => {
     test('serves reads, writes, watches, leases, locks and elections', async () => {
       const servers = await startServers(kind, { size: 3 });
       const [port] = await freePorts(1);

@@ -9,7 +9,7 @@ import { canRun, KINDS, type Servers, startServers } from './servers.ts';
 const DELETE = 1;
 
 for (const kind of KINDS) {
-  describe(`Kubernetes' patterns on ${kind}`, { skip: !canRun(kind), timeout: 120_000 }, () => {
+  describe(`Kubernetes' patterns on ${kind}`, { skip: !canRun(kind) }, () => {
     let servers: Servers;
     let client: RawClient;
     let store: KubeStore;

@@ -104,7 +104,7 @@ async function startWithLearner([program, ...first]: readonly [string, ...string
 const newest = goProgram('etcd-3.7.5');
 const MUSTER = [process.execPath, SERVER] as const;
 
-describe('learners of Muster and of etcd 3.7.5', { skip: newest === undefined, timeout: 60_000 }, () => {
+describe('learners of Muster and of etcd 3.7.5', { skip: newest === undefined }, () => {
   test('refuse the same calls with the same code', async () => {
     const pairs = await Promise.all([startWithLearner([newest as string]), startWithLearner(MUSTER)]);
     try {
@@ -137,7 +137,7 @@ describe('learners of Muster and of etcd 3.7.5', { skip: newest === undefined, t
 
 for (const kind of KINDS) {
   const skip = etcdctl === undefined || !canRun(kind);
-  describe(`a learner of ${kind}`, { skip, timeout: 60_000 }, () => {
+  describe(`a learner of ${kind}`, { skip }, () => {
     test('answers its status and serializable ranges, and refuses the rest', async () => {
       const program =
         kind === 'muster' ? MUSTER : ([debianProgram('etcd') as string, '--logger=zap'] as const);

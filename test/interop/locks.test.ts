@@ -13,7 +13,7 @@ for (const [name, program] of [
   ['etcdctl', debianProgram('etcdctl')],
   ['musterctl', MUSTERCTL],
 ] as const) {
-  describe(`beside ${name}`, { skip: program === undefined, timeout: 60_000 }, () => {
+  describe(`beside ${name}`, { skip: program === undefined }, () => {
     let cluster: MusterCluster;
     let muster: Client;
     before(async () => {
@@ -68,7 +68,7 @@ for (const [name, program] of [
   });
 }
 
-test('musterctl lock holds its lock for as long as its program runs', { timeout: 60_000 }, async (t) => {
+test('musterctl lock holds its lock for as long as its program runs', async (t) => {
   const cluster = await startMuster(1);
   const muster = connect({ endpoints: cluster.endpoints });
   t.after(() => muster.close().then(() => cluster.close()));

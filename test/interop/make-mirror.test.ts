@@ -59,7 +59,7 @@ test('make-mirror copies no leases and writes over the destination', async (t) =
   assert.equal((await fresh.range(under('h/'))).kvs[0]?.lease, 0n);
 });
 
-test('revisions that change a key twice do not end make-mirror', { timeout: 60_000 }, async (t) => {
+test('revisions that change a key twice do not end make-mirror', async (t) => {
   const txn = (...success: RequestOp[]) => ({ compare: [], success, failure: [] });
   const putOp = (key: string, lease = 0n): RequestOp => ({
     type: 'put',

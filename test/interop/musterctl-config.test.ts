@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { MUSTERCTL } from '../support/programs.ts';
 import { type Servers, startServers } from './servers.ts';
 
-describe('musterctl config', { timeout: 120_000 }, () => {
+describe('musterctl config', () => {
   let servers: Servers;
   before(async () => {
     servers = await startServers('muster');

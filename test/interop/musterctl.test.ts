@@ -135,7 +135,7 @@ const UNDO: readonly string[] = ['del --prefix d/', 'user delete u1', 'role dele
 
 for (const kind of KINDS) {
   const skip = etcdctl === undefined || !canRun(kind);
-  describe(`musterctl and etcdctl on ${kind}`, { skip, timeout: 240_000 }, () => {
+  describe(`musterctl and etcdctl on ${kind}`, { skip }, () => {
     let servers: Servers;
     let endpoint: string;
     const on = (program: string, line: string, input?: string) =>
@@ -236,7 +236,7 @@ for (const kind of KINDS) {
     });
   });
 
-  describe(`musterctl over TLS on ${kind}`, { skip, timeout: 120_000 }, () => {
+  describe(`musterctl over TLS on ${kind}`, { skip }, () => {
     test('a certificate opens, none is refused', async () => {
       const servers = await startServers(kind, { tls: true });
       try {
@@ -260,7 +260,7 @@ for (const kind of KINDS) {
 
 const newest = goProgram('etcdctl-3.7.5');
 
-describe('musterctl and etcdctl 3.7.5', { skip: newest === undefined, timeout: 120_000 }, () => {
+describe('musterctl and etcdctl 3.7.5', { skip: newest === undefined }, () => {
   test('print the same of what is new', async () => {
     const servers = await startServers('muster');
     const on = (program: string, line: string) =>
@@ -280,7 +280,7 @@ describe('musterctl and etcdctl 3.7.5', { skip: newest === undefined, timeout: 1
   });
 });
 
-describe('services', { timeout: 120_000 }, () => {
+describe('services', () => {
   test('are listed, shown, drained, and stay drained whatever the owner writes', async () => {
     const servers = await startServers('muster');
     const endpoint = servers.addresses[0] as string;

@@ -36,7 +36,7 @@ const MUSTER_FLAGS = ['--legacy-auth'];
 for (const kind of KINDS) {
   for (const withUsers of [false, true]) {
     const title = `patroni on ${kind}, ${withUsers ? 'as a user' : 'without users'}`;
-    describe(title, { skip: !present || !canRun(kind), timeout: 120_000 }, () => {
+    describe(title, { skip: !present || !canRun(kind) }, () => {
       test('locks, renews, watches, fails over and races', async () => {
         const servers = await startServers(kind, { size: 3, flags: kind === 'muster' ? MUSTER_FLAGS : [] });
         try {

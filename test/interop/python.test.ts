@@ -18,7 +18,7 @@ for (const { pkg, script } of CLIENTS) {
   for (const kind of KINDS) {
     for (const tls of [false, true]) {
       const skip = !present || !canRun(kind);
-      describe(`${pkg} on ${kind}, ${tls ? 'TLS' : 'plain'}`, { skip, timeout: 60_000 }, () => {
+      describe(`${pkg} on ${kind}, ${tls ? 'TLS' : 'plain'}`, { skip }, () => {
         test('does what its users do', async () => {
           const servers = await startServers(kind, { tls });
           try {

@@ -9,7 +9,7 @@ import { WebSocket } from 'ws';
 import { type MusterCluster, type MusterMember, startMuster } from '../support/muster.ts';
 import { until } from '../support/until.ts';
 
-describe('a cluster of three members', { timeout: 120_000 }, () => {
+describe('a cluster of three members', () => {
   let cluster: MusterCluster;
   before(async () => {
     cluster = await startMuster(3);

@@ -16,7 +16,7 @@ const seeds = readFileSync(new URL('../tools/fuzz/seeds.txt', import.meta.url), 
   .filter((line) => line !== '' && !line.startsWith('#'))
   .map((line) => line.split(' ') as [target: string, seed: string]);
 
-describe('almost right input', { timeout: 120_000 }, () => {
+describe('almost right input', () => {
   let cluster: MusterCluster;
   let member: MusterMember;
   before(async () => {

@@ -26,7 +26,7 @@ async function cluster(t: TestContext) {
   return { member: members[0] as MusterMember, muster, ctl };
 }
 
-describe('musterctl', { concurrency: true, timeout: 120_000 }, () => {
+describe('musterctl', { concurrency: true }, () => {
   test('make-mirror outlasts restarts under writes, but not a wipe', async (t) => {
     const [source, target] = await Promise.all([cluster(t), cluster(t)]);
     await source.muster.kv.put('a/first', '');

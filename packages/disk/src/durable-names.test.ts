@@ -56,7 +56,7 @@ test('a directory that is made is there after a power cut, and so are those abov
   );
 });
 
-test('a directory that cannot be made is an error, and not tried for ever', { timeout: 10_000 }, async () => {
+test('a directory that cannot be made is an error, and not tried for ever', async () => {
   await assert.rejects(called((done) => nodeFs.makeDirectory('/proc/none/x', done)));
 });
 

@@ -32,7 +32,7 @@ const CLIENTS: Record<string, (port: number) => Promise<() => void>> = {
 };
 
 for (const [kind, open] of Object.entries(CLIENTS)) {
-  test(`the first call of ${kind} learns that its client has gone`, { timeout: 30_000 }, async (t) => {
+  test(`the first call of ${kind} learns that its client has gone`, async (t) => {
     const api = new StoreApi(new RealClock());
     const server = await startServer({ api });
     const answer = deferred<never>();

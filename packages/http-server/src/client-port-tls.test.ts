@@ -129,7 +129,7 @@ async function http2Request(session: ClientHttp2Session, headers: Record<string,
 }
 
 describe('a port that two URLs name, one with TLS and one without', () => {
-  it('serves both, HTTP and gRPC, and closes idle connections at once', { timeout: 30_000 }, async () => {
+  it('serves both, HTTP and gRPC, and closes idle connections at once', async () => {
     const authority = new CertificateAuthority();
     const tls = new TlsIdentity({
       name: 'client port',

@@ -303,7 +303,7 @@ describe('the client port', () => {
     });
   });
 
-  it('lets go of clients that were refused and stay, whatever they do', { timeout: 30_000 }, async (t) => {
+  it('lets go of clients that were refused and stay, whatever they do', async (t) => {
     const advance = stopTimers(t);
     await withPort(async (port, number) => {
       const clients: Socket[] = [];

@@ -193,7 +193,7 @@ describe('the peer transport over TLS', () => {
     });
   });
 
-  it('closes though a peer is still shaking hands', { timeout: 30_000 }, async (t) => {
+  it('closes though a peer is still shaking hands', async (t) => {
     const a = await Station.open(1n, { tls: tls(member) });
     a.transport.setPeers(new Map([[2n, []]]));
     const { cert, key } = { cert: readFileSync(member.cert), key: readFileSync(member.key) };

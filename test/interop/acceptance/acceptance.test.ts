@@ -19,7 +19,7 @@ try {
   setPriority(-5);
 } catch {}
 
-describe('acceptance checks', { timeout: 600_000 }, () => {
+describe('acceptance checks', () => {
   let one: MusterCluster;
   let three: MusterCluster;
   before(async () => {

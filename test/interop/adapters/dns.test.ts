@@ -96,7 +96,7 @@ async function startProxies(t: TestContext, world: World): Promise<Proxy[]> {
   ]);
 }
 
-describe('DNS', { concurrency: true, timeout: 200_000 }, () => {
+describe('DNS', { concurrency: true }, () => {
   const skip = skipWithout('dig', 'haproxy') || (caddy === undefined && 'needs caddy');
   const flags = (port: number) => [`--listen-dns=${HOST}:${port}`];
 

@@ -68,9 +68,7 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
     assert.deepEqual([statuses, received], [[200, 502, 200, 200, 200], 4]);
   });
 
-  test('HAProxy ends the streams of a frozen member, but not those of one that is stopping', {
-    timeout: 30_000,
-  }, async (t) => {
+  test('HAProxy ends the streams of a frozen member, but not those of one that is stopping', async (t) => {
     const streams = new Map<string, ServerResponse>();
     const portOf = (name: string) => streams.get(name)?.socket?.localPort;
     const refusals = new EventEmitter();
@@ -102,9 +100,7 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
     assert.equal(await stopping.text(), 'begun and ended');
   });
 
-  test('HAProxy ends gRPC calls by the checks of the HTTP backend, because their own time out too soon', {
-    timeout: 30_000,
-  }, async (t) => {
+  test('HAProxy ends gRPC calls by the checks of the HTTP backend, because their own time out too soon', async (t) => {
     const paths: string[] = [];
     const { endpoints } = await startMembers(
       t,
@@ -140,9 +136,7 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
     }
   });
 
-  test('nginx does not fill its disk with a body that no member would take', {
-    timeout: 10_000,
-  }, async (t) => {
+  test('nginx does not fill its disk with a body that no member would take', async (t) => {
     const { endpoints } = await startMembers(t, async (sent, answer) =>
       answer.end(`${(await text(sent)).length}`),
     );
@@ -208,7 +202,7 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
     }
   });
 
-  test('HAProxy uses members with a full disk, but only if all have one', { timeout: 30_000 }, async (t) => {
+  test('HAProxy uses members with a full disk, but only if all have one', async (t) => {
     const full = new Set<number | undefined>();
     const { endpoints } = await startMembers(
       t,

@@ -54,9 +54,7 @@ function suite(start: () => Promise<TestCluster>): void {
   });
   after(() => cluster?.close());
 
-  test('reads go on while members are killed and started again, writes fail rather than run twice', {
-    timeout: 60_000,
-  }, async () => {
+  test('reads go on while members are killed and started again, writes fail rather than run twice', async () => {
     const remote = connectEtcd({ endpoints: cluster.endpoints });
     try {
       const key = utf8('failover/count');
@@ -90,9 +88,7 @@ function suite(start: () => Promise<TestCluster>): void {
     }
   });
 
-  test('a watch through connections that are cut tells every change once, in order', {
-    timeout: 60_000,
-  }, async () => {
+  test('a watch through connections that are cut tells every change once, in order', async () => {
     console.log(`seed ${SEED}`);
     const prng = new Prng(SEED);
     const proxies = await Promise.all(cluster.endpoints.map((url) => CutProxy.start(url, prng, 4000)));
@@ -127,9 +123,7 @@ function suite(start: () => Promise<TestCluster>): void {
     }
   });
 
-  test('a full sink holds up nobody, and gets everything when it has room again', {
-    timeout: 60_000,
-  }, async () => {
+  test('a full sink holds up nobody, and gets everything when it has room again', async () => {
     const remote = connectEtcd({ endpoints: cluster.endpoints });
     try {
       const slow = new Seen();
@@ -154,7 +148,7 @@ function suite(start: () => Promise<TestCluster>): void {
     }
   });
 
-  test('a thousand watches share streams, and each hears of its own key', { timeout: 60_000 }, async () => {
+  test('a thousand watches share streams, and each hears of its own key', async () => {
     const remote = connectEtcd({ endpoints: cluster.endpoints });
     try {
       const all = numbers(1000).map((name) => {
@@ -174,7 +168,7 @@ function suite(start: () => Promise<TestCluster>): void {
     }
   });
 
-  test('keepalives and locks outlive the member that they went to', { timeout: 60_000 }, async () => {
+  test('keepalives and locks outlive the member that they went to', async () => {
     const remote = connectEtcd({ endpoints: cluster.endpoints });
     try {
       const { id } = await remote.api.leaseGrant({ id: 0n, ttlSeconds: 30 });
@@ -201,7 +195,7 @@ function suite(start: () => Promise<TestCluster>): void {
     }
   });
 
-  test('an election is observed through the loss of a member', { timeout: 60_000 }, async () => {
+  test('an election is observed through the loss of a member', async () => {
     const remote = connectEtcd({ endpoints: cluster.endpoints });
     try {
       const name = utf8('election');
@@ -230,9 +224,7 @@ function suite(start: () => Promise<TestCluster>): void {
     }
   });
 
-  test('the given endpoints return when those from the member list cannot be reached', {
-    timeout: 60_000,
-  }, async (t) => {
+  test('the given endpoints return when those from the member list cannot be reached', async (t) => {
     const [absent] = await freePorts(1);
     const remote = connectEtcd({ endpoints: [cluster.endpoints[0] as string], dialTimeoutMs: 300 });
     t.after(() => remote.close());
@@ -243,9 +235,7 @@ function suite(start: () => Promise<TestCluster>): void {
     assert.ok(remote.endpoints.includes(cluster.endpoints[0] as string));
   });
 
-  test('a sticky client stays with its member when it refreshes the endpoints', {
-    timeout: 60_000,
-  }, async (t) => {
+  test('a sticky client stays with its member when it refreshes the endpoints', async (t) => {
     const remote = connectEtcd({ endpoints: cluster.endpoints, balance: 'sticky' });
     t.after(() => remote.close());
     for (const url of cluster.endpoints) await remote.direct(url).status();
@@ -257,9 +247,7 @@ function suite(start: () => Promise<TestCluster>): void {
     assert.equal(used.size, 1);
   });
 
-  test('the member list replaces the endpoints; one member can be asked alone', {
-    timeout: 60_000,
-  }, async () => {
+  test('the member list replaces the endpoints; one member can be asked alone', async () => {
     const remote = connectEtcd({ endpoints: [cluster.endpoints[0] as string] });
     try {
       assert.deepEqual([...(await remote.sync())].sort(), [...cluster.endpoints].sort());
@@ -282,7 +270,6 @@ function suite(start: () => Promise<TestCluster>): void {
 
 test('nobody there: a clear refusal after the dial timeout, a deadline before it, and a signal at once', {
   skip: false,
-  timeout: 20_000,
 }, async () => {
   const [port] = await freePorts(1);
   const remote = connectEtcd({ endpoints: [`127.0.0.1:${port}`], dialTimeoutMs: 400 });
@@ -300,9 +287,7 @@ test('nobody there: a clear refusal after the dial timeout, a deadline before it
   assert.throws(() => connectEtcd({ endpoints: [] }), /at least one/);
 });
 
-test('a new watch avoids a frozen member at which an older one is still open', {
-  timeout: 60_000,
-}, async (t) => {
+test('a new watch avoids a frozen member at which an older one is still open', async (t) => {
   const cluster = await startMuster(3);
   const leader = await cluster.leader();
   const followers = cluster.members.filter((_, i) => i !== leader);

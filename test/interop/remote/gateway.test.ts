@@ -176,9 +176,7 @@ test('over TLS on its own port; flags that do not fit are refused', options, asy
   }
 });
 
-test('--trusted-ca-file alone requires client certificates, as on a member', {
-  timeout: 60_000,
-}, async (t) => {
+test('--trusted-ca-file alone requires client certificates, as on a member', async (t) => {
   const ca = new CertificateAuthority();
   const { cert, key } = ca.issue({ name: 'both' });
   const [port, absent] = await freePorts(2);
@@ -195,9 +193,7 @@ test('--trusted-ca-file alone requires client certificates, as on a member', {
   await assert.rejects(ask({}));
 });
 
-test('a certificate that --client-crl-file revokes is refused, as at a member', {
-  timeout: 60_000,
-}, async (t) => {
+test('a certificate that --client-crl-file revokes is refused, as at a member', async (t) => {
   const ca = new CertificateAuthority();
   const [good, revoked] = [ca.issue({ name: 'good' }), ca.issue({ name: 'revoked' })];
   const [port, absent] = await freePorts(2);
@@ -246,9 +242,7 @@ test('a deletion is not skipped if an old etcd is compacted at exactly its revis
   assert.equal((await fetch(`${listing}&since=${newest}&wait=2s`)).status, 200);
 });
 
-test("one client's watch from a future revision does not hold up the progress of another", {
-  timeout: 30_000,
-}, async (t) => {
+test("one client's watch from a future revision does not hold up the progress of another", async (t) => {
   const cluster = await startMuster(1);
   const gateway = makeGateway((await freePorts(1))[0] as number, cluster.endpoints);
   t.after(() => Promise.all([gateway.stop(), cluster.close()]));

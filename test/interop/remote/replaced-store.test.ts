@@ -12,7 +12,6 @@ const etcd = debianProgram('etcd');
 
 test('before an etcd, which has no epoch, a position ahead of the store is a gap', {
   skip: etcd === undefined ? 'the etcd-server package of Debian is missing' : false,
-  timeout: 60_000,
 }, async () => {
   const cluster = await startEtcdCluster(etcd as string, 1);
   const [member] = cluster.members;

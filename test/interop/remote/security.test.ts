@@ -33,7 +33,6 @@ function told(wanted: (response: WatchResponse) => boolean) {
 
 test('a user is authenticated when it is asked for, again when its token is too old, and is told what it may not', {
   skip,
-  timeout: 60_000,
 }, async () => {
   // Simple tokens of one second: they run out while the test goes on.
   const etcd = await startEtcd(program as string, ['--auth-token-ttl=1', '--bcrypt-cost=4']);
@@ -98,10 +97,7 @@ test('a user is authenticated when it is asked for, again when its token is too 
   }
 });
 
-test('over TLS: with the right certificates, and with none of the wrong ones', {
-  skip,
-  timeout: 60_000,
-}, async () => {
+test('over TLS: with the right certificates, and with none of the wrong ones', { skip }, async () => {
   const ca = new CertificateAuthority();
   const other = new CertificateAuthority('another authority');
   const server = ca.issue({ name: 'server', hosts: ['localhost', 'etcd.internal'] });

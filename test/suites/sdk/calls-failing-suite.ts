@@ -73,7 +73,7 @@ export function callsFailingSuite(startCluster: StartCluster): void {
     await cluster?.close();
   });
 
-  describe('an instance is blamed', { timeout: 30_000 }, () => {
+  describe('an instance is blamed', () => {
     for (const type of ['application/json', 'text/event-stream']) {
       test(`if it cuts ${type} right after the headers`, async () => {
         const { view } = await service((_, response) => {
@@ -129,7 +129,7 @@ export function callsFailingSuite(startCluster: StartCluster): void {
     });
   });
 
-  describe('an instance is not blamed', { timeout: 30_000 }, () => {
+  describe('an instance is not blamed', () => {
     test('for a body that the caller cancels', async () => {
       const { view } = await service((_, response) => response.write('['));
       assert.equal(await standingAfter(view, async () => (await view.fetch('/')).body?.cancel()), 'serving');
@@ -212,7 +212,7 @@ export function callsFailingSuite(startCluster: StartCluster): void {
     await assert.rejects(request(`${origin}/..%2fadmin`, { dispatcher: muster.dispatcher }), refusal);
   });
 
-  describe("what a caller passes to undici's API", { timeout: 30_000 }, () => {
+  describe("what a caller passes to undici's API", () => {
     const reset = () => Object.assign(new Error('the upload was abandoned'), { code: 'ECONNRESET' });
     const failing = {
       'a stream that fails': () => {

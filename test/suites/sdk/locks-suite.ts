@@ -34,9 +34,7 @@ export function locksSuite(startCluster: StartCluster): void {
     assert.equal(signal.reason.code, 'LOCK_LOST');
   };
 
-  test('a holder hears that its key was written without its lease, and a waiter moves on', {
-    timeout: 60_000,
-  }, async () => {
+  test('a holder hears that its key was written without its lease, and a waiter moves on', async () => {
     const held = await muster.lock('rewritten');
     const [key] = await keys('rewritten/');
     const queue = other.watch({ prefix: 'rewritten/' });

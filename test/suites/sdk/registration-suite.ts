@@ -190,7 +190,7 @@ export function registrationSuite(startCluster: StartCluster): void {
   });
 
   // This comes last, because drains wait for callers to reconnect for some seconds after a restart.
-  test('it survives every member being killed and started again', { timeout: 60_000 }, async () => {
+  test('it survives every member being killed and started again', async () => {
     await using view = await muster.services.discover('storm');
     const registration = await muster.services.register({
       name: 'storm',

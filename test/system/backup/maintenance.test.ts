@@ -14,9 +14,7 @@ const MIB = 1024 * 1024;
 /** Characters of each member's log. */
 const LOG_SHOWN = 4000;
 
-test('space that ran out: alarm, compaction, defragmentation, disarm, and writes are taken again', {
-  timeout: 120_000,
-}, async () => {
+test('space that ran out: alarm, compaction, defragmentation, disarm, and writes are taken again', async () => {
   const cluster = await startMuster(1, { flags: [`--quota-backend-bytes=${16 * MIB}`] });
   const remote = connectEtcd({ endpoints: cluster.endpoints });
   const { api } = remote;
@@ -57,9 +55,7 @@ test('space that ran out: alarm, compaction, defragmentation, disarm, and writes
   }
 });
 
-test('a member is defragmented while it takes writes and feeds watches: nothing is lost', {
-  timeout: 120_000,
-}, async () => {
+test('a member is defragmented while it takes writes and feeds watches: nothing is lost', async () => {
   const cluster = await startMuster(1);
   const remote = connectEtcd({ endpoints: cluster.endpoints });
   const { api } = remote;
@@ -153,9 +149,7 @@ async function withSpoilt(
   }
 }
 
-test('a member whose data went bad gets the alarm CORRUPT, and writes stop', {
-  timeout: 120_000,
-}, async () => {
+test('a member whose data went bad gets the alarm CORRUPT, and writes stop', async () => {
   await withSpoilt(['--corrupt-check-time=300ms'], async (_, spoilt, api) => {
     await api.put({ key: utf8('k1'), value: utf8('two of three are enough') });
     await spoilt.start();
@@ -183,7 +177,7 @@ test('a member whose data went bad gets the alarm CORRUPT, and writes stop', {
   });
 });
 
-test('with the initial check such a member does not start', { timeout: 120_000 }, async () => {
+test('with the initial check such a member does not start', async () => {
   await withSpoilt(['--experimental-initial-corrupt-check=true'], async (_, spoilt, api) => {
     await assert.rejects(spoilt.start(), /found data inconsistency with peers: at revision 51 member/);
     await api.put({ key: utf8('k1'), value: utf8('the others go on') });

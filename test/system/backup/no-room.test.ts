@@ -22,7 +22,6 @@ const FULL =
 
 test('who asks for a copy hears that the disk has no room for it, and so does the operator', {
   skip: skip && 'user namespaces are not allowed here',
-  timeout: 60_000,
 }, async () => {
   const [client, peer] = await freePorts(2);
   const dataDir = join(temporaryDirectory('full'), 'm1');

@@ -57,7 +57,7 @@ for (const [what, open] of [
 /** What a watch over gRPC is made of: a request to create one for the key `a`. */
 const CREATE = Buffer.from([0, 0, 0, 0, 5, 0x0a, 3, 0x0a, 1, 0x61]);
 
-test('one address cannot have all watches', { timeout: 120_000 }, async () => {
+test('one address cannot have all watches', async () => {
   const session = connectHttp2(url);
   closers.push(() => session.destroy());
   session.on('error', () => {});

@@ -73,7 +73,7 @@ test('a member lowers its limits for a small heap, except those that its flags g
   });
 });
 
-test('a member refuses gRPC calls and watches beyond them', { timeout: 120_000 }, async (t) => {
+test('a member refuses gRPC calls and watches beyond them', async (t) => {
   const session = connect(url);
   t.after(() => session.destroy());
   const call = (path: string) =>
@@ -87,7 +87,7 @@ test('a member refuses gRPC calls and watches beyond them', { timeout: 120_000 }
   await assertOtherIsServed(url);
 });
 
-test('a member evicts leases before they fill a small heap', { timeout: 120_000 }, async (t) => {
+test('a member evicts leases before they fill a small heap', async (t) => {
   const session = connect(url);
   t.after(() => session.destroy());
   // This is a LeaseGrantRequest for one hour.
@@ -106,7 +106,7 @@ test('a member evicts leases before they fill a small heap', { timeout: 120_000 
   assert.ok(length >= 31_250 && length <= 31_250 + 200, `${length} leases exist`);
 });
 
-test('a stand-alone gateway lowers its limits too', { timeout: 120_000 }, async (t) => {
+test('a stand-alone gateway lowers its limits too', async (t) => {
   const at = `http://127.0.0.1:${(await freePorts(1))[0]}`;
   const flags = [`--endpoints=${roomy.endpoints}`, `--listen-urls=${at}`, '--max-sockets=10000'];
   const gateway = new Child(process.execPath, [GATEWAY, ...flags], { env });

@@ -21,9 +21,7 @@ async function untilSaved({ dataDir }: MusterMember): Promise<void> {
   watcher.close();
 }
 
-test('members that know a split peer start again beside it, one after the other', {
-  timeout: 120_000,
-}, async (t) => {
+test('members that know a split peer start again beside it, one after the other', async (t) => {
   const cluster = await startMuster(3);
   const [original, first, second] = cluster.members as [MusterMember, MusterMember, MusterMember];
   const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();

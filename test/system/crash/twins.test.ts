@@ -51,9 +51,7 @@ test('a copy of a member that runs ends, and that member goes on', async () => {
   );
 });
 
-test('a second process that connected while the member was down gives way to it', {
-  timeout: 60_000,
-}, async () => {
+test('a second process that connected while the member was down gives way to it', async () => {
   const [member, other] = cluster.members as [MusterMember, MusterMember];
   await member.stop('SIGTERM');
   const empty = await misled(member, `${member.dataDir}-empty`, 'new');

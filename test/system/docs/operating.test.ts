@@ -282,7 +282,7 @@ test('the guide needs 12 commands and one for each service, 6 for a restore, and
   assert.ok(listCommands('members.md', (section) => section === 'Replacing a member').length <= 3);
 });
 
-describe('the operator’s guide', { skip: skipWithoutHosts(), timeout: 1_200_000 }, () => {
+describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
   const printed = new Map<string, string>();
   const AFTER: Readonly<Record<string, Record<string, () => Promise<unknown>>>> = {
     'install.md': {
@@ -308,7 +308,7 @@ describe('the operator’s guide', { skip: skipWithoutHosts(), timeout: 1_200_00
   };
   let broken: string | undefined;
   const step = (name: string, body: () => Promise<unknown>) =>
-    test(name, { timeout: 300_000 }, async () => {
+    test(name, async () => {
       if (broken !== undefined) throw new Error(`an earlier step did not hold: ${broken}`);
       broken = name;
       await body();

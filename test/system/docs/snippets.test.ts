@@ -29,7 +29,7 @@ beforeEach(() => fetch(`${cluster.endpoints}/v1/kv?prefix=&all=true`, { method: 
 test('there are snippets to run', () => assert.ok(snippets.length >= 5, `found ${snippets.length}`));
 
 for (const [index, { name, code }] of snippets.entries()) {
-  test(`${name} runs`, { timeout: 30_000 }, async () => {
+  test(`${name} runs`, async () => {
     // In a workspace that depends on every package, so that their names resolve; run from the root.
     const file = join(import.meta.dirname, `.snippet-${process.pid}-${index}.ts`);
     const registry = String(cluster.endpoints);

@@ -67,9 +67,7 @@ test('who reads nothing is cut when there is no room, and who reads is answered'
   assert.ok(greedy.bytesRead < KEYS * 1_000_000);
 });
 
-test('a client that has gone is not read to its end, whatever it sent before in chunks of a byte', {
-  timeout: 30_000,
-}, async () => {
+test('a client that has gone is not read to its end, whatever it sent before in chunks of a byte', async () => {
   await startWith(new MemoryBudget());
   const connected = once(server.server, 'connection') as Promise<[Socket]>;
   const socket = send('POST /v3/kv/put HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n');

@@ -255,7 +255,7 @@ test('an error in a stream: alone it is the answer, later it is the last line', 
   assert.ok(later.text.endsWith(error));
 });
 
-test('a stream ends when its Grpc-Timeout has passed, as in etcd', { timeout: 10_000 }, async () => {
+test('a stream ends when its Grpc-Timeout has passed, as in etcd', async () => {
   server = await startServer();
   const headers = { 'grpc-timeout': '100m' };
   const watch = await ask(server.port, '/v3/watch', { headers, body: '{"create_request":{"key":"YQ=="}}' });

@@ -41,24 +41,20 @@ async function firstAnswer(t: TestContext, url: string, init: RequestInit = {}) 
   }
 }
 
-test('a client that comes before root has its password cannot add a user', { timeout: 60_000 }, async (t) => {
+test('a client that comes before root has its password cannot add a user', async (t) => {
   const body = JSON.stringify({ name: 'early', options: { no_password: true } });
   const answer = await firstAnswer(t, `${await start(t)}/v3/auth/user/add`, { method: 'POST', body });
   assert.match(answer ?? '', /user name is empty/);
 });
 
-test('a container is neither ready nor healthy while it still refuses clients', {
-  timeout: 60_000,
-}, async (t) => {
+test('a container is neither ready nor healthy while it still refuses clients', async (t) => {
   const url = await start(t);
   await Promise.race(['readyz', 'health'].map((path) => firstAnswer(t, `${url}/${path}`)));
   const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ=="}' });
   assert.match(await response.text(), /user name is empty/);
 });
 
-test('with ALLOW_NONE_AUTHENTICATION=no, users that keep authentication off do not open the store', {
-  timeout: 120_000,
-}, async (t) => {
+test('with ALLOW_NONE_AUTHENTICATION=no, users that keep authentication off do not open the store', async (t) => {
   const { url, run } = await container(t);
   const open = run({});
   const body = JSON.stringify({ name: 'early', options: { no_password: true } });

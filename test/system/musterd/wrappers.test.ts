@@ -53,7 +53,7 @@ before(async () => {
 });
 after(() => cluster?.close());
 
-describe('a long request finishes', { concurrency: true, timeout: 90_000 }, () => {
+describe('a long request finishes', { concurrency: true }, () => {
   for (const [name, signal, ...command] of [
     ['npm', 'SIGTERM', 'npm', 'run', 'dev'],
     ['a shell with a second command', 'SIGTERM', 'sh', '-c', 'sleep 600 & node server.cjs SIGTERM & wait'],

@@ -96,9 +96,7 @@ function firstEnd(url: string): Promise<{ problem: Record<string, unknown> }> {
   });
 }
 
-test('watches there end with a reason, and clients go on at another member with nothing lost or repeated', {
-  timeout: 60_000,
-}, async () => {
+test('watches there end with a reason, and clients go on at another member with nothing lost or repeated', async () => {
   const endpoints = members.map((member) => member.clientUrl);
   const sdk = connect({ endpoints });
   const watch = sdk.watch('k/', { snapshot: false });
@@ -168,9 +166,7 @@ test('watches there end with a reason, and clients go on at another member with 
   }
 });
 
-test('a revision that a member has not heard of yet is waited for, or refused as something to try again', {
-  timeout: 60_000,
-}, async () => {
+test('a revision that a member has not heard of yet is waited for, or refused as something to try again', async () => {
   const [behind, ahead] = members.map((member) => member.clientUrl) as [string, string];
   // The others are a majority, whoever led.
   await isolate(behind);

@@ -28,9 +28,7 @@ async function wipe(member: MusterMember): Promise<void> {
   await member.start();
 }
 
-test('a wiped store is another one, for a member and for a gateway before it', {
-  timeout: 60_000,
-}, async () => {
+test('a wiped store is another one, for a member and for a gateway before it', async () => {
   const cluster = await startMuster(1);
   const [member] = cluster.members as [MusterMember];
   const [port] = (await freePorts(1)) as [number];
@@ -69,7 +67,7 @@ test('a wiped store is another one, for a member and for a gateway before it', {
   }
 });
 
-test('a restored store is another one, however far it has come since', { timeout: 60_000 }, async () => {
+test('a restored store is another one, however far it has come since', async () => {
   const cluster = await startMuster(1);
   const [member] = cluster.members as [MusterMember];
   const remote = connectEtcd({ endpoints: cluster.endpoints });
@@ -114,9 +112,7 @@ test('a restored store is another one, however far it has come since', { timeout
   }
 });
 
-test('a store that was put back from a copy of its directory is another one, however far it has come since', {
-  timeout: 60_000,
-}, async () => {
+test('a store that was put back from a copy of its directory is another one, however far it has come since', async () => {
   const cluster = await startMuster(1);
   const [member] = cluster.members as [MusterMember];
   try {

@@ -38,7 +38,7 @@ async function restoredCluster(t: TestContext) {
   return { members, restore };
 }
 
-test('a member of an earlier restore of the same backup is refused', { timeout: 60_000 }, async (t) => {
+test('a member of an earlier restore of the same backup is refused', async (t) => {
   const { members, restore } = await restoredCluster(t);
   const [a, b, missed] = members;
   await missed.stop('SIGKILL');
@@ -55,7 +55,7 @@ test('a member of an earlier restore of the same backup is refused', { timeout: 
   assert.deepEqual([await get(a), await get(b)], ['second', 'second']);
 });
 
-test('a member that is restored again stops and names the remedy', { timeout: 60_000 }, async (t) => {
+test('a member that is restored again stops and names the remedy', async (t) => {
   const { members, restore } = await restoredCluster(t);
   const [a, , again] = members;
   await restore(again);

@@ -183,7 +183,7 @@ test('a server behind a port mapping registers the port that it is given', async
   assert.equal(view.instances[0]?.url, 'http://host.internal:8080');
 });
 
-test('a signal ends the wait for a server that never listens', { timeout: 20_000 }, async () => {
+test('a signal ends the wait for a server that never listens', async () => {
   const controller = new AbortController();
   const options = { name: 'never', server: createServer(), signal: controller.signal };
   const registered = muster.services.register(options);
@@ -272,9 +272,7 @@ test('a signal that outlives a drain or a leadership keeps nothing of them', asy
   assert.equal(derive.mock.calls.filter((call) => call.arguments[0].includes(signal)).length, 0);
 });
 
-test('more instances than a socket may watch are all restored, and leave room for views', {
-  timeout: 30_000,
-}, async () => {
+test('more instances than a socket may watch are all restored, and leave room for views', async () => {
   const url = 'http://127.0.0.1:1';
   const all = await Promise.all(
     Array.from({ length: 300 }, () => muster.services.register({ name: 'many', url })),
@@ -290,9 +288,7 @@ test('more instances than a socket may watch are all restored, and leave room fo
   await Promise.all(all.map((one) => one.close()));
 });
 
-test('an instance that stays lost says so, even if its member still answers', {
-  timeout: 20_000,
-}, async (t) => {
+test('an instance that stays lost says so, even if its member still answers', async (t) => {
   const cutOff = await serveV1({ deps: { queryPeers: async () => [] } });
   t.after(() => cutOff.stop());
   const warned = deferred<string>();

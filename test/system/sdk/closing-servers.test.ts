@@ -61,7 +61,7 @@ function createApp(expected: number) {
   return { handle, arrived: arrived.promise, late: () => responses.map((goOn) => goOn()) };
 }
 
-describe('a closing server', { concurrency: true, timeout: 30_000 }, () => {
+describe('a closing server', { concurrency: true }, () => {
   const { cert, key } = new CertificateAuthority().issue({ name: 'server' });
   const identity = { cert: readFileSync(cert), key: readFileSync(key) };
   for (const [scheme, client] of [

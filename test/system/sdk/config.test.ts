@@ -48,7 +48,7 @@ const SCHEMAS: Readonly<Record<string, StandardSchemaV1<unknown, Limits>>> = {
   arktype: type({ limits: { rate: 'number' } }),
 };
 
-describe('live configuration', { timeout: 60_000 }, () => {
+describe('live configuration', () => {
   for (const [library, schema] of Object.entries(SCHEMAS)) {
     test(`follows what ${library} lets through, and says what it does not`, async () => {
       await write(library, '{ "limits": { "rate": 10 } }');

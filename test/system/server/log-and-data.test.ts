@@ -131,9 +131,7 @@ test('a copy that is put back while the member runs is noticed at the next start
   assert.equal((await run(connectionLimiter)).isCopy, true);
 });
 
-test('a copy becomes outdated while the member runs, in case that is killed', {
-  timeout: 20_000,
-}, async (t) => {
+test('a copy becomes outdated while the member runs, in case that is killed', async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
   const connectionLimiter = fresh();
   await run(connectionLimiter, async () => {

@@ -21,9 +21,7 @@ async function opened(t: TestContext) {
   return { dataDir, fatal, logger, maintenance };
 }
 
-test('a member whose log is deleted while it runs says so, and names the remedy', {
-  timeout: 20_000,
-}, async (t) => {
+test('a member whose log is deleted while it runs says so, and names the remedy', async (t) => {
   const { dataDir, logger } = await opened(t);
   // The check's own timer does not keep the process alive.
   const alive = setInterval(() => {}, 1_000);

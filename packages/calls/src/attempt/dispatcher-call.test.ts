@@ -6,9 +6,7 @@ import { test } from 'node:test';
 import { deferred } from '@muster/base';
 import { createFixedSource, REPLAY_BYTES_MAX, ServicePool } from '../index.ts';
 
-test('a call fails if its body outgrows the recording while it waits for a retry', {
-  timeout: 60_000,
-}, async (t) => {
+test('a call fails if its body outgrows the recording while it waits for a retry', async (t) => {
   const server = createServer(({ socket }) => socket.destroy()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

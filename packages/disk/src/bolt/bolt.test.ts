@@ -51,7 +51,7 @@ test('what was written is read back: empty buckets, many levels, values of many 
   assert.ok(write(content).equals(file), 'the same content is the same bytes');
 });
 
-test('keys of which no two fit into a page come back, such as names of users', { timeout: 10_000 }, () => {
+test('keys of which no two fit into a page come back, such as names of users', () => {
   for (const count of [2, 3, 4, 5, 100]) {
     const names = Array.from({ length: count }, (_, i) => `${String(i).padStart(3, '0')}${'x'.repeat(3000)}`);
     const content: Content = [['authUsers', names.map((name) => [name, Buffer.from('u')] as const)]];

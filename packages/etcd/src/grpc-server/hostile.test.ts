@@ -292,9 +292,7 @@ function pinged(socket: Socket): Promise<void> {
 }
 
 for (const how of ['fails', 'is given up'] as const) {
-  test(`a call that ${how} while requests wait unread keeps no connection`, {
-    timeout: 10_000,
-  }, async (t) => {
+  test(`a call that ${how} while requests wait unread keeps no connection`, async (t) => {
     const api = new Hesitating(new NodeClock());
     const rig = await startGrpc({ api });
     t.after(() => rig.close());

@@ -49,9 +49,7 @@ for (const [name, head, filler, probe] of [
   ['a stream with a watch', `${POST}${CREATE.length.toString(16)}\r\n${CREATE}\r\n`, SPACES, SPACE_CHUNK],
   ['a WebSocket', UPGRADE, MASKED_PONGS, PING],
 ] as const) {
-  test(`input that needs no response cannot hide that its sender has left: ${name}`, {
-    timeout: 60_000,
-  }, async (t) => {
+  test(`input that needs no response cannot hide that its sender has left: ${name}`, async (t) => {
     const server = await startServer({ clock: new HurriedClock() });
     const socket = connect(server.port, '127.0.0.1').setEncoding('latin1');
     t.after(() => {

@@ -358,16 +358,14 @@ test('neither one service nor one user can take all slots for waiting requests',
   }
 });
 
-test('a wait for observers ends if its client has left during the first read', {
-  timeout: 30_000,
-}, async () => {
+test('a wait for observers ends if its client has left during the first read', async () => {
   const { server } = await serve();
   await calling(server, 'shop');
   const url = 'http://test/v1/services/orders/observers?wait=10m';
   assert.equal((await server.v1.app.request(url, { signal: AbortSignal.abort() })).status, 200);
 });
 
-test('the read of the newest change learns that its clients have gone', { timeout: 30_000 }, async (t) => {
+test('the read of the newest change learns that its clients have gone', async (t) => {
   const { server } = await serve();
   const [asked, answer] = [deferred<CallOptions>(), deferred<never>()];
   t.after(() => answer.reject(new KvError('CANCELED')));

@@ -298,7 +298,7 @@ describe('abuse', () => {
   });
 });
 
-describe('the end of a connection', { timeout: 30_000 }, () => {
+describe('the end of a connection', () => {
   it('comes when the preface or the settings do not', async (t) => {
     for (const beginning of [HTTP2_PREFACE.subarray(0, 10), HTTP2_PREFACE]) {
       const { socket } = open(t, { prefaceTimeoutMs: 20 });

@@ -81,7 +81,7 @@ async function connected(t: TestContext) {
   return { close: () => void port.close(60_000), socket, ...record(socket) };
 }
 
-describe('HTTP/2 on a port that closes', { timeout: 30_000 }, () => {
+describe('HTTP/2 on a port that closes', () => {
   it('answers a request that crosses the first GOAWAY', async (t) => {
     const { close, socket, received, acknowledge, goaways } = await connected(t);
     socket.write(Buffer.concat([GREETING, put(1)]));

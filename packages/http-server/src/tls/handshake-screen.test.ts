@@ -162,7 +162,7 @@ test('records that are slow to read are spread over event-loop iterations', asyn
   }
 });
 
-test('a record that cannot be decrypted ends an established connection', { timeout: 10_000 }, async (t) => {
+test('a record that cannot be decrypted ends an established connection', async (t) => {
   const { port, events, dial } = await serve(t, false);
   const tcp = connectTcp(port, '127.0.0.1');
   const socket = new Duplex({ read() {}, write: (chunk, _, done) => void tcp.write(chunk, done) });

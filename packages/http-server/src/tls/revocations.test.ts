@@ -64,9 +64,7 @@ async function serve(t: TestContext) {
   return { root, middle, open, revoke, closed, files };
 }
 
-test('a connection stays open only until its certificate or an authority above it is revoked', {
-  timeout: 20_000,
-}, async (t) => {
+test('a connection stays open only until its certificate or an authority above it is revoked', async (t) => {
   const { root, middle, open, revoke, closed } = await serve(t);
   const stolen = root.issue({ name: 'stolen' });
   const thief = await open(stolen);
@@ -80,9 +78,7 @@ test('a connection stays open only until its certificate or an authority above i
   assert.deepEqual(closed, ['stolen', 'below']);
 });
 
-test('of two lists from the same second the higher number counts, wherever it stands', {
-  timeout: 10_000,
-}, async (t) => {
+test('of two lists from the same second the higher number counts, wherever it stands', async (t) => {
   const { root, open, files } = await serve(t);
   const stolen = root.issue({ name: 'stolen' });
   const thief = await open(stolen);
@@ -94,7 +90,7 @@ test('of two lists from the same second the higher number counts, wherever it st
   await assert.rejects(open(stolen));
 });
 
-test('a new list is used while the key file is unusable', { timeout: 10_000 }, async (t) => {
+test('a new list is used while the key file is unusable', async (t) => {
   const { root, open, revoke, files } = await serve(t);
   const stolen = root.issue({ name: 'stolen' });
   const thief = await open(stolen);
@@ -103,7 +99,7 @@ test('a new list is used while the key file is unusable', { timeout: 10_000 }, a
   await open(root.issue({ name: 'honest' }));
 });
 
-test('a file that cannot even be looked up does not end the process', { timeout: 10_000 }, async (t) => {
+test('a file that cannot even be looked up does not end the process', async (t) => {
   const { root, open, revoke, files } = await serve(t);
   const stolen = root.issue({ name: 'stolen' });
   const thief = await open(stolen);
@@ -167,7 +163,7 @@ for (const [first, second] of [
   ['PEM', 'DER'],
   ['DER', 'PEM'],
 ]) {
-  test(`a list in ${second} counts behind one in ${first}`, { timeout: 10_000 }, async (t) => {
+  test(`a list in ${second} counts behind one in ${first}`, async (t) => {
     const { root, open, files } = await serve(t);
     const stolen = root.issue({ name: 'stolen' });
     const thief = await open(stolen);

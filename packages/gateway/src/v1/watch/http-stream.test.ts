@@ -249,7 +249,7 @@ test('what a stream cannot be is refused before it begins', async () => {
   await one.close();
 });
 
-test('a slow reader still gets the newest state of the cluster', { timeout: 10_000 }, async (t) => {
+test('a slow reader still gets the newest state of the cluster', async (t) => {
   const made = testV1({ limits: { clusterPollMs: 10, bufferedBytes: 1, outFrameBytes: 1 } });
   const leaderIn = async (lines: Lines) => Number(((await lines.frame()) as { leader: string }).leader);
   const unread = await made.ask('/v1/watch?cluster=1');
