@@ -48,7 +48,7 @@ import { heartbeat, register } from './writer/register.ts';
 
 export type RegistryLimits = CatalogLimits &
   FeedLimits & {
-    /** Subscriptions to one service that a report on its callers looks at, and disconnected callers that are remembered. */
+    /** The limit on one service's subscriptions that a report looks at, and on the disconnected callers that are remembered. */
     readonly observers: number;
   };
 
@@ -84,7 +84,7 @@ export type InstanceQuery = CatalogQuery & {
 };
 
 /**
- * The service registry on any `EtcdApi`. A program builds one, and all its protocols share it.
+ * The service registry on any `EtcdApi`. A server builds a single `Registry`, which all its protocols share.
  *
  * Each method acts with the credentials, the timeout and the client in `call`, and rejects with a `KvError`. The `header` of a
  * result names the store's revision. Reads include every acknowledged write, unless they are `serializable`. The names of
@@ -95,13 +95,13 @@ export class Registry {
   readonly context: StoreContext;
   /** Keeps all instances in memory. The methods that list and pick answer from its snapshots. */
   readonly catalog: Catalog;
-  /** Follows services for those who need an answer in an outage too, such as resolvers and proxies. */
+  /** Follows services for consumers that need an answer in an outage too, such as resolvers and proxies. */
   readonly cache: ServiceCache;
-  /** The callers that this server serves. A protocol adds its own, so that drains wait for them. */
+  /** The callers that this server serves. Each protocol adds its clients, so that drains wait for them. */
   readonly observers: Observers;
-  /** What those callers have reported. */
+  /** The traffic that this server's callers have reported. */
   readonly traffic: TrafficTable;
-  /** A server has these recorded, and tells them of compactions. */
+  /** The recorder of events. A server starts it, and runs compactions through it. */
   readonly events: Omit<Events, 'list'>;
   /** The rules and lanes of all services, as callers get them. It is empty until a server has it `follow` the store. */
   readonly routing: RoutingTable;
@@ -150,7 +150,7 @@ export class Registry {
 
   /**
    * Creates, renews or takes over a registration. It is idempotent. Rejects with a `FieldError` if `parseRegistration` refuses
-   * the fields, and with CONFLICT if a leased instance would replace a permanent one. For an instance in a lane, `name` has
+   * the fields, and with CONFLICT if a leased instance would replace a permanent instance. For an instance in a lane, `name` has
    * the namespace of `toLaneNamespace`, here and in the other methods.
    *
    * @example
@@ -178,14 +178,14 @@ export class Registry {
 
   /**
    * Deletes the registration, and revokes its lease unless other keys are attached. Rejects with NOT_FOUND, or with CONFLICT
-   * if `lease` is given and the instance has another one.
+   * if `lease` is given and the instance has another lease.
    */
   deregister(name: InstanceId, lease: bigint | undefined, call: CallOptions, precondition?: Precondition) {
     return deregister(this.#begin(name, call, precondition), lease);
   }
 
   /**
-   * Sets fields of an operator's override, which outlives the registration, or clears those that are `null`. Resolves with the
+   * Sets fields of an operator's override, which outlives the registration, or clears the fields that are `null`. Resolves with the
    * changed instance, or rejects with NOT_FOUND.
    *
    * @example
@@ -241,13 +241,13 @@ export class Registry {
     return { header, listing: snapshot.services };
   }
 
-  /** Lists the operators' overrides, also those of instances that are not registered. */
+  /** Lists the operators' overrides, including the overrides of instances that are not registered. */
   async listOverrides(query: CatalogQuery, call: CallOptions) {
     const { header, snapshot } = await this.catalog.read(query, call);
     return { header, listing: await this.context.inSlices(call, snapshot.overrides()) };
   }
 
-  /** Finds up to `limit` namespaces that have keys of services. `more` is true if there may be others. */
+  /** Finds up to `limit` namespaces that have keys of services. `more` is true if there may be further namespaces. */
   listNamespaces(query: { readonly limit: number; readonly serializable: boolean }, call: CallOptions) {
     return findNamespaces(this.context.api, query, call);
   }
@@ -282,8 +282,8 @@ export class Registry {
 
   /**
    * Tells how to follow instances without missing a change: list `query`, `watch` it from the next revision, and pass each
-   * event to `toEvent`. That reports an instance that leaves the filter as a delete with `filtered`, and returns `undefined`
-   * for what is no news. Selections with the same `shape` report the same for an event.
+   * event to `toEvent`. `toEvent` reports an instance that leaves the filter as a delete with `filtered`, and returns `undefined`
+   * for an irrelevant event. Selections with the same `shape` report the same for an event.
    *
    * @example
    * const { query, toEvent } = registry.select({ name: 'orders', zone: 'eu' });
@@ -296,7 +296,7 @@ export class Registry {
 
   /**
    * Works like `EtcdApi.watch` on the keys of a service, with previous values. `startRevision` 0 means from now on. The
-   * subscribers of a service who are the same user share one watch of the store, and those who are behind catch up from memory.
+   * subscribers of a service that are the same user share one watch of the store, and subscribers that are behind catch up from memory.
    */
   watch(query: CatalogQuery, startRevision: number, sink: WatchSink, call: CallOptions): WatchHandle {
     return this.#feeds.watch(query, startRevision, sink, call);
@@ -307,7 +307,7 @@ export class Registry {
     return servicesPrefix(ns, service === '*' ? '' : service);
   }
 
-  /** Returns what enters the subscriptions of one socket among the `observers`. `address` is its client's. */
+  /** Returns an object that enters the subscriptions of one socket among the `observers`. `address` is the client's address. */
   trackSocket(address: string): SocketClient {
     return new SocketClient(this.observers, this.traffic, address);
   }
@@ -329,13 +329,13 @@ export class Registry {
     return this.#callers.listObservers(query, call);
   }
 
-  /** Tells who calls whom, on all servers. `result` is a `CallList`, which names only what the client may read. */
+  /** Tells who calls whom, on all servers. `result` is a `CallList`, which names only the services that the client may read. */
   listCalls(query: CallsQuestion, call: CallOptions) {
     return this.#callers.listCalls(query, call);
   }
 
   /**
-   * Adds up what the callers of a service have reported to all servers. `result` is a `Traffic`.
+   * Adds up the traffic that the callers of a service have reported to all servers. `result` is a `Traffic`.
    *
    * @example
    * const { result } = await registry.readTraffic({ ns, service: 'orders', by: 'version' }, call);
@@ -347,7 +347,7 @@ export class Registry {
 
   /**
    * Lists the events that the client may read, newest first. `result` is an `EventList`. Rejects with FOREIGN_EPOCH for a
-   * cursor of another store, and with NOT_CAPABLE if the server itself may not read them.
+   * cursor of another store, and with NOT_CAPABLE if the server itself may not read the events.
    */
   listEvents(query: EventQuery, call: CallOptions) {
     return this.#events.list(query, call);
@@ -362,7 +362,7 @@ export class Registry {
     throw new KvError('NOT_CAPABLE', { detail: `the origins cannot be read: ${ROUTING_REMEDY}` });
   }
 
-  /** Answers what another server has sent with `queryPeers`, or resolves with `undefined` if it cannot. */
+  /** Answers a question that another server has sent with `queryPeers`, or resolves with `undefined` if it cannot. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined> {
     return this.#peerQueries.answer(question);
   }
@@ -376,7 +376,7 @@ export class Registry {
     this.routing.reload();
   }
 
-  /** Forgets what is in memory, and ends its watches and timers. A later read loads it again. */
+  /** Drops the state in memory, and ends all watches and timers. A later read loads the state again. */
   close(): void {
     this.cache.close();
     this.catalog.clear();
