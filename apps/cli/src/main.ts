@@ -65,9 +65,9 @@ export async function main(
 /** Keys and values may be any bytes, but Node replaces invalid UTF-8 with U+FFFD. On Linux, /proc has the bytes. */
 function givenArguments(): string[] {
   const given = process.argv.slice(2);
-  if (process.platform !== 'linux' || !given.some((one) => one.includes('\ufffd'))) return given;
+  if (process.platform !== 'linux' || !given.some((argument) => argument.includes('\ufffd'))) return given;
   const all = readFileSync('/proc/self/cmdline', 'latin1').split('\0').slice(0, -1);
-  return all.slice(-given.length).map((one) => rawText(Buffer.from(one, 'latin1')));
+  return all.slice(-given.length).map((argument) => rawText(Buffer.from(argument, 'latin1')));
 }
 
 function flushed(stream: NodeJS.WriteStream): Promise<void> {

@@ -95,9 +95,9 @@ export async function run(options: RunOptions): Promise<number> {
           (await import('./client/registry.ts')).connectRegistry(await readSpec(), call, namespace);
         return kept(open());
       },
-      async send(one) {
+      async send(request) {
         const client = await call.connect();
-        return one(client.api, client.options(signal));
+        return request(client.api, client.options(signal));
       },
       spec: readSpec,
       dial: (spec) => kept(dial(spec)),
@@ -121,7 +121,7 @@ function explainRefusal(error: unknown, io: Io): void {
 
 /** Looks the verb up by its name, because the line may not have been parsed. A failure without a message is a result. */
 function findErrorExit(name: string | undefined, error: unknown): number | undefined {
-  const command = rootCommand('').children.find((one) => one.name === name);
+  const command = rootCommand('').children.find((child) => child.name === name);
   return command && !isGroup(command) && errorText(error) !== '' ? command.errorExit : undefined;
 }
 

@@ -24,7 +24,7 @@ export function formatNotices(inputs: readonly string[]): string {
     sections.add(`## ${name} ${version}\n\n${texts.join('\n\n')}\n\n`);
     // pnpm links a package's dependencies beside it.
     const beside = Object.keys(dependencies).map((other) => join(PACKAGE.exec(folder)?.[1] ?? '', other));
-    for (const path of beside.filter((one) => existsSync(one))) folders.add(realpathSync(path));
+    for (const path of beside.filter((candidate) => existsSync(candidate))) folders.add(realpathSync(path));
   }
   return [...sections].sort().join('');
 }

@@ -130,12 +130,12 @@ export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv)
   for (const name of given.keys())
     if (!TABLE.has(name)) throw seeHelp(`flag provided but not defined: --${name}`);
   const values: Record<string, unknown> = {};
-  for (const [name, one] of TABLE) {
+  for (const [name, flag] of TABLE) {
     const variable = toVariableName(PREFIX, name);
     const source = given.has(name) ? `--${name}` : variable;
     values[name] = parseValue(
-      one,
-      given.get(name) ?? (env[variable] || one.fallback),
+      flag,
+      given.get(name) ?? (env[variable] || flag.fallback),
       (shown, { explanation }) =>
         misused(`invalid value ${JSON.stringify(shown)} for ${source}: ${explanation}`),
     );

@@ -122,7 +122,7 @@ export class Upstream {
 
   /** Reads the status and the metrics of one member, at the first of its URLs that may get a login. */
   async inspect(clientUrls: readonly string[], call: CallOptions) {
-    const url = clientUrls.find((one) => this.remote.mayUse(one));
+    const url = clientUrls.find((candidate) => this.remote.mayUse(candidate));
     if (url === undefined) throw new Error('the member has no client URL that may be used');
     const { serverName, insecureSkipVerify, ...pems } = this.#tls;
     const tls = { ...pems, servername: serverName, rejectUnauthorized: !insecureSkipVerify };

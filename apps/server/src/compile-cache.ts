@@ -12,7 +12,7 @@ export function codeCache({ NODE_COMPILE_CACHE: named, ...env } = process.env): 
   // Prefer systemd's directory, because a service may have no home.
   const [ofService = ''] = (env.CACHE_DIRECTORY ?? '').split(':');
   const candidates = [ofService, join(env.XDG_CACHE_HOME || join(home(), '.cache'), 'muster')];
-  const directory = candidates.find((one) => isAbsolute(one) && isOwn(one));
+  const directory = candidates.find((candidate) => isAbsolute(candidate) && isOwn(candidate));
   return directory && join(directory, 'code');
 }
 

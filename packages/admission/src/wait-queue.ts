@@ -7,23 +7,23 @@ const WOKEN_MAX = 64;
 export class WaitQueue<T> {
   readonly #clock: Clock;
   readonly #hasRoom: () => boolean;
-  readonly #wake: (one: T) => void;
+  readonly #wake: (waiter: T) => void;
   readonly #waiting = new Set<T>();
   #scheduled = false;
 
   /** `wake` lets one waiter try again. If it fails, it may be added again. */
-  constructor(clock: Clock, hasRoom: () => boolean, wake: (one: T) => void) {
+  constructor(clock: Clock, hasRoom: () => boolean, wake: (waiter: T) => void) {
     this.#clock = clock;
     this.#hasRoom = hasRoom;
     this.#wake = wake;
   }
 
-  add(one: T): void {
-    this.#waiting.add(one);
+  add(waiter: T): void {
+    this.#waiting.add(waiter);
   }
 
-  delete(one: T): void {
-    this.#waiting.delete(one);
+  delete(waiter: T): void {
+    this.#waiting.delete(waiter);
   }
 
   clear(): void {
@@ -34,10 +34,10 @@ export class WaitQueue<T> {
   advance(): void {
     if (this.#scheduled) return;
     let left = WOKEN_MAX;
-    for (const one of this.#waiting) {
+    for (const waiter of this.#waiting) {
       if (left-- === 0 || !this.#hasRoom()) break;
-      this.#waiting.delete(one);
-      this.#wake(one);
+      this.#waiting.delete(waiter);
+      this.#wake(waiter);
     }
     if (this.#waiting.size === 0 || !this.#hasRoom()) return;
     this.#scheduled = true;

@@ -103,7 +103,7 @@ export const toRuleUser = ({ role, service }: ClaimRule): string => service ?? `
 export function matchRule(rules: readonly ClaimRule[], claims: object): ClaimRule | undefined {
   const matching = rules.filter(({ claim, value }) => readClaim(claims, claim).includes(value));
   for (const role of ['admin', 'operator', undefined, 'viewer']) {
-    const rule = matching.find((one) => one.role === role);
+    const rule = matching.find((candidate) => candidate.role === role);
     if (rule) return rule;
   }
   return undefined;
@@ -115,7 +115,8 @@ export function readClaim(claims: object, path: string): string[] {
   const { email_verified: isVerified = true } = claims as { readonly email_verified?: unknown };
   if (path === 'email' && String(isVerified) !== 'true') return [];
   return Object.entries(claims).flatMap(([name, value]) => {
-    if (name === path) return [value].flat().flatMap((one) => (typeof one === 'object' ? [] : String(one)));
+    if (name === path)
+      return [value].flat().flatMap((item) => (typeof item === 'object' ? [] : String(item)));
     const leadsOn = path.startsWith(`${name}.`) && typeof value === 'object' && value !== null;
     return leadsOn ? readClaim(value, path.slice(name.length + 1)) : [];
   });

@@ -85,7 +85,7 @@ export function hideHeaders(check: HealthCheck): HealthCheck {
 
 /** Returns `undefined` unless the fields are those of a verdict. */
 export function parseVerdict(from: Readonly<Record<string, unknown>>): Verdict | undefined {
-  const health = INSTANCE_HEALTHS.find((one) => one === from.health);
+  const health = INSTANCE_HEALTHS.find((candidate) => candidate === from.health);
   if (health === undefined || typeof from.reason !== 'string') return undefined;
   return {
     health,

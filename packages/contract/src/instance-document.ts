@@ -114,7 +114,7 @@ export function decodeAuthor(value: Uint8Array): Author | undefined {
   const { changedBy } = parsedObject(value) ?? {};
   if (!isObject(changedBy) || typeof changedBy.replaces !== 'number') return undefined;
   const action = (['register', 'override', 'deregister', 'rules'] as const).find(
-    (one) => one === changedBy.action,
+    (candidate) => candidate === changedBy.action,
   );
   const [user, address, reason] = [changedBy.user, changedBy.address, changedBy.reason].map((text) =>
     isReason(text) ? text : undefined,

@@ -75,7 +75,7 @@ export function readVariables(
   for (const [name, field] of Object.entries(fields)) {
     const variable = formatVariable(name, field);
     const text = env[variable];
-    if (!text || [name, ...(OVERRULED_BY[name] ?? [])].some((one) => given[one] !== undefined)) continue;
+    if (!text || [name, ...(OVERRULED_BY[name] ?? [])].some((flag) => given[flag] !== undefined)) continue;
     if (name === 'port' && SERVICE_LINK.test(text)) continue;
     if (name === 'url' && endpoints.some((url) => (socketAddress(url) ?? url) === socketAddress(text)))
       continue;

@@ -292,7 +292,7 @@ function tags(least: number, most: number): Field {
 }
 
 function metadata(): Field {
-  const areTexts = (all: unknown[]) => all.length <= 64 && all.every((one) => isText(one, 0, 4096));
+  const areTexts = (all: unknown[]) => all.length <= 64 && all.every((item) => isText(item, 0, 4096));
   const expected =
     'up to 64 names with values, such as team=blue, each value a text of up to 4096 characters';
   return {

@@ -48,7 +48,7 @@ export function parseLockKey(
   const slash = entry.key.lastIndexOf('/');
   if (slash === -1 || !entry.leaseId) return undefined;
   const name = entry.key.slice(0, slash);
-  const kind = [SEMAPHORE_PLACES, SEMAPHORE_QUEUE].find((one) => entry.key.startsWith(one, slash));
+  const kind = [SEMAPHORE_PLACES, SEMAPHORE_QUEUE].find((marker) => entry.key.startsWith(marker, slash));
   if (!isQueueEntry(name + (kind ?? '/'))(entry)) return undefined;
   const place = kind === SEMAPHORE_PLACES ? Number(entry.key.slice(slash + kind.length)) : undefined;
   return { name, isSemaphore: kind !== undefined, place };

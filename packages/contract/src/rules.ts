@@ -170,8 +170,10 @@ export const isCatchAll = (route: RouteRule): boolean => compileConditions(route
 export function splitCatchAll(routes: readonly RouteRule[]): Record<'local' | 'remote', RouteTarget[]> {
   const to = routes.find(isCatchAll)?.to ?? [];
   const remote = to.filter(({ cluster = LOCAL_CLUSTER }) => cluster !== LOCAL_CLUSTER);
-  const local = to.filter((one) => !remote.includes(one)).map(({ cluster: _, ...target }) => target);
-  return { local: [...new Map(local.map((one) => [describeTarget(one), one])).values()], remote };
+  const local = to
+    .filter((candidate) => !remote.includes(candidate))
+    .map(({ cluster: _, ...target }) => target);
+  return { local: [...new Map(local.map((target) => [describeTarget(target), target])).values()], remote };
 }
 
 const sumWeights = (targets: readonly RouteTarget[]) =>
@@ -189,7 +191,7 @@ export function setVersionShare(routes: readonly RouteRule[], version: string, s
   const others = splitCatchAll(routes).local.filter((target) => target.version !== version);
   const old = others.some(({ weight }) => weight !== 0)
     ? others
-    : [...others.filter((one) => one.version), {}];
+    : [...others.filter((target) => target.version), {}];
   // Without other targets, the old instances get calls only while the new version has none.
   const to = share === 100 ? [{ version }] : [...scaleWeights(old, 100 - share), { version, weight: share }];
   return replaceCatchAll(routes, to);

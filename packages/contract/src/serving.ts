@@ -53,22 +53,22 @@ export function compileSearch(search: string): (instance: Instance) => boolean {
     EXACT_WORD.test(word) ? ` ${word} ` : word,
   );
   if (words.length === 0) return () => true;
-  return (one) => {
-    const { service, id, url, address, port, version, zone, status, health, tags, metadata } = one;
+  return (instance) => {
+    const { service, id, url, address, port, version, zone, status, health, tags, metadata } = instance;
     const named = Object.entries({
       service,
       version,
       zone,
-      origin: one.origin,
-      host: hostAndPort(one)?.host,
+      origin: instance.origin,
+      host: hostAndPort(instance)?.host,
     });
     const parts = [
       id,
       url,
       port && `${address}:${port}`,
-      one.malformed ? 'malformed' : status,
+      instance.malformed ? 'malformed' : status,
       health,
-      isServing(one) ? 'serving' : '',
+      isServing(instance) ? 'serving' : '',
       ...tags.map((tag) => `tag=${tag}`),
       ...named.map(([name, value]) => value && `${name}=${value}`),
       // The prefix keeps metadata named `zone` from passing for the instance's zone.

@@ -24,7 +24,7 @@ function isSocketAddress(text: string): boolean {
 
 export function parseAddresses(text: string): readonly string[] {
   const addresses = parseNames(text);
-  const wrong = addresses.find((one) => !isSocketAddress(one));
+  const wrong = addresses.find((address) => !isSocketAddress(address));
   if (wrong !== undefined) throw new BadValue(`${wrong}: expected an address such as 127.0.0.1:8600`);
   return addresses;
 }
@@ -87,7 +87,7 @@ export async function openAdapters(values: AdapterValues, host: Host): Promise<P
   }
   const listeners: Listener[] = [];
   const close = async (graceMs: number) => {
-    await Promise.all(listeners.map((one) => one.close(graceMs)));
+    await Promise.all(listeners.map((listener) => listener.close(graceMs)));
     host.registry.cache.close();
   };
   try {

@@ -85,7 +85,7 @@ export const parseDelay = (text: string): number => Math.min(parseDuration(text)
 /** Accepts one of `choices`. The error lists them, unless `message` replaces it. */
 export function parseEnum<const T extends string>(choices: readonly T[], message?: string): Parser<T> {
   return (text) => {
-    const choice = choices.find((one) => one === text);
+    const choice = choices.find((candidate) => candidate === text);
     if (choice === undefined) throw new BadValue(message ?? `expected one of ${choices.join(', ')}`);
     return choice;
   };

@@ -23,17 +23,17 @@ import {
 
 /** Parses comma-separated origins, or `*`, and normalises them as browsers do. */
 function parseOrigins(text: string): string[] {
-  return parseNames(text).map((one) => {
-    if (one === '*') return one;
-    if (!/^https?:\/\//i.test(one)) {
+  return parseNames(text).map((given) => {
+    if (given === '*') return given;
+    if (!/^https?:\/\//i.test(given)) {
       throw new BadValue(
-        `URL scheme must be http, https, unix, or unixs: ${one}`,
-        `${one}: expected scheme://host:port`,
+        `URL scheme must be http, https, unix, or unixs: ${given}`,
+        `${given}: expected scheme://host:port`,
       );
     }
-    const origin = normalOrigin(one);
+    const origin = normalOrigin(given);
     if (origin === undefined) {
-      throw new BadValue(`an origin has the form scheme://host:port, without a path or a pattern: ${one}`);
+      throw new BadValue(`an origin has the form scheme://host:port, without a path or a pattern: ${given}`);
     }
     return origin;
   });

@@ -23,7 +23,9 @@ export function networkWithin(
       warn({ host, error: found }, "an instance's host name cannot be resolved");
       return NO_SUCH_NAME.includes(found) ? [] : undefined;
     }
-    const allowed = found.map(({ address }) => address).filter((one) => !isWildcard(one) && isAllowed(one));
+    const allowed = found
+      .map(({ address }) => address)
+      .filter((address) => !isWildcard(address) && isAllowed(address));
     if (allowed.length === 0)
       warn({ host }, 'an instance is in no allowed network: add its network to --health-check-networks');
     return [...new Set(allowed)].sort().slice(0, ADDRESSES_MAX);

@@ -34,7 +34,7 @@ export function probeWithin(
     if (named.length === 0) return { health: 'critical', reason: `${host} is a wildcard address` };
     const allowed = named.filter(({ address }) => isAllowed(address));
     if (allowed.length > 0) return probeAt(allowed, request);
-    const [address] = named.map((one) => one.address).sort();
+    const [address] = named.map((resolved) => resolved.address).sort();
     const shown = address === host ? host : `${host} (${address})`;
     return notProbed(`${shown} is in no allowed network: add its network to --health-check-networks`);
   };

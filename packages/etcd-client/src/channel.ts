@@ -371,7 +371,9 @@ function needsLeader<Q, A>(method: Method<Q, A>, request: Q): boolean {
     return [...success, ...failure].some((op) => op.type === 'range' && !op.range.serializable);
   }
   const { put, deleteRange, txn, leaseGrant, leaseRevoke, leaseKeepAlive } = METHODS;
-  return [put, deleteRange, txn, leaseGrant, leaseRevoke, leaseKeepAlive].some((one) => one.path === path);
+  return [put, deleteRange, txn, leaseGrant, leaseRevoke, leaseKeepAlive].some(
+    (method) => method.path === path,
+  );
 }
 
 /**

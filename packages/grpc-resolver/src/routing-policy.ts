@@ -47,7 +47,9 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
     this.#options = options;
     const endpoints = list.value as MusterEndpoint[];
     this.#close(new Set(endpoints.map(toKey)));
-    this.#levels = [0, 1, 2, 3].map((level) => endpoints.filter((one) => !one.lane && rank(one) === level));
+    this.#levels = [0, 1, 2, 3].map((level) =>
+      endpoints.filter((endpoint) => !endpoint.lane && rank(endpoint) === level),
+    );
     // Only a caller that uses a lane or a fallback connects to its instances.
     for (const endpoint of this.#levels.find(({ length }) => length > 0) ?? []) this.#connect(endpoint);
     this.#publish();
@@ -124,7 +126,7 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
   #publish(): void {
     if (this.#isPaused) return;
     const states = new Set([...this.#leaves.values()].map(({ policy }) => policy.getConnectivityState()));
-    const state = [READY, CONNECTING, TRANSIENT_FAILURE].find((one) => states.has(one)) ?? IDLE;
+    const state = [READY, CONNECTING, TRANSIENT_FAILURE].find((candidate) => states.has(candidate)) ?? IDLE;
     this.#channel.updateState(state, this, state === TRANSIENT_FAILURE ? this.#lastError : null);
   }
 

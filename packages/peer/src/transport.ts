@@ -191,13 +191,13 @@ export class TcpPeerTransport implements PeerTransport {
     if (this.#ticker) this.#env.clock.cancel(this.#ticker);
     for (const sender of this.#senders.values()) sender.abort('this member is stopping');
     let waiting = this.#servers.length + this.#outbound.size + 1;
-    const one = (): void => {
+    const countClosed = (): void => {
       if (--waiting === 0) done();
     };
-    for (const outbound of this.#outbound.values()) outbound.close('stopping', one);
+    for (const outbound of this.#outbound.values()) outbound.close('stopping', countClosed);
     this.#inbound.close();
-    for (const server of this.#servers) server.close(one);
-    this.#env.clock.defer(one);
+    for (const server of this.#servers) server.close(countClosed);
+    this.#env.clock.defer(countClosed);
   }
 
   #listen(address: PeerAddress): Promise<void> {

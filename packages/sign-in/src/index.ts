@@ -32,7 +32,7 @@ export async function beginSignIn(
     const url = new URL(server.authorization_endpoint ?? 'about:blank');
     if (!['https:', new URL(issuer.url).protocol].includes(url.protocol))
       throw new Error('it has no authorization endpoint with HTTPS');
-    const scopes = issuer.scopes ?? USUAL_SCOPES.filter((one) => server.scopes_supported?.includes(one));
+    const scopes = issuer.scopes ?? USUAL_SCOPES.filter((scope) => server.scopes_supported?.includes(scope));
     const [state, nonce] = [oauth.generateRandomState(), oauth.generateRandomNonce()];
     const verifier = oauth.generateRandomCodeVerifier();
     const query = {

@@ -1,6 +1,7 @@
 /** Product code uses the project's vocabulary, and its comments can be read without knowing the answer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseSync, Visitor } from 'rolldown/utils';
 import { files, read } from '../../../apps/dev/src/repository.ts';
 
 const RULES: readonly (readonly [pattern: RegExp, advice: string])[] = [
@@ -58,4 +59,24 @@ test('the rules match names and comments, but not parts of other words', () => {
     assert.equal(problemsIn(bad).length, 1, bad);
   }
   assert.deepEqual(problemsIn('/** Offsets are totally ordered. */ // Whole seconds.'), []);
+});
+
+/** Returns the lines on which an identifier is `one`. Parsing is slow, so it is skipped if only comments have the word. */
+function findOnes(path: string, source: string): number[] {
+  if (!/^(?!\s*(\/\*\*.*\*\/$|\* |\/\/)).*\bone\b/m.test(source)) return [];
+  const lines: number[] = [];
+  new Visitor({
+    Identifier({ name, start }) {
+      if (name === 'one') lines.push(source.slice(0, start).split('\n').length);
+    },
+  }).visit(parseSync(path, source).program);
+  return lines;
+}
+
+test('product code names a variable for what it holds, and never "one"', () => {
+  assert.deepEqual(findOnes('a.ts', "// one\nconst text = 'one';\nlist.map(([, one]) => 1);"), [3]);
+  const wrong = files
+    .filter(isProduct)
+    .flatMap((path) => findOnes(path, read(path)).map((line) => `${path}:${line}`));
+  assert.deepEqual(wrong, []);
 });

@@ -53,7 +53,10 @@ export async function readConnectSpec(globals: Globals, io: Io, findLogin?: Find
     credentials: await readCredentials(globals, io),
   };
   if (spec.credentials || spec.cert !== '') return spec;
-  return { ...spec, credentials: await findLogin?.(spec.endpoints.map((one) => parseAddress(one, spec))) };
+  return {
+    ...spec,
+    credentials: await findLogin?.(spec.endpoints.map((endpoint) => parseAddress(endpoint, spec))),
+  };
 }
 
 export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Promise<EtcdClient> {

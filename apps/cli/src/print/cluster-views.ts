@@ -34,8 +34,8 @@ export function membersView(
 
 export function memberAddView(result: Members & { readonly member: MemberInfo }, name: string): View {
   const { header, member, members } = result;
-  const peers = members.flatMap((one) =>
-    one.peerUrls.map((url) => `${one.id === member.id ? name : one.name}=${url}`),
+  const peers = members.flatMap((peer) =>
+    peer.peerUrls.map((url) => `${peer.id === member.id ? name : peer.name}=${url}`),
   );
   const text =
     `Member ${padId(member.id)} added to cluster ${padId(header.clusterId)}\n` +
@@ -209,9 +209,9 @@ export function healthView(list: readonly EndpointHealth[]): View {
     simple: () => [],
     fields: () =>
       list.map(
-        (one) =>
-          `"Endpoint" : ${goQuote(one.endpoint)}\n"Health" : ${one.health}\n"Took" : ${one.took}\n` +
-          `"Error" : ${one.error}\n\n`,
+        (report) =>
+          `"Endpoint" : ${goQuote(report.endpoint)}\n"Health" : ${report.health}\n"Took" : ${report.took}\n` +
+          `"Error" : ${report.error}\n\n`,
       ),
     json: () =>
       list.map(({ endpoint, health, took, error }) => ({
@@ -222,7 +222,7 @@ export function healthView(list: readonly EndpointHealth[]): View {
       })),
     table: () => ({
       head: ['ENDPOINT', 'HEALTH', 'TOOK', 'ERROR'],
-      rows: list.map((one) => [one.endpoint, String(one.health), one.took, one.error]),
+      rows: list.map((report) => [report.endpoint, String(report.health), report.took, report.error]),
     }),
   };
 }
@@ -232,14 +232,19 @@ const ALARM_NUMBERS = { none: 0, nospace: 1, corrupt: 2 } as const;
 export function alarmView(result: WithHeader<{ readonly alarms: readonly Alarm[] }>): View {
   const { header, alarms } = result;
   return {
-    simple: () => alarms.map((one) => `memberID:${one.memberId} alarm:${one.alarm.toUpperCase()} \n`),
+    simple: () =>
+      alarms.map((raised) => `memberID:${raised.memberId} alarm:${raised.alarm.toUpperCase()} \n`),
     fields: () => [
       headerFields(header),
-      ...alarms.map((one) => `"MemberID" : ${one.memberId}\n"AlarmType" : ${one.alarm.toUpperCase()}\n\n`),
+      ...alarms.map(
+        (raised) => `"MemberID" : ${raised.memberId}\n"AlarmType" : ${raised.alarm.toUpperCase()}\n\n`,
+      ),
     ],
     message: () =>
       responseMessage('AlarmResponse', header, {
-        alarms: alarms.map((one) => omitEmpty({ memberID: one.memberId, alarm: ALARM_NUMBERS[one.alarm] })),
+        alarms: alarms.map((raised) =>
+          omitEmpty({ memberID: raised.memberId, alarm: ALARM_NUMBERS[raised.alarm] }),
+        ),
       }),
   };
 }

@@ -65,17 +65,17 @@ export function txnView({ header, succeeded, responses }: WithHeader<TxnResult>)
   return {
     simple: (style) => [
       succeeded ? 'SUCCESS\n' : 'FAILURE\n',
-      ...operations.flatMap((one) => ['\n', ...one.simple(style)]),
+      ...operations.flatMap((operation) => ['\n', ...operation.simple(style)]),
     ],
     fields: () => [
       headerFields(header),
       `"Succeeded" : ${succeeded}\n`,
-      ...operations.flatMap((one) => one.fields()),
+      ...operations.flatMap((operation) => operation.fields()),
     ],
     message: () =>
       responseMessage('TxnResponse', header, {
         succeeded,
-        responses: operations.map((one) => toOneof(one.message())),
+        responses: operations.map((operation) => toOneof(operation.message())),
       }),
   };
 }

@@ -33,11 +33,11 @@ export async function runProgram(
   let stoppedBy: NodeJS.Signals | undefined;
   const look = () => tree.look(child.exitCode === null && child.signalCode === null ? child.pid : undefined);
   const onSignal = (signal: NodeJS.Signals) => {
-    if (!PASSED_ON.some((one) => one === signal)) {
+    if (!PASSED_ON.some((listed) => listed === signal)) {
       stoppedBy = signal;
       look();
     }
-    if (!OF_TERMINAL.some((one) => one === signal) || !hasTerminal()) child.kill(signal);
+    if (!OF_TERMINAL.some((listed) => listed === signal) || !hasTerminal()) child.kill(signal);
   };
   const signals = ['SIGTERM', ...OF_TERMINAL, ...PASSED_ON] as const;
   const child = spawn(file, args, { stdio: 'inherit', env: { ...process.env, ...variables } });
@@ -46,7 +46,7 @@ export async function runProgram(
     const ended = waitForFailure(child);
     await Promise.race([ended, ...(permit ? [aborted(permit.lost)] : [])]);
     if (stoppedBy || child.signalCode || permit?.lost.aborted) {
-      const isCleaningUp = OF_TERMINAL.some((one) => one === (stoppedBy ?? child.signalCode));
+      const isCleaningUp = OF_TERMINAL.some((listed) => listed === (stoppedBy ?? child.signalCode));
       await endAll(look, isCleaningUp ? GRACE_MS : 0, permit?.lost);
     }
     const failure = await ended;

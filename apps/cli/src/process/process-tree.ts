@@ -31,14 +31,16 @@ export class ProcessTree {
   look(root: number | undefined): number[] {
     const all = process.platform === 'linux' ? fromProc() : fromPs();
     const session = all.find(({ pid }) => pid === process.pid)?.session;
-    const isMarked = (one: Entry) =>
+    const isMarked = (entry: Entry) =>
       this.#marker !== undefined &&
-      one.session === session &&
-      procFile(one.pid, 'environ').split('\0').includes(this.#marker);
-    const tree = new Set(all.filter((one) => one.pid === root || this.#known.has(one.id) || isMarked(one)));
+      entry.session === session &&
+      procFile(entry.pid, 'environ').split('\0').includes(this.#marker);
+    const tree = new Set(
+      all.filter((entry) => entry.pid === root || this.#known.has(entry.id) || isMarked(entry)),
+    );
     for (const { pid, id } of tree) {
       this.#known.add(id);
-      for (const one of all) if (one.parent === pid) tree.add(one);
+      for (const entry of all) if (entry.parent === pid) tree.add(entry);
     }
     // The root counts even if no processes can be listed.
     return [...new Set([...(root === undefined ? [] : [root]), ...[...tree].map(({ pid }) => pid)])];
@@ -48,7 +50,7 @@ export class ProcessTree {
 /** Whether a process group that exists has only zombies left. Only Linux tells. */
 export function isDefunct(group: number): boolean {
   const all = fromProc();
-  return all.length > 0 && !all.some((one) => one.group === group);
+  return all.length > 0 && !all.some((entry) => entry.group === group);
 }
 
 /** Leaves out zombies, which stay for ever in a container without an init process. */

@@ -88,7 +88,7 @@ export const maySome = (access: Access, prefix: string): boolean =>
 /** Returns the parts of a range to which the user has this access. */
 export function permitted(access: Access, range: KeyRange): readonly KeyRange[] {
   return within(
-    permissions.value.filter((one) => one.access.includes(access)),
+    permissions.value.filter((permission) => permission.access.includes(access)),
     range,
   );
 }

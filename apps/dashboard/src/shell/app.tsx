@@ -59,7 +59,7 @@ function loadPagesSoon(): void {
 
 /** Loads a page's code, and keeps a failure of the page away from the navigation. */
 function Page({ path }: { readonly path: string | undefined }) {
-  const [loading] = useState(() => ROUTES.find((one) => one.path === path)?.load());
+  const [loading] = useState(() => ROUTES.find((route) => route.path === path)?.load());
   const [loaded, setLoaded] = useState<{ View?: ComponentType; error?: unknown }>({});
   const [crash] = useErrorBoundary(reportError);
   // An ordinary effect runs after a frame, by when a failed load has been reported as unhandled.

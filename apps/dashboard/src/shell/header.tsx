@@ -31,9 +31,13 @@ export function Header({ path }: { readonly path: string | undefined }) {
         Muster
       </a>
       <nav aria-label="Views">
-        {ROUTES.map((one) => (
-          <a key={one.path} href={href([one.path])} aria-current={one.path === path ? 'page' : undefined}>
-            {one.title}
+        {ROUTES.map((route) => (
+          <a
+            key={route.path}
+            href={href([route.path])}
+            aria-current={route.path === path ? 'page' : undefined}
+          >
+            {route.title}
           </a>
         ))}
         <a class="wide-only" href={`${baseUrl}/docs`}>

@@ -106,7 +106,7 @@ function CopyAsCurl({ request }: { readonly request: Requests }) {
   const needsToken = session.value !== undefined;
   const command = [request]
     .flat()
-    .map((one) => toCurlCommand(one, needsToken))
+    .map((part) => toCurlCommand(part, needsToken))
     .join('\n');
   const copy = async () => {
     setCopied(command);

@@ -4,7 +4,7 @@ const THEMES = ['auto', 'light', 'dark'] as const;
 const STORED = 'muster-theme';
 
 /** With `auto` the system decides. */
-export const theme = signal(THEMES.find((one) => one === localStorage.getItem(STORED)) ?? 'auto');
+export const theme = signal(THEMES.find((candidate) => candidate === localStorage.getItem(STORED)) ?? 'auto');
 
 effect(() => {
   document.documentElement.dataset.theme = theme.value;

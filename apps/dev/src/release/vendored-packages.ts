@@ -15,7 +15,7 @@ export async function vendorPackage(name: string, entry: string, from: string, d
   const { version, optionalDependencies } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
   // The package derives the names of its binary packages from this name.
   writeFileSync(join(outDir, 'package.json'), JSON.stringify({ name, version, type: 'module' }));
-  for (const file of readdirSync(dist).filter((one) => one.endsWith('.js'))) {
+  for (const file of readdirSync(dist).filter((fileName) => fileName.endsWith('.js'))) {
     const code = readFileSync(join(dist, file), 'utf8');
     writeFileSync(join(dist, file), code.replaceAll(`from "${name}";`, `from "./${name}/index.js";`));
   }

@@ -93,7 +93,8 @@ function startNode(
 
 async function startSamples(): Promise<void> {
   const { urls = [], proxyPort } = runningFor(PROJECT) ?? {};
-  if (!flags.bare) await Promise.all(SAMPLES.map((one) => startSample({ ...one, muster: urls.join() })));
+  if (!flags.bare)
+    await Promise.all(SAMPLES.map((sample) => startSample({ ...sample, muster: urls.join() })));
   if (isStopping) return;
   const [, dnsHost, dnsPort] = /^\[?([^,\]]+)\]?:(\d+)/.exec(adapters[0]?.address ?? '') ?? [];
   console.log(`

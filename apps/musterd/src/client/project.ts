@@ -125,8 +125,10 @@ export function endpoints(registry: Registry = findRegistry(process.env)): reado
   const named = registry
     .members()
     .split(',')
-    .map((one) => withDefaultHost(one.trim()));
-  return named.filter(Boolean).map((one) => (/^https?:\/\//.test(one) ? one : `http://${one}`));
+    .map((endpoint) => withDefaultHost(endpoint.trim()));
+  return named
+    .filter(Boolean)
+    .map((endpoint) => (/^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`));
 }
 
 /** Returns an error message if another project has taken the registry's port. */

@@ -50,7 +50,7 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
     await checkPermission(muster, name, 'read', TIMEOUT_MS);
     const view = await muster.services.discover(name, { ...filter, signal: AbortSignal.timeout(TIMEOUT_MS) });
     // The URL is untrusted and will end up in a command line.
-    const safe = view.all.filter((one) => isInstanceUrl(one.url ?? ''));
+    const safe = view.all.filter((instance) => isInstanceUrl(instance.url ?? ''));
     const { body: rules } = await send(muster, getRules({ service: name }), { timeout: TIMEOUT_MS });
     const chosen = pickServing(safe, filter, rules.routes, Math.random());
     if (chosen === undefined) {

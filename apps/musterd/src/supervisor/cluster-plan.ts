@@ -132,12 +132,12 @@ export async function planCluster(
   function planMember(i: number, client: number, peer: number, initialCluster: string): MemberPlan {
     const { given, values } = line;
     const name = given.has('name') ? values.name : `m${i + 1}`;
-    const has = (...names: (keyof typeof values)[]) => names.some((one) => given.has(one));
+    const has = (...names: (keyof typeof values)[]) => names.some((flag) => given.has(flag));
     const log = has('log-outputs') ? values['log-outputs'].join(', ') : join(directory, `${name}.log`);
     const url = `http://127.0.0.1:${client}`;
     const peerUrl = `http://127.0.0.1:${peer}`;
     const flags = [...options.flags];
-    if (i > 0) flags.push(...ADAPTER_FLAGS.filter((one) => has(one)).map((one) => `--${one}=`));
+    if (i > 0) flags.push(...ADAPTER_FLAGS.filter((flag) => has(flag)).map((flag) => `--${flag}=`));
     if (!has('name')) flags.push(`--name=${name}`);
     if (!has('data-dir')) flags.push(`--data-dir=${join(data, name)}`);
     if (!has('log-outputs')) flags.push(`--log-outputs=${log}`);

@@ -110,12 +110,15 @@ async function startProxy(
   const proxy = new (await import('../proxy/proxy.ts')).ServiceProxy(muster, say);
   const env = { ...process.env };
   try {
-    for (const one of upstreams) {
-      if (one.port === port)
-        throw new Failure(`--upstream ${one.service}: port ${port} is the program's own`, 2);
+    for (const upstream of upstreams) {
+      if (upstream.port === port)
+        throw new Failure(`--upstream ${upstream.service}: port ${port} is the program's own`, 2);
       Object.assign(
         env,
-        formatUpstreamVariables(one.service, await proxy.listen('127.0.0.1', one.port, one.service)),
+        formatUpstreamVariables(
+          upstream.service,
+          await proxy.listen('127.0.0.1', upstream.port, upstream.service),
+        ),
       );
     }
     return setsProxy ? addProxyVariables(env, await proxy.listen('127.0.0.1', 0)) : env;
@@ -133,7 +136,7 @@ async function markFailed(registration: Registration | undefined): Promise<void>
 
 /** Substitutes `$PORT`. An argument with spaces is taken to be a script that expands the variable itself. */
 function substitutePort(command: readonly string[], port: number): string[] {
-  return command.map((one) => (/\s/.test(one) ? one : one.replace(/\$(PORT\b|\{PORT\})/g, String(port))));
+  return command.map((word) => (/\s/.test(word) ? word : word.replace(/\$(PORT\b|\{PORT\})/g, String(port))));
 }
 
 /** Fails before the program starts if the registry refuses the login, the permission, the certificate or the lane. */
@@ -159,7 +162,7 @@ async function checkAccess(registry: OpenRegistry, { name, fields }: RunOptions)
 async function resolveAddresses(registry: OpenRegistry): Promise<readonly string[]> {
   if (describeForeign(registry)) return [];
   const found = await Promise.all(endpoints(registry).map(addressTowards));
-  const addresses = new Set(found.filter((one) => one !== undefined));
+  const addresses = new Set(found.filter((address) => address !== undefined));
   return [...addresses].sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)));
 }
 
@@ -170,13 +173,13 @@ function formatUrl(scheme: string, address: string, port: number): string {
 /** Returns the hosts at which the program may listen: on the routes to the members, and what a fixed location allows. */
 function listHosts(routes: readonly string[], { address, url }: RunOptions['fields']): string[] {
   // Use `localhost`, because some programs listen on only one of 127.0.0.1 and ::1.
-  const hosts = routes.map((one) => (isLoopback(one) ? 'localhost' : one));
+  const hosts = routes.map((route) => (isLoopback(route) ? 'localhost' : route));
   if (url !== undefined || address !== undefined) hosts.push('localhost');
   // Another machine's address may be that of a forwarded port, which accepts connections before the program does.
-  const isOwn = (one: string) =>
+  const isOwn = (candidate: string) =>
     Object.values(networkInterfaces())
       .flat()
-      .some((at) => at?.address === one);
+      .some((at) => at?.address === candidate);
   if (address !== undefined && (isLoopback(address) || isOwn(address))) hosts.push(address);
   return [...new Set(hosts)];
 }
@@ -224,7 +227,7 @@ async function waitForHost(
     async () => (await findHost(hosts, port)) && findHost(hosts, port),
     PROGRAM_SLOW_MS,
     () =>
-      `nothing answers at ${hosts.map((one) => formatUrl(scheme, one, port)).join(' or ')}. ${excuse} it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
+      `nothing answers at ${hosts.map((host) => formatUrl(scheme, host, port)).join(' or ')}. ${excuse} it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
   );
 }
 

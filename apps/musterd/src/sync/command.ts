@@ -163,7 +163,7 @@ async function remove({ muster, ns, values }: Invocation): Promise<void> {
   const copies = new Copies({ ns, name });
   for await (const entry of muster.kv.list(servicesPrefix(ns), { codec: rawCodec }))
     copies.update(entry.key, entry);
-  const writes = [...copies.own].flatMap((one) => copies.planDelete(one) ?? []);
+  const writes = [...copies.own].flatMap((ownKey) => copies.planDelete(ownKey) ?? []);
   if (writes.length === 0 && !(await muster.kv.get(key)))
     throw new Failure(`the namespace ${ns} has no origin ${name}: \`musterd sync status\` lists them`);
   if (!running) writes.push({ if: [], then: [{ delete: { key } }] });

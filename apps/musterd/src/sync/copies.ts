@@ -78,7 +78,7 @@ export class Copies {
 
   /** Returns what stores a document with the operator's override, unless that would change nothing. */
   planPut(key: string, wanted: StoredInstance): Write | undefined {
-    const [entry, override] = [key, key + OVERRIDE_SUFFIX].map((one) => this.#entries.get(one));
+    const [entry, override] = [key, key + OVERRIDE_SUFFIX].map((entryKey) => this.#entries.get(entryKey));
     const before = entry && decodeStored(toBytes(entry.value));
     const value = JSON.stringify({
       ...wanted,
@@ -98,6 +98,6 @@ export class Copies {
 }
 
 export const joinWrites = (writes: readonly Write[]): Write => ({
-  if: writes.flatMap((one) => one.if),
-  then: writes.flatMap((one) => one.then),
+  if: writes.flatMap((write) => write.if),
+  then: writes.flatMap((write) => write.then),
 });

@@ -71,9 +71,9 @@ async function findName(config: Config, { peerUrls }: MemberInfo): Promise<strin
 
 /** Formats the cluster as etcd does in this error. */
 function clusterText({ clusterId, members, removed }: ClusterInfo): string {
-  const one = (m: MemberInfo) =>
+  const formatMember = (m: MemberInfo) =>
     `&{ID:${idText(m.id)} RaftAttributes:{PeerURLs:[${m.peerUrls.join(' ')}] IsLearner:${m.isLearner}} ` +
     `Attributes:{Name:${m.name} ClientURLs:[${m.clientUrls.join(' ')}]}}`;
   const ids = removed.map(idText).join(' ');
-  return `{ClusterID:${idText(clusterId)} Members:[${members.map(one).join(' ')}] RemovedMemberIDs:[${ids}]}`;
+  return `{ClusterID:${idText(clusterId)} Members:[${members.map(formatMember).join(' ')}] RemovedMemberIDs:[${ids}]}`;
 }

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 
 /** Replaces host names with addresses, except for localhost and names that do not resolve. */
 export async function resolved(urls: readonly string[]): Promise<string[]> {
-  const one = async (url: string): Promise<string> => {
+  const resolveUrl = async (url: string): Promise<string> => {
     const { hostname, port, protocol } = new URL(url);
     if (hostname === 'localhost' || /^[\d.]+$|^\[/.test(hostname)) return url;
     try {
@@ -13,12 +13,12 @@ export async function resolved(urls: readonly string[]): Promise<string[]> {
       return url;
     }
   };
-  return (await Promise.all(urls.map(one))).sort();
+  return (await Promise.all(urls.map(resolveUrl))).sort();
 }
 
 /** Compares two lists of URLs, resolving host names if necessary. */
 export async function sameUrls(a: readonly string[], b: readonly string[]): Promise<boolean> {
   if (isDeepStrictEqual([...a].sort(), [...b].sort())) return true;
-  const [one, other] = await Promise.all([resolved(a), resolved(b)]);
-  return isDeepStrictEqual(one, other);
+  const [resolvedA, other] = await Promise.all([resolved(a), resolved(b)]);
+  return isDeepStrictEqual(resolvedA, other);
 }

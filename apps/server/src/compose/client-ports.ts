@@ -42,7 +42,7 @@ export async function openClientPorts({ config, http, grpc, ...shared }: ClientP
   ].filter(({ urls }) => urls.length > 0);
   const ports: ClientPort[] = [];
   try {
-    for (const one of wanted) ports.push(await ClientPort.open({ ...common, ...one }));
+    for (const listener of wanted) ports.push(await ClientPort.open({ ...common, ...listener }));
   } catch (error) {
     for (const port of ports) port.destroy();
     throw error;

@@ -65,8 +65,8 @@ export function readCommandLine(argv: readonly string[], env: Environment): Comm
 
 function finished(values: Record<string, unknown>, warnings: string[]): CommandLine {
   const given = new Set(Object.keys(values) as FlagName[]);
-  for (const [name, one] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
-    if (!given.has(name as FlagName)) values[name] = one.parse(one.fallback);
+  for (const [name, flag] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
+    if (!given.has(name as FlagName)) values[name] = flag.parse(flag.fallback);
   }
   return { values: values as FlagValues, given, warnings };
 }
@@ -105,7 +105,7 @@ function tableName(name: string): FlagName | undefined {
 function listVariables(): readonly (readonly [string, FlagName])[] {
   return [
     ...Object.entries<MemberFlag<unknown>>(FLAGS).map(
-      ([name, one]) => [toEnvName(name, one.own), name as FlagName] as const,
+      ([name, flag]) => [toEnvName(name, flag.own), name as FlagName] as const,
     ),
     ...Object.entries(FORMER_NAMES).map(([former, name]) => [toEnvName(former), name] as const),
   ];

@@ -40,11 +40,11 @@ export function readConfigFile(path: string): ReadonlyMap<string, string> {
       set(texts, path, key, key, value);
     } else if (value !== null) {
       if (!isMap(value)) throw badFile(path, `${key} must be a map`);
-      for (const [name, one] of Object.entries(value)) {
+      for (const [name, setting] of Object.entries(value)) {
         // A mistyped key here could leave a port open. Ignoring the one exception loosens no check, so it only gets a warning.
-        if (one && !Object.hasOwn(inside, name) && name !== 'skip-client-san-verification')
+        if (setting && !Object.hasOwn(inside, name) && name !== 'skip-client-san-verification')
           throw badFile(path, `${key}.${name} is not known: expected ${Object.keys(inside).join(', ')}`);
-        set(texts, path, `${key}.${name}`, inside[name] ?? `${key}.${name}`, one);
+        set(texts, path, `${key}.${name}`, inside[name] ?? `${key}.${name}`, setting);
       }
     }
   }
@@ -80,10 +80,10 @@ function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
 function set(texts: Map<string, string>, path: string, key: string, name: string, value: unknown): void {
   if (value === null || value === undefined) return;
   const scalars = Array.isArray(value) ? value : [value];
-  if (scalars.some((one) => !['string', 'number', 'boolean'].includes(typeof one))) {
+  if (scalars.some((scalar) => !['string', 'number', 'boolean'].includes(typeof scalar))) {
     throw badFile(path, `${key} must be a text, a number, true or false, or a list of these`);
   }
-  const text = scalars.map((one) => toFlagText(name, one as string | number | boolean)).join(',');
+  const text = scalars.map((scalar) => toFlagText(name, scalar as string | number | boolean)).join(',');
   if (texts.has(name)) throw badFile(path, `${key} is given twice`);
   // etcd's sample file leaves some values empty to mean the default.
   if (text !== '') texts.set(name, text);

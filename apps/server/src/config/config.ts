@@ -299,7 +299,7 @@ function parseInitialCluster({ values }: CommandLine): ReadonlyMap<string, reado
   }
   const cluster = new Map<string, string[]>();
   // etcd ignores surplus commas in this list, though not in others.
-  for (const pair of text.split(',').filter((one) => one !== '')) {
+  for (const pair of text.split(',').filter((part) => part !== '')) {
     const equals = pair.indexOf('=');
     const name = equals < 0 ? pair.trim() : pair.slice(0, equals).trim();
     const url = equals < 0 ? '' : pair.slice(equals + 1);

@@ -114,7 +114,7 @@ export class Answers {
       if (!isKnown(read) && !exists && (!isRefusal(read) || asked[i] === question.service)) throw read;
     const isCurrent = reads.every((read) => (isKnown(read) ? read.isCurrent : isRefusal(read)));
     if (question.isConsistent && !isCurrent) throw unconfirmed();
-    const changedAt = Math.max(1, askedAt, ...known.map((one) => one.changedAt));
+    const changedAt = Math.max(1, askedAt, ...known.map((state) => state.changedAt));
     const names = asked.filter((_, i) => isKnown(reads[i] as Read));
     if (exists && question.calls !== false && question.service !== '*')
       for (const name of names) this.#observers.noteLookup(toFollowed(question, name));

@@ -42,7 +42,8 @@ export class Bodies {
   encode(view: View, snapshots: readonly Snapshot[], client: ClientId | undefined): Body | Promise<Body> {
     const [first] = snapshots;
     if (first === undefined) return textBody(view.frame[2]);
-    const key = snapshots.length === 1 ? view.key : view.key + snapshots.map((one) => one.services.digest);
+    const key =
+      snapshots.length === 1 ? view.key : view.key + snapshots.map((snapshot) => snapshot.services.digest);
     const kept = this.#young.get(first)?.get(key);
     if (kept !== undefined) return kept;
     const keep = (body: Body): Body => {

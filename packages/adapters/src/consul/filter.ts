@@ -127,7 +127,7 @@ function parseSelector(token: string | undefined): Selector {
   return {
     name,
     isList: true,
-    read: ({ Meta }) => Object.keys(Meta).filter((one) => Meta[one] !== undefined),
+    read: ({ Meta }) => Object.keys(Meta).filter((metaKey) => Meta[metaKey] !== undefined),
   };
 }
 

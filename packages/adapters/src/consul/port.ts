@@ -122,7 +122,7 @@ class Handler {
           : this.#answers.answer(question, client);
       const sent =
         answer instanceof Promise
-          ? answer.then((one) => this.#send(req, res, one))
+          ? answer.then((resolved) => this.#send(req, res, resolved))
           : this.#send(req, res, answer);
       sent?.catch((error) => this.#fail(res, error, question));
     } catch (error) {

@@ -198,7 +198,7 @@ function findNamespaceView(endpoint: string, name: string, selection: Selection)
 }
 
 function readFilter(query: URLSearchParams): Filter | undefined {
-  const [text, ...more] = query.getAll('filter').filter((one) => one.trim() !== '');
+  const [text, ...more] = query.getAll('filter').filter((expression) => expression.trim() !== '');
   if (more.length > 0) throw bad('expected one filter: join the conditions with and');
   return text === undefined ? undefined : parseFilter(text);
 }

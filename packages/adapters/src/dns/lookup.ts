@@ -106,7 +106,7 @@ export class Lookup {
     const credentials = this.#credentials;
     const states: (KnownService | KvError)[] = [];
     for (const ns of name.namespaces) {
-      const names = name.services.map((one) => one.toLowerCase());
+      const names = name.services.map((service) => service.toLowerCase());
       let all: KnownService | KvError | undefined;
       for (let i = 0; i < names.length; i++) {
         const query = { ns, service: names[i] as string, credentials, mayLag: true };
@@ -123,9 +123,9 @@ export class Lookup {
         all = yield { ns, service: '*', credentials };
         const others = all instanceof KvError ? undefined : groupSpellings(all.snapshot, hyphenate);
         const more = others
-          ? names.flatMap((one) => others.get(hyphenate(one))?.filter(isSpelled(one)) ?? [])
+          ? names.flatMap((service) => others.get(hyphenate(service))?.filter(isSpelled(service)) ?? [])
           : addUnderscored([...name.services, ...names]);
-        names.push(...more.filter((one) => !names.includes(one)));
+        names.push(...more.filter((service) => !names.includes(service)));
       }
       const doubt = states.find(isDoubt);
       if (doubt !== undefined) throw doubt;
@@ -140,7 +140,7 @@ export class Lookup {
       const all = yield { ns, service: '*', credentials: this.#credentials };
       if (!hasInstances(all)) continue;
       const parents = this.#collectParents(all.snapshot);
-      return services.some((one) => parents.has(hyphenate(one))) ? 'parent' : 'absent';
+      return services.some((service) => parents.has(hyphenate(service))) ? 'parent' : 'absent';
     }
     return 'absent';
   }

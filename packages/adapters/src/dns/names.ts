@@ -58,8 +58,8 @@ export function parseName(wire: string): Name {
   const transport = labels.findIndex((label) => TRANSPORT.test(label));
   const isSrv = labels[0]?.startsWith('_') === true;
   if (transport === 0 || (transport === labels.length - 1 && !isSrv)) return { kind: 'parent' };
-  const services = (isSrv ? servicesInSrv(labels, transport) : readings(labels)).filter((one) =>
-    isServiceName(one),
+  const services = (isSrv ? servicesInSrv(labels, transport) : readings(labels)).filter((reading) =>
+    isServiceName(reading),
   );
   if (services.length === 0 || !isNamespace(ns)) return { kind: 'absent' };
   const namespaces = addUnderscored([ns.toLowerCase(), ns]);
@@ -72,7 +72,7 @@ export const hyphenate = (name: string): string => name.toLowerCase().replaceAll
 
 /** Guesses what the names stand for, where the existing ones cannot be listed. */
 export const addUnderscored = (names: readonly string[]): string[] => [
-  ...new Set([...names, ...names.map((one) => one.replaceAll('-', '_'))]),
+  ...new Set([...names, ...names.map((reading) => reading.replaceAll('-', '_'))]),
 ];
 
 function servicesInSrv(labels: readonly string[], transport: number): string[] {

@@ -141,7 +141,8 @@ const toRecordSet = (records: readonly Buffer[]): RecordSet =>
 
 function* endpointsWith(snapshot: Snapshot, { tags, cluster }: ServiceName): Steps<Endpoint[]> {
   const { entries } = yield* snapshot.instances(cluster ? { cluster } : {});
-  const hasTags = (one: Instance) => tags.every((label) => one.tags.some((tag) => isTag(label, tag)));
+  const hasTags = (instance: Instance) =>
+    tags.every((label) => instance.tags.some((tag) => isTag(label, tag)));
   const best = new BestRanked<Instance>();
   for (const [i, { value }] of entries.entries()) {
     if (i % STEP === STEP - 1) yield;
@@ -169,7 +170,9 @@ function toUnits(shares: ReadonlyMap<Instance, number>): ReadonlyMap<Instance, n
   const least = [...shares.values()].reduce((min, share) => Math.min(min, share));
   const most = [...shares.values()].reduce((max, share) => Math.max(max, share));
   const scale = Math.floor((WEIGHT_UNITS_MAX * least) / most) / least;
-  return scale > 0 ? new Map([...shares].map(([one, share]) => [one, Math.round(share * scale)])) : shares;
+  return scale > 0
+    ? new Map([...shares].map(([instance, share]) => [instance, Math.round(share * scale)]))
+    : shares;
 }
 
 /** Small whole weights keep their exact ratios. Others are scaled so that the largest becomes the largest possible. */

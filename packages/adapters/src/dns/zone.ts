@@ -45,12 +45,12 @@ export type Asker = {
 const NAMES_MAX = 10_000;
 const LOG_PERIOD_MS = 10_000;
 
-const one = (record: Buffer): Section => ({ count: 1, parts: [record] });
+const toSection = (record: Buffer): Section => ({ count: 1, parts: [record] });
 
 /** The zone names itself as its server, like the local zones of RFC 6303, because each resolver is given the address. */
-const NS = one(encodeRecord({ name: '@', type: 'NS', ttl: TTL, data: ZONE }));
+const NS = toSection(encodeRecord({ name: '@', type: 'NS', ttl: TTL, data: ZONE }));
 const TIMERS = { serial: 1, refresh: 3600, retry: 600, expire: 86_400, minimum: TTL };
-const SOA = one(
+const SOA = toSection(
   encodeRecord({
     name: ZONE,
     type: 'SOA',
@@ -140,7 +140,7 @@ function buildFixedResponse(name: Exclude<Name, ServiceName>, type: number): Res
   if (name.kind === 'apex' && (type === TYPE.SOA || type === TYPE.ANY))
     return { rcode: 'NOERROR', answers: SOA };
   if (name.kind === 'target' && (type === TYPE.ANY || type === (isIPv4(name.address) ? TYPE.A : TYPE.AAAA)))
-    return { rcode: 'NOERROR', answers: one(addressRecord('@', name.address)) };
+    return { rcode: 'NOERROR', answers: toSection(addressRecord('@', name.address)) };
   return NODATA;
 }
 

@@ -50,17 +50,17 @@ export function formatCounts(
   // The small namespaces choose first, so that a large one displaces only its own services.
   const shown = namespaces
     .toSorted((a, b) => countServices(a) - countServices(b))
-    .map((one, i, { length }) => {
-      const room = Math.min(countServices(one), Math.floor(left / (length - i)));
+    .map((counts, i, { length }) => {
+      const room = Math.min(countServices(counts), Math.floor(left / (length - i)));
       left -= room;
       return {
-        ...one,
-        ...formatLines(one, room, Math.ceil(servicesMax / length)),
-        omitted: countServices(one) - room,
+        ...counts,
+        ...formatLines(counts, room, Math.ceil(servicesMax / length)),
+        omitted: countServices(counts) - room,
       };
     });
-  const each = (name: keyof typeof HELP, value: (one: (typeof shown)[number]) => number) =>
-    head(name) + shown.map((one) => `${name}{ns="${one.ns}"} ${value(one)}\n`).join('');
+  const each = (name: keyof typeof HELP, value: (counts: (typeof shown)[number]) => number) =>
+    head(name) + shown.map((counts) => `${name}{ns="${counts.ns}"} ${value(counts)}\n`).join('');
   const isComplete = isAll && shown.every(({ known, omitted }) => known.isCurrent && omitted === 0);
   return [
     ...GAUGES.flatMap((name, i) => [utf8(head(name)), ...shown.map(({ gauges }) => gauges[i] as Uint8Array)]),

@@ -66,7 +66,7 @@ export class ServiceCounts {
     const readable = new Set(shown.map(({ ns }) => ns));
     const totals = [...this.#registry.traffic.totals.values()].filter(({ ns }) => readable.has(ns));
     const origins = shown.flatMap(({ ns }) =>
-      this.#registry.routing.origins.list(ns).map((one) => ({ ns, ...one })),
+      this.#registry.routing.origins.list(ns).map((origin) => ({ ns, ...origin })),
     );
     return [
       ...formatCounts(shown, isAll),

@@ -31,7 +31,7 @@ export async function readConfirmed({ cache, context }: Registry, query: Service
     const names = query.service === '*' ? (await cache.listReadable(query)).names : [query.service];
     if (names[0] === query.service) return [await read(query.service)];
     const snapshots = await Promise.all(names.map((name) => unless('PERMISSION_DENIED', read(name))));
-    return snapshots.filter((one) => one !== undefined);
+    return snapshots.filter((snapshot) => snapshot !== undefined);
   } catch (thrown) {
     const error = KvError.from(thrown);
     if (error.code !== 'DEADLINE') throw error;

@@ -89,7 +89,7 @@ const kept = new WeakMap<Instance, readonly Encoded[]>();
 function listUsable(instance: Instance, snapshot: Snapshot): readonly Encoded[] {
   let usable = kept.get(instance);
   if (usable !== undefined) return usable;
-  usable = findEndpoints(instance, snapshot).flatMap((one) => toEncoded(one, instance) ?? []);
+  usable = findEndpoints(instance, snapshot).flatMap((endpoint) => toEncoded(endpoint, instance) ?? []);
   // A host name may get other addresses.
   if (usable.length > 0 && !snapshot.hosts?.has(hostAndPort(instance)?.host ?? ''))
     kept.set(instance, usable);
@@ -155,7 +155,8 @@ export function* encodeAssignment(
     if (usable.length === 0 && isServing(value)) leftOut.push(value.id);
     const { part, risesInMs } = computeSlowStart(value, wallMs);
     validMs = Math.min(validMs, risesInMs);
-    for (const one of usable) best.add(rank, part < 1 ? { ...one, weight: one.weight * part } : one);
+    for (const endpoint of usable)
+      best.add(rank, part < 1 ? { ...endpoint, weight: endpoint.weight * part } : endpoint);
   }
   const shared = route && (yield* applyShares(route, best.routable));
   const called = yield* mergeEndpoints(shared ?? best.items);
@@ -172,11 +173,12 @@ export function* encodeAssignment(
 /** Leaves the heaviest endpoint at each address. Shares add up instead, because a whole cluster may be behind one address. */
 function* mergeEndpoints(endpoints: readonly Encoded[]): Steps<Map<string, Encoded>> {
   const merged = new Map<string, Encoded>();
-  for (const [i, one] of endpoints.entries()) {
-    const { key, weight, locality } = one;
+  for (const [i, endpoint] of endpoints.entries()) {
+    const { key, weight, locality } = endpoint;
     const before = merged.get(key)?.weight ?? 0;
-    if (locality && before > 0) merged.set(key, { ...one, weight: before + weight, locality: `of ${key}` });
-    else if (weight > before) merged.set(key, one);
+    if (locality && before > 0)
+      merged.set(key, { ...endpoint, weight: before + weight, locality: `of ${key}` });
+    else if (weight > before) merged.set(key, endpoint);
     if (i % STEP_INSTANCES === STEP_INSTANCES - 1) yield;
   }
   return merged;
@@ -199,9 +201,10 @@ function* encodePriority(priority: number, merged: ReadonlyMap<string, Encoded>)
       shared ? (SHARE_SUM * weight) / total : (ENDPOINT_WEIGHT_MAX * weight) / heaviest,
     );
     const parts: Uint8Array[] = [];
-    for (const one of group) {
-      if (one.last?.value !== value) one.last = { value, bytes: encodeEndpoint(one.socket, value) };
-      if (parts.push(one.last.bytes) % STEP_INSTANCES === 0) yield;
+    for (const endpoint of group) {
+      if (endpoint.last?.value !== value)
+        endpoint.last = { value, bytes: encodeEndpoint(endpoint.socket, value) };
+      if (parts.push(endpoint.last.bytes) % STEP_INSTANCES === 0) yield;
     }
     const share = toWholeWeight((WEIGHT_SUM * weight * group.length) / total);
     endpoints.push(encodeLocality(`weight ${locality}`, share, parts, priority));
@@ -223,8 +226,12 @@ function* applyShares(route: CompiledRoute, endpoints: readonly Encoded[]): Step
   for (const [instance, share] of shares) {
     const targets = route.targets.flatMap(({ key, includes }) => (includes(instance) ? key : [])).join();
     const own = byInstance.get(instance) ?? [];
-    for (const one of own) {
-      const endpoint = { ...one, weight: share / own.length, locality: `${one.weight} in ${targets}` };
+    for (const encoded of own) {
+      const endpoint = {
+        ...encoded,
+        weight: share / own.length,
+        locality: `${encoded.weight} in ${targets}`,
+      };
       if (shared.push(endpoint) % STEP_INSTANCES === 0) yield;
     }
   }

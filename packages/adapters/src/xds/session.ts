@@ -306,7 +306,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const targets = [...this.#due].map((name) => (this.#watches.get(name) as Watch).target);
     if (targets.some((target) => target.failure)) {
       const isAway =
-        !this.#hasResponded && targets.every((one) => one.failure?.code === GrpcCode.UNAVAILABLE);
+        !this.#hasResponded && targets.every((target) => target.failure?.code === GrpcCode.UNAVAILABLE);
       this.#timer ??= this.#host.clock.schedule(isAway ? FAIL_FAST_MS : PATIENCE_MS, () => this.#recheck());
     }
     // Clients back off, show the reason and try their next server only if a stream ends without any response.
@@ -340,12 +340,12 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const values = watches.map((watch) => {
       const { name, branches, listener } = watch.target;
       // grpc-go 1.83.2 fails the calls that take a route in the moment in which its cluster is added. It adds all at once.
-      const isNew = ({ label }: Branch) => watch.active?.every((one) => one.label !== label);
+      const isNew = ({ label }: Branch) => watch.active?.every((branch) => branch.label !== label);
       for (const { label } of branches)
-        if (watch.listed?.every((one) => one.label !== label)) this.#offerAgain(label + name);
+        if (watch.listed?.every((branch) => branch.label !== label)) this.#offerAgain(label + name);
       watch.listed = branches;
       const pending = this.#hasBranches(watch.target) ? [] : branches.filter(isNew);
-      watch.active = pending.length > 0 ? branches.filter((one) => !pending.includes(one)) : branches;
+      watch.active = pending.length > 0 ? branches.filter((branch) => !pending.includes(branch)) : branches;
       if (branches.length > 0) table.set(name, watch.active);
       this.#areRoutesOutdated ||= pending.length > 0;
       return pending.length > 0 ? encodeListener(name, watch.active, pending) : listener;

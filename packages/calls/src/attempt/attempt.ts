@@ -29,7 +29,9 @@ const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
 export function getErrorCode(error: unknown): unknown {
   const { code, errors } = (error ?? {}) as { code?: unknown; errors?: unknown };
   const codes = Array.isArray(errors) ? errors.map(getErrorCode) : [];
-  return codes.find((one) => one !== 'ECONNREFUSED' && one !== 'EADDRNOTAVAIL') ?? code;
+  return (
+    codes.find((addressCode) => addressCode !== 'ECONNREFUSED' && addressCode !== 'EADDRNOTAVAIL') ?? code
+  );
 }
 
 /** Whether the server may have closed the connection as idle just as the request arrived. undici's error shows if the connection was new. */

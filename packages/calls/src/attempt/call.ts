@@ -226,7 +226,9 @@ export abstract class Call implements RoutedRequest {
     const before = new Map(this.#tried.map((target) => [target, target.instance.url]));
     return this.#service.refresh(() => {
       // An instance that was tried may have registered again at another URL, and can then be tried again.
-      this.#tried = this.#tried.filter((one) => !before.has(one) || before.get(one) === one.instance.url);
+      this.#tried = this.#tried.filter(
+        (target) => !before.has(target) || before.get(target) === target.instance.url,
+      );
       resume();
     });
   }

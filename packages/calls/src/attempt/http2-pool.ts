@@ -40,15 +40,15 @@ class Http2Pool extends Dispatcher {
 
   override dispatch(options: Dispatcher.DispatchOptions, given: Dispatcher.DispatchHandler): boolean {
     const handler = given as LegacyHandler;
-    const one = [...this.#sessions].find(hasRoom) ?? this.#connect();
-    if (one.streams++ === 0) one.session.ref();
-    one.ready
-      .then(() => exchange(one.session, options, handler))
+    const pooled = [...this.#sessions].find(hasRoom) ?? this.#connect();
+    if (pooled.streams++ === 0) pooled.session.ref();
+    pooled.ready
+      .then(() => exchange(pooled.session, options, handler))
       .catch((error) => handler.onError(error))
       .finally(() => {
-        if (--one.streams > 0) return;
-        one.session.unref();
-        if (this.#isClosed) one.session.close();
+        if (--pooled.streams > 0) return;
+        pooled.session.unref();
+        if (this.#isClosed) pooled.session.close();
       });
     return true;
   }
@@ -77,12 +77,12 @@ class Http2Pool extends Dispatcher {
         resolve();
       });
     }).finally(() => clearTimeout(timer));
-    const one: Session = { session, ready, streams: 0 };
+    const pooled: Session = { session, ready, streams: 0 };
     session.setTimeout(IDLE_MS);
-    session.on('timeout', () => one.streams === 0 && session.close());
-    session.once('close', () => this.#sessions.delete(one));
-    this.#sessions.add(one);
-    return one;
+    session.on('timeout', () => pooled.streams === 0 && session.close());
+    session.once('close', () => this.#sessions.delete(pooled));
+    this.#sessions.add(pooled);
+    return pooled;
   }
 }
 

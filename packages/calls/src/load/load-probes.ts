@@ -110,9 +110,9 @@ export class LoadProbes {
     const awaited = asked.filter(({ askedAtMs = nowMs }) => nowMs - askedAtMs < waitMs);
     if (asked.length < 2 || awaited.length === 0) return undefined;
     const { clock } = this.#options;
-    const questions = awaited.map((one) => ({
-      target: one.target,
-      ask: (hear: Hear) => this.#ask(one, clock.nowMs(), hear),
+    const questions = awaited.map((probed) => ({
+      target: probed.target,
+      ask: (hear: Hear) => this.#ask(probed, clock.nowMs(), hear),
     }));
     return (done: (choice: Choice) => void): void =>
       new ProbeRound(clock, questions, this.#usualLoad, (best) => done(best ?? choice)).start(waitMs);
@@ -154,8 +154,10 @@ export class LoadProbes {
     const errorRateMax = chosen.errorRate(nowMs) * ERRORS_TOLERATED.times + ERRORS_TOLERATED.plus;
     const drawn: Target[] = [];
     const asked: Probed[] = [];
-    const accepts = (one: Target) =>
-      one.instance.loadProbes === true && !drawn.includes(one) && one.errorRate(nowMs) <= errorRateMax;
+    const accepts = (target: Target) =>
+      target.instance.loadProbes === true &&
+      !drawn.includes(target) &&
+      target.errorRate(nowMs) <= errorRateMax;
     // If the subset is full, an idle member of it replaces the drawn instance. A member that this caller keeps busy would be a poor choice.
     const standsIn = ({ target }: Probed) =>
       target.inFlight === 0 && candidates?.has(target) && accepts(target);

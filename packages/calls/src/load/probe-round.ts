@@ -89,12 +89,15 @@ export class ProbeRound {
     const nowMs = this.#clock.nowMs();
     const asked = this.#questions.slice(0, this.#asked).map(({ target }) => target);
     let best: Target | undefined;
-    for (const one of asked.filter((target) => this.#reports.has(target)))
-      if (!best || isSooner(one, this.#getLoad(one), best, this.#getLoad(best), LATENCY_TOLERANCE, nowMs))
-        best = one;
-    const describe = (one: Target) => {
-      const requests = this.#reports.get(one);
-      return `${one.instance.id} ${requests === undefined ? 'had not answered' : `reported ${requests} in flight`}`;
+    for (const candidate of asked.filter((target) => this.#reports.has(target)))
+      if (
+        !best ||
+        isSooner(candidate, this.#getLoad(candidate), best, this.#getLoad(best), LATENCY_TOLERANCE, nowMs)
+      )
+        best = candidate;
+    const describe = (candidate: Target) => {
+      const requests = this.#reports.get(candidate);
+      return `${candidate.instance.id} ${requests === undefined ? 'had not answered' : `reported ${requests} in flight`}`;
     };
     this.#end(
       best && {

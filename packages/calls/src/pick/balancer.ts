@@ -160,7 +160,7 @@ export class Balancer {
       if (own.tolerates === 'anything' || (own.tolerates === 'stalls' && !target.wasEjected)) break;
       const { serving } = this.#getPriorities(own.fallback, this.#scheme, nowMs).groups;
       const remark = ` in place of ${target.instance.id}, which is down`;
-      const other = this.#pick(serving, (one) => !one.isDown(nowMs), affinity, remark, nowMs);
+      const other = this.#pick(serving, (candidate) => !candidate.isDown(nowMs), affinity, remark, nowMs);
       if (other) return other;
     }
     return target;
@@ -169,8 +169,8 @@ export class Balancer {
   /** Replaces an instance that is down, if all instances of its cluster and priority are down too. It prefers a stalled to an ejected instance. */
   #failOver(down: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
     const { last } = this;
-    const tests: Accepts[] = [(one) => !one.isDown(nowMs)];
-    if (down.isEjected(nowMs)) tests.push((one) => !one.isEjected(nowMs));
+    const tests: Accepts[] = [(candidate) => !candidate.isDown(nowMs)];
+    if (down.isEjected(nowMs)) tests.push((candidate) => !candidate.isEjected(nowMs));
     const other = this.#search(subset, tests, listStandIns(down.isRemote), affinity, nowMs);
     if (!other) return down;
     const [own, others] = [down.instance, other.instance];
@@ -196,7 +196,7 @@ export class Balancer {
     // An affinity key moves only if its instance has been ejected, also if the limit on ejections keeps that instance in its level.
     if (affinity === undefined ? errorRate <= ERROR_RATE.tolerated : !target.isEjected(nowMs)) return target;
     const most = Math.min(ERROR_RATE.reliable, errorRate - ERROR_RATE.tolerated);
-    const isReliable = (one: Target) => one.errorRate(nowMs) <= most;
+    const isReliable = (candidate: Target) => candidate.errorRate(nowMs) <= most;
     const remark = ` in place of ${target.instance.id}, which has errors`;
     const suspects = groups.remote.size > 0 ? [] : [groups.suspect];
     for (const candidates of new Set([usual, groups.serving, ...suspects])) {
@@ -239,7 +239,8 @@ export class Balancer {
     const findPriorities = ({ instance }: Target) => (instance.lane === undefined ? ordinary : inLanes);
     const { first, groups } = ordinary;
     const standIns = groups.remote.size > 0 ? listStandIns(first === 'remote') : [];
-    const level = standIns.find((one) => groups[one].some((target) => !target.isDown(nowMs))) ?? first;
+    const level =
+      standIns.find((priority) => groups[priority].some((target) => !target.isDown(nowMs))) ?? first;
     const targets: Target[] = [];
     for (const target of this.#targets.values()) if (targets.push(target) >= limit) break;
     const rank = ({ instance }: Target) => (instance.suspect ? 1 : 0);
@@ -320,10 +321,10 @@ export class Balancer {
     nowMs: number,
   ): Target | undefined {
     const failed = new Set(tried);
-    const isNew: Accepts = (one) => !failed.has(one);
-    const tests: Accepts[] = [(one) => isNew(one) && one.errorRate(nowMs) < 1];
+    const isNew: Accepts = (candidate) => !failed.has(candidate);
+    const tests: Accepts[] = [(candidate) => isNew(candidate) && candidate.errorRate(nowMs) < 1];
     // The burst of a failover can make all remote instances look stalled.
-    if (this.#remote.size > 0) tests.push((one) => isNew(one) && !one.isEjected(nowMs));
+    if (this.#remote.size > 0) tests.push((candidate) => isNew(candidate) && !candidate.isEjected(nowMs));
     return this.#search(subset, [...tests, isNew], orderForRetry(tried, onlyRemote), affinity, nowMs);
   }
 
@@ -336,8 +337,8 @@ export class Balancer {
     nowMs: number,
   ): Target | undefined {
     const levels: PrioritySet[] = [];
-    for (let one: Subset | undefined = subset; one; one = one.fallback)
-      levels.push(this.#getPriorities(one, this.#scheme, nowMs));
+    for (let current: Subset | undefined = subset; current; current = current.fallback)
+      levels.push(this.#getPriorities(current, this.#scheme, nowMs));
     for (const accepts of tests) {
       for (const priority of order)
         for (const { groups } of levels) {

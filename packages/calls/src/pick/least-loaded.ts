@@ -48,7 +48,7 @@ export function isSooner(
   const skew = Math.abs(drawn.weight - rival.weight) / weight;
   const ratio = compareLatencies(drawn, rival, latencyTolerance + skew * UNEQUAL_TOLERANCE.latency, nowMs);
   if (ratio !== 1) {
-    const work = (requests: number, one: Target) => (requests * weight) / 2 / one.weight + 1;
+    const work = (requests: number, target: Target) => (requests * weight) / 2 / target.weight + 1;
     return work(rivalLoad, rival) < work(load, drawn) * ratio;
   }
   const beyondShare = load - ((load + rivalLoad) * drawn.weight) / weight;
@@ -56,12 +56,12 @@ export function isSooner(
 }
 
 /** Returns the latency of `target` divided by the latency of `other`, or 1 if the ratio is within the tolerance. */
-function compareLatencies(one: Target, other: Target, tolerance: number, nowMs: number): number {
-  if (!one.isMeasured || !other.isMeasured) return 1;
+function compareLatencies(target: Target, other: Target, tolerance: number, nowMs: number): number {
+  if (!target.isMeasured || !other.isMeasured) return 1;
   // Adding 1 makes differences below a millisecond irrelevant.
-  const [own, others] = [(one.latencyMs as number) + 1, (other.latencyMs as number) + 1];
+  const [own, others] = [(target.latencyMs as number) + 1, (other.latencyMs as number) + 1];
   if (own <= others * tolerance && others <= own * tolerance) return 1;
   // A slow instance gets no calls, so its latency has to fade for it to be tried again.
-  const ratio = own > others ? (own * one.fade(nowMs)) / others : (others * other.fade(nowMs)) / own;
+  const ratio = own > others ? (own * target.fade(nowMs)) / others : (others * other.fade(nowMs)) / own;
   return ratio <= tolerance ? 1 : own > others ? ratio : 1 / ratio;
 }

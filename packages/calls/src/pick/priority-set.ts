@@ -58,9 +58,9 @@ export function explainExclusion({ status, weight, url }: Instance): string | un
 
 /** Sorts instances into the priority levels, one change at a time. */
 export class PrioritySet {
-  readonly groups = Object.fromEntries(PRIORITIES.map((one) => [one, new WeightedSet()])) as Readonly<
-    Record<Priority, WeightedSet>
-  >;
+  readonly groups = Object.fromEntries(
+    PRIORITIES.map((priority) => [priority, new WeightedSet()]),
+  ) as Readonly<Record<Priority, WeightedSet>>;
   readonly #members = new Map<Target, Member>();
   readonly #locality: Locality | undefined;
   readonly #local = createSide('failing');

@@ -36,7 +36,7 @@ export class RendezvousHash {
 
   delete(target: Target): void {
     const slot = getSlot(target);
-    const others = this.#slots.get(slot)?.filter((one) => one !== target);
+    const others = this.#slots.get(slot)?.filter((other) => other !== target);
     if (others?.length) this.#slots.set(slot, others);
     else this.#slots.delete(slot);
   }

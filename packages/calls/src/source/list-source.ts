@@ -41,7 +41,14 @@ export function createFixedSource(
   const state = { status: 'up', health: 'unknown', weight: 1, createRevision: 0, modRevision: 0 } as const;
   const source = new ListSource();
   source.apply({
-    added: instances.map((one) => ({ service, id: one.url, tags: [], metadata: {}, ...state, ...one })),
+    added: instances.map((instance) => ({
+      service,
+      id: instance.url,
+      tags: [],
+      metadata: {},
+      ...state,
+      ...instance,
+    })),
   });
   return source;
 }

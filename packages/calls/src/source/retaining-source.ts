@@ -119,7 +119,7 @@ export class RetainingSource implements Source {
     }
     for (const { url = '', cluster } of written) if (cluster === undefined) this.#vacant.delete(url);
     if (!this.#hasRetained) return this.#changes.emit(change);
-    for (const instance of written.concat(removed.map((one) => one.instance)))
+    for (const instance of written.concat(removed.map((removal) => removal.instance)))
       this.#touched.set(instanceIdentity(instance), instance);
     this.#supersede(written);
   }
@@ -160,7 +160,7 @@ export class RetainingSource implements Source {
     const { probe } = this.#options;
     const identity = instanceIdentity(instance);
     if (!probe || url === undefined || !isServing(instance) || instance.cluster !== undefined) return;
-    if (!this.#hasRetained) for (const one of this.#source.all) this.#setRegistered(one, true);
+    if (!this.#hasRetained) for (const registered of this.#source.all) this.#setRegistered(registered, true);
     this.#hasRetained = true;
     if (this.#registered.has(identity) || this.#registeredAt.has(url)) return;
     if ((this.#vacant.get(url) ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs()) return;

@@ -221,7 +221,7 @@ function named(error: unknown, path: string): unknown {
 /** Parses `name=url,name=url`, the format of `--initial-cluster`. A name may appear several times. */
 export function parseInitialCluster(text: string): ReadonlyMap<string, readonly string[]> {
   const cluster = new Map<string, string[]>();
-  for (const pair of text.split(',').filter((one) => one !== '')) {
+  for (const pair of text.split(',').filter((part) => part !== '')) {
     const equals = pair.indexOf('=');
     const name = pair.slice(0, equals).trim();
     const url = pair.slice(equals + 1).trim();

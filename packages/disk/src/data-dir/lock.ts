@@ -33,7 +33,7 @@ export async function lockFile(path: string): Promise<FileLock> {
   const fd = openForLock(path);
   let directory: number | undefined;
   const close = (): void => {
-    for (const one of [fd, directory]) if (one !== undefined) fs.closeSync(one);
+    for (const descriptor of [fd, directory]) if (descriptor !== undefined) fs.closeSync(descriptor);
   };
   let server: Server | undefined;
   try {

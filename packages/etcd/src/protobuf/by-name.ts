@@ -21,7 +21,7 @@ function protoJson(value: unknown): JsonValue {
   const { Response: oneof = {}, ...others } = value as MessageFields;
   const choice = Object.entries(oneof as MessageFields).map(([name, inner]) => [snake(name), inner] as const);
   return Object.fromEntries(
-    [...Object.entries(others), ...choice].map(([name, one]) => [name, protoJson(one)]),
+    [...Object.entries(others), ...choice].map(([name, fieldValue]) => [name, protoJson(fieldValue)]),
   );
 }
 

@@ -255,7 +255,7 @@ function isOwnOrigin(origin: URL, headers: IncomingHttpHeaders, socket: Socket |
   const host = headers.host ?? firstValue(headers[':authority']);
   const hosts = [host, ...(firstValue(headers['x-forwarded-host'])?.split(',', FORWARDED_HOSTS_MAX) ?? [])];
   const mayLackPort = mayHaveLostPort(origin, headers, socket);
-  return hosts.some((one) => one !== undefined && isSameHost(origin, one.trim(), mayLackPort));
+  return hosts.some((host) => host !== undefined && isSameHost(origin, host.trim(), mayLackPort));
 }
 
 /** Whether a proxy may have been called at the origin's port without saying so in the host. */

@@ -62,7 +62,9 @@ export function actAs(identities: Identities, options: CallOptions): Acting | Pr
       login.ended = identities.follow(identity);
     }
     const call = identities.accounts.actAs(identity.user, anonymous);
-    return call instanceof Promise ? call.then((one) => ({ identity, call: one })) : { identity, call };
+    return call instanceof Promise
+      ? call.then((identified) => ({ identity, call: identified }))
+      : { identity, call };
   };
   if (login?.isProven && login.user) return act({ user: login.user.username, name: login.user.username });
   const identity = identities.identify(token as string, anonymous);

@@ -153,12 +153,17 @@ export class Metrics extends GrpcMetrics {
   /** Registers the gauges that identify this server. Call it once. */
   identify(identity: MetricsIdentity): void {
     const { serverId, serverVersion, clusterVersion, runtimeVersion, features } = identity;
-    const one = (name: string, help: string, label: string, value: string): void =>
+    const setInfo = (name: string, help: string, label: string, value: string): void =>
       new Gauge({ name, help, labelNames: [label], registers: [this.registry] }).set({ [label]: value }, 1);
-    one('etcd_server_id', 'Id of this member in hex.', 'server_id', serverId);
-    one('etcd_server_version', 'Version of this server.', 'server_version', serverVersion);
-    one('etcd_server_go_version', 'Version of what runs this server.', 'server_go_version', runtimeVersion);
-    one('etcd_cluster_version', 'Version that the cluster speaks.', 'cluster_version', clusterVersion);
+    setInfo('etcd_server_id', 'Id of this member in hex.', 'server_id', serverId);
+    setInfo('etcd_server_version', 'Version of this server.', 'server_version', serverVersion);
+    setInfo(
+      'etcd_server_go_version',
+      'Version of what runs this server.',
+      'server_go_version',
+      runtimeVersion,
+    );
+    setInfo('etcd_cluster_version', 'Version that the cluster speaks.', 'cluster_version', clusterVersion);
     const gate = new Gauge({
       name: 'etcd_server_feature_enabled',
       help: 'Whether a feature is enabled: 1 or 0.',

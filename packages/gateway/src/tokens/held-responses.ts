@@ -27,7 +27,8 @@ export class HeldResponses {
 
   /** The revision of the first event that is held, if there is one. */
   get firstRevision(): number | undefined {
-    for (const one of this.#held) if (one.type === 'events') return one.batch.events[0]?.kv.modRevision;
+    for (const response of this.#held)
+      if (response.type === 'events') return response.batch.events[0]?.kv.modRevision;
     return undefined;
   }
 

@@ -109,7 +109,7 @@ async function* scopedSnapshot(layer: Layer, options: CallOptions): ReturnType<E
 
 /** Covers all compares and both branches, since the outcome of a compare reveals something about its keys. */
 function collectSpans({ compare, success, failure }: TxnRequest, spans: Span[]): Span[] | undefined {
-  for (const one of compare) spans.push(one);
+  for (const comparison of compare) spans.push(comparison);
   for (const op of [...success, ...failure]) {
     if (op.type === 'range') spans.push(op.range);
     else if (op.type !== 'txn' || collectSpans(op.txn, spans) === undefined) return undefined;

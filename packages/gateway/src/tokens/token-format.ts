@@ -46,7 +46,7 @@ export function readClaims(token: string): Claims | undefined {
     const claims = decodeJwt(token);
     const { iss, sub = '', prefixes, iat, exp } = claims;
     const hasTexts =
-      Array.isArray(prefixes) && [iss, sub, ...prefixes].every((one) => typeof one === 'string');
+      Array.isArray(prefixes) && [iss, sub, ...prefixes].every((field) => typeof field === 'string');
     return hasTexts && Number.isSafeInteger(iat) && Number.isSafeInteger(exp)
       ? (claims as Claims)
       : undefined;

@@ -208,7 +208,7 @@ class Http2Response extends Writable {
 
   /** Accepts HTTP/1.1's arguments: a reason phrase, which is dropped, and headers as an object or a flat list. */
   writeHead(status: number, ...rest: readonly (HeaderList | string | undefined)[]): this {
-    const given = rest.find((one) => typeof one === 'object') ?? [];
+    const given = rest.find((argument) => typeof argument === 'object') ?? [];
     const list: readonly (OutgoingHttpHeader | undefined)[] = Array.isArray(given)
       ? given
       : Object.entries(given).flat();

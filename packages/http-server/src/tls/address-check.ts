@@ -35,9 +35,11 @@ export class AddressCheck {
     // Node escapes commas inside a name.
     const entries = (certificate.subjectAltName ?? '')
       .split(', ')
-      .filter((one) => /^(DNS|IP Address):/.test(one));
+      .filter((entry) => /^(DNS|IP Address):/.test(entry));
     if (entries.length === 0 || certificate.checkIP(address) !== undefined) return undefined;
-    const names = entries.filter((one) => one.startsWith('DNS:')).map((one) => one.slice(4).toLowerCase());
+    const names = entries
+      .filter((entry) => entry.startsWith('DNS:'))
+      .map((entry) => entry.slice(4).toLowerCase());
     const key = `${address} ${certificate.fingerprint256}`;
     const failure =
       names.length === 0
@@ -62,7 +64,7 @@ export class AddressCheck {
       };
       const timer = setTimeout(decide, DEADLINE_MS, 'DNS did not answer in time');
       const forward = async () => {
-        for (const name of names.filter((one) => !one.startsWith('*.')).slice(0, NAMES_MAX)) {
+        for (const name of names.filter((candidate) => !candidate.startsWith('*.')).slice(0, NAMES_MAX)) {
           if (isDecided) return;
           const found = await this.#dns.resolveAddresses(name).catch(() => undefined);
           if (found?.includes(address)) decide();

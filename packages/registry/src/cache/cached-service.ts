@@ -343,6 +343,9 @@ export class CachedService {
 
 function computeRestMs(before: Snapshot, after: Snapshot): number {
   const unchanged = new Set(before.states);
-  const changed = after.states.reduce((sum, one) => sum + (unchanged.has(one) ? 0 : one.instances.length), 0);
+  const changed = after.states.reduce(
+    (sum, state) => sum + (unchanged.has(state) ? 0 : state.instances.length),
+    0,
+  );
   return Math.min((changed - REST.free) * REST.msPerInstance, REST.maxMs);
 }

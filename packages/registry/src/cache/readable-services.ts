@@ -99,7 +99,8 @@ export class ReadableServices {
     const whole = serviceSpan(ns, '*');
     const spans: Span[] = [];
     for (const role of roles)
-      for (const one of (await api.roleGet({ role }, call)).permissions) spans.push(...intersect(one, whole));
+      for (const permission of (await api.roleGet({ role }, call)).permissions)
+        spans.push(...intersect(permission, whole));
     if (spans.length === 0) throw new KvError('PERMISSION_DENIED');
     const found = new Set<string>();
     let revision = header.revision ?? 0;

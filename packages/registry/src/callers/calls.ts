@@ -81,9 +81,9 @@ export function* mergeCalls(
   const counter = new CallCounter();
   for (const { calls, more = false } of reports) {
     counter.more ||= more;
-    for (const one of calls) {
-      if (mayRead(one.to))
-        counter.add(one.from === undefined || mayRead(one.from) ? one : {}, one.to, one.clients);
+    for (const edge of calls) {
+      if (mayRead(edge.to))
+        counter.add(edge.from === undefined || mayRead(edge.from) ? edge : {}, edge.to, edge.clients);
     }
     yield;
   }

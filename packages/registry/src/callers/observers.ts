@@ -334,7 +334,10 @@ export class Observers {
     for (const [id] of unsure)
       unknown.push(`callers in the importing cluster ${id} that have acknowledged nothing`);
     const lost = [...this.#lostImporters.values()]
-      .filter((one) => !isLocal && one.ns === ns && this.#clock.nowMs() - one.atMs < LOST_IMPORTERS.ms)
+      .filter(
+        (importer) =>
+          !isLocal && importer.ns === ns && this.#clock.nowMs() - importer.atMs < LOST_IMPORTERS.ms,
+      )
       .map(({ cluster }) => cluster);
     const observers = named ? listObservers(clients, ns, revision) : [];
     return {

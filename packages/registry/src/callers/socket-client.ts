@@ -83,8 +83,8 @@ export class SocketClient implements ObserverClient {
   /** Adds a report on traffic. Only the rows of services that the client follows as a caller count. */
   report(rows: readonly ReportRow[], ns = DEFAULT_NAMESPACE): void {
     const called = new Set<string>();
-    for (const one of this.#calling.values())
-      if (one.ns === ns && one.feed?.delivered !== undefined) called.add(one.name);
+    for (const calling of this.#calling.values())
+      if (calling.ns === ns && calling.feed?.delivered !== undefined) called.add(calling.name);
     if (called.size > 0 && !this.#hasReported) {
       this.#hasReported = true;
       this.#traffic.reporters++;

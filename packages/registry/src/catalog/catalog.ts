@@ -151,7 +151,9 @@ export class Catalog {
     while (this.#bytes > catalogBytes) {
       const nowMs = this.#context.clock.nowMs();
       const isIdle = (view: View) => view.isLoaded && nowMs - view.usedAtMs >= IDLE_MS;
-      const view = this.#findHighest((one) => (isIdle(one) ? Number.POSITIVE_INFINITY : one.bytes));
+      const view = this.#findHighest((candidate) =>
+        isIdle(candidate) ? Number.POSITIVE_INFINITY : candidate.bytes,
+      );
       if (isIdle(view)) {
         this.#drop(view);
         continue;

@@ -92,7 +92,11 @@ export class Snapshot {
     return this.#list(`search ${search}`, () => compileSearch(search), SEARCH_RESULTS_MAX);
   }
 
-  *#list(query: string, compile: () => (one: Instance) => boolean, limit: number): Steps<Listing<Instance>> {
+  *#list(
+    query: string,
+    compile: () => (instance: Instance) => boolean,
+    limit: number,
+  ): Steps<Listing<Instance>> {
     if (this.#answers.has(query)) return this.#answers.get(query) as Listing<Instance>;
     const found = yield* this.#select(compile(), limit + 1);
     const listing = new Listing(found.slice(0, limit), found.length > limit);
@@ -120,7 +124,7 @@ export class Snapshot {
     let choices = this.#answers.get(query) as Choices | undefined;
     if (choices === undefined) {
       const matches = instanceMatcher(filter);
-      const entries = yield* this.#select((one) => isServing(one) && matches(one));
+      const entries = yield* this.#select((instance) => isServing(instance) && matches(instance));
       const unweighed = { entries, upTo: [], untilMs: Number.NEGATIVE_INFINITY };
       choices = this.#keep(query, unweighed, entries.length * REFERENCE_BYTES);
     }
@@ -135,7 +139,8 @@ export class Snapshot {
     for (const { summary, instances, overrides } of this.states) {
       for (const entry of overrides) {
         const { value, modRevision } = entry;
-        const instance = instances[lowerBound(instances, (one) => one.value.id < value.id)]?.value;
+        const instance =
+          instances[lowerBound(instances, (candidate) => candidate.value.id < value.id)]?.value;
         const registered = instance?.id === value.id;
         const applied = registered && isSameOverride(value.override, instance.override);
         const service = summary.value.name;

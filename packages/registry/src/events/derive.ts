@@ -126,7 +126,7 @@ function describeRoutingKey(key: string, { type, kv, prevKv }: Event): Finding[]
   const name = parseRoutingKey(key);
   if (name?.kind !== 'rules') return [];
   const [before, after] = [prevKv, type === 'put' ? kv : undefined].map(
-    (one) => one && decodeRules(one.value),
+    (stored) => stored && decodeRules(stored.value),
   );
   const named = findAuthor(kv.value);
   const { user, address } = (named?.replaces === (prevKv?.modRevision ?? 0) && named) || {};
@@ -146,7 +146,9 @@ function describeRoutingKey(key: string, { type, kv, prevKv }: Event): Finding[]
     };
     return [{ ns: name.ns, event: { type: 'rollout', ...common, ...said } }];
   }
-  const [from, to] = [before, after].map((one) => abridge(describeRoutes(one?.routes ?? [])) || undefined);
+  const [from, to] = [before, after].map(
+    (document) => abridge(describeRoutes(document?.routes ?? [])) || undefined,
+  );
   const isIgnored = type === 'put' && !after;
   return isIgnored ? [] : [{ ns: name.ns, event: { type: 'rules', ...common, from, to } }];
 }
@@ -163,7 +165,7 @@ function describeOriginKey(key: string, { type, kv, prevKv }: Event): Finding[] 
 
 function describeOverrideKey({ type, kv, prevKv }: Event): Description[] {
   const [before, after] = [prevKv, type === 'put' ? kv : undefined].map(
-    (one) => one && decodeOverride(one.value),
+    (stored) => stored && decodeOverride(stored.value),
   );
   return [
     { type: 'override', from: formatOverride(before), to: formatOverride(after), reason: after?.reason },

@@ -136,7 +136,7 @@ export class Events {
       chunks.flatMap((chunk) => (chunk.ns === ns ? chunk.service || '*' : [])),
     );
     const hidden = new Set<string>();
-    for (const chunk of chunks.filter((one) => one.ns === EVERYWHERE))
+    for (const chunk of chunks.filter((candidate) => candidate.ns === EVERYWHERE))
       for (const { config } of decodeChunk(chunk))
         if (config && !(await access.mayReadConfig(config))) hidden.add(config);
     const accepts = (event: StoredEvent) =>

@@ -214,7 +214,10 @@ function mergeState(
   const { summary, instances, bytes } = base;
   return {
     ...base,
-    summary: { ...summary, checksum: added.reduce((sum, one) => (sum + one.checksum) | 0, summary.checksum) },
+    summary: {
+      ...summary,
+      checksum: added.reduce((sum, entry) => (sum + entry.checksum) | 0, summary.checksum),
+    },
     instances: [...instances, ...added].sort((a, b) => (a.value.id < b.value.id ? -1 : 1)),
     bytes: bytes + added.length * SUSPECT_BYTES,
   };

@@ -101,7 +101,7 @@ export class Prober {
     if (!declared) return void this.#running.delete(id);
     const intervalMs = parseDurationMs(declared.check.interval) as number;
     const schedule = { intervalMs, phaseMs: prng.float() * intervalMs, pauseMs: STARTING_PAUSE_MS };
-    const one = {
+    const running = {
       ...declared,
       ...schedule,
       name,
@@ -110,82 +110,91 @@ export class Prober {
       aborted: false,
       failed: 0,
     };
-    this.#running.set(id, one);
-    if (declared.verdict) return this.#schedule(one, this.#getMsUntilDue(one));
+    this.#running.set(id, running);
+    if (declared.verdict) return this.#schedule(running, this.#getMsUntilDue(running));
     this.#lastStartMs = Math.max(clock.nowMs(), this.#lastStartMs + START_GAP_MS);
-    this.#schedule(one, Math.min(this.#lastStartMs - clock.nowMs(), one.phaseMs));
+    this.#schedule(running, Math.min(this.#lastStartMs - clock.nowMs(), running.phaseMs));
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const one of this.#running.values()) this.#end(one);
+    for (const running of this.#running.values()) this.#end(running);
     this.#running.clear();
   }
 
-  #end(one: RunningCheck): void {
-    one.aborted = true;
-    this.#withdraw(one);
-    if (one.timer) this.#session.context.clock.cancel(one.timer);
+  #end(running: RunningCheck): void {
+    running.aborted = true;
+    this.#withdraw(running);
+    if (running.timer) this.#session.context.clock.cancel(running.timer);
   }
 
-  #note(one: RunningCheck, verdict: Verdict | undefined): void {
-    if (JSON.stringify(one.verdict) === JSON.stringify(verdict)) return;
-    one.results.stored(one.verdict, verdict, this.#session.context.clock.nowMs());
-    one.verdict = verdict;
+  #note(running: RunningCheck, verdict: Verdict | undefined): void {
+    if (JSON.stringify(running.verdict) === JSON.stringify(verdict)) return;
+    running.results.stored(running.verdict, verdict, this.#session.context.clock.nowMs());
+    running.verdict = verdict;
   }
 
   #getMsUntilDue({ intervalMs, phaseMs }: RunningCheck): number {
     return intervalMs - ((this.#session.context.clock.nowMs() + intervalMs - phaseMs) % intervalMs);
   }
 
-  #schedule(one: RunningCheck, delayMs: number): void {
+  #schedule(running: RunningCheck, delayMs: number): void {
     const { clock } = this.#session.context;
-    one.timer = clock.schedule(delayMs, async () => {
-      one.timer = undefined;
+    running.timer = clock.schedule(delayMs, async () => {
+      running.timer = undefined;
       const dueAtMs = clock.nowMs();
       // The queue is fair among services, so a service whose instances all hang does not hold up the other services.
-      const client = { address: `${one.name.ns}/${one.name.service}`, connection: this, aborted: false };
+      const client = {
+        address: `${running.name.ns}/${running.name.service}`,
+        connection: this,
+        aborted: false,
+      };
       await this.#limiter
-        .run(client, () => (one.aborted ? undefined : this.#run(one, dueAtMs)))
+        .run(client, () => (running.aborted ? undefined : this.#run(running, dueAtMs)))
         .catch((error) => this.#session.failed('cannot store the verdict of a health check', error));
-      if (one.aborted) return;
+      if (running.aborted) return;
       // A timer may fire a little early, and must not find the same time due again.
-      const untilMs = this.#getMsUntilDue(one);
+      const untilMs = this.#getMsUntilDue(running);
       const nextMs =
-        clock.nowMs() + untilMs - dueAtMs < one.intervalMs / 2 ? untilMs + one.intervalMs : untilMs;
-      const isStarting = !one.verdict?.hasPassed && one.pauseMs < one.intervalMs;
-      this.#schedule(one, isStarting ? one.pauseMs : nextMs);
-      if (isStarting) one.pauseMs *= 2;
+        clock.nowMs() + untilMs - dueAtMs < running.intervalMs / 2 ? untilMs + running.intervalMs : untilMs;
+      const isStarting = !running.verdict?.hasPassed && running.pauseMs < running.intervalMs;
+      this.#schedule(running, isStarting ? running.pauseMs : nextMs);
+      if (isStarting) running.pauseMs *= 2;
     });
   }
 
-  async #run(one: RunningCheck, dueAtMs: number): Promise<void> {
+  async #run(running: RunningCheck, dueAtMs: number): Promise<void> {
     const { clock } = this.#session.context;
-    const { name, request } = one;
-    if (clock.nowMs() - dueAtMs > one.intervalMs)
+    const { name, request } = running;
+    if (clock.nowMs() - dueAtMs > running.intervalMs)
       this.#session.warn(name, 'health checks run late, because too many probes wait for an answer');
     const stalledMs = this.#stalls.measure();
     const result = request ? await this.#probe(request) : NO_PORT;
     const isDoubtful = stalledMs() > STALLED_PART * (request?.timeoutMs ?? Number.POSITIVE_INFINITY);
-    if (one.aborted) return;
+    if (running.aborted) return;
     if (isDoubtful && (result.health === 'critical' || result.health === 'unknown'))
       return this.#session.warn(
         name,
         'a failed health check does not count, because this server was too busy',
       );
-    const verdict = one.results.add(await this.#confirm(one, result), one.check, one.verdict, clock.nowMs());
-    if (verdict) await this.#store(one, verdict);
+    const verdict = running.results.add(
+      await this.#confirm(running, result),
+      running.check,
+      running.verdict,
+      clock.nowMs(),
+    );
+    if (verdict) await this.#store(running, verdict);
   }
 
   /** Returns the result that counts. Once enough probes have failed to decide, other servers probe too, and a better result of theirs counts. */
-  async #confirm(one: RunningCheck, own: ProbeResult): Promise<ProbeResult> {
-    const { name, request, check } = one;
-    one.failed = own.health === 'critical' ? one.failed + 1 : 0;
-    if (one.failed === 0) this.#withdraw(one);
-    if (one.failed < check.failures || !one.verdict || !request) return own;
-    one.question ??= await this.#opinions.ask(name, request.timeoutMs);
-    if (one.aborted) this.#withdraw(one);
-    const dissent = one.question && (await this.#opinions.findDissent(name, one.question));
+  async #confirm(running: RunningCheck, own: ProbeResult): Promise<ProbeResult> {
+    const { name, request, check } = running;
+    running.failed = own.health === 'critical' ? running.failed + 1 : 0;
+    if (running.failed === 0) this.#withdraw(running);
+    if (running.failed < check.failures || !running.verdict || !request) return own;
+    running.question ??= await this.#opinions.ask(name, request.timeoutMs);
+    if (running.aborted) this.#withdraw(running);
+    const dissent = running.question && (await this.#opinions.findDissent(name, running.question));
     if (!dissent) return own;
     const text = "a health check fails here but passes from another server: check this server's network";
     this.#session.warn({ ...name, reason: own.reason }, text);
@@ -193,31 +202,31 @@ export class Prober {
   }
 
   /** Withdraws the request for a second opinion. After this server's term has ended, its requests vanish with its lease. */
-  #withdraw(one: RunningCheck): void {
-    if (!one.question || this.#isClosed) return;
-    one.question = undefined;
+  #withdraw(running: RunningCheck): void {
+    if (!running.question || this.#isClosed) return;
+    running.question = undefined;
     this.#opinions
-      .withdraw(one.name)
+      .withdraw(running.name)
       .catch((error) => this.#session.failed('cannot withdraw a question about a health check', error));
   }
 
   /** Stores a verdict. A verdict that cannot be stored is dropped, and the next result brings it again if it still holds. */
-  async #store(one: RunningCheck, verdict: Verdict): Promise<void> {
+  async #store(running: RunningCheck, verdict: Verdict): Promise<void> {
     const { api, clock, log } = this.#session.context;
-    const key = instanceKey(one.name);
-    for (let attempt = 0; attempt < WRITE_ATTEMPTS && !one.aborted; attempt++) {
+    const key = instanceKey(running.name);
+    for (let attempt = 0; attempt < WRITE_ATTEMPTS && !running.aborted; attempt++) {
       const [kv] = (await this.#session.call((call) => api.range({ key }, call))).kvs;
       const declared = decodeDeclaration(kv);
       const isSame =
-        declared?.signature === one.signature && declared.verdict?.reason === one.verdict?.reason;
-      if (!kv || !isSame || one.aborted) return;
+        declared?.signature === running.signature && declared.verdict?.reason === running.verdict?.reason;
+      if (!kv || !isSame || running.aborted) return;
       const compare = [...this.#fence, ifModRevision(key, kv.modRevision)];
       const value = updateDocument(kv.value, decodeStored(kv.value) as StoredInstance, { verdict }, clock);
       const success: RequestOp[] = [{ type: 'put', put: { key, value, ignoreLease: true } }];
       if (!(await this.#session.call((call) => api.txn({ compare, success, failure: [] }, call))).succeeded)
         continue;
-      log.debug({ ...one.name, ...verdict }, 'stored the verdict of a health check');
-      return this.#note(one, verdict);
+      log.debug({ ...running.name, ...verdict }, 'stored the verdict of a health check');
+      return this.#note(running, verdict);
     }
   }
 }

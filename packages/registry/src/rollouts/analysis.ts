@@ -70,14 +70,14 @@ export type Verdict = Required<Pick<Rollout, 'reason' | 'canary' | 'baseline'>> 
 export function decide(rollout: Rollout, findings: readonly Findings[], elapsedMs: number): Verdict {
   const { version, share, every, steps } = rollout;
   const [canary, baseline] = (['canary', 'baseline'] as const).map((side) =>
-    findings.reduce((sum, one) => sum.add(one[side]), new Counters()).summarize(),
+    findings.reduce((sum, finding) => sum.add(finding[side]), new Counters()).summarize(),
   ) as [TrafficCounts, TrafficCounts];
   const conclude = (action: Verdict['action'], finding: string): Verdict => {
     const figures = `${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;
     return { action, reason: `${finding}: at ${share} %, ${figures}`, canary, baseline };
   };
   const reportsDueMs = SINGLE_CALLER.ms + Math.max(0, ...findings.map(({ intervalMs }) => intervalMs - 1000));
-  const callers = findings.flatMap((one) => one.callers);
+  const callers = findings.flatMap((finding) => finding.callers);
   const areSilent = (others: readonly Evidence[]) => {
     const areBusy = count(others, 'reported') >= (SINGLE_CALLER.callsPerSecond * elapsedMs) / 1000;
     return (
@@ -111,7 +111,7 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
 }
 
 const count = (callers: readonly Evidence[], calls: 'reported' | 'compared') =>
-  callers.reduce((sum, one) => sum + one[calls], 0);
+  callers.reduce((sum, caller) => sum + caller[calls], 0);
 
 /** Combines the callers' evidence. For each caller, `without` has the likelihood ratio that remains if that caller is left out. */
 function weigh(callers: readonly Evidence[]) {

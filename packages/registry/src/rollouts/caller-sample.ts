@@ -52,7 +52,7 @@ export class CallerSample {
     if (isComparable) evidence.compared += Math.min(canary.calls, baseline.calls);
     evidence.logRatios = addLogRatios(
       evidence.logRatios,
-      isComparable ? found : found.map((one) => Math.min(one, 0)),
+      isComparable ? found : found.map((logRatio) => Math.min(logRatio, 0)),
     );
   }
 

@@ -48,7 +48,9 @@ export function planStart(
   const isPlain = ({ weight: _, version: own, ...filter }: RouteTarget) =>
     own !== undefined && own !== version && versions.has(own) && isRest(filter);
   const kept = [...before.filter(isPlain).slice(0, room), ...before.filter(isRest)];
-  const old = kept.some(({ weight }) => weight !== 0) ? kept : [...kept.filter((one) => !isRest(one)), {}];
+  const old = kept.some(({ weight }) => weight !== 0)
+    ? kept
+    : [...kept.filter((target) => !isRest(target)), {}];
   const rollout = { version, steps, every: parseSeconds(every) as number, startedAt: time };
   const reason = `started at ${share} %`;
   return planShare(replaceCatchAll(routes, old), {

@@ -75,8 +75,8 @@ export class Rollouts {
         const pinned = ++round % UNPIN_EVERY_ROUNDS === 0 ? table.listPinned() : [];
         const evaluations = isElected()
           ? [
-              ...table.listRunningRollouts().map((one) => this.#evaluate(one, one.rollout)),
-              ...pinned.map((one) => this.#unpin(one, one.rollout)),
+              ...table.listRunningRollouts().map((entry) => this.#evaluate(entry, entry.rollout)),
+              ...pinned.map((entry) => this.#unpin(entry, entry.rollout)),
             ]
           : [];
         await Promise.all(
@@ -187,7 +187,7 @@ export class Rollouts {
         call,
       )) {
         const instances = kvs.flatMap((kv) => decodeInstance(kv, name.ns) ?? []).filter(isLocal);
-        if (instances.some((one) => one.version !== version)) return;
+        if (instances.some((instance) => instance.version !== version)) return;
         count += instances.length;
       }
       const change = (before: RulesDocument) =>
@@ -199,14 +199,17 @@ export class Rollouts {
   async #decide({ ns, service }: ServiceId, rollout: Rollout, call: CallOptions) {
     const step = { ns, service, changedAt: rollout.changedAt };
     const answers = (await this.#query.ask(step, identify(call))) ?? [];
-    const findings = [this.#find(step), ...answers.map(({ report }) => report)].filter((one) => one != null);
+    const findings = [this.#find(step), ...answers.map(({ report }) => report)].filter(
+      (finding) => finding != null,
+    );
     return decide(rollout, findings, this.#host.context.clock.wallMs() - Date.parse(rollout.changedAt));
   }
 
   async #findLack(name: ServiceId, { version }: Rollout, call: CallOptions): Promise<string | undefined> {
     const serving = (await this.#listInstances(name, call)).filter(isServing);
-    if (!serving.some((one) => one.version === version)) return `no instance of ${version} is serving`;
-    return serving.every((one) => one.version === version)
+    if (!serving.some((instance) => instance.version === version))
+      return `no instance of ${version} is serving`;
+    return serving.every((instance) => instance.version === version)
       ? 'no instance of another version is serving'
       : undefined;
   }

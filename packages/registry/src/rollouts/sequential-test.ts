@@ -24,14 +24,14 @@ export type LogRatios = readonly number[];
 export const NO_LOG_RATIOS: LogRatios = Array((1 + QUANTILES.length) * ODDS_RATIOS.length).fill(0);
 
 export const addLogRatios = (a: LogRatios, b: LogRatios, sign = 1): LogRatios =>
-  a.map((one, at) => one + sign * (b[at] ?? 0));
+  a.map((logRatio, at) => logRatio + sign * (b[at] ?? 0));
 
 /** Returns how much likelier the calls are if the new version is worse, and in what it most likely is. */
 export function mixLogRatios(logRatios: LogRatios): {
   readonly ratio: number;
   readonly of: 'errors' | 'latency';
 } {
-  const ratio = logRatios.reduce((sum, one) => sum + Math.exp(one), 0) / logRatios.length;
+  const ratio = logRatios.reduce((sum, logRatio) => sum + Math.exp(logRatio), 0) / logRatios.length;
   return { ratio, of: logRatios.indexOf(Math.max(...logRatios)) < ODDS_RATIOS.length ? 'errors' : 'latency' };
 }
 
@@ -87,5 +87,5 @@ function testTable(freshBad: number, freshAll: number, oldBad: number, oldAll: n
 
 function sumLogs(logs: readonly number[]): number {
   const most = Math.max(...logs);
-  return most + Math.log(logs.reduce((sum, one) => sum + Math.exp(one - most), 0));
+  return most + Math.log(logs.reduce((sum, log) => sum + Math.exp(log - most), 0));
 }

@@ -47,9 +47,9 @@ export class Origins {
   }
 
   list(ns: string): Origin[] {
-    const origins = [...this.#written].flatMap(([key, one]): Origin | [] => {
-      const [{ origin }, since] = [one, this.#stoppedSince.get(key)];
-      if (one.ns !== ns) return [];
+    const origins = [...this.#written].flatMap(([key, written]): Origin | [] => {
+      const [{ origin }, since] = [written, this.#stoppedSince.get(key)];
+      if (written.ns !== ns) return [];
       return since ? { ...origin, ...STOPPED, ...(origin.state === 'synced' && { since }) } : origin;
     });
     return origins.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, LISTED_MAX);

@@ -64,7 +64,7 @@ export class PeerQuery<Question, Report> {
   ask(question: Question, client: ClientId): Promise<MemberReports<Report>> | undefined {
     const queryPeers = this.#queryPeers;
     if (queryPeers === undefined) return undefined;
-    for (const { reject } of this.#waiting.sweep((one) => one.client.aborted === true))
+    for (const { reject } of this.#waiting.sweep((pending) => pending.client.aborted === true))
       reject(new KvError('CANCELED'));
     return new Promise((resolve, reject) => {
       this.#waiting.push(client, { question, client, resolve, reject });

@@ -67,8 +67,8 @@ export async function deleteCheckKeys(
     ...(before?.headers && !after?.headers ? [utf8(toSecretsKey(key))] : []),
   ];
   // The keys are deleted separately, because at a remote cluster the caller may have the permission for only one key.
-  for (const one of unused) {
-    const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key: one } }];
+  for (const unusedKey of unused) {
+    const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key: unusedKey } }];
     await context.api
       .txn({ compare, success, failure: [] }, { ...call, internal: true })
       .catch((err) => context.log.debug({ err, ...name }, 'could not delete a key of a former check'));

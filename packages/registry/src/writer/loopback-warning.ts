@@ -25,7 +25,7 @@ export async function loopbackWarning(
       { linearizable: false },
       { ...call, timeoutMs: MEMBERS_TIMEOUT_MS },
     );
-    return members.some((one) => [...one.peerUrls, ...one.clientUrls].some(isOnNetwork))
+    return members.some((member) => [...member.peerUrls, ...member.clientUrls].some(isOnNetwork))
       ? warning
       : undefined;
   } catch {

@@ -52,7 +52,7 @@ export type ApiResponse<T> = Omit<HttpResponse, 'body'> & { readonly body: T };
 /** Returns `?a=1&b=2`, or nothing if no value is defined. */
 export function encodeQuery(query: Query = {}): string {
   const text = Object.entries(query)
-    .flatMap(([name, values = []]) => [values].flat().map((one) => `${name}=${encodeURIComponent(one)}`))
+    .flatMap(([name, values = []]) => [values].flat().map((value) => `${name}=${encodeURIComponent(value)}`))
     .join('&');
   return text && `?${text}`;
 }

@@ -53,7 +53,7 @@ export class CallsByName {
     this.#views = new ViewManager((...what) => detached(() => client.services.discover(...what)), options);
     const describeTrouble = () => {
       const status = client.status();
-      const advice = integrations.map((one) => one.advise?.() ?? '').join('');
+      const advice = integrations.map((integration) => integration.advise?.() ?? '').join('');
       return 'cause' in status ? `: ${status.cause}${advice}` : advice;
     };
     this.#called = new CalledServices(this.#views, restClient.timeoutMs({}), describeTrouble);
@@ -67,7 +67,7 @@ export class CallsByName {
     };
     this.#offs = [warnOfDnsLookups(logger), releaseOlderClients(reloadable, logger)];
     detached(keepNextTickFast);
-    for (const one of integrations) one.setUp?.();
+    for (const integration of integrations) integration.setUp?.();
   }
 
   /** The dispatcher is created on first use, because it captures the global dispatcher at that moment. */
@@ -90,11 +90,14 @@ export class CallsByName {
   }
 
   install(): Off {
-    for (const one of this.#integrations) one.setUp?.();
+    for (const integration of this.#integrations) integration.setUp?.();
     const calls = { dispatch: this.#dispatch, start: this.start };
-    const offs = [installDispatch(this.#dispatch), ...this.#integrations.map((one) => one.install?.(calls))];
+    const offs = [
+      installDispatch(this.#dispatch),
+      ...this.#integrations.map((integration) => integration.install?.(calls)),
+    ];
     const off = () => {
-      for (const one of offs) one?.();
+      for (const uninstall of offs) uninstall?.();
     };
     this.#offs.push(off);
     return off;
@@ -159,7 +162,10 @@ export class CallsByName {
       start(new DispatcherCall(options, handler), options);
       return true;
     };
-    return this.#integrations.reduceRight((next, one) => one.wrapDispatch?.(next) ?? next, dispatch);
+    return this.#integrations.reduceRight(
+      (next, integration) => integration.wrapDispatch?.(next) ?? next,
+      dispatch,
+    );
   }
 
   #createViewFetch(name: string, pool: ServicePool, scope: object): Fetch {
@@ -188,7 +194,7 @@ export class CallsByName {
   /** `scope` tells this function from others that send the same URL to other instances. */
   #createFetch(dispatch: Dispatch, scope: object): Fetch {
     const send = this.#integrations.reduceRight<SendFetch>(
-      (next, one) => one.wrapFetch?.(next, scope) ?? next,
+      (next, integration) => integration.wrapFetch?.(next, scope) ?? next,
       (input, init) => fetch(input, init),
     );
     return async (input, init) => {

@@ -133,7 +133,10 @@ function buildClient(
   calls.lane = lane;
   const { locks, manager } = createProcessLocks({ kv, restClient, prng, logger, randomId, self, watch });
   const prepare = (given: RegisterOptions) =>
-    INTEGRATIONS.reduce((what, one) => one.prepareRegistration?.(what, logger) ?? what, given);
+    INTEGRATIONS.reduce(
+      (what, integration) => integration.prepareRegistration?.(what, logger) ?? what,
+      given,
+    );
   const adoptLane = createLaneAdopter(calls);
   const register = async (given: RegisterOptions) => {
     const what = prepare(lane === undefined || given?.lane !== undefined ? given : { ...given, lane });

@@ -121,7 +121,9 @@ export function checkName(name: unknown): void {
 export function listToCall(all: readonly Instance[]): readonly Instance[] {
   const up = all.filter(({ status }) => status === 'up');
   if (!up.some(({ cluster }) => cluster)) return up;
-  const served = new Set(up.filter((one) => !one.cluster && isServing(one)).map(({ service }) => service));
+  const served = new Set(
+    up.filter((instance) => !instance.cluster && isServing(instance)).map(({ service }) => service),
+  );
   return up.filter(({ cluster, service }) => !cluster || !served.has(service));
 }
 
@@ -168,9 +170,10 @@ export class LiveServiceView implements InternalView {
         },
         onRouting: ({ services, replace }) => {
           if (replace) this.routing.clear();
-          for (const one of services) {
-            if (one.routes.length + one.lanes.length > 0) this.routing.set(one.service, one);
-            else this.routing.delete(one.service);
+          for (const serviceRouting of services) {
+            if (serviceRouting.routes.length + serviceRouting.lanes.length > 0)
+              this.routing.set(serviceRouting.service, serviceRouting);
+            else this.routing.delete(serviceRouting.service);
           }
           this.routingChanged.emit();
         },

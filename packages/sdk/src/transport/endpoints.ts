@@ -87,7 +87,7 @@ export class DynamicEndpoints extends Endpoints {
   /** Replaces the list. Endpoints that remain in it keep their cooldowns. */
   #moveTo(endpoints: readonly Endpoint[]): void {
     if (endpoints.length === this.list.length && endpoints.every(({ url }) => this.find(url))) return;
-    this.list = endpoints.map((one) => this.find(one.url) ?? one);
+    this.list = endpoints.map((endpoint) => this.find(endpoint.url) ?? endpoint);
     this.last = this.list[0] as Endpoint;
   }
 }

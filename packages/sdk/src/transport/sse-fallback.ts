@@ -190,8 +190,8 @@ function toQuery({ sel, from, snapshot }: SubFrame): URLSearchParams {
   const members = 'kv' in sel ? sel.kv : 'service' in sel ? sel.service : { cluster: true };
   for (const [name, value] of Object.entries(members)) {
     if (name !== 'metadata')
-      for (const one of [value].flat()) query.append(PARAMETERS[name] ?? name, String(one));
-    else for (const [key, one] of Object.entries(value)) query.append(`meta.${key}`, String(one));
+      for (const item of [value].flat()) query.append(PARAMETERS[name] ?? name, String(item));
+    else for (const [key, metaValue] of Object.entries(value)) query.append(`meta.${key}`, String(metaValue));
   }
   if (from !== undefined) query.set('since', from);
   if (snapshot) query.set('snapshot', 'true');

@@ -73,7 +73,7 @@ export function parseAccessFile(text: string, file: string, folder: string): Acc
     if (services.has(name)) reader.problems.push(`users.${name}: that is the name of a service too`);
   const issuers = reader
     .readList('issuers', fields.issuers)
-    .map((one, i) => reader.readIssuer(`issuers[${i}]`, one));
+    .map((issuer, i) => reader.readIssuer(`issuers[${i}]`, issuer));
   for (const [i, issuer] of issuers.entries()) {
     if (issuers.findIndex((other) => isSameIssuer(other, issuer)) < i)
       reader.problems.push(`issuers[${i}]: this url and audience are listed twice: put their rules together`);
@@ -108,8 +108,8 @@ class Reader {
     this.#expect(at, user !== ROOT, 'another name, because the user root may do everything');
     const fields = this.readFields(at, line, ['calls', 'config', 'keys', 'lanes', 'checks', 'sync']);
     const readTexts = (field: string, isValid: (text: string) => boolean, expected: string) =>
-      this.readList(`${at}.${field}`, fields[field]).map((one) =>
-        this.#readText(`${at}.${field}`, one, expected, isValid),
+      this.readList(`${at}.${field}`, fields[field]).map((item) =>
+        this.#readText(`${at}.${field}`, item, expected, isValid),
       );
     const isCallable = (text: string) => {
       const called = splitServiceName(text);
@@ -185,8 +185,8 @@ class Reader {
       ...(ca !== undefined && { ca: this.#readAuthorities(`${at}.ca`, ca) }),
       ...(jwksUrl !== undefined && { jwksUrl: readUrl('jwksUrl') }),
       ...(scopes !== undefined && {
-        scopes: this.readList(`${at}.scopes`, scopes).map((one) =>
-          this.#readText(`${at}.scopes`, one, 'names of scopes'),
+        scopes: this.readList(`${at}.scopes`, scopes).map((scope) =>
+          this.#readText(`${at}.scopes`, scope, 'names of scopes'),
         ),
       }),
       maxAgeSeconds,
@@ -222,7 +222,7 @@ class Reader {
     const certificates = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
     const isValid =
       certificates.length > 0 &&
-      certificates.every((one) => orElse(() => new X509Certificate(one), undefined));
+      certificates.every((certificate) => orElse(() => new X509Certificate(certificate), undefined));
     this.#expect(at, text === '' || isValid, "a readable PEM file of the issuer's authorities, or its text");
     return certificates.join('\n');
   }

@@ -54,7 +54,9 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
   const before = decodeAccess(state.roles.get(ACCESS_ROLE) ?? []);
   const planner = new Planner(state);
   const planning = { file, state, before, planner };
-  const otherIssuers = before.issuers.filter((old) => !file.issuers.some((one) => isSameIssuer(one, old)));
+  const otherIssuers = before.issuers.filter(
+    (old) => !file.issuers.some((issuer) => isSameIssuer(issuer, old)),
+  );
   const otherUsers = before.users.filter((name) => !file.services.has(name) && !file.users.has(name));
   const steps = [...planRoles(planning), ...planUsers(planning), ...planIssuers(planning)];
   const drop = (kind: Step['kind'], name: string, remove: () => readonly string[]) =>
@@ -105,7 +107,10 @@ function toStep(kind: Step['kind'], name: string, existed: boolean, changes: rea
 function planRoles({ state, before, planner }: Planning): Step[] {
   return Object.entries(ROLE_PERMISSIONS).flatMap(([name, permissions]) => {
     const own = permissions.map(describe);
-    if (before.version === 0 && state.roles.get(name)?.some((one) => !own.includes(describe(one))))
+    if (
+      before.version === 0 &&
+      state.roles.get(name)?.some((permission) => !own.includes(describe(permission)))
+    )
       throw new Failure(
         `nothing was written, because the built-in role ${name} would replace one of yours: give its users another role, and delete it`,
       );
@@ -133,7 +138,7 @@ function planUsers({ file, state, before, planner }: Planning): Step[] {
 
 function planIssuers({ file, before, planner }: Planning): Step[] {
   return file.issuers.map((issuer) => {
-    const old = before.issuers.find((one) => isSameIssuer(one, issuer));
+    const old = before.issuers.find((known) => isSameIssuer(known, issuer));
     const changes = compareLines(listLines(old), listLines(issuer));
     for (const rule of issuer.rules) {
       const user = toRuleUser(rule);
@@ -190,10 +195,12 @@ class Planner {
 
   putRole(name: string, permissions: readonly Permission[]): string[] {
     const held = this.#roles.get(name);
-    const wanted = new Map(permissions.map((one) => [identifyRange(one), one]));
-    const has = new Map(held?.map((one) => [identifyRange(one), one.type]));
-    const missing = [...wanted.values()].filter((one) => has.get(identifyRange(one)) !== one.type);
-    const surplus = (held ?? []).filter((one) => !wanted.has(identifyRange(one)));
+    const wanted = new Map(permissions.map((permission) => [identifyRange(permission), permission]));
+    const has = new Map(held?.map((permission) => [identifyRange(permission), permission.type]));
+    const missing = [...wanted.values()].filter(
+      (permission) => has.get(identifyRange(permission)) !== permission.type,
+    );
+    const surplus = (held ?? []).filter((permission) => !wanted.has(identifyRange(permission)));
     this.#roles.set(name, permissions);
     if (!held) this.#additions.push((api, options) => api.roleAdd({ name }, options));
     for (const permission of missing)
@@ -212,7 +219,7 @@ class Planner {
     if (isMissing) this.#additions.push((api, options) => api.userGrantRole({ user: name, role }, options));
     const revoked = this.#revoke(
       name,
-      former.filter((one) => one !== role),
+      former.filter((formerRole) => formerRole !== role),
     );
     this.#users.set(name, [...(held ?? []), role]);
     return [...(isMissing ? [`+role ${role}`] : []), ...revoked];

@@ -39,9 +39,9 @@ export function roleView(
     fields: () => [
       headerFields(header),
       ...permissions.map(
-        (one) =>
-          `"PermType" : ${one.type.toUpperCase()}\n"Key" : ${goQuote(one.key)}\n` +
-          `"RangeEnd" : ${goQuote(one.rangeEnd ?? new Uint8Array())}\n`,
+        (permission) =>
+          `"PermType" : ${permission.type.toUpperCase()}\n"Key" : ${goQuote(permission.key)}\n` +
+          `"RangeEnd" : ${goQuote(permission.rangeEnd ?? new Uint8Array())}\n`,
       ),
     ],
     message: () =>
@@ -49,16 +49,20 @@ export function roleView(
   };
 }
 
-function permissionFields(one: Permission): GoValue {
-  return omitEmpty({ permType: PERMISSION_NUMBERS[one.type], key: one.key, range_end: one.rangeEnd });
+function permissionFields(permission: Permission): GoValue {
+  return omitEmpty({
+    permType: PERMISSION_NUMBERS[permission.type],
+    key: permission.key,
+    range_end: permission.rangeEnd,
+  });
 }
 
 /** As `role get` and `user get --detail` list a role. */
 export function roleText(name: string, permissions: readonly Permission[]): Text {
   const lines = (types: readonly string[]) =>
     permissions
-      .filter((one) => types.includes(one.type))
-      .flatMap((one) => ['\t', ...rangeText(one.key, one.rangeEnd, true), '\n']);
+      .filter((permission) => types.includes(permission.type))
+      .flatMap((permission) => ['\t', ...rangeText(permission.key, permission.rangeEnd, true), '\n']);
   return [
     `Role ${name}\n`,
     'KV Read:\n',

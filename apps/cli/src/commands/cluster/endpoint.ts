@@ -61,11 +61,11 @@ export const ENDPOINT_VERBS = [
       const endpoints = await listEndpoints(call);
       const list = await Promise.all(endpoints.map((endpoint) => checkEndpointHealth(endpoint, call)));
       if (call.printer.format === 'simple') {
-        for (const one of list) call.io.err(healthLine(one));
+        for (const report of list) call.io.err(healthLine(report));
       } else {
         await call.printer.print(healthView(list));
       }
-      if (list.some((one) => !one.health)) throw new Failure('unhealthy cluster');
+      if (list.some((report) => !report.health)) throw new Failure('unhealthy cluster');
     },
   }),
   verb({
@@ -142,7 +142,7 @@ async function activeAlarms(client: EtcdClient, signal: AbortSignal): Promise<re
   try {
     const request = { action: 'get', memberId: 0n, alarm: 'none' } as const;
     const { alarms } = await client.api.alarm(request, client.options(signal));
-    return alarms.map((one) => one.alarm.toUpperCase());
+    return alarms.map((raised) => raised.alarm.toUpperCase());
   } catch {
     return [];
   }

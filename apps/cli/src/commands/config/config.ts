@@ -33,7 +33,7 @@ async function say(
 ): Promise<void> {
   const { number, restores } = written ?? {};
   const again = restores === undefined ? '' : `, which is version ${restores} again`;
-  const notJson = passedOver.map((one) => `; version ${one} is not JSON`).join('');
+  const notJson = passedOver.map((skipped) => `; version ${skipped} is not JSON`).join('');
   await call.printer.print({
     simple: () => [
       written ? `${name} is at version ${number}${again}${notJson}\n` : `${name} is unchanged\n`,
@@ -72,7 +72,10 @@ export const CONFIG_VERBS = [
         json === undefined ? [] : [`${sign} ${printable(path === '' ? json : `${path}: ${json}`)}\n`];
       return {
         simple: () =>
-          found.flatMap((one) => [...line('-', one.path, one.before), ...line('+', one.path, one.after)]),
+          found.flatMap((change) => [
+            ...line('-', change.path, change.before),
+            ...line('+', change.path, change.after),
+          ]),
         json: () => found.map(({ path, before, after }) => ({ path, before, after })),
       };
     },

@@ -33,8 +33,8 @@ export async function loadConfig(call: Call, name: string): Promise<Config> {
         { type: 'range', range: { key: rawBytes(prefix), rangeEnd: prefixEnd(rawBytes(prefix)) } },
       ];
       const { responses } = await api.txn({ compare: [], success, failure: [] }, options(call.signal));
-      const [found, records] = responses.map((one) =>
-        one.type === 'range' ? one.range.kvs.map(toConfigEntry) : [],
+      const [found, records] = responses.map((response) =>
+        response.type === 'range' ? response.range.kvs.map(toConfigEntry) : [],
       );
       return [found?.[0], records ?? []];
     },

@@ -11,7 +11,7 @@ const RENEW = 'In a cluster from `musterd init cluster`: musterd cert renew';
 type Shown = { readonly url: string; readonly chain: readonly X509Certificate[]; readonly flag: string };
 
 export function parseCertificates(pem: string | Buffer = ''): X509Certificate[] {
-  return (String(pem).match(PEM) ?? []).flatMap((one) => orElse(() => [new X509Certificate(one)], []));
+  return (String(pem).match(PEM) ?? []).flatMap((block) => orElse(() => [new X509Certificate(block)], []));
 }
 
 export const checkCertificates: Check = (survey) => {
@@ -55,30 +55,33 @@ function checkDates({ tls, call }: Survey, ports: readonly Shown[]): Remark[] {
   const leaves = chains.flatMap(({ chain }) => chain.slice(0, 1));
   // A bundle may hold authorities that are out of use.
   const bundle = parseCertificates(tls?.ca).filter(
-    (one, _, all) => all.length === 1 || chains.some(({ chain }) => chain.at(-1)?.checkIssued(one)),
+    (certificate, _, all) =>
+      all.length === 1 || chains.some(({ chain }) => chain.at(-1)?.checkIssued(certificate)),
   );
   const all = [...leaves, ...chains.flatMap(({ chain }) => chain), ...bundle];
-  return [...new Map(all.map((one) => [one.fingerprint256, one])).values()].flatMap((certificate) => {
-    const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
-    const holders = chains.filter(({ chain }) => chain[0]?.raw.equals(certificate.raw));
-    const what = holders.length
-      ? `The certificate of ${holders.map(({ url }) => url).join(' and ')}`
-      : `The authority ${describeName(certificate.subject)}`;
-    if (Date.now() < from.getTime()) {
-      const remedy = 'Set the clocks of this machine and of the one that signed it, and issue it again.';
-      return { problem: `${what} is not valid before ${from.toISOString()}.`, remedy };
-    }
-    if (to.getTime() - Date.now() > call.flags['min-validity'].ms) return [];
-    const flags = [...new Set(holders.map(({ flag }) => flag))].join(' and ');
-    const remedy = flags
-      ? `Replace the file of ${flags} by a new certificate. ${RENEW}`
-      : 'Make a new authority, add it to --cacert and --trusted-ca-file (for peers, --peer-trusted-ca-file), and then ' +
-        'issue all its certificates again.';
-    return {
-      problem: `${what} ${isCurrent(certificate) ? 'expires' : 'expired'} at ${to.toISOString()}.`,
-      remedy,
-    };
-  });
+  return [...new Map(all.map((certificate) => [certificate.fingerprint256, certificate])).values()].flatMap(
+    (certificate) => {
+      const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
+      const holders = chains.filter(({ chain }) => chain[0]?.raw.equals(certificate.raw));
+      const what = holders.length
+        ? `The certificate of ${holders.map(({ url }) => url).join(' and ')}`
+        : `The authority ${describeName(certificate.subject)}`;
+      if (Date.now() < from.getTime()) {
+        const remedy = 'Set the clocks of this machine and of the one that signed it, and issue it again.';
+        return { problem: `${what} is not valid before ${from.toISOString()}.`, remedy };
+      }
+      if (to.getTime() - Date.now() > call.flags['min-validity'].ms) return [];
+      const flags = [...new Set(holders.map(({ flag }) => flag))].join(' and ');
+      const remedy = flags
+        ? `Replace the file of ${flags} by a new certificate. ${RENEW}`
+        : 'Make a new authority, add it to --cacert and --trusted-ca-file (for peers, --peer-trusted-ca-file), and then ' +
+          'issue all its certificates again.';
+      return {
+        problem: `${what} ${isCurrent(certificate) ? 'expires' : 'expired'} at ${to.toISOString()}.`,
+        remedy,
+      };
+    },
+  );
 }
 
 function isNamed(url: string, [leaf]: readonly X509Certificate[]): boolean {

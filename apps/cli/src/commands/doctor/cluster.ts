@@ -38,7 +38,7 @@ function checkMetrics(survey: Survey, check: (member: Member) => Remark[]): Rema
 export const checkMembers: Check = (survey) => {
   const { members, endpoints } = survey;
   const remarks = endpoints.flatMap((endpoint) => checkEndpoint(survey, endpoint));
-  for (const { name, info } of members.filter((one) => one.advertised.length === 0)) {
+  for (const { name, info } of members.filter((member) => member.advertised.length === 0)) {
     if (info?.name === '') {
       const remedy = `Start it, or remove it: musterd ctl member remove ${name}`;
       remarks.push({ problem: `The member ${name} was added, but has never started.`, remedy });
@@ -48,7 +48,8 @@ export const checkMembers: Check = (survey) => {
     } else if (info) remarks.push({ reason: `${name} advertises no URL with TLS, so it gets no login.` });
   }
   const leaderless = members.filter(
-    (one) => (one.endpoint?.status?.leader ?? BigInt(readMetric(one, 'etcd_server_has_leader') ?? 1)) === 0n,
+    (member) =>
+      (member.endpoint?.status?.leader ?? BigInt(readMetric(member, 'etcd_server_has_leader') ?? 1)) === 0n,
   );
   if (leaderless.length > 0) {
     const remedy = "Start a majority of the members, and let them reach each other's peer ports.";
@@ -68,7 +69,11 @@ function checkEndpoint(survey: Survey, endpoint: Endpoint): Remark[] {
     const problem = `${name} advertises ${url}, but the member ${idText(status.header.memberId)} answers there.`;
     return [{ problem, remedy: 'Give each member an address of its own in --advertise-client-urls.' }];
   }
-  if (status && !survey.failure && !survey.members.some((one) => one.info?.id === status.header.memberId)) {
+  if (
+    status &&
+    !survey.failure &&
+    !survey.members.some((member) => member.info?.id === status.header.memberId)
+  ) {
     const remedy = "Take it out of the endpoints, or start it with an empty --data-dir after 'member add'.";
     return [{ problem: `${url} is not in the same cluster as the other endpoints.`, remedy }];
   }
@@ -158,7 +163,7 @@ export const checkUsers: Check = async (survey) => {
 };
 
 export const checkCompaction: Check = (survey) => {
-  const isSetAnywhere = survey.members.some((one) => readMetric(one, 'muster_auto_compaction_enabled'));
+  const isSetAnywhere = survey.members.some((member) => readMetric(member, 'muster_auto_compaction_enabled'));
   const remedy =
     'Start every member with --auto-compaction-retention=1h, or ETCD_AUTO_COMPACTION_RETENTION=1h.';
   return checkMetrics(survey, (member) => {

@@ -40,12 +40,15 @@ export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
       const remarks = isLeftOut
         ? [{ reason: 'A registry for development does without.' }]
         : await run(survey);
-      return { check, remarks: [...new Map(remarks.map((one) => [JSON.stringify(one), one])).values()] };
+      return {
+        check,
+        remarks: [...new Map(remarks.map((remark) => [JSON.stringify(remark), remark])).values()],
+      };
     }),
   );
   call.signal.throwIfAborted();
   await call.printer.print(buildReport(results));
-  const isFound = results.some(({ remarks }) => remarks.some((one) => 'problem' in one));
+  const isFound = results.some(({ remarks }) => remarks.some((remark) => 'problem' in remark));
   const isAnyUp = survey.endpoints.some(
     ({ status, metrics, probe }) =>
       status || metrics || probe.chain.length > 0 || probe.outcome === 'refused',
@@ -55,9 +58,9 @@ export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
 };
 
 function buildReport(results: readonly Result[]): View {
-  const all = results.flatMap(({ check, remarks }) => remarks.map((one) => ({ check, ...one })));
-  const findings = all.filter((one) => 'problem' in one);
-  const skipped = all.filter((one) => 'reason' in one);
+  const all = results.flatMap(({ check, remarks }) => remarks.map((remark) => ({ check, ...remark })));
+  const findings = all.filter((remark) => 'problem' in remark);
+  const skipped = all.filter((remark) => 'reason' in remark);
   const passed = results.filter(({ remarks }) => remarks.length === 0).map(({ check }) => check);
   const formatLine = (state: string, check: string, text = '') =>
     `${`${state.padEnd(13)}${check.padEnd(14)}${printable(text)}`.trimEnd()}\n`;

@@ -34,7 +34,7 @@ export const checkInstances: Check = async (survey) => {
   const urls = survey.members.flatMap(({ info }) => [...(info?.peerUrls ?? []), ...(info?.clientUrls ?? [])]);
   const isOneMachine = [...urls, ...survey.endpoints.map(({ url }) => url)].every(isLocal);
   const isHidden = ({ host }: Target) => !isOneMachine && isLocal(host);
-  const listening = targets.filter((one) => one.mustListen && !isHidden(one));
+  const listening = targets.filter((target) => target.mustListen && !isHidden(target));
   const addresses = [...groupBy(listening, ({ host, port }) => `${host} ${port}`).values()];
   // They are tried from the end, so that an unreachable network of imported instances leaves time for the others.
   const sample = new Prng(randomUUID())

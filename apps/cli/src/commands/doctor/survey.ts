@@ -80,10 +80,10 @@ export async function surveyCluster(call: DoctorCall): Promise<Survey> {
     if (!visits.has(url)) visits.set(url, visitEndpoint(call, tls, url));
     return visits.get(url) as Promise<Endpoint>;
   };
-  const urls = spec.endpoints.map((one) => parseAddress(one, spec).replace(/\/$/, ''));
+  const urls = spec.endpoints.map((endpoint) => parseAddress(endpoint, spec).replace(/\/$/, ''));
   // The first list is used, so that a member that hangs does not hold up the visits to the others.
   const first = Promise.any(
-    urls.map(visit).map(async (one) => ((await one).members ? one : Promise.reject())),
+    urls.map(visit).map(async (visited) => ((await visited).members ? visited : Promise.reject())),
   );
   const { members: listed = [], client } = await first.catch(() => ({}) as Partial<Endpoint>);
   // From another machine, a loopback address does not lead to the member that has it.
@@ -109,11 +109,11 @@ export async function surveyCluster(call: DoctorCall): Promise<Survey> {
   const members: Member[] = found.map((member) => ({
     ...member,
     endpoint: [...member.advertised, ...endpoints].find(
-      (one) => one.status?.header.memberId === member.info.id,
+      (candidate) => candidate.status?.header.memberId === member.info.id,
     ),
   }));
   if (client) return { call, tls, endpoints, members, failure: undefined };
-  for (const endpoint of endpoints.filter((one) => one.metrics && !isGateway(one)))
+  for (const endpoint of endpoints.filter((candidate) => candidate.metrics && !isGateway(candidate)))
     members.push({ name: endpoint.url, advertised: [], endpoint, peerPorts: [] });
   return { call, tls, endpoints, members, failure: explainFailure(endpoints) };
 }
@@ -152,7 +152,8 @@ function explainFailure(endpoints: readonly Endpoint[]): string {
 /** Returns the client of a member that answers, and if possible of one that can serve all calls. */
 export function findClient({ endpoints }: Survey): EtcdClient | undefined {
   const answering = endpoints.filter(
-    (one) => one.status || (one.error && !isOutage(one.error) && !isGateway(one)),
+    (candidate) =>
+      candidate.status || (candidate.error && !isOutage(candidate.error) && !isGateway(candidate)),
   );
   return (answering.find(({ status }) => status?.leader && !status.isLearner) ?? answering[0])?.client;
 }

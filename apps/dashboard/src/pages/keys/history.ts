@@ -39,7 +39,8 @@ export async function readHistory(
       if (!entry && isCreation && !passesDeletions && !deletions) return { writes, end: 'created' };
       isReplaying = !entry;
       if (!entry) deletions ??= await findDeletions(key, at ?? Infinity, signal);
-      const revision = entry?.modRevision ?? deletions?.findLast((one) => one <= (at ?? Infinity));
+      const revision =
+        entry?.modRevision ?? deletions?.findLast((deletedAt) => deletedAt <= (at ?? Infinity));
       if (revision === undefined) return { writes, end: 'complete' };
       writes.push({ revision, ...(entry && { entry }) });
     } catch (error) {

@@ -96,7 +96,7 @@ function Name({ row, open }: { readonly row: Row; readonly open: readonly string
   const { kind, key, name, depth, entry, next = '' } = row;
   const isOpen = open.includes(key);
   const toggle = () => {
-    const now = isOpen ? open.filter((one) => !one.startsWith(key)) : [...open, key].slice(-OPEN_MAX);
+    const now = isOpen ? open.filter((folder) => !folder.startsWith(key)) : [...open, key].slice(-OPEN_MAX);
     setQuery({ open: now.length > 0 ? JSON.stringify(now) : undefined });
   };
   return (

@@ -53,7 +53,9 @@ export function readTree({ prefix, start, ranges, open }: Tree, signal: AbortSig
 /** The URL has the open folders as a JSON array. */
 export function parseOpen(text: string | null): readonly string[] {
   try {
-    return (JSON.parse(text ?? '[]') as unknown[]).filter((one) => typeof one === 'string').slice(-OPEN_MAX);
+    return (JSON.parse(text ?? '[]') as unknown[])
+      .filter((folder) => typeof folder === 'string')
+      .slice(-OPEN_MAX);
   } catch {
     return [];
   }

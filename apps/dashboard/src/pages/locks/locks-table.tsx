@@ -86,7 +86,12 @@ export function LocksTable(props: {
     const shown = props.showsAll ? lock.contenders : lock.contenders.slice(0, CONTENDERS_SHOWN);
     const more = lock.contenders.length - shown.length;
     return shown.map(
-      (one, i): Row => ({ ...one, lock, isFirst: i === 0, more: i === shown.length - 1 ? more : 0 }),
+      (contender, i): Row => ({
+        ...contender,
+        lock,
+        isFirst: i === 0,
+        more: i === shown.length - 1 ? more : 0,
+      }),
     );
   });
   const columns: Column<Row>[] = [

@@ -47,7 +47,7 @@ export async function search(
   /** Returns the folder, or else the prefix, that reaches from a few `earlier` keys to `last`, unless it is the whole search. */
   const around = (earlier: readonly string[], last: string) => {
     const common = commonPrefix(earlier.at(-PATIENCE) ?? '', last);
-    return [getFolder(common), common].find((one) => one.length > prefix.length);
+    return [getFolder(common), common].find((candidate) => candidate.length > prefix.length);
   };
   const skipFrom = (last: string): KeyRange => {
     const inner = around(fruitless, last);

@@ -61,7 +61,7 @@ export function drawnGraph(edges: readonly Edge[], first: readonly string[] = []
   const degree = ({ id }: Node) => edgesAt.get(id)?.length ?? 0;
   const starts = [...nodes.values()].sort((a, b) => degree(b) - degree(a) || byId(a, b));
   const center = first.map((name) => node('service', name));
-  const chosen = new Map(center.map((one) => [one.id, one]));
+  const chosen = new Map(center.map((centerNode) => [centerNode.id, centerNode]));
   const drawn = new Set<Edge>();
   // The inner loop also visits the nodes that it appends.
   for (const queue of [center, ...starts.map((start) => [start])]) {
@@ -70,7 +70,7 @@ export function drawnGraph(edges: readonly Edge[], first: readonly string[] = []
         const added = [...new Set([edge.from.id, edge.to.id])].filter((end) => !chosen.has(end));
         if (drawn.size === DRAWN_MAX.edges || chosen.size + added.length > DRAWN_MAX.nodes) continue;
         drawn.add(edge);
-        for (const end of added.map((one) => nodes.get(one) as Node)) {
+        for (const end of added.map((nodeId) => nodes.get(nodeId) as Node)) {
           chosen.set(end.id, end);
           queue.push(end);
         }

@@ -18,7 +18,7 @@ export function describeNodes(
   edges: readonly Edge[],
   byVersion: readonly TrafficRow[],
 ): GetState {
-  const summaries = new Map(services.map((one) => [one.name, one]));
+  const summaries = new Map(services.map((summary) => [summary.name, summary]));
   const rows = [
     ...byVersion.filter(({ version }) => version),
     ...edges.flatMap(({ traffic }) => traffic ?? []),

@@ -17,7 +17,7 @@ export function Alarms({ alarms, rows, revision }: AlarmsProps) {
     ({ memberId, alarm }) => alarm !== 'NOSPACE' || !failing.some(({ id }) => id === memberId),
   );
   const link = (id: string) => {
-    const row = rows.find((one) => one.id === id);
+    const row = rows.find((candidate) => candidate.id === id);
     return row ? <a href={href(['members', id])}>{row.name}</a> : id;
   };
   return (

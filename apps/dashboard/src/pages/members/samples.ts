@@ -23,12 +23,12 @@ export function withSample(
   // The computer's clock has been set back.
   if (step < -GAP_SECONDS) return [{ at, status }];
   if (step < SAME_SECONDS) return samples;
-  const kept = samples.filter((one) => one.at >= at - KEPT_SECONDS);
+  const kept = samples.filter((earlier) => earlier.at >= at - KEPT_SECONDS);
   return [...kept, ...(kept.length > 0 && step > GAP_SECONDS ? [{ at: at - step / 2 }] : []), { at, status }];
 }
 
 const memberIn = (sample: Sample | undefined, id: string) =>
-  sample?.status?.members.find((one) => one.id === id);
+  sample?.status?.members.find((member) => member.id === id);
 
 export function gauge(
   samples: readonly Sample[],
@@ -61,7 +61,7 @@ export function writesPerSecond(samples: readonly Sample[]): Values {
 /** The mean duration in milliseconds of the log's syncs since the previous sample. A restart resets the counters. */
 export function syncMs(samples: readonly Sample[], id: string): Values {
   return samples.map((sample, index) => {
-    const [before, now] = [samples[index - 1], sample].map((one) => memberIn(one, id)?.metrics);
+    const [before, now] = [samples[index - 1], sample].map((compared) => memberIn(compared, id)?.metrics);
     if (!before || !now || now.logSyncs <= before.logSyncs || now.logSyncSeconds < before.logSyncSeconds)
       return null;
     return (1000 * (now.logSyncSeconds - before.logSyncSeconds)) / (now.logSyncs - before.logSyncs);

@@ -72,7 +72,7 @@ const REMAINING: Column<Preview> = {
 function BulkDialog(props: BulkProps & { readonly verb: Verb; readonly onClose: () => void }) {
   const { verb, instances, onClose } = props;
   // The counts must be as old as the instances, or those that are drained already would be subtracted twice.
-  const [summaries] = useState(() => new Map(props.services.map((one) => [one.name, one])));
+  const [summaries] = useState(() => new Map(props.services.map((summary) => [summary.name, summary])));
   const [reason, setReason] = useState('');
   const isDrain = verb === 'Drain';
   const rows = [...Map.groupBy(instances, ({ service }) => service)]

@@ -165,8 +165,8 @@ function ObserverTable({ report, isDrain }: { readonly report: ObserverList; rea
     },
     { title: 'Address', class: 'mono whole', cell: ({ address }) => address },
   ];
-  const hasSeen = (one: Observer) => (
-    <Badge tone={one.seen ? 'good' : 'warn'}>{one.seen ? 'seen' : 'not yet'}</Badge>
+  const hasSeen = (observer: Observer) => (
+    <Badge tone={observer.seen ? 'good' : 'warn'}>{observer.seen ? 'seen' : 'not yet'}</Badge>
   );
   if (isDrain) columns.push({ title: 'Drain', class: 'number', cell: hasSeen });
   const unlisted = seen + waiting - observers.length;
@@ -176,7 +176,7 @@ function ObserverTable({ report, isDrain }: { readonly report: ObserverList; rea
         label="Callers"
         columns={columns}
         rows={observers}
-        getKey={(one) => String(observers.indexOf(one))}
+        getKey={(observer) => String(observers.indexOf(observer))}
         pageSize={PAGE_SIZE}
       />
       {unlisted > 0 && <p class="body muted">{number(unlisted)} more are counted, but not listed.</p>}

@@ -28,8 +28,8 @@ export function explainHealth({ health, healthReason, verdict, malformed }: Inst
 /** `failing` has the ids of those whose calls fail. Remote instances come last. */
 export function sortedInstances(instances: readonly Instance[], failing: ReadonlySet<unknown>): Instance[] {
   // An instance that is sick stays at the top while it is drained.
-  const rank = (one: Instance) =>
-    one.health === 'critical' || failing.has(one.id) ? 0 : SEVERITY[getCondition(one).tone];
+  const rank = (instance: Instance) =>
+    instance.health === 'critical' || failing.has(instance.id) ? 0 : SEVERITY[getCondition(instance).tone];
   return instances.toSorted(
     (a, b) => Number(Boolean(a.cluster)) - Number(Boolean(b.cluster)) || rank(a) - rank(b),
   );
@@ -81,9 +81,11 @@ export function summarizeService(name: string, all: readonly Instance[]): Servic
     name,
     instances: instances.length,
     serving: instances.filter(isServing).length,
-    status: Object.fromEntries(countBy(instances, (one) => (one.malformed ? 'malformed' : one.status))),
-    health: Object.fromEntries(countBy(instances, (one) => one.health)),
-    versions: Object.fromEntries(countBy(instances, (one) => one.version)),
+    status: Object.fromEntries(
+      countBy(instances, (instance) => (instance.malformed ? 'malformed' : instance.status)),
+    ),
+    health: Object.fromEntries(countBy(instances, (instance) => instance.health)),
+    versions: Object.fromEntries(countBy(instances, (instance) => instance.version)),
     ...(remote && { remote: { instances: remote.length, serving: remote.filter(isServing).length } }),
   };
 }

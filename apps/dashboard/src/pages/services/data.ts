@@ -79,7 +79,9 @@ async function findReadableServices(ns: string, signal: AbortSignal): Promise<st
     const query = { prefix, delimiter: '/', keysOnly: true, limit: SINGLE_SERVICES_MAX };
     return (await json<KeyPage>({ path: '/v1/kv', query }, signal)).prefixes ?? [];
   };
-  const names = (await Promise.all(prefixes.map(expand))).flat().map((one) => one.slice(root.length, -1));
+  const names = (await Promise.all(prefixes.map(expand)))
+    .flat()
+    .map((servicePrefix) => servicePrefix.slice(root.length, -1));
   return [...new Set(names)].filter(isServiceName).sort().slice(0, SINGLE_SERVICES_MAX);
 }
 

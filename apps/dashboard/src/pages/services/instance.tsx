@@ -25,7 +25,7 @@ const PLAIN_FIELDS = INSTANCE_FIELD_NAMES.filter((name) => !PRESENTED.test(name)
 
 export function InstancePage({ service, id }: { readonly service: string; readonly id: string }) {
   const resource = useInstances(namespace.value, service);
-  const instance = resource.data?.find((one) => one.id === id);
+  const instance = resource.data?.find((candidate) => candidate.id === id);
   const events = useEvents({ ns: namespace.value, service, instance: id, limit: EVENTS_SHOWN });
   const summary = summarizeService(service, resource.data ?? []);
   return (

@@ -16,14 +16,14 @@ const COLUMNS: readonly Column<Instance>[] = [
   { title: 'Lane', class: 'label', cell: ({ lane }) => lane },
   { title: 'Instance', class: 'wide-only', cell: ({ id }) => id },
   { title: 'Address', class: 'mono', cell: formatAddress },
-  { title: 'State', cell: (one) => <InstanceBadges instance={one} /> },
+  { title: 'State', cell: (instance) => <InstanceBadges instance={instance} /> },
 ];
 
 /** Lists a service's instances in lanes, if it has any. No other view counts them, because they get no ordinary calls. */
 export function Lanes({ service }: { readonly service: string }) {
   const ns = namespace.value;
   const { data } = usePolled((signal) => json(listLanes({ ns }), signal), [ns], POLL_MS);
-  const rows = data?.instances.filter((one) => one.service === service) ?? [];
+  const rows = data?.instances.filter((instance) => instance.service === service) ?? [];
   if (rows.length === 0) return null;
   return (
     <Card title="Lanes">

@@ -126,7 +126,8 @@ function ServiceTable(props: Services) {
 }
 
 function Totals({ services }: { readonly services: readonly AssessedService[] }) {
-  const sum = (field: 'serving' | 'instances') => services.reduce((total, one) => total + one[field], 0);
+  const sum = (field: 'serving' | 'instances') =>
+    services.reduce((total, summary) => total + summary[field], 0);
   const troubled = services.filter(needsAttention).length;
   return (
     <div class="totals">

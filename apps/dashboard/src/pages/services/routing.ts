@@ -24,7 +24,7 @@ export function useRouting(ns: string, service: string): Resource<Routing> {
 /** Returns the instances that get the calls which no route with a condition takes, each with its relative weight. */
 export const weighInstances = (routes: readonly RouteRule[], instances: readonly Instance[]) =>
   computeShares(findCatchAll(compileRoutes(routes)), instances) ??
-  new Map(preferLocal(instances.filter(isServing)).map((one) => [one, one.weight]));
+  new Map(preferLocal(instances.filter(isServing)).map((instance) => [instance, instance.weight]));
 
 /** Returns each version's share, from 0 to 1, of the calls that no route with a condition takes. */
 export function computeVersionShares(routes: readonly RouteRule[], instances: readonly Instance[]) {

@@ -19,17 +19,19 @@ const SEARCH_EVERY_MS = 5_000;
 const linkColumn = (title: string, read: (instance: Instance) => string | undefined): Column<Instance> => ({
   title,
   class: 'wide-only label',
-  cell: (one) =>
-    read(one) && <a href={hrefWith({ q: `${title.toLowerCase()}=${read(one)}` })}>{read(one)}</a>,
+  cell: (instance) =>
+    read(instance) && (
+      <a href={hrefWith({ q: `${title.toLowerCase()}=${read(instance)}` })}>{read(instance)}</a>
+    ),
 });
 
 const COLUMNS: readonly Column<Instance>[] = [
-  { title: 'Instance', cell: (one) => <InstanceName instance={one} /> },
+  { title: 'Instance', cell: (instance) => <InstanceName instance={instance} /> },
   { title: 'Service', cell: ({ service }) => <a href={href(['services', service])}>{service}</a> },
-  { title: 'State', cell: (one) => <InstanceBadges instance={one} /> },
+  { title: 'State', cell: (instance) => <InstanceBadges instance={instance} /> },
   linkColumn('Version', ({ version }) => version),
   linkColumn('Zone', ({ zone }) => zone),
-  linkColumn('Host', (one) => hostAndPort(one)?.host),
+  linkColumn('Host', (instance) => hostAndPort(instance)?.host),
 ];
 
 export function FoundInstances({ search, services, instances: all }: Services & { readonly search: string }) {

@@ -23,17 +23,19 @@ const DRAINS_SHOWN = 2;
 const VALUES_SHOWN = 8;
 
 const COLUMNS: readonly Column<Instance>[] = [
-  { title: 'Instance', class: 'name', cell: (one) => <InstanceName instance={one} /> },
+  { title: 'Instance', class: 'name', cell: (instance) => <InstanceName instance={instance} /> },
   {
     title: 'State',
-    cell: (one) => (
+    cell: (instance) => (
       <>
-        <InstanceBadges instance={one} />
-        {(one.verdict ?? one.healthReason) && one.health !== 'passing' && (
-          <span class="detail">{explainHealth(one)}</span>
+        <InstanceBadges instance={instance} />
+        {(instance.verdict ?? instance.healthReason) && instance.health !== 'passing' && (
+          <span class="detail">{explainHealth(instance)}</span>
         )}
-        {one.override?.reason && <q class="detail">{one.override.reason}</q>}
-        {one.weight !== 1 && one.weight !== 0 && <span class="detail">weight {number(one.weight)}</span>}
+        {instance.override?.reason && <q class="detail">{instance.override.reason}</q>}
+        {instance.weight !== 1 && instance.weight !== 0 && (
+          <span class="detail">weight {number(instance.weight)}</span>
+        )}
       </>
     ),
   },
@@ -44,7 +46,7 @@ const COLUMNS: readonly Column<Instance>[] = [
 const ACTION: Column<Instance> = {
   title: 'Action',
   class: 'number',
-  cell: (one) => <ActionButtons instance={one} inRow />,
+  cell: (instance) => <ActionButtons instance={instance} inRow />,
 };
 
 export function ServicePage({ service }: { readonly service: string }) {
@@ -84,8 +86,12 @@ export function ServicePage({ service }: { readonly service: string }) {
             <TrafficCharts service={service} events={events.data ?? []} />
             <div class="columns">
               <div class="stack">
-                {newestDrains(instances).map((one) => (
-                  <DrainProgress key={one.id} instance={one} serving={counted ? countCallable(counted) : 0} />
+                {newestDrains(instances).map((instance) => (
+                  <DrainProgress
+                    key={instance.id}
+                    instance={instance}
+                    serving={counted ? countCallable(counted) : 0}
+                  />
                 ))}
                 <Versions service={service} instances={instances} traffic={reports.byVersion} />
                 {instances.length > 0 && <Spread instances={instances} />}
@@ -156,7 +162,9 @@ function Instances({ summary, instances }: InstancesProps) {
 /** Counts the instances by version, zone, host and origin. Each value is a link that filters them, so that they can be drained at once. */
 function Spread({ instances }: { readonly instances: readonly Instance[] }) {
   const listValues = (field: 'version' | 'zone' | 'host' | 'origin') => {
-    const counts = countBy(instances, (one) => (field === 'host' ? hostAndPort(one)?.host : one[field]));
+    const counts = countBy(instances, (instance) =>
+      field === 'host' ? hostAndPort(instance)?.host : instance[field],
+    );
     if (counts.length === 0) return <span class="muted">none given</span>;
     return (
       <span class="badges">

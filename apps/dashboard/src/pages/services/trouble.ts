@@ -70,8 +70,8 @@ export function assessServices(services: readonly ServiceSummary[], reports: Rep
     };
   });
   // The rank ignores the share of errors, so that rows do not swap places under the pointer.
-  const rank = (one: AssessedService) =>
-    one.isDead ? 0 : one.failing.length > 0 ? 1 : needsAttention(one) ? 2 : 3;
+  const rank = (service: AssessedService) =>
+    service.isDead ? 0 : service.failing.length > 0 ? 1 : needsAttention(service) ? 2 : 3;
   return assessed.sort((a, b) => rank(a) - rank(b));
 }
 

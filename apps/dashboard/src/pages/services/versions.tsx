@@ -34,7 +34,7 @@ export function Versions(props: VersionsProps) {
   const resource = useRouting(namespace.value, props.service);
   const instances = useMemo(() => {
     const called = weighInstances(resource.data?.routes ?? [], props.instances);
-    return props.instances.filter((one) => !one.cluster || called.has(one));
+    return props.instances.filter((instance) => !instance.cluster || called.has(instance));
   }, [resource.data, props.instances]);
   const versions = [...new Set(instances.map(({ version = '' }) => version))];
   if (versions.length < 2 && !resource.data?.routes.length) return null;
@@ -60,7 +60,7 @@ function VersionsCard(props: CardProps) {
   const running = rollout?.state === 'running' ? rollout : undefined;
   // The canary is the last target of a split, and is otherwise taken to be the highest version.
   const candidates = [chosen, routes.find(isCatchAll)?.to.slice(1).at(-1)?.version, versions.at(-1)];
-  const version = running?.version ?? candidates.find((one) => one && versions.includes(one)) ?? '';
+  const version = running?.version ?? candidates.find((name) => name && versions.includes(name)) ?? '';
   const present = running?.share ?? Math.round(100 * (shares.get(version) ?? 0));
   const share = draft ?? present;
   const key = `/muster/~rules/${namespace.value}/${service}`;
@@ -91,8 +91,8 @@ function VersionsCard(props: CardProps) {
             value={version}
             onChange={(event) => choose(event.currentTarget.value)}
           >
-            {(running ? [version] : versions.filter(Boolean)).map((one) => (
-              <option key={one}>{one}</option>
+            {(running ? [version] : versions.filter(Boolean)).map((name) => (
+              <option key={name}>{name}</option>
             ))}
           </select>
           <input
@@ -147,11 +147,11 @@ type ComparisonProps = CardProps & { readonly version: string };
 /** `version` is the last column, after the others with the largest shares. */
 function Comparison({ instances, traffic, versions, version, routes }: ComparisonProps) {
   const shares = useMemo(() => computeVersionShares(routes, instances), [routes, instances]);
-  const getShare = (one: string) => shares.get(one) ?? 0;
-  const others = versions.filter((one) => one !== version).sort((a, b) => getShare(b) - getShare(a));
+  const getShare = (name: string) => shares.get(name) ?? 0;
+  const others = versions.filter((name) => name !== version).sort((a, b) => getShare(b) - getShare(a));
   const sides = [...others.slice(0, VERSIONS_COMPARED - 1), version].map((name) => {
     const own = instances.filter(({ version = '' }) => version === name);
-    const row = traffic.find((one) => one.version === name && one.calls > 0);
+    const row = traffic.find((counts) => counts.version === name && counts.calls > 0);
     const cells: Record<string, ComponentChildren> = {
       Instances: `${number(own.filter(isServing).length)} of ${number(own.length)}`,
       Share: percent(getShare(name)),

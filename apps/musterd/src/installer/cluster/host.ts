@@ -131,7 +131,9 @@ function installOnce(from: string, to: string, mode: number, update = (text: str
   const text = update(present ?? wanted);
   if (text !== present) replaceFile(to, text, present === undefined ? mode : fs.statSync(to).mode & 0o777);
   // A restore changes the token.
-  const [ours, theirs] = [wanted, text].map((one) => setVariables(one, { ETCD_INITIAL_CLUSTER_TOKEN: '' }));
+  const [ours, theirs] = [wanted, text].map((settings) =>
+    setVariables(settings, { ETCD_INITIAL_CLUSTER_TOKEN: '' }),
+  );
   if (ours !== theirs) say(`${to} was kept, although it differs from ${from}.`);
 }
 
@@ -249,7 +251,7 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
 async function startMember(env: Environment): Promise<void> {
   const { ETCD_NAME: name, ETCD_INITIAL_CLUSTER: cluster = '', ETCD_LISTEN_METRICS_URLS: urls = '' } = env;
   run('systemctl', ['start', 'muster']);
-  const url = urls.split(',').find((one) => one.startsWith('http://'));
+  const url = urls.split(',').find((candidate) => candidate.startsWith('http://'));
   if (url === undefined) return void say(`${name} was started.`);
   const get = (path: string) =>
     fetch(url + path, { signal: AbortSignal.timeout(1000) }).catch(() => undefined);

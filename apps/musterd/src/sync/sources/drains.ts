@@ -64,11 +64,11 @@ export class Drains {
     const { signal, flush } = this.#options;
     this.#isAsking = true;
     while (this.#pending.size > 0 && !signal.aborted) {
-      for (const one of this.#pending.values())
-        one.question ??= { upTo: one.latest, sinceMs: performance.now(), askAtMs: 0 };
+      for (const drain of this.#pending.values())
+        drain.question ??= { upTo: drain.latest, sinceMs: performance.now(), askAtMs: 0 };
       await flush();
       await sleep(nodeClock, PAUSE_MS.least, signal);
-      for (const [name, one] of [...this.#pending]) await this.#ask(name, one);
+      for (const [name, drain] of [...this.#pending]) await this.#ask(name, drain);
     }
     this.#isAsking = false;
   }

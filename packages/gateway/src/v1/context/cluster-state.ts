@@ -232,9 +232,11 @@ export class ClusterWatch {
         if (at > 0) await this.#context.scheduler.yield({ connection: this });
         const state = this.#state as ClusterState;
         const text = JSON.stringify(state);
-        const some = listeners.slice(at, at + NOTIFY_BATCH).filter((one) => this.#listeners.has(one));
+        const some = listeners
+          .slice(at, at + NOTIFY_BATCH)
+          .filter((listener) => this.#listeners.has(listener));
         // If the permission cannot be checked now, the next poll tries again.
-        const checks = Promise.allSettled(some.map((one) => this.#notify(one, state, text)));
+        const checks = Promise.allSettled(some.map((listener) => this.#notify(listener, state, text)));
         await waitAtMost(this.#context.clock, CHECKS_WAIT_MS, checks);
       }
     }

@@ -101,7 +101,7 @@ export class StatusSampler {
       : [this.#others()];
     // A gateway asks its own endpoint too, because it may be unable to reach the URLs that the members advertise.
     const asked = [...others, this.#own(call).then((report) => [report])];
-    const reports = (await Promise.all(asked.map((one) => one.catch(() => [])))).flat();
+    const reports = (await Promise.all(asked.map((answer) => answer.catch(() => [])))).flat();
     // The read comes last, so that it is not timed while this process is busy with the answers.
     return { atMs, reports, readMs: await this.#timeRead(call) };
   }

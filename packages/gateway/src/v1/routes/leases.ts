@@ -102,7 +102,7 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
   const leftMs = () => Math.ceil(deadlineMs - context.clock.nowMs());
   let revision = 0;
   let latest: Problem | undefined;
-  const one = async (text: string, timeoutMs: number): Promise<Renewal> => {
+  const renewLease = async (text: string, timeoutMs: number): Promise<Renewal> => {
     const id = leaseId(text);
     try {
       const { header, ttlSeconds } = await context.api.leaseKeepAlive({ id }, { ...call, timeoutMs });
@@ -124,10 +124,10 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
     await yieldIfBusy();
     if (caller?.aborted || leftMs() <= 0) return [];
     const [some, timeoutMs] = [ids.slice(results.length, results.length + RENEWED_AT_ONCE), leftMs()];
-    return Promise.all(some.map((text) => one(text, timeoutMs)));
+    return Promise.all(some.map((text) => renewLease(text, timeoutMs)));
   };
   if (ids.length <= SMALL_BATCH && !caller?.aborted && leftMs() > 0)
-    results.push(...(await Promise.all(ids.map((text) => one(text, leftMs())))));
+    results.push(...(await Promise.all(ids.map((text) => renewLease(text, leftMs())))));
   while (results.length < ids.length && !caller?.aborted && leftMs() > 0) {
     const renewing = context.renewalBatches.run(caller, renew, { timeoutMs: leftMs() }).catch(noneIfLate);
     results.push(...(await renewing));

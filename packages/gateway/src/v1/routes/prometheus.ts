@@ -24,8 +24,8 @@ export async function listPrometheusTargets(
     names.map((service) => readConfirmed(context.registry, { ...reader, ns, service, calls: false })),
   );
   const listings = [];
-  for (const one of snapshots.flat())
-    listings.push(await context.inSlices(request.call, one.instances(filter)));
+  for (const snapshot of snapshots.flat())
+    listings.push(await context.inSlices(request.call, snapshot.instances(filter)));
   const bytes = listings.reduce((sum, listing) => sum + listing.bytes, 0);
   const headers = headerMap({ 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' });
   return chunkedJson(context, request.hono, encodeTargetGroups(ns, listings), bytes, headers);

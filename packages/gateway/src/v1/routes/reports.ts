@@ -71,7 +71,7 @@ async function respondAfterWait(
   try {
     return encode(context, await read({ ms, signal: over.signal }));
   } finally {
-    for (const one of forget) one();
+    for (const stopListening of forget) stopListening();
   }
 }
 

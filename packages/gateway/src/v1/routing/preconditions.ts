@@ -16,7 +16,9 @@ type Preconditions = { readonly match: EtagList | undefined; readonly none: Etag
 /** Returns the headers that an operation must refuse. Reads refuse none, because caches and browsers add them. */
 export function unsupportedPreconditions({ method, parameters }: Operation): typeof HEADERS {
   if (method === 'get') return [];
-  return HEADERS.filter(({ name }) => !parameters.some((one) => one.in === 'header' && one.name === name));
+  return HEADERS.filter(
+    ({ name }) => !parameters.some((parameter) => parameter.in === 'header' && parameter.name === name),
+  );
 }
 
 /** Throws BAD_REQUEST if the request has one of the headers `names`. `what` names the operation in the message. */

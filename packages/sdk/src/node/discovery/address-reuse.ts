@@ -33,7 +33,7 @@ export function watchAddressReuse(source: RetainingSource, restClient: RestClien
       for (const suspect of some) {
         const { url = '' } = suspect;
         const others = registered.filter(
-          (one) => !one.cluster && socketAddress(one.url ?? '') === socketAddress(url),
+          (instance) => !instance.cluster && socketAddress(instance.url ?? '') === socketAddress(url),
         );
         const sharedSinceMs = asked.get(url)?.sharedSinceMs ?? atMs;
         if (

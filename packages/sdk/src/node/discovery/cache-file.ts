@@ -107,7 +107,10 @@ export class CacheFile {
   }
 
   #toKey(name: string, filter: InstanceFilter): string {
-    const filters = Object.keys(INSTANCE_FILTERS).map((one) => [one, filter[one as keyof InstanceFilter]]);
+    const filters = Object.keys(INSTANCE_FILTERS).map((field) => [
+      field,
+      filter[field as keyof InstanceFilter],
+    ]);
     return JSON.stringify({ namespace: this.#namespace, name, ...Object.fromEntries(filters) });
   }
 

@@ -76,7 +76,7 @@ function toViewState(saved: Saved, filter: DiscoverOptions, path: string): ViewS
   const all = saved.instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
   const instances = filter.status === undefined ? listToCall(all) : all;
   const stale = { since: new Date(saved.savedAt), cause: `the instances are those saved in ${path}` };
-  const routing = new Map(saved.routing?.map((one) => [one.service, one]));
+  const routing = new Map(saved.routing?.map((serviceRouting) => [serviceRouting.service, serviceRouting]));
   return { all, instances, routing, stale, revision: saved.revision, epoch: saved.epoch };
 }
 

@@ -19,10 +19,10 @@ export class SharedView {
     for (const instance of view.all) this.getSource(instance.service).apply({ added: [instance] });
     view.on('change', ({ added, changed, removed }) => {
       for (const instance of added) this.getSource(instance.service).apply({ added: [instance] });
-      for (const one of changed) this.getSource(one.after.service).apply({ changed: [one] });
-      for (const one of removed) {
-        this.getSource(one.instance.service).apply({ removed: [one] });
-        this.#forgetUnused(one.instance.service);
+      for (const update of changed) this.getSource(update.after.service).apply({ changed: [update] });
+      for (const removal of removed) {
+        this.getSource(removal.instance.service).apply({ removed: [removal] });
+        this.#forgetUnused(removal.instance.service);
       }
     });
   }

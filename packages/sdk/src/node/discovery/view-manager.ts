@@ -93,8 +93,8 @@ export class ViewManager {
     followRouting(pool, name, view, filter);
     // The registry has not removed instances that it does not know, or that had expired before.
     if (saved && isSameCluster(this.#options.restClient.endpoints, saved))
-      for (const one of findMissing(view, saved))
-        if (one.suspect || !isSameStore(view, saved)) retaining.retain(one);
+      for (const missing of findMissing(view, saved))
+        if (missing.suspect || !isSameStore(view, saved)) retaining.retain(missing);
     this.#keepSaved(name, filter, view, retaining);
     return { view, pool, retaining };
   }

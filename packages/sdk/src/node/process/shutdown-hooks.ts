@@ -124,7 +124,8 @@ export async function interruptible<T>(
 /** Node's functions give the reason of a lock's signal as the `cause` of their own error. */
 function isInterruption(error: unknown): boolean {
   return [error, (error as Error | undefined)?.cause].some(
-    (one) => one instanceof MusterError && (one.code === 'CLOSED' || one.code === 'LOCK_LOST'),
+    (candidate) =>
+      candidate instanceof MusterError && (candidate.code === 'CLOSED' || candidate.code === 'LOCK_LOST'),
   );
 }
 

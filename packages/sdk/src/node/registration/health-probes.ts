@@ -104,7 +104,9 @@ function resolveRedirect(target: ProbeTarget, from: string, location: string): s
   const url = orElse(() => new URL(location, `${scheme}://${host}${from}`), undefined);
   if (!url) return undefined;
   const { origin, pathname, search } = url;
-  return own.some((one) => new URL(`${scheme}://${one}`).origin === origin) ? pathname + search : undefined;
+  return own.some((ownHost) => new URL(`${scheme}://${ownHost}`).origin === origin)
+    ? pathname + search
+    : undefined;
 }
 
 /**

@@ -59,7 +59,7 @@ async function findSourceByConnection(host: string, port: number): Promise<strin
 export function findInterface(address: string): readonly string[] | undefined {
   try {
     return Object.values(os.networkInterfaces())
-      .map((all = []) => all.map((one) => one.address))
+      .map((all = []) => all.map((info) => info.address))
       .find((all) => all.includes(address));
   } catch {
     // Some sandboxes forbid listing the interfaces.

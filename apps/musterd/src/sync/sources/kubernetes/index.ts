@@ -106,9 +106,9 @@ async function follow(
     ),
   );
   try {
-    await Promise.all(collections.map((one) => one.list()));
+    await Promise.all(collections.map((collection) => collection.list()));
     // A role that may list but not watch must not look healthy at every attempt.
-    const watches = await Promise.all(collections.map((one) => one.watch()));
+    const watches = await Promise.all(collections.map((collection) => collection.watch()));
     listedAtMs = performance.now();
     translator.replace(listedAtMs);
     return await Promise.race(watches.map((read) => read()));

@@ -112,14 +112,14 @@ export class Kubeconfig {
     });
     const find = (kind: string, name: string | undefined): Section => {
       const all = documents.flatMap(({ folder, [`${kind}s`]: list }) =>
-        [list ?? []].flat().map((one) => ({ ...one, folder })),
+        [list ?? []].flat().map((entry) => ({ ...entry, folder })),
       );
-      const found = all.find((one) => one.name === name);
+      const found = all.find((entry) => entry.name === name);
       if (found) return { ...found[kind], folder: found.folder };
-      const known = all.map((one) => one.name).join(', ') || 'none';
+      const known = all.map((entry) => entry.name).join(', ') || 'none';
       throw new LoginError(`there is no ${kind} "${name}" in ${this.#files.join(', ')}, which has: ${known}`);
     };
-    this.#context ||= documents.map((one) => one['current-context']).find(Boolean);
+    this.#context ||= documents.map((document) => document['current-context']).find(Boolean);
     if (!this.#context)
       throw new LoginError(
         `there is no current-context in ${this.#files.join(', ')}: name one with --context`,

@@ -116,7 +116,7 @@ export function mergeSlices(
     // After a port is renamed, the slices have its old name for a while.
     const { port } =
       ports.find(({ name = '' }) => name === (chosen.name ?? '')) ??
-      ports.find((one) => one.port === chosen.targetPort) ??
+      ports.find((candidate) => candidate.port === chosen.targetPort) ??
       {};
     if (!port) {
       if (endpoints.length > 0) onSkip();

@@ -85,7 +85,9 @@ const INTERCEPTORS = Symbol.for('muster.interceptors');
 /** Makes Node's global agents route by name. */
 export const agent: Integration = {
   install({ start }) {
-    const lists = [http.globalAgent, https.globalAgent].map((one) => getInterceptors(one as Agent));
+    const lists = [http.globalAgent, https.globalAgent].map((globalAgent) =>
+      getInterceptors(globalAgent as Agent),
+    );
     const own = createInterceptor(start);
     for (const list of lists) list.push(own);
     return () => {
