@@ -8,18 +8,14 @@ import { keyRange, rangeParams } from './key-ranges.ts';
 import { json, session } from './session.ts';
 
 /**
- * Returns the cursor that lies `revisions` back, or the oldest that is retained. It needs to read `key`, and searches by
+ * Returns the oldest cursor that is retained. It needs to read `key`, and searches by
  * bisection, because etcd's refusal does not name the oldest revision.
  */
-export async function findRetainedCursor(
-  key: string,
-  signal: AbortSignal,
-  revisions = Infinity,
-): Promise<string> {
+export async function findRetainedCursor(key: string, signal: AbortSignal): Promise<string> {
   const query = { ...rangeParams(keyRange(key)), keysOnly: true };
   const read = (at?: number) => json<KeyPage>({ path: '/v1/kv', query: { ...query, at } }, signal);
   const { revision, cursor } = await read();
-  let [compacted, retained] = [Math.max(0, revision - revisions), revision];
+  let [compacted, retained] = [0, revision];
   for (let at = compacted + 1; retained - compacted > 1; at = Math.floor((compacted + retained) / 2)) {
     try {
       await read(at);

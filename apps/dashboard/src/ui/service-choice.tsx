@@ -3,8 +3,6 @@ import { route, setQuery } from './location.ts';
 /** A longer list would be slow to draw. The page of each service links to its views anyway. */
 const OPTIONS_MAX = 2000;
 
-const FIRST_PAGE = { before: undefined, from: undefined };
-
 /** Narrows a view to one service, which is the parameter `service` of the URL. */
 export function ServiceChoice({ names }: { readonly names: readonly string[] }) {
   const chosen = route.value.query.get('service') ?? '';
@@ -13,7 +11,7 @@ export function ServiceChoice({ names }: { readonly names: readonly string[] }) 
     <select
       aria-label="Service"
       value={chosen}
-      onChange={(event) => setQuery({ service: event.currentTarget.value || undefined, ...FIRST_PAGE })}
+      onChange={(event) => setQuery({ service: event.currentTarget.value || undefined, before: undefined })}
     >
       <option value="">All services</option>
       {options.map((name) => (

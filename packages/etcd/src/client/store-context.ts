@@ -86,11 +86,6 @@ export class StoreContext {
     return release;
   }
 
-  /** Await this before a short piece of work. It waits only if the time slice is used up. */
-  yieldIfBusy({ caller }: CallOptions): Promise<void> | undefined {
-    return this.scheduler.shouldYield ? this.scheduler.yield(caller) : undefined;
-  }
-
   /** Runs long work for a client in slices. It ends with CANCELED if the client leaves. */
   inSlices<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
     return this.scheduler.run(whileWanted(steps, caller), caller);
