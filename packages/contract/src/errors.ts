@@ -25,6 +25,15 @@ export const GrpcCode = {
 
 type GrpcCodeNumber = (typeof GrpcCode)[keyof typeof GrpcCode];
 
+/** Lists the status codes by number, as Go spells them: `OK`, `Canceled`, `InvalidArgument` and so on. */
+export function listGrpcCodeNames(): string[] {
+  const toGoName = (name: string) =>
+    name.replace(/_?([A-Z])([A-Z]*)/g, (_, first: string, rest: string) => first + rest.toLowerCase());
+  return Object.keys(GrpcCode).map((name) =>
+    name === 'OK' ? name : toGoName(name.replace('CANCELLED', 'CANCELED')),
+  );
+}
+
 /** One row: exact text, gRPC code, `/v1` status, and whether the same request may succeed if sent again. */
 export type ErrorRow = {
   readonly text: string;

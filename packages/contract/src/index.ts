@@ -54,6 +54,7 @@ export {
   grpcCodeOfRecipe,
   httpStatusOfGrpc,
   KvError,
+  listGrpcCodeNames,
 } from './errors.ts';
 export { parseAnyNames } from './exact-json.ts';
 export { INSTANCE_FIELD_NAMES, INSTANCE_HEALTHS, INSTANCE_STATUSES, ORIGIN_SOURCES } from './gen/names.ts';

@@ -1,5 +1,5 @@
 import { printableLines } from '@muster/base';
-import { ERRORS, GrpcCode, KvError } from '@muster/contract';
+import { ERRORS, KvError, listGrpcCodeNames } from '@muster/contract';
 
 /** etcdctl's exit codes (docs/internals/etcd-behaviour.md#51-global-behaviour). */
 export const Exit = {
@@ -30,15 +30,7 @@ export function badArgs(message: string): Failure {
   return new Failure(message, Exit.BAD_ARGS);
 }
 
-const CODE_NAMES = new Map<number, string>(
-  Object.entries(GrpcCode).map(([name, code]) => [code, camel(name)]),
-);
-
-function camel(name: string): string {
-  if (name === 'OK') return name;
-  if (name === 'CANCELLED') return 'Canceled';
-  return name.replace(/_?([A-Z])([A-Z]*)/g, (_, first: string, rest: string) => first + rest.toLowerCase());
-}
+const CODE_NAMES = listGrpcCodeNames();
 
 /**
  * Formats an error as etcdctl does: just the text if etcd's client knows it, and otherwise with the gRPC code in front
@@ -54,7 +46,7 @@ function describeThrown(thrown: unknown): string {
   if (known && thrown.code !== 'INTERNAL') return thrown.message;
   const { grpc } = thrown.row;
   const text = thrown.message === ERRORS.INTERNAL.text ? (thrown.detail ?? thrown.message) : thrown.message;
-  return `rpc error: code = ${CODE_NAMES.get(grpc) ?? grpc} desc = ${text}`;
+  return `rpc error: code = ${CODE_NAMES[grpc] ?? grpc} desc = ${text}`;
 }
 
 export function onlyArg(args: readonly string[], otherwise: string): string {

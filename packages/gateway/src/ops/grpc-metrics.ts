@@ -1,18 +1,10 @@
 /** Counts calls by method and status code, under the metric names that are usual for gRPC servers. */
 
-import { GrpcCode } from '@muster/contract';
+import { GrpcCode, listGrpcCodeNames } from '@muster/contract';
 import { type GrpcMethod, METHOD_ROWS } from '@muster/etcd';
 import { Counter, Histogram, Registry } from 'prom-client';
 
-/** The status codes by number, as Go spells them: `OK`, `Canceled`, `InvalidArgument` and so on. */
-const GRPC_CODES = Object.keys(GrpcCode).map((name) =>
-  name === 'OK'
-    ? name
-    : name
-        .replace('CANCELLED', 'CANCELED')
-        .toLowerCase()
-        .replace(/(?:^|_)(.)/g, (_, first) => first.toUpperCase()),
-);
+const GRPC_CODES = listGrpcCodeNames();
 
 const HANDLED = 'grpc_server_handled_total';
 const HANDLED_HEAD = `# HELP ${HANDLED} gRPC calls completed, by code.\n# TYPE ${HANDLED} counter\n`;
