@@ -1,7 +1,7 @@
 import type { TLSSocket } from 'node:tls';
 import type { ClientId } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
-import { Http2Code, type Http2Connection } from '@muster/http-server';
+import { getCommonName, Http2Code, type Http2Connection } from '@muster/http-server';
 import type { GrpcLimits } from './grpc-limits.ts';
 
 /** This many early pings are tolerated, as in other gRPC servers. */
@@ -33,7 +33,10 @@ export class GrpcConnection {
     this.clientId = http2.clientId;
     const socket = http2.socket as TLSSocket;
     this.source = socket.remoteAddress;
-    this.certificateName = socket.authorized ? readCommonName(socket) : undefined;
+    // A certificate without a common name gives '', which matches no user, as in etcd.
+    this.certificateName = socket.authorized
+      ? (getCommonName(socket.getPeerCertificate() ?? {}) ?? '')
+      : undefined;
     this.#clock = clock;
     this.#limits = limits;
     this.#lastHeardMs = clock.nowMs();
@@ -95,14 +98,4 @@ export class GrpcConnection {
     if (this.#timer !== undefined) this.#clock.cancel(this.#timer);
     this.#timer = undefined;
   }
-}
-
-/**
- * A certificate without a common name gives '', which matches no user, as in etcd. With several names the last wins, as
- * in Go.
- */
-function readCommonName(socket: TLSSocket): string {
-  const name: unknown = socket.getPeerCertificate()?.subject?.CN;
-  const last: unknown = Array.isArray(name) ? name.at(-1) : name;
-  return typeof last === 'string' ? last : '';
 }

@@ -383,7 +383,8 @@ function hasSubject(certificate: PeerCertificate): boolean {
   return (certificate as Partial<PeerCertificate>).raw !== undefined;
 }
 
-function getCommonName(certificate: Partial<PeerCertificate>): string | undefined {
+/** With several names the last wins, as in Go. */
+export function getCommonName(certificate: Partial<PeerCertificate>): string | undefined {
   const name: string | string[] | undefined = certificate.subject?.CN;
   return Array.isArray(name) ? name.at(-1) : name;
 }
