@@ -22,7 +22,7 @@ export { groupBy } from './collections/group-by.ts';
 export { InFlightMap } from './collections/in-flight-map.ts';
 export { IntegerMap } from './collections/integer-map.ts';
 export { addRecent, setRecent } from './collections/recent.ts';
-export { createObject, setMember } from './collections/safe-object.ts';
+export { createObject, isObject, setMember } from './collections/safe-object.ts';
 export { HASHED_CHARS_MAX, TextMap } from './collections/text-map.ts';
 export { Collector } from './collector.ts';
 export { expectMarks, listenToMarks, mark } from './coverage-marks.ts';

@@ -1,5 +1,5 @@
 /** The JSON document under an instance's key, and its conversion to an `Instance`. */
-import { createObject, HASHED_CHARS_MAX, utf8, utf8TextOrUndefined } from '@muster/base';
+import { createObject, HASHED_CHARS_MAX, isObject, utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
 import { parseAnyNames, parseExactJson } from './exact-json.ts';
 import { NO_VERDICT, parseCheck, parseVerdict, type StoredCheck } from './health-check.ts';
@@ -154,10 +154,6 @@ function replaceLoneSurrogates(json: string): string {
 
 /** This is the shape of a time in RFC 3339. */
 const DATE_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
 
 const isLost = (stored: unknown, understood: unknown): boolean => (stored ?? undefined) !== understood;
 

@@ -1,4 +1,5 @@
 import { hostname, userInfo } from 'node:os';
+import { orElse } from '@muster/base';
 import { BadValue } from '@muster/daemon/flag-values';
 import { Failure } from '../process/failure.ts';
 import type { Duration } from './duration.ts';
@@ -114,10 +115,7 @@ export function callTimeoutMs(timeout: Duration): number {
 export function nameUser(globals: Globals): string {
   const [user] = globals.user.split(':');
   if (user) return user;
-  try {
-    return `${userInfo().username}@${hostname()}`;
-  } catch {
-    // In a container the uid may have no user name.
-    return `user ${process.getuid?.()}@${hostname()}`;
-  }
+  // In a container the uid may have no user name.
+  const name = orElse(() => userInfo().username, `user ${process.getuid?.()}`);
+  return `${name}@${hostname()}`;
 }

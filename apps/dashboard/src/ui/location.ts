@@ -1,4 +1,5 @@
 /** The URL of the view. It is all in the fragment, so that it needs nothing of a server or a proxy. */
+import { orElse } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { encodeQuery, type Query } from '@muster/sdk/admin';
 import { computed, signal } from '@preact/signals';
@@ -17,11 +18,7 @@ export const route = computed(() => {
 export const namespace = computed(() => route.value.query.get('ns') || DEFAULT_NAMESPACE);
 
 function decoded(segment: string): string {
-  try {
-    return decodeURIComponent(segment);
-  } catch {
-    return segment;
-  }
+  return orElse(() => decodeURIComponent(segment), segment);
 }
 
 /** Returns the URL of a view in the current namespace, or in `query.ns`. */

@@ -1,5 +1,7 @@
 /** Reads `--config-file`. Its YAML keys are flag names, except for etcd's two TLS sections. */
+
 import { readFileSync } from 'node:fs';
+import { isObject } from '@muster/base';
 import { parseDuration, parsePositiveDuration } from '@muster/daemon/flag-values';
 import { parseDocument } from 'yaml';
 import { FLAGS, type FlagName } from './flag-table.ts';
@@ -39,7 +41,7 @@ export function readConfigFile(path: string): ReadonlyMap<string, string> {
     if (inside === undefined) {
       set(texts, path, key, key, value);
     } else if (value !== null) {
-      if (!isMap(value)) throw badFile(path, `${key} must be a map`);
+      if (!isObject(value)) throw badFile(path, `${key} must be a map`);
       for (const [name, setting] of Object.entries(value)) {
         // A mistyped key here could leave a port open. Ignoring the one exception loosens no check, so it only gets a warning.
         if (setting && !Object.hasOwn(inside, name) && name !== 'skip-client-san-verification')
@@ -69,12 +71,8 @@ function readMap(path: string): Readonly<Record<string, unknown>> {
     throw badFile(path, 'aliases (*name) are not taken');
   }
   if (value === null) return {};
-  if (!isMap(value)) throw badFile(path, 'expected a map of flags');
+  if (!isObject(value)) throw badFile(path, 'expected a map of flags');
   return value;
-}
-
-function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function set(texts: Map<string, string>, path: string, key: string, name: string, value: unknown): void {

@@ -26,3 +26,8 @@ export function createObject<T>(entries: Iterable<readonly [string, T]>): Record
   for (const [name, value] of entries) setMember(object, name, value);
   return object;
 }
+
+/** Whether a parsed value is an object with members, as opposed to `null`, an array or a scalar. */
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,7 +1,7 @@
 /** Serves health, version and metrics at etcd's paths and in its formats. */
 
 import { ServiceCounts } from '@muster/adapters/prometheus';
-import { type Clock, utf8 } from '@muster/base';
+import { type Clock, orElse, utf8 } from '@muster/base';
 import { isNamespace, permitted } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import type { Registry } from '@muster/registry';
@@ -137,11 +137,7 @@ function serveMetrics(deps: OpsOptions, checks: RequestChecks, probes: SharedPro
 
 /** Credentials never fail a scrape, since the server's own metrics need none. Malformed ones are refused like a wrong token. */
 function identifyScraper(authorization: string | undefined, certificate: string | undefined) {
-  try {
-    return staticCredentials(authorization, certificate);
-  } catch {
-    return { token: 'malformed' };
-  }
+  return orElse(() => staticCredentials(authorization, certificate), { token: 'malformed' });
 }
 
 /** Implements `/debug/vars`: Raft's status as etcd shows it, and Node's memory usage under Go's names. */

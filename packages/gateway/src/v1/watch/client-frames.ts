@@ -1,4 +1,5 @@
 /** Parses clients' watch frames strictly. Anything outside the frame schema is refused, saying what was expected. */
+import { isObject } from '@muster/base';
 import {
   type ClientFrame,
   checkValues,
@@ -19,7 +20,7 @@ export function parseClientFrame(source: string): FrameResult<ClientFrame> {
     return { ok: false, pointer: '', expected: 'JSON' };
   }
   if (!isObject(value)) return { ok: false, pointer: '', expected: 'an object' };
-  const frame = value as ClientFrame;
+  const frame = value as unknown as ClientFrame;
   const violation = frameViolation(frame);
   if (!violation) return { ok: true, frame };
   const hasId = frame.t === 'sub' && typeof frame.id === 'string' && SUB_ID.test(frame.id);
@@ -42,9 +43,6 @@ export function frameViolation(frame: ClientFrame): Violation | undefined {
   }
   return validate(frame) ? undefined : toViolation(validate.errors?.at(-1) as ErrorObject);
 }
-
-const isObject = (value: unknown): value is object =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 function toViolation({ keyword, instancePath, params, parentSchema = {} }: ErrorObject): Violation {
   const at = (member: string, expected: string) => ({ pointer: `${instancePath}/${member}`, expected });
