@@ -20,11 +20,6 @@ export class ReadOnly {
     this.#maxPending = maxPending;
   }
 
-  /** The number of requests that are waiting or in flight. */
-  get pending(): number {
-    return this.#pending;
-  }
-
   /** The id of the newest round under way; 0 when there is none. */
   get openRound(): number {
     return this.#rounds.length === 0 ? 0 : this.#lastId;
