@@ -61,6 +61,11 @@ for (const [fault, body, explanation] of [
     `await once(process, 'never')`,
     /The test "stuck" did not end within 1 s\.\nIt waits for the event 'never' at .*stuck\.mjs:4/,
   ],
+  [
+    'leaves a program with its output behind',
+    `(await import('node:child_process')).spawn('sleep', ['3600'], { stdio: 'inherit' })`,
+    /kept alive by: .*ProcessWrap/,
+  ],
   ['never returns to the event loop', 'for (;;);', /The test "stuck" did not end within 1 s/],
   ['leaves a timer behind', '', /within 1 s\.\nThe process is kept alive by: .*Timeout/],
 ] as const) {

@@ -42,7 +42,8 @@ else {
 }
 console.log(`\n${summary} It took ${Math.round(process.uptime())} s.`);
 if (process.env.SEED !== undefined) console.log(`SEED=${process.env.SEED} repeats this run.`);
-process.exitCode = summary.failures.length > 0 ? 1 : 0;
+// A program that a failed test left running must not keep this process alive.
+process.stdout.write('', () => process.exit(summary.failures.length > 0 ? 1 : 0));
 
 function readArguments() {
   try {
@@ -82,7 +83,10 @@ async function runTests(paths: readonly string[]): Promise<void> {
       process.kill(process.pid, signal);
     });
   }
-  process.env.TEST_LIMIT_MS = String(getTestLimitMs(tier, paths));
+  const limitMs = getTestLimitMs(tier, paths);
+  process.env.TEST_LIMIT_MS = String(limitMs);
+  // The watchdog cannot help if a file has crashed, and a program that the file started holds its output open.
+  const silence = setTimeout(() => stop.abort(new Error('a test file did not end')), 3 * limitMs).unref();
   const events = run({
     files: paths,
     concurrency: tier === 'stress' ? 1 : CONCURRENCY,
@@ -90,6 +94,7 @@ async function runTests(paths: readonly string[]): Promise<void> {
     testNamePatterns: values['test-name-pattern'],
     signal: stop.signal,
   }).map((event: TestEvent) => {
+    silence.refresh();
     summary.add(event);
     return event;
   });

@@ -3,6 +3,8 @@
  * when that much time passes without a test, and it says what the process waited for. Node's own timeout only marks the
  * test as failed, while the test's loops and sockets keep the process alive.
  */
+import type { ChildProcess } from 'node:child_process';
+import { subscribe } from 'node:diagnostics_channel';
 import events from 'node:events';
 import { writeSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -16,6 +18,7 @@ if (limitMs > 0) watchTests();
 
 function watchTests(): void {
   const awaitedEvents = trackAwaitedEvents();
+  const children = trackChildren();
   const timer = new Worker(new URL('./watchdog-timer.mjs', import.meta.url), {
     workerData: limitMs,
     execArgv: [],
@@ -24,6 +27,8 @@ function watchTests(): void {
     const resources = [...new Set(process.getActiveResourcesInfo())].join(', ');
     const waits = [...new Set(awaitedEvents.values())].map((wait) => `It waits for ${wait}\n`).join('');
     writeSync(2, `${waits}The process is kept alive by: ${resources}.\n`);
+    // A child that has inherited the file's output would keep the runner waiting for the end of that output.
+    for (const child of children) child.kill('SIGKILL');
     process.exit(1);
   });
   timer.unref();
@@ -34,6 +39,16 @@ function watchTests(): void {
     // The signal aborts however the test ends.
     signal.addEventListener('abort', () => timer.postMessage({ id }));
   });
+}
+
+/** Returns the child processes that have not ended. */
+function trackChildren(): ReadonlySet<ChildProcess> {
+  const children = new Set<ChildProcess>();
+  subscribe('child_process', (message) => {
+    const { process: child } = message as { process: ChildProcess };
+    children.add(child.once('close', () => children.delete(child)));
+  });
+  return children;
 }
 
 /** Returns the calls of `events.once` that have not settled, each with its event and its caller's place. */
