@@ -22,9 +22,12 @@ const message: SnapshotMessage = {
 
 const snapshot = new Uint8Array(3_000_000).map((_, i) => (i * 7) % 253);
 
-async function pair(run: (a: Station, b: Station) => Promise<void>): Promise<void> {
-  const a = await Station.open(1n, { limits: { snapshotStallMs: 2000 } });
-  const b = await Station.open(2n, { limits: { snapshotStallMs: 300 } });
+async function pair(
+  run: (a: Station, b: Station) => Promise<void>,
+  snapshotStallMs = 3_600_000,
+): Promise<void> {
+  const a = await Station.open(1n);
+  const b = await Station.open(2n, { limits: { snapshotStallMs } });
   try {
     await introduce(a, b);
     a.snapshots.snapshots.set('s-1.snap', snapshot);
@@ -129,7 +132,7 @@ describe('snapshot transfer', () => {
       const socket = await halfASnapshot(b, 'slow.snap', 1_000_000, snapshot.subarray(0, 10));
       await once(socket, 'close');
       await logged(b, 'aborted slow.snap');
-    });
+    }, 300);
   });
 
   it('is refused when it is longer or shorter than announced, or its name could leave the directory', async () => {

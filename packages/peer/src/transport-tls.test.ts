@@ -84,7 +84,7 @@ describe('the peer transport over TLS', () => {
   });
 
   it('lets peers in while others hold connections on which they say nothing', async () => {
-    const options = { tls: tls(member), limits: { handshakeMs: 60_000 } };
+    const options = { tls: tls(member), limits: { handshakeMs: 3_600_000 } };
     const [a, b] = [await Station.open(1n, options), await Station.open(2n, options)];
     await withStations([a, b], async () => {
       const sockets = await crowd(b);
@@ -99,7 +99,7 @@ describe('the peer transport over TLS', () => {
     it(name, { skip: process.platform !== 'linux' && 'needs all of 127.0.0.0/8' }, async () => {
       const options = {
         ...(secure && { tls: tls(member) }),
-        limits: { handshakeMs: 60_000, pendingHandshakes: 4 },
+        limits: { handshakeMs: 3_600_000, pendingHandshakes: 4 },
       };
       const [a, b] = [await Station.open(1n, options), await Station.open(2n, options)];
       const from = async (localAddress: string) => {

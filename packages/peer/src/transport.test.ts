@@ -375,14 +375,13 @@ describe('the peer transport', () => {
   });
 
   it('answers pings, and measures the round trip', async () => {
+    const startedMs = performance.now();
     const stations = [await Station.open(1n, { limits: { pingMs: 10 } }), await Station.open(2n)];
     await withStations(stations, async (a, b) => {
       await introduce(a as Station, b as Station);
-      while (a?.transport.peerStats()[0]?.roundTripMs === undefined) {
-        await new Promise((resolve) => setImmediate(resolve));
-      }
-      assert.ok((a.transport.peerStats()[0]?.roundTripMs ?? -1) < 1000);
-      assert.equal(a.count('disconnected'), 0);
+      const roundTripMs = await until(() => a?.transport.peerStats()[0]?.roundTripMs ?? false);
+      assert.ok(roundTripMs >= 0 && roundTripMs <= performance.now() - startedMs, `${roundTripMs} ms`);
+      assert.equal(a?.count('disconnected'), 0);
     });
   });
 

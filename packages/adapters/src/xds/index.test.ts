@@ -6,8 +6,8 @@ import { Prng } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { encodeFramed, METHODS } from '@muster/etcd';
 import { ConnectionLimiter } from '@muster/http-server';
-import { NodeClock } from '@muster/http-server/clock';
 import { Registry } from '@muster/registry';
+import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { exchange, RawCall, unary } from '../../../etcd/test/grpc-harness.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { ADS, REQUEST, RESPONSE, summaryOf } from '../../test/xds-messages.ts';
@@ -15,7 +15,7 @@ import { serveXds } from './index.ts';
 import { ASSIGNMENT } from './resources.ts';
 
 test('the port serves only state-of-the-world xDS and health, and says what else is wrong', async (t) => {
-  const clock = new NodeClock();
+  const clock = new StoppedClock();
   const logged: string[] = [];
   const log = { debug() {}, info() {}, error() {}, warn: (_: unknown, text: string) => logged.push(text) };
   const context = { api: new StoreApi(clock), clock, prng: new Prng(1), log };

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { AdapterFallbacks, type Network } from '@muster/registry/fallbacks';
+import { RealClock } from '../../../../test/support/real-clock.ts';
 import { until } from '../../../../test/support/until.ts';
 import { gatewayLimits } from '../../../gateway/src/index.ts';
 import type { StoreApi } from '../../../kv/test/store-api.ts';
@@ -12,7 +13,7 @@ import { idsOf, startConsul } from './harness.ts';
 const ORDERS = 'health/service/orders';
 
 test("a service's index ignores other services, and rises when an instance comes, drains and goes", async (t) => {
-  const { get, block, put, remove } = await startConsul(t);
+  const { get, block, put, remove } = await startConsul(t, { clock: new RealClock() });
   const steps = [
     [() => put('orders/a'), 'a'],
     [() => put('orders/b'), 'a,b'],
@@ -30,7 +31,7 @@ test("a service's index ignores other services, and rises when an instance comes
 });
 
 test('an expired instance that runs stays in the lists, and the index rises when a probe finds it gone', async (t) => {
-  const { store, registry, get, ids, block } = await startConsul(t);
+  const { store, registry, get, ids, block } = await startConsul(t, { clock: new RealClock() });
   const probed = deferred<(result: 'refused') => void>();
   const probe: Network['probe'] = (_, done) => {
     probed.resolve(done);
@@ -56,7 +57,7 @@ test('an expired instance that runs stays in the lists, and the index rises when
 });
 
 test('a wait ends with the whole body, and an older index or one from another store is answered at once', async (t) => {
-  const { get, put } = await startConsul(t);
+  const { get, put } = await startConsul(t, { clock: new RealClock() });
   await put('orders/a');
   for (const query of ['index=2&wait=20ms', 'index=1', 'index=0', 'index=3', 'index=18446744073709551615']) {
     const reply = await get(`${ORDERS}?${query}`);
@@ -65,7 +66,7 @@ test('a wait ends with the whole body, and an older index or one from another st
 });
 
 test('a later index that another member has given waits for the next change', async (t) => {
-  const { get, put, v1 } = await startConsul(t);
+  const { get, put, v1 } = await startConsul(t, { clock: new RealClock() });
   await put('orders/a');
   await get(ORDERS);
   await put('billing/a');
@@ -76,7 +77,7 @@ test('a later index that another member has given waits for the next change', as
 });
 
 test('a query follows a service that appears and disappears in another spelling', async (t) => {
-  const { get, block, put, remove } = await startConsul(t);
+  const { get, block, put, remove } = await startConsul(t, { clock: new RealClock() });
   const { reply } = await block(ORDERS);
   await put('Orders/a');
   const { index } = await reply;
@@ -88,7 +89,7 @@ test('a query follows a service that appears and disappears in another spelling'
 });
 
 test("the catalog's index ignores health and instances, whereas the checks change with every instance", async (t) => {
-  const { get, block, put } = await startConsul(t);
+  const { get, block, put } = await startConsul(t, { clock: new RealClock() });
   await put('orders/a');
   const catalog = await block('catalog/services');
   for (const fields of [{ health: 'critical' }, { health: 'critical', url: 'http://10.0.0.1:81' }]) {
@@ -104,7 +105,10 @@ test("the catalog's index ignores health and instances, whereas the checks chang
 });
 
 test('blocking queries count as streams, end when their client leaves, and are answered at shutdown', async (t) => {
-  const { port, get, block, put, v1 } = await startConsul(t, { limits: gatewayLimits({ streams: 20 }) });
+  const { port, get, block, put, v1 } = await startConsul(t, {
+    clock: new RealClock(),
+    limits: gatewayLimits({ streams: 20 }),
+  });
   await put('orders/a');
   const sockets = Array.from({ length: 20 }, (_, i) => {
     const socket = connect(port, '127.0.0.1').resume();
@@ -125,7 +129,7 @@ test('blocking queries count as streams, end when their client leaves, and are a
 });
 
 test('an outage gives the last known state, and an error if there is none or the query is consistent', async (t) => {
-  const { get, put, store } = await startConsul(t);
+  const { get, put, store } = await startConsul(t, { clock: new RealClock() });
   await put('orders/a');
   await get(ORDERS);
   store.failure = new KvError('NO_LEADER');
@@ -147,14 +151,14 @@ test('without a quorum, a service is found in another spelling', async (t) => {
       request.serializable ? range(request) : Promise.reject(new KvError('NO_LEADER'));
     return store;
   };
-  const { get, put } = await startConsul(t, { wrap });
+  const { get, put } = await startConsul(t, { clock: new RealClock(), wrap });
   await put('Orders/a');
   const reply = await get(ORDERS);
   assert.deepEqual([reply.status, idsOf(reply), reply.headers['x-consul-knownleader']], [200, 'a', 'false']);
 });
 
 test('a drain lingers for those who ask for instances, but not for Prometheus or for a list of names', async (t) => {
-  const { get, block, put, registry } = await startConsul(t);
+  const { get, block, put, registry } = await startConsul(t, { clock: new RealClock() });
   const linger = async (ns: string) =>
     (await registry.listObservers({ ns, service: 'orders' }, {})).result.linger;
   for (const [ns, ask, expected] of [

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
+import { RealClock } from '../../../../test/support/real-clock.ts';
 import { until } from '../../../../test/support/until.ts';
 import { Bodies } from '../../../adapters/src/consul/bodies.ts';
 import { checks, type View } from '../../../adapters/src/consul/views.ts';
@@ -17,7 +18,7 @@ function noting(encoded: string[], view = checks({})): View {
 }
 
 test('a long list is encoded in slices, once for all who ask, and again only for the service that changed', async (t) => {
-  const { put, registry, clock } = await startConsul(t);
+  const { put, registry, clock } = await startConsul(t, { clock: new RealClock() });
   const tags = ['x'.repeat(2000)];
   for (let i = 0; i < 600; i++) await put(`s${i % 3}/${i}`, { tags });
   const snapshots = async () => [
@@ -39,7 +40,7 @@ test('a long list is encoded in slices, once for all who ask, and again only for
 });
 
 test('a flood of different views displaces bodies, but not one that is in use', async (t) => {
-  const { put, registry, clock } = await startConsul(t);
+  const { put, registry, clock } = await startConsul(t, { clock: new RealClock() });
   await put('orders/a');
   const snapshots = [(await registry.cache.read({ ns: 'default', service: 'orders' })).snapshot];
   const [bodies, used, unused] = [new Bodies(clock, new MemoryBudget(40_000)), [], []];
@@ -55,7 +56,10 @@ test('a flood of different views displaces bodies, but not one that is in use', 
 
 test('slow readers are charged for a long body once, and one that cannot fit is refused', async (t) => {
   const MB = 1_000_000;
-  const { port, get, put, budget } = await startConsul(t, { budget: new MemoryBudget(40 * MB) });
+  const { port, get, put, budget } = await startConsul(t, {
+    clock: new RealClock(),
+    budget: new MemoryBudget(40 * MB),
+  });
   const tags = ['x'.repeat(16_000)];
   for (let i = 0; i < 800; i++) await put(`orders/${i}`, { tags });
   const sockets = ['keep-alive', 'close', 'keep-alive', 'close'].map((connection) => {

@@ -6,14 +6,14 @@ import { MemoryBudget, Refusals } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
 import { ConnectionLimiter } from '@muster/http-server';
 import { type Credentials, instanceKey, Registry } from '@muster/registry';
-import { RealClock } from '../../../../test/support/real-clock.ts';
+import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { until } from '../../../../test/support/until.ts';
 import { openConsul } from '../../../adapters/src/consul/port.ts';
 import { createV1, type GatewayOptions, gatewayLimits } from '../../../gateway/src/index.ts';
 import { testGateway } from '../../../gateway/test/gateway-harness.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 
-type Options = Partial<Pick<GatewayOptions, 'budget' | 'rate' | 'originPolicy' | 'limits'>> & {
+type Options = Partial<Pick<GatewayOptions, 'budget' | 'clock' | 'rate' | 'originPolicy' | 'limits'>> & {
   readonly wrap?: (api: StoreApi) => GatewayOptions['api'];
   readonly url?: string;
   readonly user?: Credentials;
@@ -28,11 +28,11 @@ type Reply = {
   readonly json: any;
 };
 
+/** The clock stands still unless a test brings its own, because a slow read would otherwise count as a lost quorum. */
 export async function startConsul(
   t: TestContext,
-  { wrap, user, url = 'http://127.0.0.1:0', ...options }: Options = {},
+  { wrap, user, url = 'http://127.0.0.1:0', clock = new StoppedClock(), ...options }: Options = {},
 ) {
-  const clock = new RealClock();
   const store = new StoreApi(clock);
   const { budget = new MemoryBudget(), limits = gatewayLimits() } = options;
   const logged: string[] = [];

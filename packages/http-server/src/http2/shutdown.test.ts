@@ -72,13 +72,13 @@ async function connected(t: TestContext) {
     grpc: new GrpcServer({ api, concurrency: createConcurrency(api), clock }),
     tls: undefined,
     connectionLimiter: new ConnectionLimiter(1),
-    limits: { headerBytes: 2048, headersTimeoutMs: 60_000 },
+    limits: { headerBytes: 2048, headersTimeoutMs: 3_600_000 },
   });
   t.after(() => port.destroy());
   const socket = connect(Number(port.addresses[0]?.split(':')[1]), '127.0.0.1');
   await once(socket, 'connect');
   await port.acceptBacklog();
-  return { close: () => void port.close(60_000), socket, ...record(socket) };
+  return { close: () => void port.close(3_600_000), socket, ...record(socket) };
 }
 
 describe('HTTP/2 on a port that closes', () => {

@@ -4,6 +4,7 @@ import { after, test } from 'node:test';
 import { deferred, utf8 } from '@muster/base';
 import { CloseCode, KvError, type ServerFrame, type ServiceEvent } from '@muster/contract';
 import { WebSocket } from 'ws';
+import { StoppedClock } from '../../../../../test/support/stopped-clock.ts';
 import { until } from '../../../../../test/support/until.ts';
 import { putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../../test/v1-harness.ts';
 
@@ -11,7 +12,8 @@ const servers: TestServer[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));
 
 async function serve(options: TestOptions = {}): Promise<TestServer> {
-  const server = await serveV1(options);
+  // A heartbeat's bookmark would come between the frames that a slow test expects.
+  const server = await serveV1({ ...options, limits: { heartbeatMs: 3_600_000, ...options.limits } });
   servers.push(server);
   return server;
 }
@@ -311,30 +313,46 @@ test('a bookmark does not pass the cursor of a subscription that has yet to star
 });
 
 test('bookmarks come by themselves, and a silent client is closed', async () => {
-  const server = await serve({ limits: { heartbeatMs: 200 } });
+  const clock = new StoppedClock();
+  const server = await serve({ clock, limits: { heartbeatMs: 200 } });
   const watcher = await Watcher.open(server.port);
   watcher.send({ t: 'sub', id: 'x', sel: kv('k') });
   await watcher.next('subd');
   await put(server, 'other');
   await put(server, 'other');
-  for (let bookmark = await watcher.next('bm'); bookmark.rev < 3; ) bookmark = await watcher.next('bm');
+  /** Lets one interval pass, and waits until the server has heard from the watcher again. */
+  const beat = async () => {
+    clock.advance(200);
+    assert.equal((await watcher.next('bm')).rev, 3);
+    watcher.ws.ping();
+    await once(watcher.ws, 'pong');
+  };
+  await beat();
   const deaf = new WebSocket(`ws://127.0.0.1:${server.port}/v1/watch`, { autoPong: false });
   deaf.on('open', () => deaf.send('{"t":"hello","v":1}'));
-  const code = await new Promise((resolve) => deaf.on('close', resolve));
-  assert.equal(code, 4408);
+  const closed = once(deaf, 'close');
+  await once(deaf, 'message');
+  for (let i = 0; i < 3; i++) await beat();
+  assert.equal((await closed)[0], 4408);
   const mute = new Watcher(server.port);
+  await once(mute.ws, 'open');
+  await beat();
   assert.deepEqual(await mute.closed, { code: 4408, reason: 'no hello' });
   assert.equal(watcher.ws.readyState, WebSocket.OPEN, 'the one that answers pings stays');
 });
 
-test('a socket that is refused before its welcome cannot keep its slot by ignoring the close', async () => {
+test('a socket that is refused before its welcome cannot keep its slot by ignoring the close', async (t) => {
+  // The library itself would end the socket after 30 s, so the test stops the library's timer.
+  const { setTimeout: schedule } = globalThis;
+  t.mock.method(globalThis, 'setTimeout', (run: () => void, ms: number) =>
+    ms === 30_000 ? undefined : schedule(run, ms),
+  );
   const server = await serve();
   const ws = new WebSocket(`ws://127.0.0.1:${server.port}/v1/watch`, ['watch.v1+json']);
   await once(ws, 'open');
   // `ws` answers a close frame by calling this method.
   ws.close = () => {};
   ws.send(JSON.stringify({ t: 'hello', v: 99 }));
-  // The library itself would wait 30 s.
   await once(ws, 'close');
 });
 
