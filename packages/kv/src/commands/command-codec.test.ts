@@ -256,3 +256,8 @@ test('a transaction of many large puts is copied once when it is encoded', (t) =
   assert.ok(copied <= length, `${copied} bytes were copied for ${length}`);
   assert.equal(slices.mock.callCount(), 0);
 });
+
+test('the enabling of authentication is read with the flag that existing logs have', () => {
+  const logged = Uint8Array.of(...encodeCommand({ member: 1n, sequence: 1 }, { type: 'authEnable' }), 1);
+  assert.equal(decodeCommand(logged).command.type, 'authEnable');
+});

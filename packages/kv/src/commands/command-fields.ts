@@ -67,7 +67,7 @@ const checkpoints: Field<readonly LeaseCheckpoint[]> = {
 
 /** Never add or reorder kinds here: it would renumber the later ones of `COMMAND_FIELDS`. */
 export const AUTH_FIELDS: Fields<AuthCommand> = {
-  authEnable: {},
+  authEnable: { keepsRevision: optional(oneOf([undefined, true])) },
   authDisable: {},
   authenticate: { name: text, token: text, authRevision: varint },
   userAdd: { name: text, hashedPassword: text, noPassword: bool },

@@ -56,7 +56,8 @@ export type Command =
 
 /** The commands for users, roles and credentials. Passwords are already hashed. */
 export type AuthCommand =
-  | { readonly type: 'authEnable' }
+  /** `keepsRevision` has no effect, but existing logs have it and must stay readable. */
+  | { readonly type: 'authEnable'; readonly keepsRevision?: true }
   | { readonly type: 'authDisable' }
   /** The password was verified at `authRevision`. `token` is the random half of the new token. */
   | {
