@@ -1,6 +1,6 @@
 /** musterctl's commands for services, rules, rollouts and lanes. */
 import assert from 'node:assert/strict';
-import { createServer } from 'node:http';
+import { createServer, request as requestHttp } from 'node:http';
 import { after, before, type TestContext, test } from 'node:test';
 import type { ObserverList } from '@muster/contract';
 import { connect } from '@muster/sdk';
@@ -53,6 +53,47 @@ test('service drain waits for a caller, names it, and fails if the caller is too
   await caller.acknowledge();
   await awaitOutput(drain, /Callers that have seen the drain: 1/);
   assert.equal(await drain.exited, 'exit code 0');
+});
+
+test('service drain fails if the registry never says who has seen the drain', async (t) => {
+  await ctl('service register stock --id b --url http://10.0.0.2:80 --permanent');
+  let polls = 0;
+  const relay = createServer((request, response) => {
+    if (request.url?.includes('/observers')) {
+      polls++;
+      return void response.writeHead(502).end();
+    }
+    const { method, headers } = request;
+    const onward = requestHttp(`${getEndpoint()}${request.url}`, { method, headers }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode as number, answer.headers)),
+    );
+    request.pipe(onward);
+  });
+  const { port, kill } = await listen(relay);
+  t.after(kill);
+  await assert.rejects(runMusterctl(`http://127.0.0.1:${port}`, 'service drain stock b --timeout 1s'), {
+    code: 1,
+    stderr: /the drain holds, but the registry has not said who has seen it/,
+  });
+  assert.ok(polls > 0);
+});
+
+test('at a port that serves only gRPC, the commands for services name the flag of the other port', async (t) => {
+  const [port] = await freePorts(1);
+  const member = new Child(process.execPath, [
+    SERVER,
+    `--data-dir=${temporaryDirectory('grpc-only')}`,
+    `--listen-client-urls=http://127.0.0.1:${port}`,
+    `--advertise-client-urls=http://127.0.0.1:${port}`,
+    ...(await freePorts(2)).map(
+      (other, i) => `--listen-${i ? 'peer' : 'client-http'}-urls=http://127.0.0.1:${other}`,
+    ),
+  ]);
+  t.after(() => member.stop('SIGKILL'));
+  await member.ready(() => runMusterctl(`http://127.0.0.1:${port}`, 'get a'));
+  await assert.rejects(runMusterctl(`http://127.0.0.1:${port}`, 'service list --command-timeout=1s'), {
+    stderr: /--listen-client-http-urls/,
+  });
 });
 
 test('the commands for services take the flags for TLS, and a Unix socket', async (t) => {

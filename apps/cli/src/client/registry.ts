@@ -10,6 +10,8 @@ import { type ConnectSpec, loadTls, parseAddress } from './connect.ts';
 
 /** The SDK's messages for a person begin with this text. Its other messages are for a program's log. */
 const WARNING_PREFIX = 'Muster: ';
+const CHECK_ENDPOINTS =
+  'Check --endpoints and the flags for TLS. This command speaks HTTP, so if a member has --listen-client-http-urls, name those URLs';
 
 /** A request has failed. `problem` is the server's answer, if a server has refused the request. */
 class RegistryFailure extends Failure {
@@ -111,8 +113,11 @@ async function explainError(error: MusterError, core: CoreClient): Promise<Regis
       { status },
     );
   if (problem?.code) return new RegistryFailure(String(problem.detail ?? problem.title), problem);
-  if (code !== 'DEADLINE' && code !== 'ABORTED') return new RegistryFailure(error.message, { status });
+  if (code !== 'DEADLINE' && code !== 'ABORTED')
+    return new RegistryFailure(status ? error.message : `${error.message}. ${CHECK_ENDPOINTS}`, { status });
   // A login or a registration that is still being retried hides the cause, such as a certificate that is not trusted.
   const { cause, remedy } = await core.diagnoseEndpoint(endpoint);
-  return new RegistryFailure(`no answer within --command-timeout: ${endpoint} ${cause}. ${remedy}`);
+  return new RegistryFailure(
+    `no answer within --command-timeout: ${endpoint} ${cause}. ${remedy} ${CHECK_ENDPOINTS}`,
+  );
 }

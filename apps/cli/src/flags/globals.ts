@@ -18,7 +18,7 @@ const FLAGS = {
   'dial-timeout': duration('dial timeout for client connections', '2s'),
   'discovery-srv': string('not supported: use --endpoints', '', { short: 'd' }),
   'discovery-srv-name': string('not supported: use --endpoints'),
-  endpoints: strings('gRPC endpoints', ['127.0.0.1:2379']),
+  endpoints: strings('the client URLs of the members', ['127.0.0.1:2379']),
   hex: bool('print byte strings as hex encoded strings'),
   'insecure-discovery': bool('ignored; accepted for compatibility with etcdctl', true),
   'insecure-skip-tls-verify': bool(

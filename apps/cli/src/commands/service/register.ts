@@ -28,6 +28,7 @@ import { describeNamespace, openRegistry, readLane, readServiceName } from './se
 
 type InstanceName = { readonly service: string; readonly id: string; readonly lane: string | undefined };
 
+const RETRY_MS = 250;
 const CALLERS_SHOWN_MAX = 10;
 
 /** Keeps an instance registered until stopped. The SDK registers it again if the lease or the key is lost. */
@@ -101,7 +102,7 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
   if (call.flags.timeout.ms > 0) await waitForCallers(call, registry, name.service);
 };
 
-/** Says on standard error for whom it waits. Throws a `Failure` if a known caller has not seen the drain in time. */
+/** Says on standard error for whom it waits. Throws a `Failure` if the registry does not confirm in time that all known callers have seen the drain. */
 async function waitForCallers(
   { io, signal, flags: { timeout } }: Call<typeof DRAIN_FLAGS>,
   { restClient }: RegistryClient,
@@ -114,12 +115,27 @@ async function waitForCallers(
     if (text !== '' && text !== shown) io.err(`Waiting for ${text}\n`);
     shown = text;
   };
-  const report = await pollObservers(restClient, service, timeout.ms, signal, (latest) =>
-    showWait([
-      ...listLateCallers(latest),
-      ...(latest.reconnecting || latest.memberSilent || latest.linger ? latest.unknown : []),
-    ]),
-  );
+  const getLeftMs = () => timeout.ms - (performance.now() - sinceMs);
+  let answered: DrainReport | undefined;
+  const poll = () =>
+    pollObservers(restClient, service, Math.max(1, getLeftMs()), signal, (latest) => {
+      answered = latest;
+      showWait([
+        ...listLateCallers(latest),
+        ...(latest.reconnecting || latest.memberSilent || latest.linger ? latest.unknown : []),
+      ]);
+    });
+  let report = await poll();
+  // An instance that shuts down gives up at a failed poll, but whoever drains by hand acts on this command's status.
+  while (report !== answered && getLeftMs() > 0 && !signal.aborted) {
+    showWait([`the registry: ${report.unknown.at(-1)}`]);
+    await pause(Math.min(RETRY_MS, getLeftMs()), signal);
+    report = await poll();
+  }
+  if (report !== answered && !signal.aborted)
+    throw new Failure(
+      `the drain holds, but the registry has not said who has seen it: ${report.unknown.at(-1)}. Run the command again`,
+    );
   await pause(computeLingerMs(report, timeout.ms) - (performance.now() - sinceMs), signal);
   if (signal.aborted) return;
   for (const callers of report.unknown)
