@@ -5,9 +5,22 @@ import { text } from 'node:stream/consumers';
 import type { ObserverList, Rules } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import { putRules, send } from '@muster/sdk/admin';
+import { IS_STRESS } from './stress.ts';
 import { until } from './until.ts';
 
 const CALLERS = 16;
+
+/** A canary's share is measured over this many calls. */
+export const SHARE_CALLS: number = IS_STRESS ? 10_000 : 2_000;
+
+/**
+ * Fails unless `count` is about 5 % of `SHARE_CALLS`. The bounds are 4.6 standard deviations, which is one point in the
+ * stress tier. A caller that draws at random leaves them once in about 200,000 runs.
+ */
+export function assertFivePercent(count: number, caller: string): void {
+  const isWithin = Math.abs(count - 0.05 * SHARE_CALLS) <= Math.sqrt(SHARE_CALLS);
+  assert.ok(isWithin, `${caller}: ${count} of ${SHARE_CALLS} calls`);
+}
 
 /** Resolves when the callers of a service know all that has been written so far. */
 export async function awaitCallers(muster: Client, service: string): Promise<void> {

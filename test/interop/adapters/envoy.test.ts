@@ -17,13 +17,14 @@ import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { findEnvoy } from '../../support/python.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addVersions, followRules } from './rules.ts';
 import { World } from './world.ts';
 import { serveGrpc } from './xds-callers.ts';
 
 const program = findEnvoy();
-const SERVICES = 1500;
+const SERVICES = IS_STRESS ? 1500 : 150;
 const TXN_OPERATIONS = 100;
 /** Round robin reaches each of a few instances in this many calls. */
 const SAMPLE_CALLS = 8;
@@ -83,7 +84,7 @@ async function countRejections({ clientUrl }: MusterMember): Promise<number> {
 describe('Envoy', { skip: program === undefined }, () => {
   const flags = (port: number | undefined) => [`--listen-xds-urls=${toUrl(port)}`];
 
-  test('it follows one of 1,500 services, and loses no call in a rolling restart', async () => {
+  test(`it follows one of ${SERVICES} services, and loses no call in a rolling restart`, async () => {
     await using world = await World.start({ flags });
     using other = await serveHost();
     const names = Array.from({ length: SERVICES - 1 }, (_, i) => `service-${i}`);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { ObserverList, RouteRule } from '@muster/contract';
+import { assertFivePercent, SHARE_CALLS } from '../../support/routing.ts';
 import { until } from '../../support/until.ts';
 import type { Instance, World } from './world.ts';
 
@@ -15,7 +16,6 @@ type RoutedCaller = {
 
 type Version = 'one' | 'nine';
 
-const CALLS = 10_000;
 const SAMPLE_CALLS = 10;
 
 const toBeta = (version: string): RouteRule => ({ headers: { 'x-beta': '1' }, to: [{ version }] });
@@ -68,11 +68,9 @@ export async function followRules(
     await putRules(toBeta(version), toCanary(version, 5));
     await untilOnly('callBeta', version);
     const measure = async (caller: RoutedCaller) => {
-      const share =
-        (100 * (await check(caller, 'call', CALLS)).filter((id) => id.startsWith(version)).length) / CALLS;
-      t.diagnostic(`${caller.name} sent ${share} % to the version ${version}`);
-      // A client that draws at random leaves these bounds once in about 200,000 runs.
-      assert.ok(Math.abs(share - 5) <= 1, `${caller.name}: ${share} %`);
+      const count = (await check(caller, 'call', SHARE_CALLS)).filter((id) => id.startsWith(version)).length;
+      t.diagnostic(`${caller.name} sent ${count} of ${SHARE_CALLS} calls to the version ${version}`);
+      assertFivePercent(count, caller.name);
     };
     await Promise.all(callers.map(measure));
   }

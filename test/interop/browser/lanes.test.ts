@@ -10,6 +10,7 @@ import { startMuster } from '../../support/muster.ts';
 import { awaitOutput, NO_PROXY_VARIABLES, startProxy } from '../../support/musterd-proxy.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { countAnswers, fetchText } from '../../support/routing.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 
 /** It has no code for lanes. Its arguments are its service, its label, and the service that it calls. */
 const SERVICE = `
@@ -27,7 +28,7 @@ const SERVICE = `
 /** It knows nothing of Muster. */
 const PLAIN = `http.createServer(async (_, response) => response.end('bob > ' + (await (await fetch(process.env.STOCK_URL)).text()))).listen(process.env.PORT)`;
 
-test("Chromium reaches each lane's copy, and none of 10,000 ordinary calls does", {
+test("Chromium reaches each lane's copy, and no ordinary call does", {
   skip: skipWithout('chromium-headless-shell'),
 }, async (t) => {
   const cluster = await startMuster(1, { flags: ['--allow-lanes'] });
@@ -88,15 +89,16 @@ test("Chromium reaches each lane's copy, and none of 10,000 ordinary calls does"
     const lane = ['alice.', 'bob.'][at % 22] ?? '';
     return `${lane}: ${await fetchText(agent, port, { host: `shop.${lane}localhost` })}`;
   };
+  const callsPerLane = IS_STRESS ? 500 : 50;
   const [counts] = await Promise.all([
-    countAnswers(11_000, ask),
+    countAnswers(22 * callsPerLane, ask),
     visit('shop.alice.localhost', 'alice'),
     visit('shop.bob.localhost', 'bob'),
     visit('shop.localhost', 'orders'),
   ]);
   assert.deepEqual(counts, {
-    ': shop > orders > stock': 10_000,
-    'alice.: shop > alice > stock': 500,
-    'bob.: shop > bob > stock': 500,
+    ': shop > orders > stock': 20 * callsPerLane,
+    'alice.: shop > alice > stock': callsPerLane,
+    'bob.: shop > bob > stock': callsPerLane,
   });
 });

@@ -11,10 +11,12 @@ import { Child } from '../../support/child.ts';
 import { awaitOutput, listen, NO_PROXY_VARIABLES, startProxy } from '../../support/musterd-proxy.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import {
+  assertFivePercent,
   awaitCallers,
   changeRulesUnderLoad,
   countAnswers,
   fetchText,
+  SHARE_CALLS,
   setRoutes,
 } from '../../support/routing.ts';
 import { until } from '../../support/until.ts';
@@ -49,7 +51,7 @@ const WAYS = {
 
 describe('rules', () => {
   for (const canaries of [1, 9])
-    test(`give 5 % to a version with ${canaries} of 10 instances`, async (t) => {
+    test(`give 5 % to a version with ${canaries} of 10 instances`, async () => {
       const name = `shared-${canaries}`;
       for (let i = 0; i < 10; i++) await addInstance(name, { version: i < canaries ? '2' : '1' });
       await setRoutes(stage.muster, name, [
@@ -61,10 +63,8 @@ describe('rules', () => {
         },
       ]);
       for (const [way, ask] of Object.entries(WAYS)) {
-        const { 2: count = 0 } = await countAnswers(10_000, () => ask(name));
-        t.diagnostic(`${way}: ${count / 100} %`);
-        // One point is 4.6 standard deviations.
-        assert.ok(Math.abs(count - 500) <= 100, `${way}: ${count} of 10,000 calls`);
+        const { 2: count = 0 } = await countAnswers(SHARE_CALLS, () => ask(name));
+        assertFivePercent(count, way);
       }
     });
 

@@ -9,6 +9,7 @@ import type { Page } from 'playwright-core';
 import { fleet, SICK } from '../../../support/fleet.ts';
 import { freePorts } from '../../../support/ports.ts';
 import { slowCaller } from '../../../support/slow-caller.ts';
+import { IS_STRESS } from '../../../support/stress.ts';
 import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -228,14 +229,17 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await overview.getByRole('row', { name: 'billing' }).getByText('2 of 2').waitFor();
   });
 
-  test('three clicks drain the one sick instance among 20,000, and nobody calls it', async (t) => {
+  const size = IS_STRESS ? 20_000 : 5_000;
+  const [all, allButOne] = [size, size - 1].map((count) => count.toLocaleString('en'));
+
+  test(`three clicks drain the one sick instance among ${all}, and nobody calls it`, async (t) => {
     await world.admin.call('DELETE', '/v1/kv?prefix=/muster/');
-    await world.admin.putAll(fleet(20_000));
+    await world.admin.putAll(fleet(size, { services: 1000 }));
     const muster = connect({ endpoints: world.admin.endpoint, clientName: 'checkout' });
     t.after(() => muster.close());
     await muster.services.discover(SICK.service);
     await goTo('#/');
-    await page.getByText('19,999 of 20,000 instances').waitFor();
+    await page.getByText(`${allButOne} of ${all} instances`).waitFor();
     await checkView(page, 'overview-20000');
     assert.ok((await page.locator('*').count()) < 1000);
     await page.getByRole('searchbox').fill('zone=eu-a');
@@ -249,11 +253,11 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await checkView(page, 'service-drained');
   });
 
-  test('a single service of 20,000 instances is paged, with the sick one first', async () => {
-    await world.admin.putAll(fleet(20_000, { ns: 'one', services: 1 }));
+  test(`a single service of ${all} instances is paged, with the sick one first`, async () => {
+    await world.admin.putAll(fleet(size, { ns: 'one', services: 1 }));
     await goTo('#/?ns=one');
     await page.getByRole('rowheader').first().getByRole('link').click();
-    await page.getByText('1 to 20 of 20,000').waitFor();
+    await page.getByText(`1 to 20 of ${all}`).waitFor();
     await page
       .getByRole('table', { name: 'Instances' })
       .getByRole('row')
@@ -261,6 +265,6 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
       .getByText('critical')
       .waitFor();
     await button('Next').click();
-    await page.getByText('21 to 40 of 20,000').waitFor();
+    await page.getByText(`21 to 40 of ${all}`).waitFor();
   });
 });
