@@ -3,9 +3,13 @@
  * imports this module, directly or not, with a new seed and with its time limits enforced.
  */
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 
 /** Tests that repeat a fault do so more often in the stress tier. */
 export const IS_STRESS: boolean = process.env.TEST_TIER === 'stress';
+
+/** Declares a test that only the stress tier runs, because it is slow and another test of the gate holds the same promise or peer. */
+export const stressTest = (IS_STRESS ? test : () => {}) as typeof test;
 
 /** The seed of a randomized test. `SEED=7 npm test -- FILE` replays another one. */
 export const SEED: number = Number(process.env.SEED ?? 1);

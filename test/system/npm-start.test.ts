@@ -11,6 +11,7 @@ import { Child } from '../support/child.ts';
 import { skipWithout } from '../support/debian.ts';
 import { getLocalhost } from '../support/localhost.ts';
 import { planStart, type StartPlan, spawnStart, waitUntilUp } from '../support/npm-start.ts';
+import { stressTest } from '../support/stress.ts';
 import { until } from '../support/until.ts';
 
 const CLONE = new URL('../..', import.meta.url);
@@ -100,17 +101,23 @@ test('it starts, tells of deaths, stops in order, and finds its data again', asy
   assert.equal(await second.stop('SIGTERM'), 'exit code 0');
 });
 
-test('its lines for a canary and for a lane work as printed', { skip: skipWithout('curl') }, async () => {
-  const child = await waitUntilUp(start(await planStart()));
-  const run = (pattern: RegExp) =>
-    promisify(execFile)('sh', ['-c', pattern.exec(child.output)?.[0] as string], { cwd: CLONE });
-  await until(async () => assert.match((await run(/curl \S+alice\S+/)).stdout, /"instance":"orders-alice"/));
-  await assert.rejects(run(/npm run .* rollout .*/), {
-    code: 6,
-    stdout: /1\.1\.0, rolled-back, 0 %, 1\.1\.0 fails more often/,
-  });
-  assert.equal(await child.stop('SIGINT'), 'exit code 0');
-});
+stressTest(
+  'its lines for a canary and for a lane work as printed',
+  { skip: skipWithout('curl') },
+  async () => {
+    const child = await waitUntilUp(start(await planStart()));
+    const run = (pattern: RegExp) =>
+      promisify(execFile)('sh', ['-c', pattern.exec(child.output)?.[0] as string], { cwd: CLONE });
+    await until(async () =>
+      assert.match((await run(/curl \S+alice\S+/)).stdout, /"instance":"orders-alice"/),
+    );
+    await assert.rejects(run(/npm run .* rollout .*/), {
+      code: 6,
+      stdout: /1\.1\.0, rolled-back, 0 %, 1\.1\.0 fails more often/,
+    });
+    assert.equal(await child.stop('SIGINT'), 'exit code 0');
+  },
+);
 
 test('nothing goes on serving when it is killed', async () => {
   const plan = await planStart();
@@ -121,7 +128,7 @@ test('nothing goes on serving when it is killed', async () => {
   for (const url of [sample, ...plan.endpoints]) await until(() => assert.rejects(fetch(`${url}/health`)));
 });
 
-test('it stops in order when a signal ends npm alone, which passes none on', async () => {
+stressTest('it stops in order when a signal ends npm alone, which passes none on', async () => {
   const { port: base, env, ...plan } = await planStart();
   const flags = ['--bare', ...plan.flags, '--cors', 'http://page.example'];
   // Under `npm test` the first `node` on the path is a script that would take the signal in npm's place.

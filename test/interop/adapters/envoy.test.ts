@@ -17,7 +17,7 @@ import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { findEnvoy } from '../../support/python.ts';
-import { IS_STRESS } from '../../support/stress.ts';
+import { IS_STRESS, stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addVersions, followRules } from './rules.ts';
 import { World } from './world.ts';
@@ -104,7 +104,7 @@ describe('Envoy', { skip: program === undefined }, () => {
     assert.equal(await countRejections(world.member), 0);
   });
 
-  test('it fails over to another cluster without losing a call, and returns', async () => {
+  stressTest('it fails over to another cluster without losing a call, and returns', async () => {
     await using world = await World.start({ flags, register: { ttl: '10m' } });
     await using envoy = await startEnvoy(toUrl(world.port));
     await world.failOver([envoy], async () =>

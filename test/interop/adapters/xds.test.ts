@@ -18,6 +18,7 @@ import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addVersions, followRules } from './rules.ts';
 import { World } from './world.ts';
@@ -183,80 +184,88 @@ describe('xDS', { concurrency: 3 }, () => {
     }
   });
 
-  test('when its member dies a caller keeps its instances, and moves if it has a load balancer', {
-    skip: skip || skipWithout('haproxy'),
-  }, async (t) => {
-    await using world = await startWorld();
-    const { members } = world.cluster;
-    const [port] = await freePorts(1);
-    const config = (/^```haproxy\n([^`]*)/m.exec(GUIDE)?.[1] ?? '')
-      .replace('bind :8502', `bind 127.0.0.1:${port}`)
-      // The first choice is the last member, since the instances need the first.
-      .replace('mode tcp', 'mode tcp\n  balance first')
-      .replaceAll(/10\.0\.0\.1(\d):8502 port 2379/g, (_, n) => {
-        const check = new URL(members[3 - n]?.clientUrl as string).port;
-        return `127.0.0.1:${world.ports[3 - n]} port ${check}`;
-      });
-    const file = join(temporaryDirectory('haproxy'), 'haproxy.cfg');
-    writeFileSync(file, config);
-    const haproxy = new Child(debianProgram('haproxy') as string, ['-db', '-f', file]);
-    t.after(() => haproxy.stop('SIGKILL'));
-    const a = await world.add('a');
-    await using direct = await startCallers(urlOf(world.ports[2]));
-    await using balanced = await startCallers(urlOf(port));
-    const all = [...direct, ...balanced];
-    await world.untilSeen(all, [a]);
-    const doomed = members[2] as MusterMember;
-    assert.equal(await metricOf(doomed.clientUrl, 'muster_xds_streams'), 8);
-    for (const { failures } of all) failures.length = 0;
-    await doomed.stop('SIGKILL');
-    const b = await world.add('b');
-    await world.untilSeen(balanced, [a, b]);
-    await world.untilSeen(direct, [a]);
-    await doomed.start();
-    await world.untilSeen(all, [a, b]);
-    assert.deepEqual(
-      all.flatMap(({ failures }) => failures),
-      [],
-    );
-  });
+  stressTest(
+    'when its member dies a caller keeps its instances, and moves if it has a load balancer',
+    {
+      skip: skip || skipWithout('haproxy'),
+    },
+    async (t) => {
+      await using world = await startWorld();
+      const { members } = world.cluster;
+      const [port] = await freePorts(1);
+      const config = (/^```haproxy\n([^`]*)/m.exec(GUIDE)?.[1] ?? '')
+        .replace('bind :8502', `bind 127.0.0.1:${port}`)
+        // The first choice is the last member, since the instances need the first.
+        .replace('mode tcp', 'mode tcp\n  balance first')
+        .replaceAll(/10\.0\.0\.1(\d):8502 port 2379/g, (_, n) => {
+          const check = new URL(members[3 - n]?.clientUrl as string).port;
+          return `127.0.0.1:${world.ports[3 - n]} port ${check}`;
+        });
+      const file = join(temporaryDirectory('haproxy'), 'haproxy.cfg');
+      writeFileSync(file, config);
+      const haproxy = new Child(debianProgram('haproxy') as string, ['-db', '-f', file]);
+      t.after(() => haproxy.stop('SIGKILL'));
+      const a = await world.add('a');
+      await using direct = await startCallers(urlOf(world.ports[2]));
+      await using balanced = await startCallers(urlOf(port));
+      const all = [...direct, ...balanced];
+      await world.untilSeen(all, [a]);
+      const doomed = members[2] as MusterMember;
+      assert.equal(await metricOf(doomed.clientUrl, 'muster_xds_streams'), 8);
+      for (const { failures } of all) failures.length = 0;
+      await doomed.stop('SIGKILL');
+      const b = await world.add('b');
+      await world.untilSeen(balanced, [a, b]);
+      await world.untilSeen(direct, [a]);
+      await doomed.start();
+      await world.untilSeen(all, [a, b]);
+      assert.deepEqual(
+        all.flatMap(({ failures }) => failures),
+        [],
+      );
+    },
+  );
 
-  test('each form of a target works beside names that are invalid or forbidden', { skip }, async (t) => {
-    const [port] = await freePorts(1);
-    const cluster = await startMuster(1, { flags: [...flags(port), '--xds-user=ann', '--bcrypt-cost=4'] });
-    t.after(() => cluster.close());
-    const member = cluster.members[0] as MusterMember;
-    const url = member.clientUrl;
-    using _a = await register(url, 'orders/instances/a');
-    using _s = await register(url, 'orders/instances/s?ns=staging');
-    const own = [ORDERS, 'xds:///orders.muster:50051'];
-    const staging = 'xds:///orders.staging._ns.muster';
-    await using callers = await startCallers(urlOf(port), { targets: ['xds:///a/b/c', staging, ...own] });
-    await Promise.all([
-      ...own.map((target) => untilAllSee(callers, ['a'], target)),
-      untilAllSee(callers, ['s'], staging),
-      untilAllSee(callers, [], 'xds:///a/b/c'),
-    ]);
-    const tokenOf = await enableUsers(url);
-    await until(() => /cannot read orders\.staging.*--xds-user/.test(member.log()));
-    using _b = await register(url, 'orders/instances/b', await tokenOf('root'));
-    await untilAllSee(callers, ['a', 'b']);
-    await untilAllSee(callers, ['s'], staging);
-    await using late = await startCallers(urlOf(port), { targets: [staging, ORDERS] });
-    await untilAllSee(late, ['a', 'b']);
-    assert.deepEqual(
-      late.flatMap(({ failures }) => failures),
-      [],
-    );
-    await untilAllSee(late, [], staging);
-    // Those that come back must keep the endpoints of the name that has been forbidden meanwhile.
-    await late[Symbol.asyncDispose]();
-    await member.stop();
-    await member.start();
-    using _c = await register(url, 'orders/instances/c', await tokenOf('root'));
-    await untilAllSee(callers, ['a', 'b', 'c']);
-    await untilAllSee(callers, ['s'], staging);
-  });
+  stressTest(
+    'each form of a target works beside names that are invalid or forbidden',
+    { skip },
+    async (t) => {
+      const [port] = await freePorts(1);
+      const cluster = await startMuster(1, { flags: [...flags(port), '--xds-user=ann', '--bcrypt-cost=4'] });
+      t.after(() => cluster.close());
+      const member = cluster.members[0] as MusterMember;
+      const url = member.clientUrl;
+      using _a = await register(url, 'orders/instances/a');
+      using _s = await register(url, 'orders/instances/s?ns=staging');
+      const own = [ORDERS, 'xds:///orders.muster:50051'];
+      const staging = 'xds:///orders.staging._ns.muster';
+      await using callers = await startCallers(urlOf(port), { targets: ['xds:///a/b/c', staging, ...own] });
+      await Promise.all([
+        ...own.map((target) => untilAllSee(callers, ['a'], target)),
+        untilAllSee(callers, ['s'], staging),
+        untilAllSee(callers, [], 'xds:///a/b/c'),
+      ]);
+      const tokenOf = await enableUsers(url);
+      await until(() => /cannot read orders\.staging.*--xds-user/.test(member.log()));
+      using _b = await register(url, 'orders/instances/b', await tokenOf('root'));
+      await untilAllSee(callers, ['a', 'b']);
+      await untilAllSee(callers, ['s'], staging);
+      await using late = await startCallers(urlOf(port), { targets: [staging, ORDERS] });
+      await untilAllSee(late, ['a', 'b']);
+      assert.deepEqual(
+        late.flatMap(({ failures }) => failures),
+        [],
+      );
+      await untilAllSee(late, [], staging);
+      // Those that come back must keep the endpoints of the name that has been forbidden meanwhile.
+      await late[Symbol.asyncDispose]();
+      await member.stop();
+      await member.start();
+      using _c = await register(url, 'orders/instances/c', await tokenOf('root'));
+      await untilAllSee(callers, ['a', 'b', 'c']);
+      await untilAllSee(callers, ['s'], staging);
+    },
+  );
 
   test('who may read over xDS', async (t) => {
     const [port] = await freePorts(1);

@@ -11,14 +11,14 @@ import { debianProgram } from '../../support/debian.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
-import { SEED } from '../../support/stress.ts';
+import { IS_STRESS, SEED } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 const program = debianProgram('etcd');
 const skip = program === undefined ? 'the etcd-server package of Debian is missing' : false;
 
 describe('etcd', { skip }, () => suite(() => startEtcdCluster(program as string, 3)));
-describe('Muster', () => suite(() => startMuster(3)));
+if (IS_STRESS) describe('Muster', () => suite(() => startMuster(3)));
 
 /** Collects what a watch is told. */
 class Seen {

@@ -9,6 +9,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { nodeOf } from '../../support/npm.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { envOf, installExample, rollingRestart, spawnInstance } from './stack.ts';
 
@@ -84,7 +85,7 @@ describe('calls by name through node:http', () => {
     });
   }
 
-  for (const version of ['20.19.0', '26.10.0']) {
+  for (const version of IS_STRESS ? ['20.19.0', '26.10.0'] : ['20.19.0']) {
     test(`node:http and axios pass a dead instance, and report none, on Node ${version}`, async (t) => {
       const node = await nodeOf(version);
       const calls = [

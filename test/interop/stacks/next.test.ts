@@ -15,6 +15,7 @@ import { connect } from '@muster/sdk';
 import { Child } from '../../support/child.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { envOf, installExample, rollingRestart, spawnInstance } from './stack.ts';
 
@@ -199,7 +200,7 @@ test('at SIGTERM, Next.js drains, finishes its requests and deregisters', async 
   assert.doesNotMatch(web.child.output, /Muster:/);
 });
 
-test('edits under next dev leak no client, even without the lines of the example', async (t) => {
+stressTest('edits under next dev leak no client, even without the lines of the example', async (t) => {
   await instance(t, 'edited', () => 'answer');
   for (const file of ['next.config.js', 'instrumentation.js']) rmSync(join(cwd, file));
   const route = (edit: number) => `

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
+import { stressTest } from '../../support/stress.ts';
 import { envOf, installExample } from './stack.ts';
 import { IN_JEST, MSW, NOCK, UNDER_MOCKS } from './tests-suites.ts';
 
@@ -75,7 +76,7 @@ describe('tests of one’s own', { concurrency: 2 }, () => {
     assert.match(await node(...JEST, '--runTestsByPath', ...files), /Suites: 3 passed/);
   });
 
-  test('Jest runs ES modules', async () => {
+  stressTest('Jest runs ES modules', async () => {
     const { imports, code } = MOCKS.msw;
     const files = [
       'jest-esm.test.mjs',

@@ -52,7 +52,7 @@ test('a file that ends the process of its package fails the run, even with statu
 
 test('a test of npm test may take a minute, and a named file of a slower tier may take longer', () => {
   assert.equal(getTestLimitMs('unit', testFiles('unit')), 60_000);
-  assert.equal(getTestLimitMs('unit', ['test/system/fuzz.test.ts']), getTestLimitMs('system', []));
+  assert.equal(getTestLimitMs('unit', ['test/system/main-job.test.ts']), getTestLimitMs('system', []));
 });
 
 for (const [fault, body, explanation] of [

@@ -177,8 +177,8 @@ class Host {
       this.#output += text;
       shell.emit('said');
     });
-    // The five seconds of a command are for people, and tests may share their machine.
-    shell.stdin.write('exec 2>&1; cd; export ETCDCTL_COMMAND_TIMEOUT=40s\n');
+    // The limits of a command are for people, and tests may share their machine.
+    shell.stdin.write('exec 2>&1; cd; export ETCDCTL_COMMAND_TIMEOUT=40s ETCDCTL_DIAL_TIMEOUT=20s\n');
     return shell;
   }
 }

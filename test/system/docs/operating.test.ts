@@ -1,6 +1,6 @@
 /**
  * The operator's guide, page after page, from the packed tarball on the hosts of `hosts.ts`. Every line of its `console`
- * blocks runs as it is written and says what is shown, while 40 services register and call each other.
+ * blocks runs as it is written and says what is shown, while services register and call each other.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -9,11 +9,12 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { packed } from '../../support/packed.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { Hosts, skipWithoutHosts } from './hosts.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const only = process.env.GUIDE_PAGE;
+const only = process.env.GUIDE_PAGE ?? (IS_STRESS ? undefined : 'backup');
 const readPage = (page: string) => readFileSync(join(root, 'docs/operating', page), 'utf8');
 const readBlock = (page: string, language: string) =>
   readPage(page).split(`\`\`\`${language}\n`)[1]?.split('```')[0] as string;
@@ -31,7 +32,8 @@ const pages = [...readPage('README.md').matchAll(/^\| \[.*?\]\(([\w-]+\.md)\)/gm
 );
 
 /** Each calls the next, and the last the first. The guide declares the first two. */
-const SERVICES = ['orders', 'payments', ...Array.from({ length: 38 }, (_, i) => `service-${i + 3}`)];
+const COUNT = IS_STRESS ? 40 : 4;
+const SERVICES = ['orders', 'payments', ...Array.from({ length: COUNT - 2 }, (_, i) => `service-${i + 3}`)];
 const RETRY = '--retry 60 --retry-connrefused --retry-delay 1';
 const MEMBERS = ['member1', 'member2', 'member3'];
 const SERVICE = `import { createServer } from 'node:http';
@@ -140,9 +142,9 @@ async function startServices(printed: string): Promise<void> {
 
 async function checkServices(): Promise<void> {
   const keys = 'musterd ctl get --prefix --keys-only /muster/default/services/ | grep -c .';
-  await awaitOutput('admin', keys, '40');
+  await awaitOutput('admin', keys, String(COUNT));
   const answers = SERVICES.map((_, i) => findNext(i)).join('\n');
-  await awaitOutput('apps', "curl -s '10.0.0.21:[8001-8040]/call'", answers);
+  await awaitOutput('apps', `curl -s '10.0.0.21:[8001-${8000 + COUNT}]/call'`, answers);
 }
 
 async function checkSecured(): Promise<void> {
@@ -181,9 +183,9 @@ async function scrapeWithPrometheus(): Promise<void> {
   );
   const expected = {
     'sum(up{job="muster"})': 3,
-    'sum(up{job!="muster"})': 40,
+    'sum(up{job!="muster"})': COUNT,
     'sum(sold)': 280,
-    'count(job_ns_service:muster_service_healthy_instances:max == 1)': 40,
+    'count(job_ns_service:muster_service_healthy_instances:max == 1)': COUNT,
   };
   for (const [query, value] of Object.entries(expected)) {
     const ask = `curl -s localhost:9090/api/v1/query --data-urlencode 'query=${query}' | grep -o '"[0-9]*"]'`;
@@ -270,7 +272,7 @@ const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
   },
   // The backup is older than the services and their users, so only a new registration brings them back.
   'ssh 10.0.0.11 sudo cat': () =>
-    run('member1', 'sudo grep -c service-40 /var/backups/muster/latest.db; true', '0'),
+    run('member1', `sudo grep -c service-${COUNT} /var/backups/muster/latest.db; true`, '0'),
 };
 
 test('the guide needs 12 commands and one for each service, 6 for a restore, and 3 for a new member', () => {
@@ -286,7 +288,7 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
   const printed = new Map<string, string>();
   const AFTER: Readonly<Record<string, Record<string, () => Promise<unknown>>>> = {
     'install.md': {
-      '40 services register and call': async () => {
+      'the services register and call': async () => {
         await startServices(printed.get('musterd cert issue orders') as string);
         await checkServices();
         await run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 9 of 9.');
@@ -334,5 +336,5 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
     });
     for (const [name, body] of Object.entries(AFTER[page] ?? {})) step(name, body);
   }
-  step('a member moves to a host with a DNS name, and another is added', moveMembers);
+  if (only === undefined) step('a member moves to a host with a DNS name, and another is added', moveMembers);
 });

@@ -12,7 +12,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { installed, type NodeVersion, nodes, packed, plainEnv, sizesOf } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { IS_STRESS, stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { publishHere } from './registry.ts';
 
@@ -97,7 +97,7 @@ describe('musterd from npm', () => {
     assert.deepEqual(lacking, []);
   });
 
-  for (const node of nodes()) {
+  for (const node of IS_STRESS ? nodes() : nodes().slice(0, 1)) {
     it(`serves its first answer within 5 s of npx in an empty folder, with Node ${node.version}`, async () => {
       const registry = await publishHere(tarball);
       const variables = Object.entries(registry.env).map(([name, value]) => `${name}='${value}'`);

@@ -12,9 +12,10 @@ import { Child } from '../../support/child.ts';
 import { nodeOf, projectWith } from '../../support/npm.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 
 /** The other tests of packages use the same versions, so no more are downloaded. */
-const VERSIONS = ['20.19.0', process.versions.node, '26.10.0'];
+const VERSIONS = ['20.19.0', ...(IS_STRESS ? [process.versions.node] : []), '26.10.0'];
 
 const PROGRAM = `
 import { once } from 'node:events';

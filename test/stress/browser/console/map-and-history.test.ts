@@ -7,8 +7,15 @@ import { after, before, describe, test } from 'node:test';
 import { servicesPrefix } from '@muster/contract';
 import { type Client, type ConnectOptions, connect } from '@muster/sdk';
 import type { Page } from 'playwright-core';
+import {
+  type Console,
+  checkView,
+  DESKTOP,
+  NEEDS_CHROMIUM,
+  PHONE,
+  startConsole,
+} from '../../../interop/browser/console/harness.ts';
 import { until } from '../../../support/until.ts';
-import { type Console, checkView, DESKTOP, NEEDS_CHROMIUM, PHONE, startConsole } from './harness.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 const SILENT = { info() {}, warn() {} };

@@ -11,6 +11,8 @@ import { type Client, connect } from '@muster/sdk';
 import { request } from 'undici';
 import { parse } from 'yaml';
 import { leaveOnScaleDown } from '../../../apps/server/src/container/scale-down.ts';
+import { CHART } from '../../interop/chart/helm.ts';
+import { createNamespace, createObject, type Manifest, Release } from '../../interop/chart/release.ts';
 import { overXds } from '../../suites/conformance/scoped-tokens/protocols.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { condaProgram } from '../../support/conda.ts';
@@ -18,8 +20,6 @@ import { KubeApiServer } from '../../support/kubernetes.ts';
 import type { Pod } from '../../support/pod.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
-import { CHART } from './helm.ts';
-import { createNamespace, createObject, type Manifest, Release } from './release.ts';
 
 const apiServer = condaProgram('kube-apiserver') ?? '';
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Locator } from 'playwright-core';
+import { openShop, SHOP, type Shop } from '../../../interop/browser/console/busy-shop.ts';
+import { checkView, NEEDS_CHROMIUM, startConsole } from '../../../interop/browser/console/harness.ts';
 import { until } from '../../../support/until.ts';
-import { openShop, SHOP, type Shop } from './busy-shop.ts';
-import { checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 /** These names come first in the alphabet, so only their trouble can put `payments` and `orders` before them. */
 const QUIET = Array.from({ length: 30 }, (_, index) => `batch-${index + 10}`);

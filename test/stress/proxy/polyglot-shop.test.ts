@@ -9,6 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { orElse } from '@muster/base';
 import { type Client, connect } from '@muster/sdk';
+import { envOf } from '../../interop/stacks/stack.ts';
 import { atExit, temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { goProgram } from '../../support/go.ts';
@@ -17,7 +18,6 @@ import { runInClone } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
 import { pythonProgram } from '../../support/python.ts';
 import { until } from '../../support/until.ts';
-import { envOf } from '../stacks/stack.ts';
 
 const FOLDER = 'apps/examples/polyglot-shop';
 const SHOP = fileURLToPath(new URL(`../../../${FOLDER}`, import.meta.url));

@@ -9,6 +9,8 @@ import { connectEtcd } from '@muster/etcd-client';
 import { connect } from '@muster/sdk';
 import { Agent, request } from 'undici';
 import { parseAllDocuments } from 'yaml';
+import { HELM, renderChart } from '../../interop/chart/helm.ts';
+import { type Manifest, validateObjects } from '../../interop/chart/release.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
@@ -18,8 +20,6 @@ import { KubeApiServer } from '../../support/kubernetes.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
-import { HELM, renderChart } from './helm.ts';
-import { type Manifest, validateObjects } from './release.ts';
 
 const etcd = goProgram('etcd-3.7.5') ?? '';
 const GUIDE = new URL('../../../docs/operating/deploying-gateways.md', import.meta.url);

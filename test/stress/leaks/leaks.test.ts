@@ -1,6 +1,6 @@
 /**
  * Whatever a client asks and however it leaves, the server must get back all that it held for that client.
- * `SWEEP=all node --test test/system/leaks/leaks.test.ts` tries every combination, which takes minutes.
+ * `SWEEP=all node --test test/stress/leaks/leaks.test.ts` tries every combination, which takes minutes.
  */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';

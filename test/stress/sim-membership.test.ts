@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runSeed } from '../../tools/sim/run.ts';
-import { settingsOf } from '../../tools/sim/settings.ts';
+import { runSeed } from '../tools/sim/run.ts';
+import { settingsOf } from '../tools/sim/settings.ts';
 
 /** Far more than it takes. */
 const SEEDS_MAX = 80;

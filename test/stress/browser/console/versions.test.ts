@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Rules, Traffic } from '@muster/contract';
+import { openShop } from '../../../interop/browser/console/busy-shop.ts';
+import { checkView, NEEDS_CHROMIUM, startConsole } from '../../../interop/browser/console/harness.ts';
 import { until } from '../../../support/until.ts';
-import { openShop } from './busy-shop.ts';
-import { checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 const BETA = { headers: { 'x-beta': '1' }, to: [{ version: '2.2.0' }] };
 

@@ -10,7 +10,7 @@ import { WATCH_PROTOCOL, WATCH_VERSION } from '@muster/contract';
 import { post, readAll } from '../../support/etcd-json.ts';
 import type { MusterMember } from '../../support/muster.ts';
 import { SEED } from '../../support/stress.ts';
-import { Load } from '../crash/load.ts';
+import { Load } from '../../system/crash/load.ts';
 import { ended, Fleet } from './fleet.ts';
 
 const ROUNDS = Number(process.env.MEMBERSHIP_ROUNDS ?? 1);

@@ -4,8 +4,8 @@ import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { connect } from '@muster/sdk';
 import { z } from 'zod';
+import { type Servers, startServers } from '../interop/servers.ts';
 import { MUSTERCTL } from '../support/programs.ts';
-import { type Servers, startServers } from './servers.ts';
 
 describe('musterctl config', () => {
   let servers: Servers;

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { skipWithoutKubernetes } from '../../interop/sync/workloads.ts';
 import { Child } from '../../support/child.ts';
 import { missing } from '../../support/missing.ts';
 import { NO_PROXY_VARIABLES } from '../../support/musterd-proxy.ts';
-import { skipWithoutKubernetes } from './workloads.ts';
 
 const NAMESPACES = [
   '--user',

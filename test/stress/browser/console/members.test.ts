@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Page } from 'playwright-core';
+import {
+  type Console,
+  checkView,
+  NEEDS_CHROMIUM,
+  startConsole,
+} from '../../../interop/browser/console/harness.ts';
 import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { startEtcd } from '../../../support/etcd.ts';
 import { makeGateway } from '../../../support/gateway.ts';
@@ -8,7 +14,6 @@ import { goProgram } from '../../../support/go.ts';
 import { keepOpen } from '../../../support/keep-open.ts';
 import { makeMember, OWN_WATCHES } from '../../../support/muster.ts';
 import { freePorts } from '../../../support/ports.ts';
-import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 const ETCD = goProgram('etcd-3.7.5');
 const POSITIVE = /^[\d,.]*[1-9]/;

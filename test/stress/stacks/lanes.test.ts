@@ -10,12 +10,12 @@ import { after, before, describe, type TestContext, test } from 'node:test';
 import { type Client, connect } from '@muster/sdk';
 import { WebSocket } from 'ws';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
+import { envOf, installExample } from '../../interop/stacks/stack.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { awaitOutput, listen } from '../../support/musterd-proxy.ts';
 import { install, nodeOf } from '../../support/npm.ts';
 import { countAnswers } from '../../support/routing.ts';
-import { envOf, installExample } from './stack.ts';
 
 /** Each server reads a body, and then calls `stock` in all ways, one from the callback of another. */
 const PROGRAM = `

@@ -6,12 +6,12 @@ import { copyFileSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@muster/sdk';
+import { CONTROLLERS, CORE, startWorkloads } from '../../interop/sync/workloads.ts';
 import { Child } from '../../support/child.ts';
 import { startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
-import { CONTROLLERS, CORE, startWorkloads } from './workloads.ts';
 
 const [PODS, SURGE] = [150, 30];
 const [OLD_PORT, NEW_PORT, ADMIN_PORT] = [8080, 8081, 9000];

@@ -1,8 +1,8 @@
 /** Imported instances, and origins that are out of sync. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { checkView, NEEDS_CHROMIUM, startConsole } from '../../../interop/browser/console/harness.ts';
 import { putImported, putOrigin } from '../../../support/imported.ts';
-import { checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 test('the console tells local instances from their fallback', NEEDS_CHROMIUM, async (t) => {
   const world = await startConsole(1);

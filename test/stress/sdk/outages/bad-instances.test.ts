@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import type { Health } from '@muster/sdk';
 import { until } from '../../../support/until.ts';
-import { count, kill, rig } from './rig.ts';
+import { count, kill, rig } from '../../../system/sdk/outages/rig.ts';
 
 async function hungAtHome(t: TestContext) {
   const { instance, client } = await rig(t);
