@@ -11,6 +11,9 @@ export const IS_STRESS: boolean = process.env.TEST_TIER === 'stress';
 /** Declares a test that only the stress tier runs, because it is slow and another test of the gate holds the same promise or peer. */
 export const stressTest = (IS_STRESS ? test : () => {}) as typeof test;
 
+/** Returns how many cases a costly randomized test tries: all `count` in the stress tier, and otherwise a third. */
+export const scaleRuns = (count: number): number => (IS_STRESS ? count : Math.ceil(count / 3));
+
 /** The seed of a randomized test. `SEED=7 npm test -- FILE` replays another one. */
 export const SEED: number = Number(process.env.SEED ?? 1);
 assert.ok(Number.isSafeInteger(SEED), `SEED: expected a whole number, got ${process.env.SEED}`);

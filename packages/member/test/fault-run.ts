@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { Prng, utf8, utf8Text } from '@muster/base';
+import { scaleRuns } from '../../../test/support/stress.ts';
 import { Changes } from './changes.ts';
 import { Follower, Register, Renewals } from './observers.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
@@ -149,7 +150,7 @@ export class FaultRun {
 
 /** `MEMBER_SEED=7` replays one, `MEMBER_SEED=1000-2000` hunts. */
 export function chosenSeeds(): number[] {
-  const [from, to] = (process.env.MEMBER_SEED ?? '1-25').split('-').map(Number) as [
+  const [from, to] = (process.env.MEMBER_SEED ?? `1-${scaleRuns(25)}`).split('-').map(Number) as [
     number,
     number | undefined,
   ];

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { CoreApi, Event, WatchHandle, WatchRequest } from '@muster/kv';
 import { SimCluster } from '../../../packages/member/test/sim-cluster.ts';
 import { fc } from '../../support/fast-check.ts';
+import { scaleRuns } from '../../support/stress.ts';
 import { EtcdModel } from './etcd-model.ts';
 import { type Step, step } from './random-ops.ts';
 import { callOf, outcome } from './steps.ts';
@@ -11,7 +12,7 @@ import { callOf, outcome } from './steps.ts';
  * A whole member, with power cuts, against the plain model: the same random steps, the same answers, errors, watch
  * events and cancels. A failure prints its seed and path; MODEL_SEED and MODEL_PATH replay it, MODEL_RUNS asks for more.
  */
-const RUNS = Number(process.env.MODEL_RUNS ?? 150);
+const RUNS = Number(process.env.MODEL_RUNS ?? scaleRuns(150));
 
 /** What one side of a watch got. */
 class Seen {

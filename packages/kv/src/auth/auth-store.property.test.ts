@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import { AuthModel } from '../../test/auth-model.ts';
 import type { PermissionType } from '../api/auth-api.ts';
 import type { RequestOp, TxnRequest } from '../api/types.ts';
@@ -172,7 +173,7 @@ test('users, roles and permissions are what the plain rules say, also after a re
         [...model.users].map(([user, held]) => [user, [...held].sort()]).sort(),
       );
     }),
-    { numRuns: 1500 },
+    { numRuns: scaleRuns(1500) },
   );
 });
 
@@ -198,6 +199,6 @@ test('a range is allowed when what was granted covers it together, and not with 
         assert.equal(permissions?.mayWrite(key, rangeEnd), model.may('ann', 'write', key, rangeEnd));
       }
     }),
-    { numRuns: 2000 },
+    { numRuns: scaleRuns(2000) },
   );
 });

@@ -5,7 +5,7 @@ import { ManualClock, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Scheduler } from 'fast-check';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { SEED } from '../../../../test/support/stress.ts';
+import { SEED, scaleRuns } from '../../../../test/support/stress.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import type { EtcdApi } from '../api/etcd-api.ts';
 import { createConcurrency } from './concurrency.ts';
@@ -166,6 +166,6 @@ test(`never two holders, the oldest first, no key left behind (seed ${SEED})`, a
       fc.array(step, { minLength: 5, maxLength: 40, size: 'max' }),
       (scheduler, steps) => new Run(scheduler).all(steps),
     ),
-    { numRuns: Number(process.env.RUNS ?? 300) },
+    { numRuns: Number(process.env.RUNS ?? scaleRuns(300)) },
   );
 });

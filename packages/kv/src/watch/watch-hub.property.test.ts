@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Scheduler } from '@muster/admission';
 import { ManualClock, Prng, utf8 } from '@muster/base';
-import { SEED } from '../../../../test/support/stress.ts';
+import { SEED, scaleRuns } from '../../../../test/support/stress.ts';
 import { type Change, holds, WatchHistory } from '../../test/watch-history.ts';
 import type { WatchFilter, WatchHandle, WatchRequest, WatchResponse } from '../api/etcd-api.ts';
 import type { Event } from '../api/types.ts';
@@ -13,7 +13,7 @@ import { WatchHub } from './watch-hub.ts';
  * of all events: each watcher gets exactly what matches from its start on, in order, in whole revisions, once, or a
  * compaction cancel at a revision where history is really gone. Replay a failure with WATCH_SEED=<seed>.
  */
-const RUNS = 300;
+const RUNS = scaleRuns(300);
 const STEPS = 250;
 const KEYS = ['a', 'aa', 'b', 'c', 'ca', 'd', '\0'];
 

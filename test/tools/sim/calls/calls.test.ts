@@ -5,7 +5,7 @@ import { runScene } from './queues.ts';
 import { runCallsSeed } from './run.ts';
 import { BUSY_SCENES, USUAL_SETTING } from './scenes.ts';
 
-const SEEDS = IS_STRESS ? 10_000 : 300;
+const SEEDS = IS_STRESS ? 10_000 : 75;
 
 test(`calls by name keep their invariants in ${SEEDS} simulated outages`, async () => {
   for (let seed = SEED; seed < SEED + SEEDS; seed++) {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { IS_STRESS } from '../../../support/stress.ts';
 import { runFleet } from './run.ts';
 
-for (const hasUsers of [false, true])
+for (const hasUsers of IS_STRESS ? [false, true] : [true])
   test(`a fleet ${hasUsers ? 'with' : 'without'} users that needs longer than a ttl to return loses nothing`, async () => {
     const fleet = { clients: 100, follows: 1, handshakeMs: 600, outageMs: 20_000, hasUsers, seed: 1 };
     const { figures, violations } = await runFleet(fleet);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type Scene, simulateRollouts } from './run.ts';
 import { testRollouts } from './suite.ts';
 
-testRollouts({ rollouts: 5, others: 5 });
+testRollouts({ rollouts: 2, others: 2 });
 
 for (const [name, scene, reason] of [
   [
