@@ -184,7 +184,7 @@ async function scrapeWithPrometheus(): Promise<void> {
   const expected = {
     'sum(up{job="muster"})': 3,
     'sum(up{job!="muster"})': COUNT,
-    'sum(sold)': 280,
+    'sum(sold)': 7 * COUNT,
     'count(job_ns_service:muster_service_healthy_instances:max == 1)': COUNT,
   };
   for (const [query, value] of Object.entries(expected)) {
