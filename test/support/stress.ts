@@ -8,7 +8,7 @@ import { test } from 'node:test';
 /** Tests that repeat a fault do so more often in the stress tier. */
 export const IS_STRESS: boolean = process.env.TEST_TIER === 'stress';
 
-/** Declares a test that only the stress tier runs, because it is slow and another test of the gate holds the same promise or peer. */
+/** Declares a slow test that only the stress tier runs. The other tiers do not list it, not even as skipped. */
 export const stressTest = (IS_STRESS ? test : () => {}) as typeof test;
 
 /** Returns how many cases a costly randomized test tries: all `count` in the stress tier, and otherwise a third. */
