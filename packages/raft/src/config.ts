@@ -1,17 +1,10 @@
 import type { Prng } from '@muster/base';
-import {
-  DEFAULT_MAX_APPEND_BYTES,
-  DEFAULT_MAX_COMMITTED_BYTES_PER_READY,
-  DEFAULT_MAX_INFLIGHT_BYTES,
-  DEFAULT_MAX_INFLIGHT_MESSAGES,
-  DEFAULT_MAX_PENDING_READS,
-  DEFAULT_MAX_UNCOMMITTED_BYTES,
-} from './limits.ts';
+import { DEFAULT_LIMITS, type RaftLimits } from './limits.ts';
 import type { LogReader } from './log/log-reader.ts';
 import type { ConfState, HardState, NodeId, SnapshotMeta } from './protocol/messages.ts';
 
 /** A node's initial state and limits. Sizes are measured by `entryBytes`, times in ticks. */
-export type RaftConfig = {
+export type RaftConfig = Partial<RaftLimits> & {
   readonly id: NodeId;
   /** The durable log as found on disk. */
   readonly log: LogReader;
@@ -40,28 +33,18 @@ export type RaftConfig = {
   readonly prng: Prng;
   /** Describes a snapshot taken now, or returns `undefined` if none can be taken. The one sent may be newer. */
   readonly snapshotMeta: () => SnapshotMeta | undefined;
-  readonly maxAppendBytes?: number;
-  readonly maxInflightMessages?: number;
-  readonly maxInflightBytes?: number;
-  readonly maxUncommittedBytes?: number;
-  readonly maxCommittedBytesPerReady?: number;
-  readonly maxPendingReads?: number;
 };
 
-export type ResolvedConfig = Required<Omit<RaftConfig, 'hardState'>> & {
-  readonly hardState: HardState;
-};
+export type ResolvedConfig = Required<RaftConfig>;
 
 /** An invalid configuration. The message names the field, its value and what was expected. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
   readonly field: string;
-  readonly expected: string;
 
   constructor(field: string, given: unknown, expected: string) {
     super(`raft config: ${field} is ${String(given)}, expected ${expected}`);
     this.field = field;
-    this.expected = expected;
   }
 }
 
@@ -82,41 +65,16 @@ export function validateConfig(config: RaftConfig): ResolvedConfig {
   }
   const resolved = withDefaults(config);
   requireInteger('firstTermStep', resolved.firstTermStep, 1);
-  requireInteger('maxAppendBytes', resolved.maxAppendBytes, 1);
-  requireInteger('maxInflightMessages', resolved.maxInflightMessages, 1);
-  requireInteger('maxInflightBytes', resolved.maxInflightBytes, 1);
-  requireInteger('maxUncommittedBytes', resolved.maxUncommittedBytes, 1);
-  requireInteger('maxCommittedBytesPerReady', resolved.maxCommittedBytesPerReady, 1);
-  requireInteger('maxPendingReads', resolved.maxPendingReads, 1);
+  for (const name of Object.keys(DEFAULT_LIMITS) as (keyof RaftLimits)[])
+    requireInteger(name, resolved[name], 1);
   requireWatermarks(resolved);
   return resolved;
 }
 
 function withDefaults(config: RaftConfig): ResolvedConfig {
   const { compactedIndex } = config.log;
-  return {
-    id: config.id,
-    log: config.log,
-    hardState: config.hardState ?? {
-      term: config.log.term(compactedIndex) ?? 0,
-      vote: 0n,
-      commit: compactedIndex,
-    },
-    confState: config.confState,
-    applied: config.applied,
-    isCopy: config.isCopy ?? false,
-    firstTermStep: config.firstTermStep ?? 1,
-    electionTicks: config.electionTicks,
-    heartbeatTicks: config.heartbeatTicks,
-    prng: config.prng,
-    snapshotMeta: config.snapshotMeta,
-    maxAppendBytes: config.maxAppendBytes ?? DEFAULT_MAX_APPEND_BYTES,
-    maxInflightMessages: config.maxInflightMessages ?? DEFAULT_MAX_INFLIGHT_MESSAGES,
-    maxInflightBytes: config.maxInflightBytes ?? DEFAULT_MAX_INFLIGHT_BYTES,
-    maxUncommittedBytes: config.maxUncommittedBytes ?? DEFAULT_MAX_UNCOMMITTED_BYTES,
-    maxCommittedBytesPerReady: config.maxCommittedBytesPerReady ?? DEFAULT_MAX_COMMITTED_BYTES_PER_READY,
-    maxPendingReads: config.maxPendingReads ?? DEFAULT_MAX_PENDING_READS,
-  };
+  const hardState = { term: config.log.term(compactedIndex) ?? 0, vote: 0n, commit: compactedIndex };
+  return { ...DEFAULT_LIMITS, hardState, isCopy: false, firstTermStep: 1, ...config };
 }
 
 function requireInteger(field: string, value: unknown, least: number): void {

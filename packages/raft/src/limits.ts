@@ -3,18 +3,22 @@ import { assert } from '@muster/base';
 
 const MIB = 1 << 20;
 
-/** Entry bytes in one append message. */
-export const DEFAULT_MAX_APPEND_BYTES = MIB;
-/** Append messages in flight to one peer. */
-export const DEFAULT_MAX_INFLIGHT_MESSAGES = 256;
-/** Entry bytes in flight to one peer. */
-export const DEFAULT_MAX_INFLIGHT_BYTES = 16 * MIB;
-/** Entry bytes that a leader takes in before they are committed and handed out; beyond it proposals are refused. */
-export const DEFAULT_MAX_UNCOMMITTED_BYTES = 64 * MIB;
-/** Entry bytes handed out as committed and not yet reported applied. */
-export const DEFAULT_MAX_COMMITTED_BYTES_PER_READY = 8 * MIB;
-/** Read requests that a leader holds. */
-export const DEFAULT_MAX_PENDING_READS = 65_536;
+export const DEFAULT_LIMITS = {
+  /** Entry bytes in one append message. */
+  maxAppendBytes: MIB,
+  /** Append messages in flight to one peer. */
+  maxInflightMessages: 256,
+  /** Entry bytes in flight to one peer. */
+  maxInflightBytes: 16 * MIB,
+  /** Entry bytes that a leader takes in before they are committed and handed out; beyond it proposals are refused. */
+  maxUncommittedBytes: 64 * MIB,
+  /** Entry bytes handed out as committed and not yet reported applied. */
+  maxCommittedBytesPerReady: 8 * MIB,
+  /** Read requests that a leader holds. */
+  maxPendingReads: 65_536,
+};
+
+export type RaftLimits = Readonly<typeof DEFAULT_LIMITS>;
 
 /** ReadIndex rounds in flight: one on the wire, and one for the requests that arrived since. */
 export const MAX_READ_ROUNDS = 2;
@@ -29,8 +33,8 @@ export const DEFERRED_PRE_VOTE_TICKS = 2;
 /** A copy's elections begin beyond the next multiple of this many terms. No group uses that many between a backup and its restore. */
 export const COPY_TERM_STEP = 1_000_000;
 
-assert(DEFAULT_MAX_APPEND_BYTES <= DEFAULT_MAX_INFLIGHT_BYTES, 'one append fits into the window');
+assert(DEFAULT_LIMITS.maxAppendBytes <= DEFAULT_LIMITS.maxInflightBytes, 'one append fits into the window');
 assert(
-  DEFAULT_MAX_INFLIGHT_BYTES <= DEFAULT_MAX_UNCOMMITTED_BYTES,
+  DEFAULT_LIMITS.maxInflightBytes <= DEFAULT_LIMITS.maxUncommittedBytes,
   'one window fits into the uncommitted tail',
 );

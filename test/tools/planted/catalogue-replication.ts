@@ -8,13 +8,13 @@ const LOG = 'packages/raft/src/log/log.ts';
 const ONE_ENTRY_AT_A_TIME = [
   {
     file: 'packages/raft/src/limits.ts',
-    find: 'export const DEFAULT_MAX_APPEND_BYTES = MIB;',
-    replace: 'export const DEFAULT_MAX_APPEND_BYTES = 1;',
+    find: 'maxAppendBytes: MIB,',
+    replace: 'maxAppendBytes: 1,',
   },
   {
     file: 'packages/raft/src/limits.ts',
-    find: 'export const DEFAULT_MAX_INFLIGHT_MESSAGES = 256;',
-    replace: 'export const DEFAULT_MAX_INFLIGHT_MESSAGES = 1;',
+    find: 'maxInflightMessages: 256,',
+    replace: 'maxInflightMessages: 1,',
   },
 ];
 /** No bug of its own: a leader looks one entry further back than it must, so that it sends what is there already. */
