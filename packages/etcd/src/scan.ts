@@ -3,24 +3,18 @@ import { keyAfter } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
 
-export type ScanLimits = {
+export const SCAN_LIMITS = {
   /** The target size of one slice, that is, one range call of a scan for a page or a snapshot. */
-  readonly sliceBytes: number;
-  /** Keys in the first slice, which is read before the size of the values is known. */
-  readonly sliceItemsFirst: number;
-  /** Keys in any one slice. */
-  readonly scanItems: number;
-  /** Attempts at a listing or at a watch's snapshot, which starts over when a compaction overtakes it. */
-  readonly snapshotAttempts: number;
-};
-
-export const SCAN_LIMITS: ScanLimits = {
   sliceBytes: 1024 * 1024,
-  // Eight values of the maximum size are already 12 MiB.
+  /** Keys in the first slice, which is read before the size of the values is known. Eight values of the maximum size are already 12 MiB. */
   sliceItemsFirst: 8,
+  /** Keys in any one slice. */
   scanItems: 1000,
+  /** Attempts at a listing or at a watch's snapshot, which starts over when a compaction overtakes it. */
   snapshotAttempts: 5,
 };
+
+export type ScanLimits = Readonly<typeof SCAN_LIMITS>;
 
 /** The entries that have been read so far. Their average size decides how many the next slice asks for. */
 export type Sample = { items: number; bytes: number };
