@@ -80,7 +80,7 @@ test('keys of any length keep their order, whatever is written, deleted and flus
     assert.deepEqual([...engine.iterate('keys')], []);
     engine.commit(1000);
     await flush(engine);
-    const { tables } = engine.environment;
+    const { tables } = engine.store.environment;
     for (const table of tables.slice(0, -1))
       assert.equal([...table.getRange({} as never)].length, 0, 'markers stay behind');
     await engine.close();

@@ -295,7 +295,7 @@ for (const what of ['a defragmented file', 'an installed file'] as const) {
         return 2 ** 30;
       },
     });
-    const { mock } = t.mock.method(engine, 'hold');
+    const { mock } = t.mock.method(engine.store, 'hold');
     holds = () => mock.callCount();
     const store = await openSnapshotStore(`${root}/snap`, engine);
     fill(engine, 31, 7);
@@ -378,7 +378,7 @@ test('without descriptors for a new data file the old one is not replaced', asyn
 test('defragmentations that wait together run once, so that a flood of them does not hold up a snapshot', async (t) => {
   const { engine, store, close } = await site();
   fill(engine, 1, 42);
-  const held = t.mock.method(engine, 'hold').mock;
+  const held = t.mock.method(engine.store, 'hold').mock;
   const flood = Array.from({ length: 20 }, () => store.defragment());
   await create(store);
   await Promise.all(flood);
@@ -394,8 +394,10 @@ test('a defragmented file has a list of free pages before it is written to', asy
   fill(engine, 1, 42);
   await called((done) => engine.flush(done));
   await store.defragment();
-  engine.environment.root.resetReadTxn();
-  const { free } = engine.environment.root.getStats() as { readonly free: { readonly entryCount: number } };
+  engine.store.environment.root.resetReadTxn();
+  const { free } = engine.store.environment.root.getStats() as {
+    readonly free: { readonly entryCount: number };
+  };
   assert.ok(free.entryCount > 0);
 });
 

@@ -69,9 +69,9 @@ test('a view goes on over a file that was replaced', async (t) => {
   engine.commit(1);
   const view = await called<EngineView>((done) => engine.view(done));
   const store = await openSnapshotStore(`${root}/snap`, engine);
-  const replaced = engine.environment;
+  const replaced = engine.store.environment;
   const defragmented = store.defragment();
-  await until(() => engine.environment !== replaced);
+  await until(() => engine.store.environment !== replaced);
   engine.put('keys', key, utf8('new'));
   engine.commit(2);
   await called((done) => engine.flush(done));
@@ -92,7 +92,7 @@ test('closed while its file is being replaced, it is closed once that is over', 
   engine.flush(() => {
     flushed = true;
   });
-  await called((done) => engine.hold(done));
+  await called((done) => engine.store.hold(done));
   assert.equal(flushed, true, 'no commit is under way any more');
   let closed = false;
   const closing = engine.close().then(() => {
@@ -100,7 +100,7 @@ test('closed while its file is being replaced, it is closed once that is over', 
   });
   await new Promise((resolve) => setImmediate(resolve));
   assert.equal(closed, false);
-  engine.resume();
+  engine.store.resume();
   await closing;
   rmSync(root, { recursive: true });
 });

@@ -28,7 +28,8 @@ export type OpenEngineOptions = StoreOptions & {
 export class LmdbEngine implements Engine {
   readonly directory: string;
   readonly #options: OpenEngineOptions;
-  readonly #store: Store;
+  /** The snapshot store holds this store while it replaces the data file. */
+  readonly store: Store;
   readonly #views = new Set<LmdbView>();
   /** Views that are open or about to be. */
   #viewCount = 0;
@@ -47,58 +48,58 @@ export class LmdbEngine implements Engine {
     // will discard the entries that this file is seen to contain.
     makeDurable(path);
     makeDurable(directory);
-    this.#store = new Store(openEnvironment(path, options.mapBytes), options);
+    this.store = new Store(openEnvironment(path, options.mapBytes), options);
   }
 
   get flushedTag(): number {
-    return this.#store.flushedTag;
+    return this.store.flushedTag;
   }
 
   get pendingBytes(): number {
-    return this.#store.pendingBytes;
+    return this.store.pendingBytes;
   }
 
   get failure(): Error | undefined {
-    return this.#store.failure;
+    return this.store.failure;
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
     const number = tableNumber(table);
-    return isLong(key) ? getLong(this.#store, number, key) : this.#store.get(number, key);
+    return isLong(key) ? getLong(this.store, number, key) : this.store.get(number, key);
   }
 
   put(table: Table, key: Uint8Array, value: Uint8Array): void {
     assert(key.length > 0, 'an empty key');
     const number = tableNumber(table);
-    if (isLong(key)) putLong(this.#store, number, key, value);
-    else this.#store.put(number, key, value);
+    if (isLong(key)) putLong(this.store, number, key, value);
+    else this.store.put(number, key, value);
   }
 
   delete(table: Table, key: Uint8Array): void {
     assert(key.length > 0, 'an empty key');
     const number = tableNumber(table);
-    if (isLong(key)) deleteLong(this.#store, number, key);
-    else this.#store.delete(number, key);
+    if (isLong(key)) deleteLong(this.store, number, key);
+    else this.store.delete(number, key);
   }
 
   iterate(table: Table, bounds: Bounds = {}): Iterable<Entry> {
-    return iterateWithLong(this.#store, tableNumber(table), bounds);
+    return iterateWithLong(this.store, tableNumber(table), bounds);
   }
 
   commit(tag: number): void {
-    this.#store.commit(tag);
+    this.store.commit(tag);
   }
 
   suspendUnit(): void {
-    this.#store.suspendUnit();
+    this.store.suspendUnit();
   }
 
   resumeUnit(): void {
-    this.#store.resumeUnit();
+    this.store.resumeUnit();
   }
 
   flush(done: (error?: Error) => void): void {
-    this.#store.flush(done);
+    this.store.flush(done);
   }
 
   view(done: ViewDone): void {
@@ -123,13 +124,13 @@ export class LmdbEngine implements Engine {
   }
 
   #openView(): EngineView {
-    const { environment } = this.#store;
+    const { environment } = this.store;
     const { root } = environment;
     root.resetReadTxn();
     const view = new LmdbView({
       environment,
       transaction: root.useReadTransaction() as unknown as ReadTransaction,
-      tag: this.#store.flushedTag,
+      tag: this.store.flushedTag,
       onClose: () => {
         this.#views.delete(view);
         this.#closeRetired(environment);
@@ -153,11 +154,11 @@ export class LmdbEngine implements Engine {
 
   /** `total` is the file's size, `inUse` what its tables fill; both as of the newest background commit. */
   size(): { readonly total: number; readonly inUse: number } {
-    return this.#store.size();
+    return this.store.size();
   }
 
   get unmeasuredBytes(): number {
-    return this.#store.pendingBytes;
+    return this.store.pendingBytes;
   }
 
   /** Flushes sealed units and closes. Nothing may use the engine afterwards. */
@@ -165,7 +166,7 @@ export class LmdbEngine implements Engine {
     this.#closed = true;
     for (const waiter of this.#viewWaiters.splice(0)) waiter(closedError(), undefined);
     for (const view of [...this.#views]) view.close();
-    return this.#store.close();
+    return this.store.close();
   }
 
   /** Closes an environment that was replaced, once no view reads it any more. */
@@ -187,28 +188,8 @@ export class LmdbEngine implements Engine {
     close();
   }
 
-  /** For the snapshot store: stops commits to the file until `resume`. */
-  hold(done: (error?: Error) => void): void {
-    this.#store.hold(done);
-  }
-
-  /** For the snapshot store: ends `hold`. A `replacement` becomes the state, and the old one is returned. */
-  resume(replacement?: Environment): Environment | undefined {
-    return this.#store.resume(replacement);
-  }
-
-  /** For the snapshot store: ends `hold` after the data file was replaced by a copy of itself. Returns the old one. */
-  exchange(copy: Environment): Environment {
-    return this.#store.exchange(copy);
-  }
-
   get mapBytes(): number | undefined {
     return this.#options.mapBytes;
-  }
-
-  /** For the snapshot store: the flushed state. */
-  get environment(): Environment {
-    return this.#store.environment;
   }
 }
 

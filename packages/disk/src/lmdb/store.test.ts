@@ -134,7 +134,7 @@ test('with no room the flush says so, reads go on, and all is durable once there
 
 test('a file of another format version is refused', () =>
   withEngine({}, async (engine, directory) => {
-    await engine.environment.tables
+    await engine.store.environment.tables
       .at(-1)
       ?.put('format', Buffer.from(new Float64Array([3]).buffer).reverse());
     await engine.close();
@@ -146,7 +146,7 @@ test('LMDB is not let into a full disk: what waits is in the way of nothing, and
   await withEngine({ retryDelayMs: 5, onError: (e: StoreError) => errors.push(e) }, async (engine) => {
     const full = t.mock.method(promises, 'statfs', async () => ({ blocks: 100, bavail: 1, bsize: 4096 }));
     syncBuiltinESMExports();
-    const batch = t.mock.method(engine.environment.root, 'batch');
+    const batch = t.mock.method(engine.store.environment.root, 'batch');
     engine.put('keys', utf8('a'), utf8('1'));
     engine.commit(1);
     const error = await flush(engine);
@@ -165,7 +165,7 @@ test('LMDB is not let into a full disk: what waits is in the way of nothing, and
 test('an I/O error, which LMDB also reports for a full disk, is not blamed on a lack of room alone', (t) =>
   withEngine({}, async (engine) => {
     const failure = Object.assign(new Error('Input/output error'), { code: 5 });
-    t.mock.method(engine.environment.root, 'batch', () => Promise.reject(failure), { times: 1 });
+    t.mock.method(engine.store.environment.root, 'batch', () => Promise.reject(failure), { times: 1 });
     engine.put('keys', number(1), utf8('1'));
     engine.commit(1);
     assert.match(String(await flush(engine)), /check the disk for faults/);
@@ -174,7 +174,9 @@ test('an I/O error, which LMDB also reports for a full disk, is not blamed on a 
 test('after a failure that will not pass, flushes fail instead of waiting and reads go on', (t) => {
   expectMarks(t, 'disk: store-fails-for-good');
   return withEngine({}, async (engine) => {
-    t.mock.method(engine.environment.root, 'batch', () => Promise.reject(new Error('broken')), { times: 1 });
+    t.mock.method(engine.store.environment.root, 'batch', () => Promise.reject(new Error('broken')), {
+      times: 1,
+    });
     for (const tag of [1, 2]) {
       engine.put('keys', number(tag), utf8('1'));
       engine.commit(tag);
@@ -189,7 +191,7 @@ test('after a failure that will not pass, flushes fail instead of waiting and re
 for (const count of [5000, 12_000]) {
   test(`a layer of ${count} changes is one commit although another file is written meanwhile`, () =>
     withEngine({}, async (engine, directory) => {
-      const { root, tables } = engine.environment;
+      const { root, tables } = engine.store.environment;
       const other = openEnvironment(`${directory}/other.mdb`).root;
       const commits = () => (root.getStats() as { readonly lastTxnId: number }).lastTxnId;
       let puts = 0;

@@ -175,7 +175,7 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
 
   async #create(): Promise<{ name: string; raftMeta: Uint8Array }> {
     await called((done) => this.#engine.flush(done));
-    const { root, tables } = this.#engine.environment;
+    const { root, tables } = this.#engine.store.environment;
     root.resetReadTxn();
     const transaction = root.useReadTransaction();
     try {
@@ -211,9 +211,9 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
       await this.#removeFiles(built, built + LOCK_SUFFIX);
       throw this.#notInstalled(name, error);
     }
-    await called((done) => this.#engine.hold(done));
+    await called((done) => this.#engine.store.hold(done));
     const { replacement, error } = await this.#replaceData(built);
-    const old = this.#engine.resume(replacement);
+    const old = this.#engine.store.resume(replacement);
     if (!error) return old;
     if (!old) throw this.#notInstalled(name, error);
     void this.#engine.retire(old);
@@ -233,18 +233,18 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
     await this.#removeFiles(built, built + LOCK_SUFFIX);
     await this.#descriptors();
     await ensureRoom(directory, this.#engine.size().inUse);
-    await called((done) => this.#engine.hold(done));
+    await called((done) => this.#engine.store.hold(done));
     try {
-      await this.#engine.environment.root.backup(built, true);
+      await this.#engine.store.environment.root.backup(built, true);
       await withFile(this.#fs, built, 'read', (file) => called((done) => file.sync(done)));
     } catch (error) {
-      this.#engine.resume();
+      this.#engine.store.resume();
       await this.#removeFiles(built, built + LOCK_SUFFIX);
       throw error;
     }
     const { replacement, error } = await this.#replaceData(built);
-    if (replacement) void this.#engine.retire(this.#engine.exchange(replacement));
-    else this.#engine.resume();
+    if (replacement) void this.#engine.retire(this.#engine.store.exchange(replacement));
+    else this.#engine.store.resume();
     if (error) throw replacement ? new NameNotDurable(replacement.path, error) : error;
   }
 
