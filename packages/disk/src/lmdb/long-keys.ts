@@ -7,7 +7,7 @@
  * `overflow` behind that name, and a rest that is still too long is split the same way. Order is kept on every level.
  */
 import { createHash } from 'node:crypto';
-import { concatBytes, EMPTY_BYTES, mark } from '@muster/base';
+import { concatBytes, EMPTY_BYTES, mark, prefixEnd } from '@muster/base';
 import type { Bounds, Entry } from '@muster/kv';
 import { tableNumber } from './schema.ts';
 import type { Store } from './store.ts';
@@ -213,16 +213,7 @@ function* entriesIn(store: StoreReader, room: Uint8Array, bounds: Bounds): Gener
 }
 
 function joinKey(levels: readonly Level[], rest: Uint8Array): Uint8Array {
-  const key = new Uint8Array((levels[levels.length - 1] as Level).prefixBytes + rest.length);
-  let at = 0;
-  for (const { lead } of levels) {
-    for (const bytes of lead) {
-      key.set(bytes, at);
-      at += bytes.length;
-    }
-  }
-  key.set(rest, at);
-  return key;
+  return concatBytes(...levels.flatMap(({ lead }) => lead), rest);
 }
 
 /** Bounds cut to the first chunk, wide enough to include the markers that long bounds lead to. */
@@ -252,16 +243,6 @@ function roomBounds(room: Uint8Array, bounds: Bounds): Bounds & { readonly from:
   return {
     ...bounds,
     from: concatBytes(room, bounds.from ?? EMPTY_BYTES),
-    to: bounds.to ? concatBytes(room, bounds.to) : after(room),
+    to: bounds.to ? concatBytes(room, bounds.to) : prefixEnd(room),
   };
-}
-
-/** The least key above all that begin with `room`. */
-function after(room: Uint8Array): Uint8Array {
-  const end = room.slice();
-  for (let i = end.length - 1; i >= 0; i--) {
-    end[i] = ((end[i] as number) + 1) & 0xff;
-    if (end[i] !== 0) return end;
-  }
-  return concatBytes(room, new Uint8Array(CHUNK_BYTES + 1).fill(0xff));
 }
