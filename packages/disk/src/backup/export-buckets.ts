@@ -150,13 +150,10 @@ function memberJson({ id, peerUrls, name, clientUrls, isLearner }: MemberInfo): 
 
 function meta(reader: EngineReader, stamp: BackendMeta): Entry[] {
   const { compactRevision, finishedRevision } = readStoreMeta(reader);
-  const confState = {
-    voters: stamp.voters,
-    ...(stamp.learners.length > 0 && { learners: stamp.learners }),
-    auto_leave: false,
-  };
+  const learners = stamp.learners.length > 0 ? `"learners":[${stamp.learners.join()}],` : '';
+  const confState = `{"voters":[${stamp.voters.join()}],${learners}"auto_leave":false}`;
   const entries: Entry[] = [
-    [utf8('confState'), utf8(bigJson(confState))],
+    [utf8('confState'), utf8(confState)],
     [utf8('consistent_index'), number(stamp.index)],
   ];
   if (finishedRevision >= 0)
@@ -165,14 +162,6 @@ function meta(reader: EngineReader, stamp: BackendMeta): Entry[] {
     entries.push([utf8('scheduledCompactRev'), etcdRevisionKey({ main: compactRevision, sub: 0 })]);
   entries.push([utf8('storageVersion'), utf8(stamp.storageVersion)], [utf8('term'), number(stamp.term)]);
   return entries;
-}
-
-/** Like `JSON.stringify`, but writes bigints as exact numbers. */
-function bigJson(value: object): string {
-  return JSON.stringify(value, (_, v: unknown) => (typeof v === 'bigint' ? `${v}n` : v)).replace(
-    /"(\d+)n"/g,
-    '$1',
-  );
 }
 
 const number = (value: number): Uint8Array => idKey(BigInt(value));
