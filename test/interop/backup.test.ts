@@ -5,7 +5,7 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Prng, utf8, utf8Text } from '@muster/base';
-import { backupStatus, parseInitialCluster, restoreBackup, verifyBackup } from '@muster/disk';
+import { backupStatus, parseInitialCluster, restoreBackup } from '@muster/disk';
 import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { EtcdApi } from '@muster/kv';
 import { temporaryDirectory } from '../support/at-exit.ts';
@@ -89,7 +89,6 @@ test('a snapshot taken under load is restored into a new cluster with the conten
     const { header } = await remote.api.range({ key: utf8('x') });
     stop.abort();
     await Promise.all(loads);
-    verifyBackup(path);
     const { revision } = backupStatus(path);
     assert.ok(revision >= 700 && revision <= header.revision!);
     restored = await restoredCluster(path, 3, 'another');

@@ -1,9 +1,6 @@
 export { Backups, openBackups } from './backup/backups.ts';
 export { parseInitialCluster, restoreBackup } from './backup/restore.ts';
-export {
-  backupStatus,
-  verifyBackup,
-} from './backup/status.ts';
+export { backupStatus } from './backup/status.ts';
 export { BoltDamaged } from './bolt/format.ts';
 export { type CopyDetection, detectCopy } from './data-dir/copy-detection.ts';
 export { type DataDir, openDataDir } from './data-dir/data-dir.ts';

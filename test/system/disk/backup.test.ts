@@ -26,7 +26,6 @@ import {
   openEngine,
   openWal,
   restoreBackup,
-  verifyBackup,
 } from '../../../packages/disk/src/index.ts';
 import { until } from '../../support/until.ts';
 
@@ -192,7 +191,6 @@ test('what a snapshot holds is restored: history, leases and their keys, alarms,
   const prng = new Prng(11);
   populate(from, prng);
   const snapshot = await save(from);
-  verifyBackup(snapshot);
   const { machine } = from;
   const status = backupStatus(snapshot);
   assert.equal(status.revision, machine.currentRevision);

@@ -30,7 +30,8 @@ export class BackupRefused extends Error {
  * incomplete. It accepts a file without one, such as etcd's own database file.
  */
 export function backupStatus(path: string): BackupStatus {
-  return withSource(path, (source) => {
+  const source = fileSource(path);
+  try {
     if (hasHash(source)) checkHash(source);
     const file = openBolt(source, path);
     if (databaseBytes(source) % SIZE_UNIT !== 0) {
@@ -54,12 +55,9 @@ export function backupStatus(path: string): BackupStatus {
       }
     }
     return { hash, revision, totalKeys, totalSize: file.bytes, ...(version !== undefined && { version }) };
-  });
-}
-
-/** Verifies the checksum at the end of the file. Throws `BackupRefused` if it is missing or wrong. */
-export function verifyBackup(path: string): void {
-  withSource(path, (source) => checkHash(source));
+  } finally {
+    source.close();
+  }
 }
 
 /** The size of the database in a backup, without the checksum. */
@@ -85,15 +83,6 @@ export function openBolt(source: BoltSource, path: string): BoltFile {
   } catch (error) {
     if (error instanceof BoltDamaged) throw new BoltDamaged(`${path}: ${error.message}`, { cause: error });
     throw error;
-  }
-}
-
-function withSource<T>(path: string, run: (source: BoltSource) => T): T {
-  const source = fileSource(path);
-  try {
-    return run(source);
-  } finally {
-    source.close();
   }
 }
 
