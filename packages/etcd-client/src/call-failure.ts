@@ -21,16 +21,13 @@ export class CallFailure extends Error {
   readonly code: number;
   /** True when the request cannot have been carried out. */
   readonly notSent: boolean;
-  /** True if the connection failed, false if a server responded with an error. */
-  readonly broken: boolean;
   /** Why a member of Muster has refused the login or the permission. */
   detail: string | undefined;
 
-  constructor(code: number, text: string, notSent = false, broken = notSent) {
+  constructor(code: number, text: string, notSent = false) {
     super(text);
     this.code = code;
     this.notSent = notSent;
-    this.broken = broken;
   }
 
   get unavailable(): boolean {
@@ -66,8 +63,7 @@ export const canceled = (notSent = false) => new CallFailure(GrpcCode.CANCELLED,
 export const deadlineExceeded = (notSent = false) =>
   new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', notSent);
 
-export const connectionDropped = () =>
-  new CallFailure(GrpcCode.UNAVAILABLE, 'Connection dropped', false, true);
+export const connectionDropped = () => new CallFailure(GrpcCode.UNAVAILABLE, 'Connection dropped');
 
 /** grpc-js uses these texts for calls that were never sent, or that the server refused without reading. */
 const NOT_SENT =
@@ -82,12 +78,12 @@ const PROPOSAL_DROPPED = 'raft proposal dropped';
 /** Classifies an error of grpc-js. */
 export function classifyFailure(error: ServiceError): CallFailure {
   const text = error.details ?? error.message;
-  if (text === PROPOSAL_DROPPED) return new CallFailure(GrpcCode.UNAVAILABLE, text, true, false);
+  if (text === PROPOSAL_DROPPED) return new CallFailure(GrpcCode.UNAVAILABLE, text, true);
   const notSent = error.code === GrpcCode.UNAVAILABLE && NOT_SENT.test(text);
   const broken = notSent || BROKEN.test(text);
   // A connection that ended between two frames is reported as internal or unknown by grpc-js.
   const code = broken && error.code !== GrpcCode.CANCELLED ? GrpcCode.UNAVAILABLE : error.code;
-  const failure = new CallFailure(code, text, notSent, broken);
+  const failure = new CallFailure(code, text, notSent);
   const [detail] = error.metadata?.get(DETAIL_METADATA) ?? [];
   if (detail !== undefined) failure.detail = orElse(() => decodeURIComponent(String(detail)), undefined);
   return failure;

@@ -141,5 +141,5 @@ export function recordFailure(channel: EndpointChannel, failure: CallFailure, si
 export function asFailure(thrown: unknown): CallFailure {
   if (thrown instanceof CallFailure) return thrown;
   const text = thrown instanceof Error ? thrown.message : String(thrown);
-  return new CallFailure(GrpcCode.INTERNAL, text === '' ? ERRORS.INTERNAL.text : text, true, false);
+  return new CallFailure(GrpcCode.INTERNAL, text === '' ? ERRORS.INTERNAL.text : text, true);
 }

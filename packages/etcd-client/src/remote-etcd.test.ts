@@ -66,7 +66,7 @@ test('statuses become rows of the table, or keep their code and text', () => {
   const failure = (code: number, details: string) => classifyFailure({ code, details } as ServiceError);
   assert.equal(failure(14, 'No connection established. Last error: x').notSent, true);
   assert.equal(failure(14, 'Connection dropped').notSent, false);
-  assert.equal(failure(14, 'etcdserver: request timed out').broken, false);
+  assert.equal(failure(14, 'etcdserver: request timed out').notSent, false);
   assert.equal(failure(13, 'Received RST_STREAM with code 2 (Internal server error)').code, 14);
 });
 

@@ -46,10 +46,9 @@ async function isAccepted(channel: EndpointChannel, sending: Sending): Promise<b
     const { code, message } = thrown;
     if (code === GrpcCode.DEADLINE_EXCEEDED) {
       const text = `${channel.endpoint.url} did not verify the token within ${timeoutMs} ms: try again, or log in again`;
-      throw new CallFailure(code, text, true, false);
+      throw new CallFailure(code, text, true);
     }
-    if (thrown.unavailable || code === GrpcCode.CANCELLED)
-      throw new CallFailure(code, message, true, thrown.broken);
+    if (thrown.unavailable || code === GrpcCode.CANCELLED) throw new CallFailure(code, message, true);
     return message === ERRORS.PERMISSION_DENIED.text;
   }
 }
