@@ -15,7 +15,7 @@ import {
 import { jointValue } from './quorum.ts';
 import type { ReadRequest } from './read-only.ts';
 import type { RaftState } from './state.ts';
-import { abortTransfer, continueTransfer, receiveTransferRequest } from './transfer.ts';
+import { abortTransfer, continueTransfer, startTransfer } from './transfer.ts';
 
 type AppendResponse = Message & { readonly type: 'appendResponse' };
 type HeartbeatResponse = Message & { readonly type: 'heartbeatResponse' };
@@ -52,7 +52,7 @@ export function stepLeader(s: RaftState, m: Message): void {
       if (!s.reads.add({ from: m.from, context: m.context })) mark('raft: forwarded-read-finds-no-room');
       return;
     case 'transferLeader':
-      receiveTransferRequest(s, m.target);
+      startTransfer(s, m.target);
       return;
     default:
       return;

@@ -27,10 +27,6 @@ export function startTransfer(s: RaftState, target: NodeId): TransferResult {
   return { accepted: true };
 }
 
-export function receiveTransferRequest(s: RaftState, target: NodeId): void {
-  startTransfer(s, target);
-}
-
 /** Sends `timeoutNow` if the target has the whole log. Returns whether it did. */
 export function continueTransfer(s: RaftState, pr: Progress): boolean {
   if (s.transferee !== pr.id || pr.match !== s.log.lastIndex) return false;
