@@ -11,7 +11,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { MemoryBudget, type Priority } from '@muster/admission';
-import { assert } from '@muster/base';
+import { assert, groupBy } from '@muster/base';
 import { bind, bindAddress } from './connections/bind.ts';
 import type { ConnectionLimiter } from './connections/connection-limiter.ts';
 import { acceptBacklog, closeServers } from './connections/graceful-close.ts';
@@ -365,13 +365,11 @@ const wantsTls = (url: string): boolean => url.startsWith('https:') || url.start
 
 /** URLs that name one address with both schemes are served by one port, as in etcd. */
 function groupByAddress(urls: readonly string[]): readonly (readonly string[])[] {
-  const groups = new Map<string, string[]>();
-  for (const url of urls) {
+  const groups = groupBy(urls, (url) => {
     const address = bindAddress(url);
     // Port 0 binds a different port each time.
-    const key = 'port' in address && address.port === 0 ? url : JSON.stringify(address);
-    groups.set(key, [...(groups.get(key) ?? []), url]);
-  }
+    return 'port' in address && address.port === 0 ? url : JSON.stringify(address);
+  });
   return [...groups.values()];
 }
 

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import { identifyClient } from '@muster/admission';
-import { HASHED_CHARS_MAX, IntegerMap } from '@muster/base';
+import { addRecent, HASHED_CHARS_MAX, IntegerMap } from '@muster/base';
 import { ControlFrameLimiter } from './control-frame-limiter.ts';
 import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
 import { FrameReader, protocolError, unpadded } from './frame-reader.ts';
@@ -171,9 +171,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
   /** @internal */
   resetStream(id: number, code: number): void {
     this.#writer.write(FrameType.RST_STREAM, 0, id, uint32s(code));
-    this.#recentResets.add(id);
-    if (this.#recentResets.size > RESETS_REMEMBERED)
-      this.#recentResets.delete(this.#recentResets.values().next().value as number);
+    addRecent(this.#recentResets, id, RESETS_REMEMBERED);
     this.#streams.get(id)?.close();
   }
 

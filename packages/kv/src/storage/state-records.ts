@@ -115,10 +115,7 @@ export function leaseOfAttachment(key: Uint8Array): Uint8Array {
 
 /** Builds the key of an attachment in table `leaseKeys`. */
 export function attachmentKey(id: bigint, key: Uint8Array): Uint8Array {
-  const out = new Uint8Array(ID_BYTES + key.length);
-  out.set(idKey(id));
-  out.set(key, ID_BYTES);
-  return out;
+  return concatBytes(idKey(id), key);
 }
 
 type LeaseRecord = {

@@ -1,4 +1,4 @@
-import { assert, mark } from '@muster/base';
+import { assert, binarySearch, mark } from '@muster/base';
 import { type Entry, entryBytes, type SnapshotMeta } from '../protocol/messages.ts';
 import type { LogReader } from './log-reader.ts';
 import { Unstable } from './unstable.ts';
@@ -134,18 +134,13 @@ export class RaftLog {
 
   /** The greatest index up to `index` whose term is at most `term`. Terms never fall along a log: binary search. */
   lastIndexWithTermUpTo(index: number, term: number): number {
-    let low = this.firstIndex - 1;
-    let high = Math.min(index, this.lastIndex);
+    const low = this.firstIndex - 1;
+    const high = Math.min(index, this.lastIndex);
     if (high < low) {
       mark('raft: hint-leads-below-the-log');
       return index;
     }
-    while (low < high) {
-      const middle = Math.ceil((low + high) / 2);
-      if (this.mustTerm(middle) <= term) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    return low + binarySearch(high - low, (i) => this.mustTerm(low + i + 1) <= term);
   }
 
   /** Whether a membership change is committed but not reported applied. */
