@@ -252,7 +252,7 @@ test('a watch ends where the member has lost the others, instead of waiting in s
       asked.push(options?.requireLeader);
       const reason = options?.requireLeader ? 'etcdserver: no leader' : 'nobody asked for a leader';
       setImmediate(() => sink({ type: 'canceled', header, compactRevision: 0, reason }));
-      return { cancel() {}, resume() {}, requestProgress() {}, synced: true, nextRevision: 6 };
+      return { cancel() {}, resume() {}, requestProgress() {}, nextRevision: 6 };
     },
   };
   const { code, err } = await command(['watch', 'k'], api);

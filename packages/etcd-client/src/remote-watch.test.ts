@@ -116,7 +116,7 @@ test('large responses are held by their bytes', () => {
 test('progress: to who asked, not below a future start, and from old servers only when history is surely over', () => {
   const past = rig({ startRevision: 5 });
   past.watch.created(header(20));
-  assert.equal(past.watch.synced, false);
+  assert.equal(past.watch.nextRevision, 5);
   past.watch.progress(header(20), true, true);
   assert.deepEqual(past.told, ['created 20'], 'nobody asked');
   past.watch.requestProgress();
@@ -128,7 +128,7 @@ test('progress: to who asked, not below a future start, and from old servers onl
   assert.deepEqual(past.told, ['created 20', '7'], 'history may follow');
   for (let i = 0; i < CLIENT_LIMITS.progressAnswers; i++) past.watch.progress(header(21 + i), true, false);
   assert.deepEqual(past.told, ['created 20', '7', 'progress 20']);
-  assert.deepEqual([past.watch.synced, past.watch.nextRevision], [true, 21]);
+  assert.equal(past.watch.nextRevision, 21);
   past.watch.requestProgress();
   for (let i = 0; i < CLIENT_LIMITS.progressAnswers; i++) past.watch.progress(header(50), true, false);
   assert.deepEqual(past.told.slice(3), ['progress 50'], 'a later request is told a later revision');

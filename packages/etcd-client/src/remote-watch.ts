@@ -85,8 +85,6 @@ export class RemoteWatch implements WatchHandle {
   #wantsProgress = false;
   /** True while progress is wanted only to advance the position, and not for the sink. */
   #isProbing = false;
-  /** False while the server may still be reading history for this watch. */
-  #caughtUp = false;
   /** The number of consecutive progress responses, and the revision of the first. */
   #calm = { answers: 0, revision: 0 };
 
@@ -124,12 +122,6 @@ export class RemoteWatch implements WatchHandle {
   /** The highest revision that a server has reported to this watch. */
   get newestSeen(): number {
     return this.#newestSeen;
-  }
-
-  get synced(): boolean {
-    return (
-      this.#createdTold && !this.#done && !this.#parked && this.#caughtUp && this.#next > this.#newestSeen
-    );
   }
 
   get nextRevision(): number {
@@ -173,7 +165,6 @@ export class RemoteWatch implements WatchHandle {
     this.#seen(header);
     this.#partial = [];
     if (this.#expected === 0) this.#expected = revision + 1;
-    this.#caughtUp = this.#expected > revision;
     if (this.#createdTold) return;
     this.#createdTold = true;
     if (this.#expected > revision + 1) this.#futureStart = this.#expected;
@@ -203,10 +194,7 @@ export class RemoteWatch implements WatchHandle {
   }
 
   #advance(response: EventsResponse): void {
-    const { headerRevision, lastRevision } = response.batch;
-    this.#expected = lastRevision + 1;
-    // Historical events come with the store's current revision, so reaching it means that the watch has caught up.
-    if (lastRevision >= headerRevision) this.#caughtUp = true;
+    this.#expected = response.batch.lastRevision + 1;
     this.#take(response);
   }
 
@@ -226,7 +214,6 @@ export class RemoteWatch implements WatchHandle {
     // Progress before the watch's position, or before a start in the future, is not reported.
     if (revision < Math.max(this.#expected - 1, this.#futureStart)) return false;
     this.#seen(header);
-    this.#caughtUp = true;
     this.#expected = revision + 1;
     const asked = this.#wantsProgress || (!requested && this.request.progressNotify);
     this.#wantsProgress = this.#isProbing = false;
@@ -329,7 +316,6 @@ export class RemoteWatch implements WatchHandle {
     }
     if (this.#full || this.#done || !this.#parked) return;
     this.#parked = false;
-    this.#caughtUp = false;
     this.#owner.attach(this);
     if (this.#wantsProgress) this.#owner.wantProgress(this);
   }

@@ -44,7 +44,7 @@ export function tokenApi(api: EtcdApi, seen = new Map<string, number>()): EtcdAp
         const sink = args[1] as Parameters<EtcdApi['watch']>[1];
         const header = { clusterId: 1n, memberId: 1n, revision: 1, raftTerm: 1 };
         setImmediate(() => sink({ type: 'canceled', header, compactRevision: 0, reason: refused.message }));
-        return { cancel() {}, resume() {}, requestProgress() {}, synced: true, nextRevision: 0 };
+        return { cancel() {}, resume() {}, requestProgress() {}, nextRevision: 0 };
       };
     },
   });

@@ -24,7 +24,6 @@ export function remote(
         outside(options),
       );
       return {
-        synced: false,
         nextRevision: request.startRevision ?? 0,
         resume: () => inner.resume(),
         requestProgress: () => inner.requestProgress(),

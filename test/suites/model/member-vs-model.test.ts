@@ -31,8 +31,8 @@ class Seen {
   }
 
   /** Nothing more comes until something is written. */
-  get settled(): boolean {
-    return this.end !== undefined || this.handle.synced;
+  isSettledAt(revision: number): boolean {
+    return this.end !== undefined || (this.created && this.handle.nextRevision > revision);
   }
 }
 
@@ -85,7 +85,9 @@ class Twins {
 
   /** Lets every watch get what there is, then compares. */
   async compareWatches(): Promise<void> {
-    const settled = () => this.watches.every(({ real, model }) => real.settled && model.settled);
+    const { revision } = this.model;
+    const settled = () =>
+      this.watches.every(({ real, model }) => real.isSettledAt(revision) && model.isSettledAt(revision));
     assert.ok(settled() || (await this.cluster.run(2000, settled)), 'a watch hangs');
     for (const { real, model } of this.watches) {
       assert.equal(real.end, model.end);

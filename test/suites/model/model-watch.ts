@@ -62,10 +62,6 @@ export class ModelWatch implements WatchHandle {
     this.#later();
   }
 
-  get synced(): boolean {
-    return this.#created && !this.#ended && this.#next > this.#store.revision;
-  }
-
   get nextRevision(): number {
     return this.#next;
   }

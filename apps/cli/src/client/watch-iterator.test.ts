@@ -12,7 +12,6 @@ function fake() {
   const handle: WatchHandle = {
     cancel: () => void state.canceled++,
     resume: () => void state.resumed++,
-    synced: true,
     nextRevision: 1,
     requestProgress: () => undefined,
   };

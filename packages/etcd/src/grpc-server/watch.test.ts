@@ -236,7 +236,7 @@ class Denying extends StoreApi {
   override watch(_request: WatchRequest, sink: WatchSink) {
     const reason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
     setImmediate(() => sink({ type: 'canceled', header: this.header(), compactRevision: 0, reason }));
-    return { cancel() {}, resume() {}, requestProgress() {}, synced: true, nextRevision: 1 };
+    return { cancel() {}, resume() {}, requestProgress() {}, nextRevision: 1 };
   }
 }
 

@@ -177,9 +177,6 @@ const wrapHandle = (handle: WatchHandle | undefined, cancel: () => void): WatchH
   cancel,
   resume: () => handle?.resume(),
   requestProgress: () => handle?.requestProgress(),
-  get synced() {
-    return handle?.synced ?? false;
-  },
   get nextRevision() {
     return handle?.nextRevision ?? 0;
   },

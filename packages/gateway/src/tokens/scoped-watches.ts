@@ -118,10 +118,6 @@ class ScopedWatch implements WatchHandle {
     this.#sink = sink;
   }
 
-  get synced(): boolean {
-    return this.#held?.firstRevision === undefined && (this.#handle?.synced ?? false);
-  }
-
   get nextRevision(): number {
     return this.#held?.firstRevision ?? this.#handle?.nextRevision ?? 0;
   }

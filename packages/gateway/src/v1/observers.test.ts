@@ -304,7 +304,7 @@ async function undecided(server: TestServer, transport: 'socket' | 'stream', rea
   };
   server.registry.watch = () => {
     arrived.resolve();
-    return { cancel() {}, resume() {}, requestProgress() {}, synced: true, nextRevision: 0 };
+    return { cancel() {}, resume() {}, requestProgress() {}, nextRevision: 0 };
   };
   const headers = { authorization: 'Bearer eve' };
   if (transport === 'stream') {

@@ -247,11 +247,9 @@ export interface WatchHandle {
   cancel(): void;
   /** The sink has room again. */
   resume(): void;
-  /** True when every event up to the store's current revision has been delivered. */
-  readonly synced: boolean;
   /** The first revision not yet delivered: where a resume would start. */
   readonly nextRevision: number;
-  /** Requests a `progress` response, which is sent asynchronously once the watch is synced. */
+  /** Requests a `progress` response, which is sent asynchronously once the watch has caught up. */
   requestProgress(): void;
 }
 

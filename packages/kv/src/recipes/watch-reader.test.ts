@@ -17,7 +17,6 @@ function made(signal?: AbortSignal) {
         cancel: () => void state.canceled++,
         resume: () => void state.resumed++,
         requestProgress: () => {},
-        synced: true,
         nextRevision: 1,
       };
     },

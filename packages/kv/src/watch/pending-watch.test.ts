@@ -9,7 +9,6 @@ function made() {
     cancel: () => void calls.push('cancel'),
     resume: () => void calls.push('resume'),
     requestProgress: () => void calls.push('progress'),
-    synced: true,
     nextRevision: 7,
   };
   let begin: () => void = () => {};
@@ -29,10 +28,10 @@ test('a watch that begins late does then what it was asked before', async () => 
   const { calls, late, begin } = made();
   late.requestProgress();
   late.resume();
-  assert.deepEqual([late.synced, late.nextRevision], [false, 0]);
+  assert.equal(late.nextRevision, 0);
   begin();
   await new Promise((resolve) => setImmediate(resolve));
-  assert.deepEqual([late.synced, late.nextRevision], [true, 7]);
+  assert.equal(late.nextRevision, 7);
   late.resume();
   late.requestProgress();
   late.cancel();

@@ -22,9 +22,6 @@ export function pendingWatch(begin: Promise<() => WatchHandle>, caller = { abort
       wantsProgress = true;
       handle?.requestProgress();
     },
-    get synced() {
-      return handle?.synced ?? false;
-    },
     get nextRevision() {
       return handle?.nextRevision ?? 0;
     },

@@ -38,6 +38,10 @@ class Observed {
     this.stallChance = prng.pick([0, 0.1, 0.7]);
   }
 
+  get synced(): boolean {
+    return this.created && this.handle.nextRevision > this.store.currentRevision;
+  }
+
   readonly sink = (response: WatchResponse): boolean | 'later' => {
     assert.ok(!this.canceled && !this.dropped, 'nothing after the end');
     assert.ok(!this.stalled, 'nothing while full');
@@ -159,7 +163,7 @@ class Run {
     } while (this.watchers.some((w) => this.busy(w)));
     for (const w of this.watchers) {
       if (w.canceled || w.dropped) continue;
-      assert.ok(w.handle.synced, 'not synced in the end');
+      assert.ok(w.synced, 'not synced in the end');
       assert.equal(w.events.length, w.expected().length);
     }
     const open = this.watchers.filter((w) => !w.canceled && !w.dropped);
@@ -172,7 +176,7 @@ class Run {
   }
 
   busy(w: Observed): boolean {
-    return !w.canceled && !w.dropped && (w.stalled || !w.handle.synced);
+    return !w.canceled && !w.dropped && (w.stalled || !w.synced);
   }
 
   changes(): Change[] {

@@ -15,7 +15,6 @@ test('created comes first, in a later iteration, with the revision of the call',
   assert.deepEqual(lines(w), []);
   world.settle();
   assert.deepEqual(lines(w), ['created@2', 'events@3 a3']);
-  assert.equal(w.handle.synced, true);
   assert.equal(w.handle.nextRevision, 4);
 });
 
@@ -280,7 +279,6 @@ test('a full sink gets nothing until resume, then everything in order, then is s
     world.settle();
     assert.deepEqual(lines(w), ['created@1', 'events@2 a2']);
     assert.deepEqual(world.hub.stats().stalledWatchers, 1);
-    assert.equal(w.handle.synced, false);
     assert.equal(w.handle.nextRevision, 3);
     w.full = false;
     w.handle.resume();

@@ -85,11 +85,6 @@ export class Watcher implements WatchHandle {
     this.owner.requestProgress(this);
   }
 
-  get synced(): boolean {
-    if (this.state === 'closed' || this.state === 'refused' || !this.created) return false;
-    return this.nextRevision > this.owner.newestRevision;
-  }
-
   get nextRevision(): number {
     const upToDate =
       this.state === 'synced' || (this.state !== 'closed' && this.group?.quietSince(this.next));

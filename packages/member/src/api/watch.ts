@@ -108,10 +108,6 @@ class LeaderBoundWatch implements WatchHandle {
     member.watchdog.watches.add(this.#end);
   }
 
-  get synced(): boolean {
-    return this.#handle.synced;
-  }
-
   get nextRevision(): number {
     return this.#handle.nextRevision;
   }

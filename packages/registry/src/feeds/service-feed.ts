@@ -62,10 +62,6 @@ export class Subscriber implements WatchHandle {
     return `${this.query.ns}/${this.query.service} ${this.holder}`;
   }
 
-  get synced(): boolean {
-    return this.feed?.hasDelivered(this) === true && this.feed.handle.synced;
-  }
-
   get nextRevision(): number {
     return this.feed?.findNextRevision(this) ?? this.next;
   }

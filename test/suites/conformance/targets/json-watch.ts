@@ -21,8 +21,6 @@ abstract class JsonWatch implements WatchHandle {
   #full = false;
   #ended = false;
   #next: number;
-  #newestHeader = 0;
-  #created = false;
 
   constructor(request: WatchRequest, sink: WatchSink) {
     this.#sink = sink;
@@ -49,11 +47,6 @@ abstract class JsonWatch implements WatchHandle {
       this.#deliver(response);
     }
     if (!this.#full && !this.#ended) this.pause(false);
-  }
-
-  /** As far as the messages tell: nothing older than the newest header is missing. */
-  get synced(): boolean {
-    return this.#created && !this.#ended && this.#next > this.#newestHeader;
   }
 
   get nextRevision(): number {
@@ -94,8 +87,6 @@ abstract class JsonWatch implements WatchHandle {
 
   #deliver(response: WatchResponse): void {
     const revision = response.header.revision ?? 0;
-    this.#newestHeader = Math.max(this.#newestHeader, revision);
-    if (response.type === 'created') this.#created = true;
     if (response.type === 'created' && this.#next === 0) this.#next = revision + 1;
     if (response.type === 'events') this.#next = response.batch.lastRevision + 1;
     if (response.type === 'progress') this.#next = Math.max(this.#next, revision + 1);
