@@ -11,7 +11,6 @@ export type PeerStatus = {
   readonly next: number;
   readonly state: ProgressState;
   readonly recentActive: boolean;
-  readonly isLearner: boolean;
   /** Append messages under way. */
   readonly inflight: number;
   /** Index of the snapshot on its way, or 0. */
@@ -71,7 +70,6 @@ function peerStatuses(s: RaftState): PeerStatus[] {
     next: pr.next,
     state: pr.state,
     recentActive: pr.recentActive,
-    isLearner: pr.isLearner,
     inflight: pr.inflights.count,
     pendingSnapshot: pr.pendingSnapshot,
   }));

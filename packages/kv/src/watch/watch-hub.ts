@@ -48,8 +48,6 @@ export type WatchStats = {
   /** The number of events delivered since the start, counted once per watcher. */
   readonly eventsSent: number;
   readonly groups: number;
-  readonly ringRevisions: number;
-  readonly ringBytes: number;
 };
 
 /**
@@ -278,8 +276,6 @@ export class WatchHub implements ChangeListener {
       futureWatchers: count.future,
       eventsSent: this.#eventsSent,
       groups: this.#groups.size,
-      ringRevisions: this.#ring.length,
-      ringBytes: this.#ring.bytes,
     };
   }
 
