@@ -51,7 +51,8 @@ export class BoltFile {
    * refused: etcd has none.
    */
   *buckets(): Generator<BoltBucket> {
-    const seen = new PageSet(this.meta.pages);
+    // A page that was visited has a 1 at its id.
+    const seen = new Uint8Array(this.meta.pages);
     for (const { key, value, isBucket } of this.#walk(this.meta.root, seen, 0)) {
       if (!isBucket)
         throw new BoltDamaged(
@@ -61,7 +62,7 @@ export class BoltFile {
     }
   }
 
-  *#entries(name: Buffer, value: Buffer, seen: PageSet): Generator<BoltEntry> {
+  *#entries(name: Buffer, value: Buffer, seen: Uint8Array): Generator<BoltEntry> {
     const where = `bucket "${printable(name)}"`;
     if (value.length < BUCKET_BYTES) throw new BoltDamaged(`${where} has a header of ${value.length} bytes`);
     const root = value.readBigUInt64LE(0);
@@ -78,7 +79,7 @@ export class BoltFile {
     }
   }
 
-  *#walk(id: number, seen: PageSet, depth: number): Generator<Element> {
+  *#walk(id: number, seen: Uint8Array, depth: number): Generator<Element> {
     if (depth > DEPTH_MAX) throw new BoltDamaged(`page ${id} is ${depth} levels deep`);
     const page = this.#page(id, seen);
     if (page.header.flags === LEAF) return yield* leafElements(page);
@@ -88,18 +89,18 @@ export class BoltFile {
     for (const child of branchChildren(page)) yield* this.#walk(child, seen, depth + 1);
   }
 
-  #page(id: number, seen: PageSet): Page {
+  #page(id: number, seen: Uint8Array): Page {
     const { pageSize, pages } = this.meta;
     if (id < 2 || id >= pages)
       throw new BoltDamaged(`page ${id} is not a data page of this ${pages}-page file`);
-    if (!seen.add(id)) throw new BoltDamaged(`page ${id} is used twice`);
+    visitPage(seen, id);
     const first = this.#source.read(id * pageSize, pageSize);
     const header = readPageHeader(first);
     if (header.id !== id) throw new BoltDamaged(`page ${id} says that it is page ${header.id}`);
     if (id + header.overflow >= pages)
       throw new BoltDamaged(`page ${id} has ${header.overflow} overflow pages, past the end of the file`);
     for (let next = id + 1; next <= id + header.overflow; next++) {
-      if (!seen.add(next)) throw new BoltDamaged(`page ${next} is used twice`);
+      visitPage(seen, next);
     }
     const bytes =
       header.overflow === 0 ? first : this.#source.read(id * pageSize, (header.overflow + 1) * pageSize);
@@ -179,20 +180,7 @@ function printable(name: Buffer): string {
     .replace(/[^ -~]/g, '?');
 }
 
-/** Pages that were visited: one bit each. */
-class PageSet {
-  readonly #bits: Uint8Array;
-
-  constructor(pages: number) {
-    this.#bits = new Uint8Array(Math.ceil(pages / 8));
-  }
-
-  /** Returns false if the page was already in the set. */
-  add(id: number): boolean {
-    const at = id >>> 3;
-    const bit = 1 << (id & 7);
-    if (((this.#bits[at] as number) & bit) !== 0) return false;
-    this.#bits[at] = (this.#bits[at] as number) | bit;
-    return true;
-  }
+function visitPage(seen: Uint8Array, id: number): void {
+  if (seen[id]) throw new BoltDamaged(`page ${id} is used twice`);
+  seen[id] = 1;
 }
