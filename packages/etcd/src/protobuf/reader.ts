@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@muster/base';
+import { EMPTY_BYTES, utf8Text } from '@muster/base';
 import { Wire } from './writer.ts';
 
 const TWO_32 = 0x1_0000_0000;
@@ -107,12 +107,7 @@ export class ProtoReader {
   }
 
   text(): string {
-    const end = this.message();
-    const text = Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset + this.#at, end - this.#at).toString(
-      'utf8',
-    );
-    this.#at = end;
-    return text;
+    return utf8Text(this.bytes());
   }
 
   /** Enters an embedded message and returns the offset of its end. */
