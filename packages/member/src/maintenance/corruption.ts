@@ -1,4 +1,4 @@
-import { sleep, type Timer } from '@muster/base';
+import { sleep } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { HashKvResult } from '@muster/kv';
 import { FIRST_REVISION } from '@muster/kv/storage';
@@ -31,9 +31,8 @@ export type CorruptionOptions = {
 export class CorruptionMonitor {
   readonly #member: Requesting;
   readonly #options: CorruptionOptions;
-  readonly #timers = new Map<string, Timer>();
+  readonly #stop = new AbortController();
   #checkedCompaction = 0;
-  #stopped = false;
 
   constructor(member: Requesting, options: CorruptionOptions) {
     this.#member = member;
@@ -42,14 +41,12 @@ export class CorruptionMonitor {
 
   start(): void {
     const { periodicMs, compactionMs } = this.#options;
-    if (periodicMs > 0) this.#repeat('periodic', periodicMs, () => this.check(0));
-    if (compactionMs > 0) this.#repeat('compaction', compactionMs, () => this.#checkCompaction());
+    if (periodicMs > 0) void this.#repeat(periodicMs, () => this.check(0));
+    if (compactionMs > 0) void this.#repeat(compactionMs, () => this.#checkCompaction());
   }
 
   stop(): void {
-    this.#stopped = true;
-    for (const timer of this.#timers.values()) this.#member.clock.cancel(timer);
-    this.#timers.clear();
+    this.#stop.abort();
   }
 
   /**
@@ -101,7 +98,7 @@ export class CorruptionMonitor {
   async #raise(memberId: NodeId, revision: number): Promise<void> {
     const { machine } = this.#member;
     const raised = machine.alarms().some((a) => a.memberId === memberId && a.alarm === 'corrupt');
-    if (raised || this.#stopped) return;
+    if (raised || this.#stop.signal.aborted) return;
     this.#options.log('error', 'the data of a member differs from the rest: alarm CORRUPT', {
       member: memberId.toString(16),
       revision,
@@ -130,7 +127,7 @@ export class CorruptionMonitor {
         return { member: to, result: await this.#askOnce(to, revision, patience.timeoutMs) };
       } catch (error) {
         const { code, message } = KvError.from(error);
-        if (code === 'FUTURE_REVISION' && round < patience.retries && !this.#stopped) {
+        if (code === 'FUTURE_REVISION' && round < patience.retries && !this.#stop.signal.aborted) {
           await sleep(this.#member.clock, BEHIND_RETRY_MS);
           continue;
         }
@@ -153,21 +150,16 @@ export class CorruptionMonitor {
     );
   }
 
-  #repeat(name: string, everyMs: number, run: () => Promise<void>): void {
-    const { clock } = this.#member;
-    const again = () => {
-      if (!this.#stopped) this.#timers.set(name, clock.schedule(everyMs, step));
-    };
-    const step = () => {
-      run()
-        .catch((error: unknown) =>
-          this.#options.log('warn', 'comparing the data of the members failed', {
-            error: KvError.from(error).message,
-          }),
-        )
-        .finally(again);
-    };
-    again();
+  async #repeat(everyMs: number, run: () => Promise<void>): Promise<void> {
+    for (;;) {
+      await sleep(this.#member.clock, everyMs, this.#stop.signal);
+      if (this.#stop.signal.aborted) return;
+      await run().catch((error: unknown) =>
+        this.#options.log('warn', 'comparing the data of the members failed', {
+          error: KvError.from(error).message,
+        }),
+      );
+    }
   }
 }
 
