@@ -27,8 +27,6 @@ export type PeerStats = {
   readonly sentBytes: number;
   readonly sentMessages: number;
   readonly droppedMessages: number;
-  /** The last measured round trip. */
-  readonly roundTripMs: number | undefined;
 };
 
 /** A connection whose hello has not been answered yet. */
@@ -78,7 +76,6 @@ export class Outbound {
   /** When the peer began to refuse this process because another one has the same id. */
   #duplicateSinceMs: number | undefined;
   #ping = { number: 0, sentMs: 0 };
-  #roundTripMs: number | undefined;
   readonly #totals = { sentBytes: 0, sentMessages: 0, droppedMessages: 0 };
 
   constructor(peer: NodeId, urls: readonly string[], env: PeerEnv) {
@@ -123,7 +120,7 @@ export class Outbound {
 
   stats(): PeerStats {
     const connected = this.#state.at === 'up';
-    return { peer: this.peer, connected, ...this.#totals, roundTripMs: this.#roundTripMs };
+    return { peer: this.peer, connected, ...this.#totals };
   }
 
   /** Adds the message to a batch that is written in a microtask. Returns false if the message was dropped. */
@@ -295,8 +292,7 @@ export class Outbound {
     if (state.at !== 'up' || frame.type !== FRAME.pong) return;
     const number = createReader(frame).varint();
     if (number !== this.#ping.number) return;
-    this.#roundTripMs = this.#env.clock.nowMs() - this.#ping.sentMs;
-    this.#env.onRoundTrip(this.peer, this.#roundTripMs);
+    this.#env.onRoundTrip(this.peer, this.#env.clock.nowMs() - this.#ping.sentMs);
   }
 
   #onAnswer(frame: Frame, state: State & { at: 'dialing' }): void {

@@ -376,10 +376,15 @@ describe('the peer transport', () => {
 
   it('answers pings, and measures the round trip', async () => {
     const startedMs = performance.now();
-    const stations = [await Station.open(1n, { limits: { pingMs: 10 } }), await Station.open(2n)];
+    const roundTrips: number[] = [];
+    const onRoundTrip = (_: bigint, ms: number) => roundTrips.push(ms);
+    const stations = [
+      await Station.open(1n, { limits: { pingMs: 10 }, onRoundTrip }),
+      await Station.open(2n),
+    ];
     await withStations(stations, async (a, b) => {
       await introduce(a as Station, b as Station);
-      const roundTripMs = await until(() => a?.transport.peerStats()[0]?.roundTripMs ?? false);
+      const roundTripMs = await until(() => roundTrips[0] ?? false);
       assert.ok(roundTripMs >= 0 && roundTripMs <= performance.now() - startedMs, `${roundTripMs} ms`);
       assert.equal(a?.count('disconnected'), 0);
     });

@@ -110,6 +110,7 @@ export class Station {
       clock?: Clock;
       clusterId?: bigint;
       epochs?: readonly bigint[];
+      onRoundTrip?: (peer: bigint, ms: number) => void;
       limits?: Partial<PeerLimits>;
       tls?: Omit<TlsIdentityOptions, 'log'>;
       /** Another process with the same id has another one. */
@@ -128,6 +129,7 @@ export class Station {
       clusterId: options.clusterId ?? 7n,
       id,
       serverVersion: '0.1.0',
+      ...(options.onRoundTrip && { onRoundTrip: options.onRoundTrip }),
       epochs: () => options.epochs ?? [],
       listen: [{ host: '127.0.0.1', port: options.port ?? 0, tls: options.tls !== undefined }],
       ...(options.tls && { tls: new TlsIdentity({ ...options.tls, log }) }),
