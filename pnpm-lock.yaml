@@ -577,6 +577,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      sorted-btree:
+        specifier: ^2.1.0
+        version: 2.1.0
 
   packages/member:
     dependencies:

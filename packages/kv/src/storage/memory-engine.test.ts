@@ -65,7 +65,7 @@ test('replaceBy takes over the sealed state of another engine', () => {
   assert.deepEqual(dump(source), ['new=1', 'open=1']);
 });
 
-test('tables of many chunks keep their order, filled upwards, downwards and emptied', () => {
+test('tables of many keys keep their order, filled upwards, downwards and emptied', () => {
   const table = new SortedTable();
   const key = (n: number): Uint8Array => Uint8Array.of(n >> 8, n & 255);
   for (let n = 1000; n < 3000; n++) table.set(key(n), key(n));
