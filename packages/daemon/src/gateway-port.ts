@@ -2,9 +2,9 @@
  * The port at which other servers ask a stand-alone gateway about its callers. It speaks HTTP over TLS with a pre-shared key
  * (RFC 7905), which the gateway publishes in the store. So both sides are authenticated without any certificate.
  */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
 import { Agent, createServer, request } from 'node:https';
 import { type AddressInfo, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -13,6 +13,7 @@ import { setRecent } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { GatewayEntry } from '@muster/registry';
+import { readBody } from './http-client.ts';
 
 /** With any cipher that allows certificates, a server without the key could offer one. */
 const TLS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const;
@@ -70,16 +71,6 @@ export function createGatewayClient() {
     const body = await readBody(response, BYTES_MAX.answer);
     return body.length > 0 ? body : undefined;
   };
-}
-
-async function readBody(message: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of message) {
-    if ((bytes += chunk.length) > bytesMax) throw new Error(`the message has more than ${bytesMax} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }
 
 function splitAddress(address: string): { readonly host: string; readonly port: number } {

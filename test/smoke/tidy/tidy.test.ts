@@ -144,6 +144,7 @@ const EXCEPTIONS = new Set([
   'apps/cli daemon:BadValue',
   'apps/cli daemon:parseBoolean',
   'apps/cli daemon:parseNames',
+  'apps/cli daemon:fetchMetrics', // the doctor reads a member's metrics as a gateway does
   'apps/cli @muster/daemon/help', // all commands have one style of help
   // The prober runs the SDK's probes, which import only Node.
   'packages/daemon @muster/sdk/health-probes',

@@ -1,7 +1,8 @@
 /** Collects what the checks need from all members at once. Each step takes at most --command-timeout. */
 import { setTimeout } from 'node:timers/promises';
-import { idText } from '@muster/base';
+import { idText, withDefaultHost } from '@muster/base';
 import { isLoopback, isWildcard, KvError } from '@muster/contract';
+import { fetchMetrics } from '@muster/daemon/http-client';
 import type { ClientTls } from '@muster/etcd-client';
 import type { CallOptions, EtcdApi, MemberInfo } from '@muster/kv';
 import { type EtcdClient, loadTls, parseAddress } from '../../client/connect.ts';
@@ -10,7 +11,6 @@ import type { Call } from '../../parser/command.ts';
 import { errorText } from '../../process/failure.ts';
 import type { DOCTOR_FLAGS } from './flags.ts';
 import { type Probe, probePort } from './probe.ts';
-import { fetchMetrics } from './server-metrics.ts';
 
 type DoctorCall = Call<typeof DOCTOR_FLAGS>;
 
@@ -124,8 +124,13 @@ async function visitEndpoint(call: DoctorCall, tls: ClientTls | undefined, url: 
   const probe = await probePort(url, tls, timeoutMs);
   if (probe.outcome === 'unreachable' || (probe.verifyError && !tls?.insecureSkipVerify))
     return { url, probe, client };
+  const scrape = {
+    ...tls,
+    rejectUnauthorized: !tls?.insecureSkipVerify,
+    signal: AbortSignal.timeout(timeoutMs),
+  };
   const [metrics, status, list] = await Promise.all([
-    fetchMetrics(url, call.globals, AbortSignal.timeout(timeoutMs)).catch(() => undefined),
+    fetchMetrics(withDefaultHost(url), scrape).catch(() => undefined),
     ask(call, client, (api, options) => api.status(options)),
     ask(call, client, (api, options) => api.memberList({ linearizable: false }, options)),
   ]);

@@ -1,0 +1,34 @@
+/** Reads responses of a bounded size from other servers. */
+import { once } from 'node:events';
+import { type IncomingMessage, get as plain } from 'node:http';
+import { type RequestOptions, get as secure } from 'node:https';
+
+/** No server's page of metrics is this large. */
+const PAGE_BYTES_MAX = 16 * 1024 * 1024;
+
+/**
+ * Reads the metrics from a client port, where both etcd and Muster serve them. Each key is a name with its labels, as the
+ * page has them. `options` holds the TLS settings and the signal that ends the request. Rejects if the page cannot be read.
+ */
+export async function fetchMetrics(clientUrl: string, options: RequestOptions): Promise<Map<string, number>> {
+  // An empty list of namespaces spares a member the counting of its instances.
+  const url = new URL('/metrics?ns=', clientUrl);
+  const request = (url.protocol === 'https:' ? secure : plain)(url, options);
+  // A later error also ends the response.
+  request.on('error', () => {});
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  const page = String(await readBody(response, PAGE_BYTES_MAX));
+  if (response.statusCode !== 200) throw new Error(`${url} answers ${response.statusCode}`);
+  const samples = [...page.matchAll(/^(\w+(?:\{.*\})?) (\S+)$/gm)];
+  return new Map(samples.map(([, name = '', value]) => [name, Number(value)]));
+}
+
+export async function readBody(message: IncomingMessage, bytesMax: number): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of message) {
+    if ((bytes += chunk.length) > bytesMax) throw new Error(`the message has more than ${bytesMax} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
