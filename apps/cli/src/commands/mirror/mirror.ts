@@ -1,4 +1,4 @@
-import { rawBytes } from '@muster/base';
+import { groupBy, rawBytes } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { SCAN_LIMITS, scan } from '@muster/etcd';
 import type { EtcdClient } from '../../client/connect.ts';
@@ -9,7 +9,7 @@ import { canceledWatchText } from '../../print/kv-views.ts';
 import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
 import { connectDestination } from './destination.ts';
 import type { MIRROR_FLAGS } from './flags.ts';
-import { byRevision, keepLastPerKey, toOperation } from './replay.ts';
+import { keepLastPerKey, toOperation } from './replay.ts';
 import { withRetries } from './retries.ts';
 import { isCopied } from './server-keys.ts';
 
@@ -89,7 +89,7 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
   for await (const message of watchMessages(source.api, { ...prefixRange(prefix), startRevision }, signal)) {
     if (message.type === 'canceled') throw new Failure(`watch was canceled (${canceledWatchText(message)})`);
     if (message.type !== 'events') continue;
-    for (const committed of byRevision(message.batch.events)) {
+    for (const committed of groupBy(message.batch.events, ({ kv }) => kv.modRevision).values()) {
       const events = keepLastPerKey(committed).filter(({ kv }) => isCopied(mirror.rename(kv.key)));
       for (let i = 0; i < events.length; i += mirror.opsMax) {
         const part = events.slice(i, i + mirror.opsMax);
