@@ -43,7 +43,7 @@ function isEmpty(value: GoValue | undefined): boolean {
   return (Array.isArray(value) || value instanceof Uint8Array) && value.length === 0;
 }
 
-const SHORT_ESCAPES: Readonly<Record<number, string>> = {
+export const SHORT_ESCAPES: Readonly<Record<number, string>> = {
   7: '\\a',
   8: '\\b',
   9: '\\t',

@@ -3,6 +3,7 @@ import type { Compare, CompareResult, RequestOp } from '@muster/kv';
 import type { FlagValues } from '../../flags/flag.ts';
 import { parseDecimal, parseHex } from '../../flags/numbers.ts';
 import { parseLine } from '../../parser/parse.ts';
+import { SHORT_ESCAPES } from '../../print/go-text.ts';
 import { Exit, Failure } from '../../process/failure.ts';
 import { DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './flags.ts';
 import { deleteRequest, getRequest, putRequest } from './kv.ts';
@@ -108,18 +109,10 @@ export function splitWords(line: string): string[] | undefined {
   return words;
 }
 
-const ESCAPES: Readonly<Record<string, number>> = {
-  a: 7,
-  b: 8,
-  t: 9,
-  n: 10,
-  v: 11,
-  f: 12,
-  r: 13,
-  '"': 34,
-  "'": 39,
-  '\\': 92,
-};
+/** Maps each short escape to its byte. Go writes none for a single quote, but one is read here. */
+const ESCAPES = new Map(
+  Object.entries({ ...SHORT_ESCAPES, 39: "\\'" }).map(([byte, text]) => [text, Number(byte)]),
+);
 
 /** The bytes of a text in Go's double quotes; undefined for an escape that Go does not know. */
 function unquote(quoted: string): Uint8Array | undefined {
@@ -137,7 +130,7 @@ function unquote(quoted: string): Uint8Array | undefined {
       if (point > 0x10ffff) return undefined;
       parts.push(rawBytes(String.fromCodePoint(point)));
     } else {
-      const escaped = ESCAPES[letter as string];
+      const escaped = ESCAPES.get(`\\${letter}`);
       if (escaped === undefined) return undefined;
       parts.push(Uint8Array.of(escaped));
     }
