@@ -8,7 +8,9 @@ import { Exit, Failure } from '../../process/failure.ts';
 import { DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './flags.ts';
 import { deleteRequest, getRequest, putRequest } from './kv.ts';
 
-const TARGETS: ReadonlyMap<string, 'version' | 'create' | 'mod' | 'value' | 'lease'> = new Map([
+type Target = NonNullable<Compare['operand']>['kind'];
+
+const TARGETS: ReadonlyMap<string, Target> = new Map([
   ['ver', 'version'],
   ['version', 'version'],
   ['c', 'create'],
@@ -32,13 +34,7 @@ export function parseCompare(line: string): Compare {
     new Failure(`malformed comparison: ${line}${detail}`, Exit.INVALID_INPUT);
   const match = /^\s*(\w+)\(\s*("(?:[^"\\]|\\.)*")\s*\)\s*([^\s"\w]+)\s*("(?:[^"\\]|\\.)*")\s*$/.exec(line);
   if (!match) throw malformed('; expected target("key") operator "operand"');
-  const [, name, quotedKey, operator, quotedOperand] = match as unknown as [
-    string,
-    string,
-    string,
-    string,
-    string,
-  ];
+  const [, name = '', quotedKey = '', operator = '', quotedOperand = ''] = match;
   const target = TARGETS.get(name);
   if (!target) throw malformed(` (unknown target ${name})`);
   const result = RESULTS.get(operator);
@@ -49,11 +45,7 @@ export function parseCompare(line: string): Compare {
   return { key, target, result, operand: parseOperand(target, operand, line) };
 }
 
-function parseOperand(
-  target: 'version' | 'create' | 'mod' | 'value' | 'lease',
-  operand: Uint8Array,
-  line: string,
-): NonNullable<Compare['operand']> {
+function parseOperand(target: Target, operand: Uint8Array, line: string): NonNullable<Compare['operand']> {
   if (target === 'value') return { kind: 'value', bytes: operand };
   const text = Buffer.from(operand).toString();
   const invalid = () => new Failure(`invalid txn compare request: ${line}`, Exit.INVALID_INPUT);
