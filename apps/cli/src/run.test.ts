@@ -27,11 +27,10 @@ async function command(
     argv: line,
     io,
     signal: new AbortController().signal,
-    connect: async (spec) => ({
+    connect: async () => ({
       api: api as EtcdApi,
       concurrency: {} as never,
       rangeStream,
-      endpoints: spec.endpoints,
       mayUse: () => true,
       options: () => ({}),
       close: () => undefined,

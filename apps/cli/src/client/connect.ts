@@ -1,17 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import type { ClientCredentials, RemoteEtcd } from '@muster/etcd-client';
-import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { CallOptions } from '@muster/kv';
 import { callTimeoutMs, type Globals } from '../flags/globals.ts';
 import { badArgs, Exit, Failure } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
 
 /** A connection to a cluster. */
-export type EtcdClient = {
-  readonly api: EtcdApi;
-  readonly concurrency: ConcurrencyApi;
-  readonly rangeStream: RemoteEtcd['rangeStream'];
-  readonly endpoints: readonly string[];
-  readonly mayUse: RemoteEtcd['mayUse'];
+export type EtcdClient = Pick<RemoteEtcd, 'api' | 'concurrency' | 'rangeStream' | 'mayUse'> & {
   /** Returns options that limit a call to --command-timeout. Long calls pass only a signal instead. */
   options(signal?: AbortSignal): CallOptions;
   close(): void | Promise<void>;
@@ -84,7 +79,6 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
     api: remote.api,
     concurrency: remote.concurrency,
     rangeStream: (request, options) => remote.rangeStream(request, options),
-    endpoints: spec.endpoints,
     mayUse: (url) => remote.mayUse(url),
     options: (signal) => (signal ? { timeoutMs, signal } : { timeoutMs }),
     close: () => remote.close(),
