@@ -112,7 +112,7 @@ class LineParser<Leaf extends Definition> {
   #long(body: string): void {
     const equals = body.indexOf('=');
     const name = equals < 0 ? body : body.slice(0, equals);
-    const flag = this.#flag(name);
+    const [, flag] = this.#listFlags().find(([known]) => known === name) ?? [];
     if (!flag) {
       const near = nearest(name, Object.keys({ ...this.#globals, ...this.#command.flags }));
       throw this.#refused(`unknown flag: --${name}${near ? `, did you mean --${near}?` : ''}`);
@@ -125,7 +125,7 @@ class LineParser<Leaf extends Definition> {
   #short(letters: string): void {
     for (let i = 0; i < letters.length; i++) {
       const letter = letters[i] as string;
-      const [name, flag] = this.#byLetter(letter) ?? [];
+      const [name, flag] = this.#listFlags().find(([, { short }]) => short === letter) ?? [];
       if (!name || !flag) throw this.#refused(`unknown shorthand flag: '${letter}' in -${letters}`);
       const rest = letters.slice(i + 1);
       const shown = `-${letter}, --${name}`;
@@ -157,15 +157,9 @@ class LineParser<Leaf extends Definition> {
     }
   }
 
-  #flag(name: string): Flag | undefined {
-    for (const table of [this.#command.flags ?? {}, this.#globals, HELP])
-      if (Object.hasOwn(table, name)) return table[name];
-    return undefined;
-  }
-
-  #byLetter(letter: string): readonly [string, Flag] | undefined {
-    const all = { ...HELP, ...this.#globals, ...this.#command.flags };
-    return Object.entries(all).find(([, flag]) => flag.short === letter);
+  /** Lists the flags that the line may have at this point. A command's flag hides a global flag of the same name. */
+  #listFlags(): [name: string, flag: Flag][] {
+    return Object.entries({ ...HELP, ...this.#globals, ...this.#command.flags });
   }
 
   #refused(message: string): Failure {
