@@ -20,13 +20,11 @@ export async function* readLines(stdin: NodeJS.ReadableStream, signal?: AbortSig
   const lines = createInterface({
     input: stdin.setEncoding('latin1'),
     crlfDelay: Number.POSITIVE_INFINITY,
+    signal,
   });
-  const stop = () => lines.close();
-  signal?.addEventListener('abort', stop, { once: true });
   try {
     for await (const line of lines) yield rawText(Buffer.from(line, 'latin1'));
   } finally {
-    signal?.removeEventListener('abort', stop);
     lines.close();
   }
 }
