@@ -4,20 +4,14 @@ import { getRollout, patchRollout, startRollout } from '@muster/sdk/admin';
 import { isOutage, isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { rowText, type View } from '../../print/printer.ts';
-import { badArgs, Exit, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { badArgs, Exit, errorText, Failure } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
 import type { END_FLAGS, START_FLAGS, WAIT_FLAGS } from './flags.ts';
-import { openRegistry } from './service.ts';
+import { openRegistry, readServiceName } from './service.ts';
 
 const POLL_MS = 500;
 /** Within a step, the figures are printed this often. */
 const PROGRESS_MS = 10_000;
-
-function readService({ args }: Call, verb: string): string {
-  const name = onlyArg(args, `rollout ${verb} command needs a service as its argument`);
-  checkValues(NAME_FIELDS, { name });
-  return name;
-}
 
 const readRollout = async (registry: RegistryClient, service: string): Promise<Rollout> =>
   (await registry.send(getRollout({ service }))).body;
@@ -52,7 +46,7 @@ export const beginRollout: Run<typeof START_FLAGS> = async (call) => {
 };
 
 export const showRollout: Run<typeof WAIT_FLAGS> = async (call) => {
-  const service = readService(call, 'status');
+  const service = readServiceName(call.args, 'status', 'rollout');
   const registry = await openRegistry(call);
   const rollout = await readRollout(registry, service);
   return call.flags.wait ? follow(call, registry, service, rollout) : toView(rollout);
@@ -64,7 +58,8 @@ export async function endRollout(
   state: NonNullable<RolloutPatch['state']>,
 ) {
   const { reason } = call.flags;
-  const request = patchRollout({ service: readService(call, verb) }, { state, ...(reason && { reason }) });
+  const service = readServiceName(call.args, verb, 'rollout');
+  const request = patchRollout({ service }, { state, ...(reason && { reason }) });
   return toView((await (await openRegistry(call)).send(request)).body);
 }
 

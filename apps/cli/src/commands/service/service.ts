@@ -231,8 +231,8 @@ export const serviceWatch: Run<Flags> = async (call) => {
   await aborted(call.signal);
 };
 
-export function readServiceName(args: readonly string[], action: string): string {
-  const name = onlyArg(args, `service ${action} command needs a service as its argument`);
+export function readServiceName(args: readonly string[], action: string, group = 'service'): string {
+  const name = onlyArg(args, `${group} ${action} command needs a service as its argument`);
   checkValues(NAME_FIELDS, { name });
   return name;
 }
