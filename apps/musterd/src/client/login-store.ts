@@ -2,13 +2,15 @@
  * The logins of `musterd login`. Each has a folder with `login.json`, and with the ID token alone in `token`, so that
  * clients follow it as they follow a pod's MUSTER_TOKEN_FILE.
  */
+
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { orElse, printableLines } from '@muster/base';
 import type { SignIn } from '@muster/sign-in';
+import { readJson } from './project.ts';
 
 /** The tokens go only to `endpoints`. */
 export type Login = SignIn & { readonly name: string; readonly endpoints: readonly string[] };
@@ -25,8 +27,7 @@ function getLoginsFolder(): string {
   return join(XDG_CONFIG_HOME || APPDATA || join(homedir(), '.config'), 'muster', 'logins');
 }
 
-const readLogin = (folder: string) =>
-  orElse<Login | undefined>(() => JSON.parse(readFileSync(join(folder, 'login.json'), 'utf8')), undefined);
+const readLogin = (folder: string) => readJson<Login>(join(folder, 'login.json'));
 const normalize = (url: string) => orElse(() => new URL(url).href, url);
 const isPast = (login: Login, share: number) => Date.now() >= login.askedAtMs + login.lifetimeMs * share;
 

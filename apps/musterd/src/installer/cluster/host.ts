@@ -1,4 +1,5 @@
 /** What root does on a member's host: it installs the member, or restores it from a backup. */
+
 import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -7,7 +8,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
-import { orElse } from '@muster/base';
+import { readJson } from '../../client/project.ts';
 import { Failure } from '../../process/failure.ts';
 import { formatCluster, type Owner, REMOVED_IDS, replaceFile, setVariables } from './files.ts';
 
@@ -138,10 +139,7 @@ function installOnce(from: string, to: string, mode: number, update = (text: str
 }
 
 function readMemberId({ ETCD_DATA_DIR = '' }: Environment): string | undefined {
-  return orElse(
-    () => JSON.parse(fs.readFileSync(join(ETCD_DATA_DIR, 'member.json'), 'utf8')).memberId,
-    undefined,
-  );
+  return readJson<{ memberId?: string }>(join(ETCD_DATA_DIR, 'member.json'))?.memberId;
 }
 
 /** Moves the contents, since a directory may be a mount point. Returns the function that puts them back. */
