@@ -21,16 +21,17 @@ export function createDraft(
   return { encoding, typed: rows.map((row) => row.replace(/..(?!$)/g, '$& ')).join('\n') };
 }
 
-/** Returns the value that replaces `original`. Throws `SyntaxError` with a sentence for the user if the hex is invalid. */
-export function valueOfDraft({ encoding, typed }: Draft, original: string): string {
+/** Returns the value that replaces `original`, or a `SyntaxError` with a sentence for the user if the hex is invalid. */
+export function valueOfDraft({ encoding, typed }: Draft, original: string): string | Error {
   if (encoding === 'text') return withLineEnds(typed.toWellFormed(), original);
   const wrong = /[^\s\da-f]/iu.exec(typed);
   if (wrong) {
     const line = typed.slice(0, wrong.index).split('\n').length;
-    throw new SyntaxError(`Line ${line} has “${wrong[0]}”, but hex has only 0 to 9 and a to f.`);
+    return new SyntaxError(`Line ${line} has “${wrong[0]}”, but hex has only 0 to 9 and a to f.`);
   }
   const digits = typed.replace(/\s/g, '');
-  if (digits.length % 2 === 1) throw new SyntaxError('Each byte needs two hex digits, and one is left over.');
+  if (digits.length % 2 === 1)
+    return new SyntaxError('Each byte needs two hex digits, and one is left over.');
   return rawText(Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16)));
 }
 

@@ -7,15 +7,6 @@ import { createDraft, type Draft, isText, valueOfDraft } from './draft.ts';
 import { indentedJson } from './json-text.ts';
 import { Differences } from './value.tsx';
 
-/** Returns the value that was typed, or the reason why there is none. */
-export function typedValue(draft: Draft, original: string): string | Error {
-  try {
-    return valueOfDraft(draft, original);
-  } catch (error) {
-    return error as Error;
-  }
-}
-
 type EditorProps = {
   readonly draft: Draft;
   /** The value that the draft was made from. */
@@ -27,12 +18,12 @@ type EditorProps = {
 export function Editor({ draft, original, onChange, offersHex }: EditorProps) {
   const id = useId();
   const isHex = draft.encoding === 'hex';
-  const value = useMemo(() => typedValue(draft, original), [draft, original]);
+  const value = useMemo(() => valueOfDraft(draft, original), [draft, original]);
   const indented = useMemo(() => (isHex ? undefined : indentedJson(draft.typed)), [draft]);
   // A text area would lose carriage returns that only the hex has.
   const canConvert =
     typeof value === 'string' &&
-    (!isHex || (isText(value) && typedValue(createDraft(value), original) === value));
+    (!isHex || (isText(value) && valueOfDraft(createDraft(value), original) === value));
   return (
     <div class="editor">
       <div class="controls">

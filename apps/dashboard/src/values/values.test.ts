@@ -33,8 +33,8 @@ test('an edit keeps the line ends of the other lines, and new lines end like the
 });
 
 test('invalid hex is refused', () => {
-  assert.throws(() => valueOfDraft({ encoding: 'hex', typed: '00\n0g' }, ''), /Line 2 has “g”/);
-  assert.throws(() => valueOfDraft({ encoding: 'hex', typed: '00 f' }, ''), /two hex digits/);
+  assert.match((valueOfDraft({ encoding: 'hex', typed: '00\n0g' }, '') as Error).message, /Line 2 has “g”/);
+  assert.match((valueOfDraft({ encoding: 'hex', typed: '00 f' }, '') as Error).message, /two hex digits/);
 });
 
 test('indenting changes nothing but white space between tokens', () => {

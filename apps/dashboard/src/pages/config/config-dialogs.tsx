@@ -5,8 +5,8 @@ import { userName } from '../../api/session.ts';
 import type { Read } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { Field } from '../../ui/dialog.tsx';
-import { createDraft } from '../../values/draft.ts';
-import { Editor, requireSucceeded, typedValue, useSeen } from '../../values/editor.tsx';
+import { createDraft, valueOfDraft } from '../../values/draft.ts';
+import { Editor, requireSucceeded, useSeen } from '../../values/editor.tsx';
 import { jsonMistake } from '../../values/json-text.ts';
 import { Differences } from '../../values/value.tsx';
 import { writeRequest } from './configs.ts';
@@ -54,7 +54,7 @@ export function EditConfig({ now, onClose }: Props) {
   const [original] = useState(now.found.text ?? '{}');
   const [draft, setDraft] = useState(() => createDraft(original));
   const request = () => {
-    const text = typedValue(draft, original);
+    const text = valueOfDraft(draft, original);
     if (text instanceof Error) return text;
     const mistake = jsonMistake(text);
     return mistake

@@ -8,8 +8,8 @@ import { keyHref } from '../../store/links.ts';
 import type { Read } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { Field } from '../../ui/dialog.tsx';
-import { createDraft } from '../../values/draft.ts';
-import { Editor, requireSucceeded, typedValue, useSeen } from '../../values/editor.tsx';
+import { createDraft, valueOfDraft } from '../../values/draft.ts';
+import { Editor, requireSucceeded, useSeen } from '../../values/editor.tsx';
 
 type State = Read<KeyEntry | undefined>;
 type Props = {
@@ -35,7 +35,7 @@ function ifUnchanged(name: string, { found, epoch }: State, operation: object): 
 export function EditKey({ name, now, value: first, onClose }: Props & { readonly value: string }) {
   const [seen, conflict] = useSeenKey(now, 'Save');
   const [draft, setDraft] = useState(() => createDraft(first));
-  const value = typedValue(draft, first);
+  const value = valueOfDraft(draft, first);
   const lease = seen.found?.leaseId !== undefined && { keepLease: true };
   const put = (raw: string) => ({ put: { ...rawMember('key', name), ...rawMember('value', raw), ...lease } });
   return (
@@ -83,7 +83,7 @@ export function NewKey({ prefix, onClose }: { readonly prefix: string; readonly 
   const [draft, setDraft] = useState(createDraft(''));
   const [taken, setTaken] = useState<string>();
   const request = (): ApiRequest | Error => {
-    const value = typedValue(draft, '');
+    const value = valueOfDraft(draft, '');
     if (key === '') return new Error('The key needs a name.');
     if (ttl !== '' && !parseSeconds(ttl))
       return new Error('Give the time in whole seconds or more, such as 30s, 10m or 2h.');
