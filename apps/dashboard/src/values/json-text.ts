@@ -22,15 +22,11 @@ export function indentedJson(text: string): string | undefined {
   return (text.match(TOKEN) ?? []).map(spaced).join('');
 }
 
-type JsonMistake = {
-  /** In UTF-16 code units from the start. */
-  readonly offset: number;
-  /** Such as `Line 2, column 7: comma expected`. */
-  readonly message: string;
-};
-
-/** Browsers word their errors differently, and Chromium leaves the position out of some, so a parser finds it. */
-export function jsonMistake(text: string): JsonMistake | undefined {
+/**
+ * Returns a text such as `Line 2, column 7: comma expected`. Browsers word their errors differently, and Chromium leaves
+ * the position out of some, so a parser finds it.
+ */
+export function jsonMistake(text: string): string | undefined {
   const said = whyNotJson(text);
   if (said === undefined) return undefined;
   const errors: ParseError[] = [];
@@ -40,12 +36,12 @@ export function jsonMistake(text: string): JsonMistake | undefined {
     // The parser is recursive, so deep nesting ends it.
   }
   const [first] = errors;
-  if (!first) return { offset: 0, message: said };
+  if (!first) return said;
   const lines = text.slice(0, first.offset).split('\n');
   const what = printParseErrorCode(first.error)
     .replace('EndOfFile', 'EndOfText')
     .replace(/\B[A-Z]/g, ' $&')
     .toLowerCase();
   const column = [...(lines.at(-1) as string)].length + 1;
-  return { offset: first.offset, message: `Line ${lines.length}, column ${column}: ${what}` };
+  return `Line ${lines.length}, column ${column}: ${what}`;
 }

@@ -47,7 +47,7 @@ test('indenting changes nothing but white space between tokens', () => {
 
 test('a mistake in JSON has a position', () => {
   assert.equal(jsonMistake('{"a": 1}'), undefined);
-  assert.equal(jsonMistake('{\n  "a": 1\n  "b": 2\n}')?.message, 'Line 3, column 3: comma expected');
+  assert.equal(jsonMistake('{\n  "a": 1\n  "b": 2\n}'), 'Line 3, column 3: comma expected');
   for (const text of [
     '',
     '{"a": yes}',
@@ -60,7 +60,7 @@ test('a mistake in JSON has a position', () => {
     '\u00a01',
     '\ufeff1',
   ])
-    assert.match(jsonMistake(text)?.message ?? '', /^Line \d, column \d+: [a-z ]+$/, text);
+    assert.match(jsonMistake(text) ?? '', /^Line \d, column \d+: [a-z ]+$/, text);
 });
 
 test('differences show the changed member, a changed line end and changed bytes', () => {

@@ -57,9 +57,7 @@ export function EditConfig({ now, onClose }: Props) {
     const text = valueOfDraft(draft, original);
     if (text instanceof Error) return text;
     const mistake = jsonMistake(text);
-    return mistake
-      ? new Error(`This is not JSON. ${mistake.message}.`)
-      : writeRequest(seen, { text, by, note });
+    return mistake ? new Error(`This is not JSON. ${mistake}.`) : writeRequest(seen, { text, by, note });
   };
   return (
     <ActionDialog

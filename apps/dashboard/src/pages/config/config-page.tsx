@@ -88,7 +88,7 @@ function Current({ config: { name, text, versions } }: { readonly config: Config
     <>
       {mistake && (
         <Notice tone="bad">
-          <strong>The value is not JSON, so programs ignore it.</strong> {mistake.message}.
+          <strong>The value is not JSON, so programs ignore it.</strong> {mistake}.
         </Notice>
       )}
       <ValueCard name={`${name}.json`} value={text} />
