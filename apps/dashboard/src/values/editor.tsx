@@ -61,7 +61,7 @@ type Stored = { readonly epoch: string; readonly found: { readonly modRevision: 
 
 /**
  * Returns the state that a dialog's request must compare with, and a notice if the store has moved on from it.
- * `whoDid` words that change, such as `Somebody else has deleted this key`.
+ * `whoDid` words that change, such as `Somebody else has deleted this key`. `verb` is the dialog's, such as `Save`.
  */
 export function useSeen<State extends Stored>(
   now: State,
@@ -72,45 +72,27 @@ export function useSeen<State extends Stored>(
   const [seen, setSeen] = useState(now);
   // A configuration that was created and deleted again has the same revision, 0, but may have gained versions.
   if (seen.epoch === now.epoch && seen.found?.modRevision === now.found?.modRevision) return [now, undefined];
-  const conflict = (
-    <Conflict verb={verb} before={getText(seen)} after={getText(now)} onAccept={() => setSeen(now)}>
-      {seen.epoch === now.epoch ? whoDid(seen) : 'The store was wiped or restored'} in the meantime.
-    </Conflict>
-  );
-  return [seen, conflict];
-}
-
-type ConflictProps = {
-  /** A sentence that says who did what. */
-  readonly children: ComponentChildren;
-  readonly before: string | undefined;
-  readonly after: string | undefined;
-  /** The dialog's verb, such as `Save`. */
-  readonly verb: string;
-  /** It must make the dialog's request compare with the other writer's revision. The dialog is then submitted. */
-  readonly onAccept: () => void;
-};
-
-/** Shows what somebody else has written since the dialog was opened. */
-function Conflict({ children, before = '', after = '', verb, onAccept }: ConflictProps) {
+  const cause = seen.epoch === now.epoch ? whoDid(seen) : 'The store was wiped or restored';
   // A submit button would be the form's first, which Enter presses.
   const accept = (form: HTMLFormElement | null) => {
-    onAccept();
+    // The dialog's request must compare with the other writer's revision before the dialog is submitted.
+    setSeen(now);
     setTimeout(() => form?.requestSubmit());
   };
-  return (
+  const conflict = (
     <Notice tone="warn">
       <div class="conflict">
         <p>
-          <strong>{children}</strong> This is their change, which yours would replace:
+          <strong>{cause} in the meantime.</strong> This is their change, which yours would replace:
         </p>
-        <Differences before={before} after={after} />
+        <Differences before={getText(seen) ?? ''} after={getText(now) ?? ''} />
         <button type="button" class="accept" onClick={(event) => accept(event.currentTarget.form)}>
           {verb} anyway
         </button>
       </div>
     </Notice>
   );
+  return [seen, conflict];
 }
 
 /** Throws if the comparison of a transaction has failed, which HTTP reports as a success. */
