@@ -1,6 +1,6 @@
+import { ServiceChoice } from '../../ui/choice.tsx';
 import { PageTitle } from '../../ui/layout.tsx';
 import { href, namespace, route } from '../../ui/location.ts';
-import { ServiceChoice } from '../../ui/service-choice.tsx';
 import { useServices } from '../services/data.ts';
 import { Timeline } from './timeline.tsx';
 import './history.css';

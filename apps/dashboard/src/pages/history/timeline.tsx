@@ -1,11 +1,13 @@
 /** The events of a namespace or a service. The URL holds the filters and the page. */
+
 import type { EventList as EventPage, EventType } from '@muster/contract';
 import { listEvents } from '@muster/sdk/admin';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
+import { Choice } from '../../ui/choice.tsx';
 import { EventList } from '../../ui/event-list.tsx';
 import { Card } from '../../ui/layout.tsx';
-import { hrefWith, route, setQuery } from '../../ui/location.ts';
+import { hrefWith, route } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
 
 const PAGE_EVENTS = 50;
@@ -46,8 +48,8 @@ export function Timeline({ ns, service }: { readonly ns: string; readonly servic
   const resource = usePolled(load, [ns, service, type, since, before], RELOAD_MS);
   const filters = (
     <div class="filters">
-      <Choice label="Type" name="type" options={TYPES} />
-      <Choice label="Period" name="since" options={PERIODS} />
+      <Choice label="Type" name="type" options={Object.entries(TYPES)} />
+      <Choice label="Period" name="since" options={Object.entries(PERIODS)} />
     </div>
   );
   const next = resource.data?.next;
@@ -80,29 +82,5 @@ export function Timeline({ ns, service }: { readonly ns: string; readonly servic
         </div>
       )}
     </Card>
-  );
-}
-
-type ChoiceProps = {
-  readonly label: string;
-  readonly name: string;
-  readonly options: Record<string, string>;
-};
-
-/** Sets a parameter of the URL. A value that a link has brought along becomes a further option. */
-function Choice({ label, name, options }: ChoiceProps) {
-  const chosen = route.value.query.get(name) ?? '';
-  return (
-    <select
-      aria-label={label}
-      value={chosen}
-      onChange={(event) => setQuery({ [name]: event.currentTarget.value || undefined, before: undefined })}
-    >
-      {[...new Set([...Object.keys(options), chosen])].map((value) => (
-        <option key={value} value={value}>
-          {Object.hasOwn(options, value) ? options[value] : value}
-        </option>
-      ))}
-    </select>
   );
 }
