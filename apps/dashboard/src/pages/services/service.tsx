@@ -3,7 +3,7 @@ import { useMemo } from 'preact/hooks';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
 import { href, hrefWith, namespace, route } from '../../ui/location.ts';
-import { Empty, Loaded, Notice } from '../../ui/states.tsx';
+import { Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { ActionButtons, mayChange, PendingAction } from './actions.tsx';
 import { BulkActions } from './bulk-actions.tsx';
@@ -141,20 +141,15 @@ function Instances({ summary, instances }: InstancesProps) {
   );
   return (
     <Card title="Instances" aside={controls}>
-      {rows.length > 0 ? (
-        <Table
-          key={search}
-          label="Instances"
-          columns={columns}
-          rows={rows}
-          getKey={({ id }) => id}
-          pageSize={20}
-        />
-      ) : (
-        <Empty
-          title={instances.length > 0 ? 'No instance matches the filter' : 'No instance is registered'}
-        />
-      )}
+      <Table
+        key={search}
+        label="Instances"
+        columns={columns}
+        rows={rows}
+        getKey={({ id }) => id}
+        pageSize={20}
+        empty={instances.length > 0 ? 'No instance matches the filter' : 'No instance is registered'}
+      />
     </Card>
   );
 }
