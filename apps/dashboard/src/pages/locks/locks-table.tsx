@@ -99,17 +99,7 @@ export function LocksTable(props: {
     { title: 'State', class: 'state', cell: (row) => <State row={row} /> },
     ...entryColumns<Row>(props.onRevoke, ({ position }) => position === 0),
   ];
-  return (
-    <div class="locks">
-      <Table
-        label="Locks"
-        columns={columns}
-        rows={rows}
-        getKey={({ entry }) => entry.key}
-        pageSize={PAGE_ROWS}
-      />
-    </div>
-  );
+  return <EntryTable label="Locks" columns={columns} rows={rows} />;
 }
 
 type OtherKeysProps = { readonly entries: readonly KeyEntry[]; readonly onRevoke: OnRevoke };
@@ -121,15 +111,15 @@ export function OtherKeys({ entries, onRevoke }: OtherKeysProps) {
     ...entryColumns(onRevoke, () => true),
   ];
   const rows = entries.map((entry) => ({ entry }));
+  return <EntryTable label="Other keys with a lease" columns={columns} rows={rows} />;
+}
+
+type EntryTableProps<T> = { readonly label: string; readonly columns: Column<T>[]; readonly rows: T[] };
+
+function EntryTable<T extends { readonly entry: KeyEntry }>(props: EntryTableProps<T>) {
   return (
     <div class="locks">
-      <Table
-        label="Other keys with a lease"
-        columns={columns}
-        rows={rows}
-        getKey={({ entry }) => entry.key}
-        pageSize={PAGE_ROWS}
-      />
+      <Table {...props} getKey={({ entry }) => entry.key} pageSize={PAGE_ROWS} />
     </div>
   );
 }
