@@ -24,7 +24,7 @@ export function App() {
   return (
     <>
       <Header path={path} />
-      <main id="main" tabIndex={-1}>
+      <main id="main" class="stack" tabIndex={-1}>
         {otherMembers.value.length > 0 && <OtherMembers />}
         <Page key={path} path={path} />
       </main>
