@@ -17,11 +17,8 @@ export function parseUrlsOrNone(text: string): string[] {
 const SCHEMES = ['http:', 'https:', 'unix:', 'unixs:'];
 
 function checkedUrl(url: string): string {
-  if (!/^[A-Za-z][A-Za-z0-9+.-]*:/.test(url)) {
-    if (/^[^/?#]*:/.test(url))
-      throw new BadValue(`parse "${url}": first path segment in URL cannot contain colon`);
-    throw new BadValue(`URL scheme must be http, https, unix, or unixs: ${url}`);
-  }
+  if (!/^[A-Za-z][A-Za-z0-9+.-]*:/.test(url) && /^[^/?#]*:/.test(url))
+    throw new BadValue(`parse "${url}": first path segment in URL cannot contain colon`);
   const scheme = url.slice(0, url.indexOf(':') + 1).toLowerCase();
   if (!SCHEMES.includes(scheme)) {
     throw new BadValue(`URL scheme must be http, https, unix, or unixs: ${url}`);
