@@ -123,7 +123,7 @@ function makeCreateToken({ api, issuers, checker }: Layer, clock: Clock): EtcdAp
     const header = await requireReadable(api, prefixes, options);
     // Only Muster's members send an epoch. They make their tokens themselves, so that those are valid everywhere.
     if (issuers.kind === 'gateway' && header.epoch !== undefined)
-      return api.createToken({ prefixes, ttlSeconds }, options).catch(withUpgradeAdvice);
+      return api.createToken({ prefixes, ttlSeconds }, options);
     const issuer = await issuers.identify(options);
     const iat = Math.round(clock.wallMs() / 1000);
     const claims = {
@@ -136,11 +136,6 @@ function makeCreateToken({ api, issuers, checker }: Layer, clock: Clock): EtcdAp
     const token = await checker.queued(options, () => signToken(claims, issuer?.secret));
     return { header, token, expiresAtSeconds: claims.exp };
   };
-}
-
-function withUpgradeAdvice(thrown: unknown): never {
-  if (KvError.from(thrown).code !== 'UNIMPLEMENTED') throw thrown;
-  throw new KvError('UNIMPLEMENTED', { detail: 'the members are too old for scoped tokens: upgrade them' });
 }
 
 function checkTokenRequest({ prefixes, ttlSeconds }: CreateTokenRequest): CreateTokenRequest {
