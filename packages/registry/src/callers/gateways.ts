@@ -63,13 +63,10 @@ export class Gateways {
 
   /** Asks the other gateways. A gateway asks Muster's members too. */
   readonly ask: QueryPeers = async (question) => {
-    const { api } = this.#session.context;
     await this.#enter();
     // A member that is cut off still knows the gateways, and must not hold up a drain.
     const request = { ...GATEWAYS_SPAN, serializable: !this.#own };
-    const listed = await this.#session
-      .call((call) => api.range(request, call), LIST_MS)
-      .catch(() => undefined);
+    const listed = await this.#session.range(request, LIST_MS).catch(() => undefined);
     if (!listed) return undefined;
     const others = this.#note(listed.kvs).filter(({ secret }) => secret !== this.#own?.secret);
     const asked = others.map(async (to): Promise<ServerAnswer[]> => {
@@ -176,7 +173,7 @@ export class Gateways {
     this.#left = session.repeat('other servers cannot find this gateway', signal, async () => {
       try {
         // Reading first shows a missing permission before a lease is granted in vain.
-        const { header } = await session.call((call) => session.context.api.range(GATEWAYS_SPAN, call));
+        const { header } = await session.range(GATEWAYS_SPAN);
         this.#isEtcd = header.epoch === undefined;
         await campaign(session, candidate, signal);
       } catch (error) {
@@ -191,9 +188,7 @@ export class Gateways {
   /** Expects the callers that this gateway may have had before it restarted, unless the store has no key of the registry. */
   async #expectFormerCallers(): Promise<void> {
     const request = { ...toSpan(REGISTRY_PREFIX), limit: 1, keysOnly: true, uncounted: true };
-    const found = await this.#session
-      .call((call) => this.#session.context.api.range(request, call))
-      .catch(() => {});
+    const found = await this.#session.range(request).catch(() => {});
     if (found?.kvs.length !== 0) this.#options.expectCallers();
   }
 

@@ -33,7 +33,7 @@ export type Candidate = {
 export async function campaign(session: Session, candidate: Candidate, signal: AbortSignal): Promise<void> {
   const { api, clock } = session.context;
   const store: QueueStore = {
-    txn: (request) => session.call((call) => api.txn(request, call)),
+    txn: (request) => session.txn(request),
     watch: (request, sink, options) => api.watch(request, sink, options),
     leaseGrant: (request) => session.call((call) => api.leaseGrant(request, call)),
     leaseRevoke: (request) => session.call((call) => api.leaseRevoke(request, call), RESIGN_MS),
@@ -88,7 +88,7 @@ async function renew(
       const { ttlSeconds } = await session.call((call) => api.leaseKeepAlive({ id: lease }, call));
       if (ttlSeconds <= 0) return;
       const least = getRevision();
-      const { header, kvs } = await session.call((call) => api.range(request, call));
+      const { header, kvs } = await session.range(request);
       // A restored store may have the key, but lack changes that this server has seen since.
       const isRestored = formatEpoch(header) !== formatEpoch(entered) || (header.revision ?? 0) < least;
       if (isRestored || !kvs.some((kv) => kv.lease === lease)) return;

@@ -1,6 +1,6 @@
 import { type Log, sleep, throttleWarnings } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { CallOptions, RangeRequest, TxnRequest } from '@muster/kv';
 import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { type Credentials, Login } from '../store/login.ts';
@@ -33,6 +33,14 @@ export class Session {
 
   call<T>(send: (options: CallOptions) => Promise<T>, timeoutMs = TIMEOUT_MS): Promise<T> {
     return this.#login.call((options) => send({ ...options, internal: this.#internal, timeoutMs }));
+  }
+
+  range(request: RangeRequest, timeoutMs?: number) {
+    return this.call((call) => this.context.api.range(request, call), timeoutMs);
+  }
+
+  txn(request: TxnRequest) {
+    return this.call((call) => this.context.api.txn(request, call));
   }
 
   /** Returns the options for a watch, which ends if its member is cut off. */

@@ -99,12 +99,12 @@ export class EventLog {
 
   /** Resolves when the copy has all events that were recorded before the call. Rejects as a read of their keys would. */
   async sync() {
-    const { api, clock } = this.#session.context;
+    const { clock } = this.#session.context;
     for (const endMs = clock.nowMs() + TIMEOUT_MS; clock.nowMs() < endMs; ) {
       const { follower, loaded, closed } = (this.#following ??= this.#follow());
       await loaded;
       const known = follower.revision;
-      const { header, kvs } = await this.#session.call((call) => api.range({ key: CURSOR_KEY }, call));
+      const { header, kvs } = await this.#session.range({ key: CURSOR_KEY });
       // etcd has no epoch. A revision that has gone back shows that etcd was wiped or restored.
       if (formatEpoch(header) !== follower.epoch || (header.revision ?? 0) < known) closed.abort();
       const isBehind = () => follower.revision < (kvs[0]?.modRevision ?? 0);

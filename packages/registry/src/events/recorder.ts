@@ -106,16 +106,9 @@ export class Recorder {
     return this.#enqueue(async () => {
       const { cursor, revision } = await this.#readCursor();
       if (!cursor) return;
-      const { api } = this.#session.context;
       const next = Math.min(revision, getCompleteRevision(decodeCursor(cursor).position) + 1);
       const request = { key: CURSOR_KEY, revision: next, countOnly: true };
-      if (
-        await unless(
-          'COMPACTED',
-          this.#session.call((call) => api.range(request, call)),
-        )
-      )
-        return;
+      if (await unless('COMPACTED', this.#session.range(request))) return;
       await this.#record(0, revision, true);
     });
   }
@@ -178,10 +171,9 @@ export class Recorder {
   }
 
   async #readCursor() {
-    const { api } = this.#session.context;
     const following = this.#following;
     const known = Math.max(0, ...(following?.queues ?? []).map((queue) => queue.revision));
-    const { header, kvs } = await this.#session.call((call) => api.range({ key: CURSOR_KEY }, call));
+    const { header, kvs } = await this.#session.range({ key: CURSOR_KEY });
     const [epoch, revision] = [formatEpoch(header), header.revision ?? 0];
     // etcd has no epoch. A revision that has gone back shows that it was wiped or restored.
     if (following && (epoch !== following.epoch || revision < known)) {
@@ -308,11 +300,8 @@ export class Recorder {
 
   /** Returns the new revision, or `undefined` if nothing was written. */
   async #commit(compare: Compare[], success: RequestOp[]): Promise<number | undefined> {
-    const { api } = this.#session.context;
     try {
-      const { succeeded, header } = await this.#session.call((call) =>
-        api.txn({ compare, success, failure: [] }, call),
-      );
+      const { succeeded, header } = await this.#session.txn({ compare, success, failure: [] });
       return succeeded ? header.revision : undefined;
     } catch (error) {
       const isTooLarge = /TOO_MANY_OPS|TOO_LARGE/.test(KvError.from(error).code);

@@ -123,8 +123,7 @@ export class ExpiredInstances {
    * their suspects.
    */
   async #resume(previous: Position | undefined): Promise<Position> {
-    const { api } = this.#session.context;
-    const { header } = await this.#session.call((call) => api.range({ key: utf8(EXPIRED_KEY) }, call));
+    const { header } = await this.#session.range({ key: utf8(EXPIRED_KEY) });
     const [epoch, revision] = [formatEpoch(header), header.revision ?? 0];
     // etcd has no epoch. A revision that has gone back shows that etcd was wiped or restored.
     if (previous?.epoch === epoch && previous.revision <= revision) return previous;

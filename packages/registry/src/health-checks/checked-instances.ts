@@ -55,11 +55,8 @@ export class CheckedInstances {
   }
 
   async #read(unknown: readonly IndexEntry[]): Promise<void> {
-    const { api } = this.#session.context;
     const read = async (entry: IndexEntry): Promise<void> => {
-      const { header, kvs } = await this.#session.call((call) =>
-        api.range({ key: instanceKey(entry.name) }, call),
-      );
+      const { header, kvs } = await this.#session.range({ key: instanceKey(entry.name) });
       this.#report(entry, header.revision ?? 0, kvs[0]);
     };
     for (let at = 0; at < unknown.length && !this.#signal.aborted; at += READS_AT_A_TIME) {

@@ -21,10 +21,7 @@ export function withHeaders(session: Session, probe: Probe): Probe {
   return async (request) => {
     if (!request.secretsKey) return probe(request);
     const key = utf8(request.secretsKey);
-    const found = await unless(
-      'PERMISSION_DENIED',
-      session.call((call) => session.context.api.range({ key }, call)),
-    );
+    const found = await unless('PERMISSION_DENIED', session.range({ key }));
     if (!found) return NOT_PERMITTED;
     const [kv] = found.kvs;
     const headers = kv && decodeSecrets(kv.value, request);

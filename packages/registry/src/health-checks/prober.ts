@@ -212,10 +212,10 @@ export class Prober {
 
   /** Stores a verdict. A verdict that cannot be stored is dropped, and the next result brings it again if it still holds. */
   async #store(running: RunningCheck, verdict: Verdict): Promise<void> {
-    const { api, clock, log } = this.#session.context;
+    const { clock, log } = this.#session.context;
     const key = instanceKey(running.name);
     for (let attempt = 0; attempt < WRITE_ATTEMPTS && !running.aborted; attempt++) {
-      const [kv] = (await this.#session.call((call) => api.range({ key }, call))).kvs;
+      const [kv] = (await this.#session.range({ key })).kvs;
       const declared = decodeDeclaration(kv);
       const isSame =
         declared?.signature === running.signature && declared.verdict?.reason === running.verdict?.reason;
@@ -223,8 +223,7 @@ export class Prober {
       const compare = [...this.#fence, ifModRevision(key, kv.modRevision)];
       const value = updateDocument(kv.value, decodeStored(kv.value) as StoredInstance, { verdict }, clock);
       const success: RequestOp[] = [{ type: 'put', put: { key, value, ignoreLease: true } }];
-      if (!(await this.#session.call((call) => api.txn({ compare, success, failure: [] }, call))).succeeded)
-        continue;
+      if (!(await this.#session.txn({ compare, success, failure: [] })).succeeded) continue;
       log.debug({ ...running.name, ...verdict }, 'stored the verdict of a health check');
       return this.#note(running, verdict);
     }
@@ -233,11 +232,11 @@ export class Prober {
 
 /** Returns a function that probes an instance for a second opinion. It takes only the name from the request, and reads the check from the store. */
 export function createExaminer(session: Session, probe: Probe): Examine {
-  const { api, clock } = session.context;
+  const { clock } = session.context;
   const limiter = new Limiter(LIMITS.healthProbes, clock);
   return (name) =>
     limiter.run({ address: `${name.ns}/${name.service}`, connection: limiter }, async () => {
-      const [kv] = (await session.call((call) => api.range({ key: instanceKey(name) }, call))).kvs;
+      const [kv] = (await session.range({ key: instanceKey(name) })).kvs;
       const { request } = decodeDeclaration(kv) ?? {};
       if (!request) return undefined;
       const result = await probe(request);

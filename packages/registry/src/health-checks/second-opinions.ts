@@ -47,10 +47,10 @@ export class SecondOpinions {
 
   /** Resolves with the result of a server that finds the instance well, unless another server agrees with the prober. */
   async findDissent(name: InstanceId, { revision, untilMs }: Question): Promise<ProbeResult | undefined> {
-    const { api, clock } = this.#session.context;
+    const { clock } = this.#session.context;
     const request = { ...toSpan(toQuestionKey(name)), minModRevision: revision + 1 };
     for (let pauseMs = FIRST_POLL_MS; ; pauseMs *= 2) {
-      const { kvs } = await this.#session.call((call) => api.range(request, call));
+      const { kvs } = await this.#session.range(request);
       const answers = kvs.map(({ value }) => JSON.parse(utf8Text(value)) as ProbeResult);
       if (answers.some(({ health }) => health === 'critical')) return undefined;
       const dissent = answers.find(({ health }) => health !== 'unknown');
@@ -69,7 +69,7 @@ export class SecondOpinions {
 
   async #countOthers(): Promise<number> {
     const request = { ...toSpan(`${PROBER_ELECTION}/`), countOnly: true };
-    const { count } = await this.#session.call((call) => this.#session.context.api.range(request, call));
+    const { count } = await this.#session.range(request);
     return Math.max(0, count - 1);
   }
 }
@@ -128,7 +128,7 @@ async function keepAnswering(
   examine: () => ReturnType<Examine>,
   withdrawn: AbortSignal,
 ): Promise<void> {
-  const { api, clock } = session.context;
+  const { clock } = session.context;
   const key = utf8(`${utf8Text(question.key)}${lease.toString(16)}`);
   const compare = [ifModRevision(question.key, question.modRevision)];
   let told: ProbeResult['health'] | undefined;
@@ -140,7 +140,7 @@ async function keepAnswering(
         const success: RequestOp[] = [
           { type: 'put', put: { key, value: utf8(JSON.stringify(result)), lease } },
         ];
-        await session.call((call) => api.txn({ compare, success, failure: [] }, call));
+        await session.txn({ compare, success, failure: [] });
         told = result.health;
       }
       pauseMs = intervalMs;

@@ -139,7 +139,7 @@ export class RulesStore {
   /** A stand-alone gateway may have no user of its own. */
   async #readKey(key: Uint8Array, call: CallOptions) {
     const { header, kvs } = await this.#session
-      .call((own) => this.#session.context.api.range({ key }, own))
+      .range({ key })
       .catch((error) => (isRefusal(error) ? this.#context.api.range({ key }, call) : Promise.reject(error)));
     return { header, value: kvs[0]?.value };
   }
