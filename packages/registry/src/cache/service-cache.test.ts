@@ -22,7 +22,7 @@ async function setup(chooseApi = (m: SimMember, _: SimCluster): EtcdApi => m.api
   const cluster = new SimCluster(3, 1);
   const member = await cluster.elect();
   const api = chooseApi(member, cluster);
-  const context = { api, clock: cluster.clock, prng: new Prng(1), log: { debug() {}, warn() {} } };
+  const context = { api, clock: cluster.clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } };
   const catalog = new Catalog(context);
   const routing = new RoutingTable(new Session(context, undefined), false);
   const cache = new ServiceCache(context, { catalog, routing }, { servicesMax });

@@ -24,7 +24,7 @@ function setup(limits: Partial<CatalogLimits> = {}, delayMs?: number) {
           clock,
           () => delayMs,
         );
-  const log = { debug() {}, warn() {} };
+  const log = { debug() {}, info() {}, warn() {} };
   const catalog = new Catalog({ api, clock, prng: new Prng(1), log }, { ...CATALOG_LIMITS, ...limits });
   const put = (service: string, id: string, ns = 'default') =>
     world.store.put({ key: instanceKey({ ns, service, id }), value: utf8('{"url":"http://counted"}') });

@@ -13,7 +13,8 @@ async function start(t: TestContext) {
   const clock = new ManualClock();
   const api = new StoreApi(clock);
   const steps: string[] = [];
-  const log = { debug() {}, warn: (_: object, message: string) => void steps.push(`warn ${message}`) };
+  const warn = (_: object, message: string) => void steps.push(`warn ${message}`);
+  const log = { debug() {}, info() {}, warn };
   const session = new Session({ api, clock, prng: new Prng(1), log }, undefined, 'log in');
   /** A list or a batch does not finish before the promise that is set here. */
   const held: { list?: Promise<void>; apply?: Promise<void> } = {};

@@ -1,6 +1,6 @@
 /** The health checks that the registry runs. docs/internals/decisions/0041-one-elected-prober.md explains the design. */
 
-import { type Log, onAbort, waitAtMost } from '@muster/base';
+import { onAbort, waitAtMost } from '@muster/base';
 import { PROBER_ELECTION } from '@muster/contract';
 import type { Compare } from '@muster/kv';
 import { campaign } from '../election/election.ts';
@@ -28,16 +28,14 @@ const CLOSE_MS = 1500;
 /** Stands for election from its construction until `close`, and runs all checks while it is elected. */
 export class HealthChecks {
   readonly #session: Session;
-  readonly #log: Log<'info'>;
   readonly #options: Options;
   readonly #closed = new AbortController();
   readonly #ended: Promise<void>;
   #prober: Prober | undefined;
 
-  constructor(context: RegistryContext & { readonly log: Log<'info'> }, options: Options) {
+  constructor(context: RegistryContext, options: Options) {
     this.#session = new Session(context, options.credentials);
     this.#options = { ...options, probe: withHeaders(this.#session, options.probe) };
-    this.#log = context.log;
     const { signal } = this.#closed;
     const candidate = {
       election: PROBER_ELECTION,
@@ -75,11 +73,11 @@ export class HealthChecks {
   #start(fence: readonly Compare[], lease: bigint, signal: AbortSignal): () => number {
     const prober = (this.#prober = new Prober(this.#session, this.#options.probe, fence, lease));
     const instances = new CheckedInstances(this.#session, (name, kv) => prober.set(name, kv), signal);
-    this.#log.info({}, 'this server now runs the health checks');
+    this.#session.context.log.info({}, 'this server now runs the health checks');
     onAbort(signal, () => {
       prober.close();
       this.#prober = undefined;
-      this.#log.info({}, 'this server no longer runs the health checks');
+      this.#session.context.log.info({}, 'this server no longer runs the health checks');
     });
     return () => instances.revision;
   }

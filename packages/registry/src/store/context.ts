@@ -1,11 +1,4 @@
-import type { Clock, Log, Prng } from '@muster/base';
-import type { EtcdApi } from '@muster/kv';
+import type { StoreOptions } from '@muster/etcd';
 
 /** What the parts need that only read and follow the store. */
-export type RegistryContext = {
-  readonly api: EtcdApi;
-  readonly clock: Clock;
-  /** The source of lease ids. */
-  readonly prng: Prng;
-  readonly log: Log<'debug' | 'warn'>;
-};
+export type RegistryContext = Omit<StoreOptions, 'budget'>;
