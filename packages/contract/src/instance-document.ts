@@ -1,5 +1,5 @@
 /** The JSON document under an instance's key, and its conversion to an `Instance`. */
-import { createObject, HASHED_CHARS_MAX, isObject, utf8, utf8TextOrUndefined } from '@muster/base';
+import { createObject, HASHED_CHARS_MAX, isObject, orElse, utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
 import { parseAnyNames, parseExactJson } from './exact-json.ts';
 import { NO_VERDICT, parseCheck, parseVerdict, type StoredCheck } from './health-check.ts';
@@ -135,12 +135,7 @@ function documentText(value: Uint8Array): string | undefined {
 function parsedObject(value: Uint8Array): Record<string, unknown> | undefined {
   const text = documentText(value);
   if (text === undefined) return undefined;
-  let parsed: unknown;
-  try {
-    parsed = parseAnyNames(replaceLoneSurrogates(text));
-  } catch {
-    return undefined;
-  }
+  const parsed = orElse(() => parseAnyNames(replaceLoneSurrogates(text)), undefined);
   return isObject(parsed) ? parsed : undefined;
 }
 

@@ -1,3 +1,5 @@
+import { orElse } from '@muster/base';
+
 /** Compares two JSON texts path by path. */
 
 type Difference = {
@@ -33,12 +35,8 @@ function parseKeepingNumbers(text: string): unknown {
 function collectLeaves(text: string | undefined): ReadonlyMap<string, string> {
   const leaves = new Map<string, string>();
   if (text === undefined) return leaves;
-  let whole: unknown;
-  try {
-    whole = parseKeepingNumbers(text);
-  } catch {
-    return leaves.set('', JSON.stringify(text));
-  }
+  const whole = orElse(() => parseKeepingNumbers(text), undefined);
+  if (whole === undefined) return leaves.set('', JSON.stringify(text));
   const waiting: [path: string, value: unknown][] = [['', whole]];
   for (let next = waiting.pop(); next; next = waiting.pop()) {
     const [path, value] = next;

@@ -1,3 +1,5 @@
+import { orElse } from '@muster/base';
+
 /** A name in DNS has 253 characters and perhaps a final dot. A port may follow. */
 const HOST_CHARS_MAX = 260;
 /** The time to convert an international name grows faster than its length. A longer one can be given in its ASCII form. */
@@ -11,11 +13,7 @@ const NOT_ASCII = /[^\0-\x7f]/;
  */
 export function parseUrl(text: string): URL | undefined {
   if (hasLongHost(text)) return undefined;
-  try {
-    return new URL(text);
-  } catch {
-    return undefined;
-  }
+  return orElse(() => new URL(text), undefined);
 }
 
 function hasLongHost(url: string): boolean {

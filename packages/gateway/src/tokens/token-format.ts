@@ -1,8 +1,8 @@
 /** A scoped token is a JWT (RFC 7519) that lists the key prefixes which it may read. */
 import { randomBytes } from 'node:crypto';
-import { utf8 } from '@muster/base';
+import { orElse, utf8 } from '@muster/base';
 import { KvError, SCOPED_TOKEN_HEADER } from '@muster/contract';
-import { decodeJwt, errors, jwtVerify, SignJWT } from 'jose';
+import { decodeJwt, errors, type JWTPayload, jwtVerify, SignJWT } from 'jose';
 
 export const TOKEN_LIMITS = {
   ttlDefaultSeconds: 600,
@@ -42,17 +42,11 @@ export async function signToken(claims: Claims, secret: string | undefined): Pro
 /** Returns what a token claims, which is not to be trusted yet, or `undefined` if it is malformed. */
 export function readClaims(token: string): Claims | undefined {
   if (token.length > TOKEN_LIMITS.chars || !COMPACT_FORM.test(token)) return undefined;
-  try {
-    const claims = decodeJwt(token);
-    const { iss, sub = '', prefixes, iat, exp } = claims;
-    const hasTexts =
-      Array.isArray(prefixes) && [iss, sub, ...prefixes].every((field) => typeof field === 'string');
-    return hasTexts && Number.isSafeInteger(iat) && Number.isSafeInteger(exp)
-      ? (claims as Claims)
-      : undefined;
-  } catch {
-    return undefined;
-  }
+  const claims = orElse<JWTPayload>(() => decodeJwt(token), {});
+  const { iss, sub = '', prefixes, iat, exp } = claims;
+  const hasTexts =
+    Array.isArray(prefixes) && [iss, sub, ...prefixes].every((field) => typeof field === 'string');
+  return hasTexts && Number.isSafeInteger(iat) && Number.isSafeInteger(exp) ? (claims as Claims) : undefined;
 }
 
 /** Whether the token was signed with `secret` and is valid at the time `nowMs`. */

@@ -1,5 +1,6 @@
 /** Recognises the paths of etcd's JSON API. */
 
+import { orElse } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus } from '@muster/etcd';
 import { parsePath } from '../http/request-target.ts';
@@ -24,11 +25,7 @@ export function etcdTarget(target: string): string | undefined {
 
 /** Drops the query and resolves percent escapes. Returns `undefined` for a malformed escape. */
 export function decodePath(url: string): string | undefined {
-  try {
-    return decodeURIComponent(parsePath(url));
-  } catch {
-    return undefined;
-  }
+  return orElse(() => decodeURIComponent(parsePath(url)), undefined);
 }
 
 /** The path of a WebSocket's target; `undefined` when it is not below one of etcd's prefixes. */

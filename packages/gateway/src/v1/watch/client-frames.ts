@@ -1,5 +1,5 @@
 /** Parses clients' watch frames strictly. Anything outside the frame schema is refused, saying what was expected. */
-import { isObject } from '@muster/base';
+import { isObject, orElse } from '@muster/base';
 import {
   type ClientFrame,
   checkValues,
@@ -13,12 +13,8 @@ import { VALIDATORS } from '../gen/frame-validators.ts';
 const SUB_ID = /^[!-~]{1,64}$/;
 
 export function parseClientFrame(source: string): FrameResult<ClientFrame> {
-  let value: unknown;
-  try {
-    value = JSON.parse(source);
-  } catch {
-    return { ok: false, pointer: '', expected: 'JSON' };
-  }
+  const value: unknown = orElse(() => JSON.parse(source), undefined);
+  if (value === undefined) return { ok: false, pointer: '', expected: 'JSON' };
   if (!isObject(value)) return { ok: false, pointer: '', expected: 'an object' };
   const frame = value as unknown as ClientFrame;
   const violation = frameViolation(frame);

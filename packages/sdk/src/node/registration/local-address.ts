@@ -5,6 +5,7 @@ import { ADDRCONFIG, type LookupAddress } from 'node:dns';
 import { once } from 'node:events';
 import { connect, isIPv4 } from 'node:net';
 import os from 'node:os';
+import { orElse } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
 import { sharedLookup } from '../transport/dns-lookup.ts';
@@ -57,12 +58,8 @@ async function findSourceByConnection(host: string, port: number): Promise<strin
 
 /** Returns all addresses of the network interface that has this one, or `undefined` if none is known to. */
 export function findInterface(address: string): readonly string[] | undefined {
-  try {
-    return Object.values(os.networkInterfaces())
-      .map((all = []) => all.map((info) => info.address))
-      .find((all) => all.includes(address));
-  } catch {
-    // Some sandboxes forbid listing the interfaces.
-    return undefined;
-  }
+  // Some sandboxes forbid listing the interfaces.
+  return Object.values(orElse(() => os.networkInterfaces(), {}))
+    .map((all = []) => all.map((info) => info.address))
+    .find((all) => all.includes(address));
 }
