@@ -4,13 +4,13 @@ import { idToHex, KvError, leaseIdFromHex, type Problem, parseSeconds } from '@m
 import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
-import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
+import { emptyReply, headerMap, type ReplyHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { keyName } from '../json/kv-entries.ts';
 import { namedLease } from '../params/keys.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import { lazyMap, streamedJson } from '../responses/streamed-json.ts';
-import type { V1Request } from '../routing/router.ts';
+import type { Handlers } from '../routing/router.ts';
 
 /** A batch renews this many leases with one permit of `V1Context.renewalBatches`. */
 const RENEWED_AT_ONCE = 50;
@@ -20,75 +20,68 @@ const SMALL_BATCH = 4;
 type Renewal = { readonly id: bigint; readonly ttl: number; readonly problem?: Problem | undefined };
 
 export const LEASE_HANDLERS = {
-  grantLease,
-  listLeases,
-  getLease,
-  revokeLease,
-  keepAliveLease,
-  keepAliveLeases,
-};
+  async grantLease(context, request) {
+    const body = await request.json();
+    const ttlSeconds = parseSeconds(body.ttl) as number;
+    if (ttlSeconds === 0) throw badRequest('body /ttl: at least one second expected');
+    const id = body.id === undefined ? 0n : namedLease(body.id, 'body /id');
+    const granted = await context.api.leaseGrant({ id, ttlSeconds }, request.call);
+    const headers = leaseHeaders(context, granted.header);
+    const hex = idToHex(granted.id);
+    headers.set('location', `/v1/leases/${hex}`);
+    return json({ id: hex, ttl: granted.ttlSeconds, grantedTtl: granted.ttlSeconds }, 201, headers);
+  },
 
-async function grantLease(context: V1Context, request: V1Request<'grantLease'>): Promise<Reply> {
-  const body = await request.json();
-  const ttlSeconds = parseSeconds(body.ttl) as number;
-  if (ttlSeconds === 0) throw badRequest('body /ttl: at least one second expected');
-  const id = body.id === undefined ? 0n : namedLease(body.id, 'body /id');
-  const granted = await context.api.leaseGrant({ id, ttlSeconds }, request.call);
-  const headers = leaseHeaders(context, granted.header);
-  const hex = idToHex(granted.id);
-  headers.set('location', `/v1/leases/${hex}`);
-  return json({ id: hex, ttl: granted.ttlSeconds, grantedTtl: granted.ttlSeconds }, 201, headers);
-}
+  async listLeases(context, request) {
+    const { header, leases } = await context.api.leaseLeases(request.call);
+    const sorted = await context.inSlices(request.call, sortInSteps(leases, inHexOrder));
+    const body = { leases: lazyMap(sorted, idToHex) };
+    const heldBytes = leases.length * LEASE_ID_BYTES;
+    return streamedJson(context, request.hono, body, heldBytes, leaseHeaders(context, header));
+  },
 
-async function listLeases(context: V1Context, request: V1Request<'listLeases'>): Promise<Reply> {
-  const { header, leases } = await context.api.leaseLeases(request.call);
-  const sorted = await context.inSlices(request.call, sortInSteps(leases, inHexOrder));
-  const body = { leases: lazyMap(sorted, idToHex) };
-  const heldBytes = leases.length * LEASE_ID_BYTES;
-  return streamedJson(context, request.hono, body, heldBytes, leaseHeaders(context, header));
-}
+  async getLease(context, request) {
+    const id = leaseId(request.path('id'));
+    const lease = await context.api.leaseTimeToLive({ id, keys: request.query.keys === true }, request.call);
+    if (lease.ttlSeconds < 0) throw gone(id);
+    const body = {
+      id: idToHex(lease.id),
+      ttl: lease.ttlSeconds,
+      grantedTtl: lease.grantedTtlSeconds,
+      ...(request.query.keys ? { keys: lazyMap(lease.keys, keyName) } : {}),
+    };
+    const heldBytes = lease.keys.reduce((sum, key) => sum + ITEM_BYTES + key.length, 0);
+    return streamedJson(context, request.hono, body, heldBytes, leaseHeaders(context, lease.header));
+  },
+
+  async revokeLease(context, request) {
+    const { header } = await context.api.leaseRevoke({ id: leaseId(request.path('id')) }, request.call);
+    return emptyReply(204, leaseHeaders(context, header));
+  },
+
+  async keepAliveLease(context, request) {
+    const id = leaseId(request.path('id'));
+    const { header, ttlSeconds } = await context.api.leaseKeepAlive({ id }, request.call);
+    if (ttlSeconds <= 0) throw gone(id);
+    return json({ id: idToHex(id), ttl: ttlSeconds }, 200, leaseHeaders(context, header));
+  },
+
+  async keepAliveLeases(context, request) {
+    const { ids } = await request.json();
+    if (ids.length > context.limits.keepaliveIds) {
+      throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
+    }
+    const { results } = await renewLeases(context, ids, request.call);
+    const body = { results: lazyMap(results, (each) => ({ ...each, id: idToHex(each.id) })) };
+    const headers = headerMap({ 'cache-control': 'no-store' });
+    return streamedJson(context, request.hono, body, results.length * ITEM_BYTES, headers);
+  },
+} satisfies Partial<Handlers>;
 
 /** Hex ids are unsigned, so negative ones come last. */
 function inHexOrder(a: bigint, b: bigint): number {
   const haveSameSign = a < 0n === b < 0n;
   return a < b === haveSameSign ? -1 : 1;
-}
-
-async function getLease(context: V1Context, request: V1Request<'getLease'>): Promise<Reply> {
-  const id = leaseId(request.path('id'));
-  const lease = await context.api.leaseTimeToLive({ id, keys: request.query.keys === true }, request.call);
-  if (lease.ttlSeconds < 0) throw gone(id);
-  const body = {
-    id: idToHex(lease.id),
-    ttl: lease.ttlSeconds,
-    grantedTtl: lease.grantedTtlSeconds,
-    ...(request.query.keys ? { keys: lazyMap(lease.keys, keyName) } : {}),
-  };
-  const heldBytes = lease.keys.reduce((sum, key) => sum + ITEM_BYTES + key.length, 0);
-  return streamedJson(context, request.hono, body, heldBytes, leaseHeaders(context, lease.header));
-}
-
-async function revokeLease(context: V1Context, request: V1Request<'revokeLease'>): Promise<Reply> {
-  const { header } = await context.api.leaseRevoke({ id: leaseId(request.path('id')) }, request.call);
-  return emptyReply(204, leaseHeaders(context, header));
-}
-
-async function keepAliveLease(context: V1Context, request: V1Request<'keepAliveLease'>): Promise<Reply> {
-  const id = leaseId(request.path('id'));
-  const { header, ttlSeconds } = await context.api.leaseKeepAlive({ id }, request.call);
-  if (ttlSeconds <= 0) throw gone(id);
-  return json({ id: idToHex(id), ttl: ttlSeconds }, 200, leaseHeaders(context, header));
-}
-
-async function keepAliveLeases(context: V1Context, request: V1Request<'keepAliveLeases'>): Promise<Reply> {
-  const { ids } = await request.json();
-  if (ids.length > context.limits.keepaliveIds) {
-    throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
-  }
-  const { results } = await renewLeases(context, ids, request.call);
-  const body = { results: lazyMap(results, (each) => ({ ...each, id: idToHex(each.id) })) };
-  const headers = headerMap({ 'cache-control': 'no-store' });
-  return streamedJson(context, request.hono, body, results.length * ITEM_BYTES, headers);
 }
 
 /**

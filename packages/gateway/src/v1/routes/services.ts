@@ -28,24 +28,110 @@ import { json, preconditionFailed, storeHeaders } from '../responses/json-respon
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
 import { listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
 import { preconditionsHold, readPreconditions } from '../routing/preconditions.ts';
-import type { OperationId, V1Request } from '../routing/router.ts';
+import type { Handlers, OperationId, V1Request } from '../routing/router.ts';
 import { parseLongPoll } from './wait-params.ts';
 
 export const SERVICE_HANDLERS = {
-  listNamespaces,
-  listServices,
-  listInstances,
-  getInstance,
+  async listNamespaces({ registry }, { serializable, call }) {
+    const { names, more } = await registry.listNamespaces({ limit: NAMESPACES_MAX, serializable }, call);
+    return json({ namespaces: names.toSorted(), more } satisfies NamespaceList, 200, headerMap({}));
+  },
+
+  listServices(context, request) {
+    const { ns, serializable } = request;
+    return respondWithListing(context, request, { ns, service: '*', serializable });
+  },
+
+  listInstances(context, request) {
+    return respondWithListing(context, request, parseInstanceQuery(request, request.query.limit));
+  },
+
+  async getInstance(context, request) {
+    const name = parseInstanceId(request);
+    const { header, instance } = await context.registry.getInstance(name, request.call, request.serializable);
+    const headers = instanceHeaders(context, header, instance.modRevision);
+    const none = parseEtags(request.header('if-none-match'), 'If-None-Match');
+    if (none && !matchesNone(none, headers.get('etag') as string)) return emptyReply(304, headers);
+    return json(instance, 200, headers);
+  },
+
   putInstance,
   putInstanceByPost: putInstance,
-  heartbeatInstance,
-  patchInstance,
-  deleteInstance,
-  findInstances,
-  listOverrides,
-  deleteOverride,
-  pickInstance,
-};
+
+  async heartbeatInstance(context, request) {
+    const name = parseInstanceId(request);
+    const beat = ((await request.json()) as Heartbeat | undefined) ?? {};
+    return encodeRegistration(context, name, await context.registry.heartbeat(name, beat, request.call));
+  },
+
+  async patchInstance(context, request) {
+    const name = parseInstanceId(request);
+    const precondition = readPrecondition(context, request);
+    const patch = await request.json();
+    const { header, instance } = await context.registry.patchOverride(
+      name,
+      patch,
+      request.call,
+      precondition,
+    );
+    return json(instance, 200, instanceHeaders(context, header, instance.modRevision));
+  },
+
+  async deleteInstance(context, request) {
+    const { leaseId } = request.query;
+    const lease = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
+    const precondition = readPrecondition(context, request);
+    const header = await context.registry.deregister(
+      parseInstanceId(request),
+      lease,
+      request.call,
+      precondition,
+    );
+    return emptyReply(204, storeHeaders(context, header));
+  },
+
+  async findInstances(context, request) {
+    const { ns, serializable, call } = request;
+    const { url: urls, q } = request.query;
+    if ((urls === undefined) === (q === undefined)) throw badRequest('query: either url or q expected');
+    const addresses = (urls ?? []).map((url) => {
+      const address = socketAddress(url);
+      if (address === undefined) throw badRequest('query /url: a URL such as http://10.0.0.7:8080 expected');
+      return address;
+    });
+    const { header, listing } = await (q === undefined
+      ? context.registry.findInstances({ ns, serializable }, addresses, call)
+      : context.registry.searchInstances({ ns, serializable }, q, call));
+    const body: InstancesAtUrls = { revision: getRevision(header), instances: [] };
+    return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
+  },
+
+  async listOverrides(context, request) {
+    const query = {
+      ns: request.ns,
+      service: request.query.service ?? '*',
+      serializable: request.serializable,
+    };
+    const { header, listing } = await context.registry.listOverrides(query, request.call);
+    const body: OverrideList = { revision: getRevision(header), overrides: [] };
+    return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
+  },
+
+  async deleteOverride(context, request) {
+    const [{ registry }, name] = [context, parseInstanceId(request)];
+    const header = await (request.query.field === 'status'
+      ? registry.undrain(name, request.call)
+      : registry.clearOverride(name, request.call));
+    return emptyReply(204, storeHeaders(context, header));
+  },
+
+  async pickInstance(context, request) {
+    const { header, picked } = await context.registry.pick(parseInstanceQuery(request), request.call);
+    const headers = storeHeaders(context, header).set('cache-control', 'no-store');
+    if (picked.bytes <= SHORT_BYTES) return json(picked.value, 200, headers);
+    return streamedJson(context, request.hono, picked.value, picked.bytes, headers);
+  },
+} satisfies Partial<Handlers>;
 
 const NAMESPACES_MAX = 256;
 
@@ -118,31 +204,8 @@ function respondWithListing(
   return respondConditionally(context, { getSpan, read, onWait, ...parseLongPoll(request) });
 }
 
-async function listNamespaces({ registry }: V1Context, { serializable, call }: AnyRequest): Promise<Reply> {
-  const { names, more } = await registry.listNamespaces({ limit: NAMESPACES_MAX, serializable }, call);
-  return json({ namespaces: names.toSorted(), more } satisfies NamespaceList, 200, headerMap({}));
-}
-
-function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Reply> {
-  const { ns, serializable } = request;
-  return respondWithListing(context, request, { ns, service: '*', serializable });
-}
-
-function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Reply> {
-  return respondWithListing(context, request, parseInstanceQuery(request, request.query.limit));
-}
-
 function instanceHeaders(context: V1Context, header: ResponseHeader, modRevision: number): ReplyHeaders {
   return storeHeaders(context, header).set('etag', keyEtag(context.getEpoch(header), modRevision));
-}
-
-async function getInstance(context: V1Context, request: V1Request<'getInstance'>): Promise<Reply> {
-  const name = parseInstanceId(request);
-  const { header, instance } = await context.registry.getInstance(name, request.call, request.serializable);
-  const headers = instanceHeaders(context, header, instance.modRevision);
-  const none = parseEtags(request.header('if-none-match'), 'If-None-Match');
-  if (none && !matchesNone(none, headers.get('etag') as string)) return emptyReply(304, headers);
-  return json(instance, 200, headers);
 }
 
 function readPrecondition(context: V1Context, request: AnyRequest): Precondition | undefined {
@@ -171,15 +234,6 @@ async function putInstance(
   return encodeRegistration(context, name, registered, await registry.findWarning(put, request.call));
 }
 
-async function heartbeatInstance(
-  context: V1Context,
-  request: V1Request<'heartbeatInstance'>,
-): Promise<Reply> {
-  const name = parseInstanceId(request);
-  const beat = ((await request.json()) as Heartbeat | undefined) ?? {};
-  return encodeRegistration(context, name, await context.registry.heartbeat(name, beat, request.call));
-}
-
 function encodeRegistration(
   context: V1Context,
   name: InstanceId,
@@ -198,63 +252,4 @@ function encodeRegistration(
   };
   const headers = instanceHeaders(context, header, modRevision).set('cache-control', 'no-store');
   return json(body, created ? 201 : 200, headers);
-}
-
-async function patchInstance(context: V1Context, request: V1Request<'patchInstance'>): Promise<Reply> {
-  const name = parseInstanceId(request);
-  const precondition = readPrecondition(context, request);
-  const patch = await request.json();
-  const { header, instance } = await context.registry.patchOverride(name, patch, request.call, precondition);
-  return json(instance, 200, instanceHeaders(context, header, instance.modRevision));
-}
-
-async function deleteInstance(context: V1Context, request: V1Request<'deleteInstance'>): Promise<Reply> {
-  const { leaseId } = request.query;
-  const lease = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
-  const precondition = readPrecondition(context, request);
-  const header = await context.registry.deregister(
-    parseInstanceId(request),
-    lease,
-    request.call,
-    precondition,
-  );
-  return emptyReply(204, storeHeaders(context, header));
-}
-
-async function findInstances(context: V1Context, request: V1Request<'findInstances'>): Promise<Reply> {
-  const { ns, serializable, call } = request;
-  const { url: urls, q } = request.query;
-  if ((urls === undefined) === (q === undefined)) throw badRequest('query: either url or q expected');
-  const addresses = (urls ?? []).map((url) => {
-    const address = socketAddress(url);
-    if (address === undefined) throw badRequest('query /url: a URL such as http://10.0.0.7:8080 expected');
-    return address;
-  });
-  const { header, listing } = await (q === undefined
-    ? context.registry.findInstances({ ns, serializable }, addresses, call)
-    : context.registry.searchInstances({ ns, serializable }, q, call));
-  const body: InstancesAtUrls = { revision: getRevision(header), instances: [] };
-  return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
-}
-
-async function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
-  const query = { ns: request.ns, service: request.query.service ?? '*', serializable: request.serializable };
-  const { header, listing } = await context.registry.listOverrides(query, request.call);
-  const body: OverrideList = { revision: getRevision(header), overrides: [] };
-  return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
-}
-
-async function deleteOverride(context: V1Context, request: V1Request<'deleteOverride'>): Promise<Reply> {
-  const [{ registry }, name] = [context, parseInstanceId(request)];
-  const header = await (request.query.field === 'status'
-    ? registry.undrain(name, request.call)
-    : registry.clearOverride(name, request.call));
-  return emptyReply(204, storeHeaders(context, header));
-}
-
-async function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
-  const { header, picked } = await context.registry.pick(parseInstanceQuery(request), request.call);
-  const headers = storeHeaders(context, header).set('cache-control', 'no-store');
-  if (picked.bytes <= SHORT_BYTES) return json(picked.value, 200, headers);
-  return streamedJson(context, request.hono, picked.value, picked.bytes, headers);
 }
