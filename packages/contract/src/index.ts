@@ -146,7 +146,6 @@ export {
   CLOSE_SILENT,
   type ClientFrame,
   CloseCode,
-  encodeFrame,
   type FrameResult,
   type GapReason,
   type GoawayReason,

@@ -232,7 +232,3 @@ export type FrameResult<T> =
   | { readonly ok: true; readonly frame: T }
   /** `pointer` is a JSON pointer into the frame. `sub` is set if the error concerns only that subscription. */
   | { readonly ok: false; readonly pointer: string; readonly expected: string; readonly sub?: string };
-
-export function encodeFrame(frame: ClientFrame | ServerFrame | StreamFrame): string {
-  return JSON.stringify(frame);
-}

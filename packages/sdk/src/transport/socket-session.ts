@@ -3,7 +3,6 @@ import {
   CLOSE_BAD_FRAME,
   CLOSE_SILENT,
   type ClientFrame,
-  encodeFrame,
   parseServerFrame,
   type ServerFrame,
   WATCH_VERSION,
@@ -123,7 +122,7 @@ export class SocketSession {
   send(frame: ClientFrame): void {
     if (this.#gone) return;
     this.#lastSentMs = this.#clock.nowMs();
-    this.#socket?.send(encodeFrame(frame));
+    this.#socket?.send(JSON.stringify(frame));
   }
 
   /** Sends the client's token, unless the server has it. Rejects if the login fails. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { encodeFrame } from '@muster/contract';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { fc } from '../../../../../test/support/fast-check.ts';
 import { testV1 } from '../../../test/v1-harness.ts';
@@ -112,7 +111,7 @@ test('the frame schema and the parser take and refuse the same frames', () => {
     { numRuns: 1500 },
   );
   assert.ok(taken > 15, `only ${taken} frames were good: the generator shows little`);
-  assert.ok(isClientFrame(JSON.parse(encodeFrame({ t: 'hello', v: 1 }))));
+  assert.ok(isClientFrame(JSON.parse(JSON.stringify({ t: 'hello', v: 1 }))));
 });
 
 const MEMBERS: Readonly<Record<string, readonly string[]>> = {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeFrame, parseServerFrame, RENEW_IDS_MAX } from '@muster/contract';
+import { type ClientFrame, parseServerFrame, RENEW_IDS_MAX } from '@muster/contract';
 import { fc } from '../../../../../test/support/fast-check.ts';
 import { frameViolation, parseClientFrame } from './client-frames.ts';
 
@@ -22,7 +22,7 @@ const good = [
 
 test('every frame of the protocol parses to itself', () => {
   for (const frame of good) {
-    const parsed = parseClientFrame(encodeFrame(frame));
+    const parsed = parseClientFrame(JSON.stringify(frame satisfies ClientFrame));
     assert.ok(parsed.ok, JSON.stringify([frame, parsed]));
     assert.deepEqual(parsed.frame, frame);
   }

@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { LIMITS, Limiter } from '@muster/admission';
 import { type Deferred, deferred } from '@muster/base';
-import { CloseCode, encodeFrame, type GoawayReason, KvError } from '@muster/contract';
+import { CloseCode, type GoawayReason, KvError, type ServerFrame } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
@@ -140,7 +140,7 @@ export class WatchGateway {
 /** Browsers hide the reason for a refused upgrade, so the error is sent over the socket. */
 function refuseParameters(ws: WebSocket, names: readonly string[]): void {
   const detail = `query: a socket takes no parameters, and got ${names.join(', ').slice(0, 200)}: sub frames say what to watch`;
-  ws.send(encodeFrame({ t: 'err', problem: toProblem(badRequest(detail)) }));
+  ws.send(JSON.stringify({ t: 'err', problem: toProblem(badRequest(detail)) } satisfies ServerFrame));
   ws.close(CloseCode.BAD_FRAME, 'query parameters');
 }
 

@@ -6,7 +6,6 @@ import type { Timer } from '@muster/base';
 import {
   type ClientFrame,
   CloseCode,
-  encodeFrame,
   type GoawayReason,
   idToHex,
   KvError,
@@ -478,11 +477,11 @@ export class WsSession {
   }
 
   #control(frame: ServerFrame): void {
-    this.#outbox.pushControl(textFrame(encodeFrame(frame)));
+    this.#outbox.pushControl(textFrame(JSON.stringify(frame)));
   }
 
   #data(frame: ServerFrame): void {
-    this.#outbox.push(textFrame(encodeFrame(frame)));
+    this.#outbox.push(textFrame(JSON.stringify(frame)));
   }
 
   /** Reports a malformed frame and closes the socket. */
