@@ -87,7 +87,7 @@ function setup() {
     },
   );
   const states: string[] = [];
-  reconciler.onState(({ state }) => states.push(state));
+  reconciler.on('state', ({ state }) => states.push(state));
   const pass = async (ms: number) => {
     for (let at = 0; at <= ms; at += 100) {
       await settle();

@@ -20,6 +20,7 @@ import {
   REGISTER_BACKOFF,
   REGISTER_TIMEOUT_MS,
 } from '../core/limits.ts';
+import { checkEvent } from '../core/options.ts';
 import type { KeepAliveManager, KeptLease } from '../leases/keep-alive.ts';
 import { LeaseSession } from '../leases/lease-session.ts';
 import type { Connection } from '../transport/connection.ts';
@@ -128,7 +129,8 @@ export class Reconciler {
     return this.#session.state;
   }
 
-  onState(listener: (event: RegistrationEvent) => void): Off {
+  on(event: 'state', listener: (event: RegistrationEvent) => void): Off {
+    checkEvent('a registration', event, 'state');
     return this.#listeners.add(listener);
   }
 

@@ -6,7 +6,7 @@ import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import type { FirstReads } from '../core/first-reads.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
-import { checkEvent, checkOptions, checkWatchable } from '../core/options.ts';
+import { checkOptions, checkWatchable } from '../core/options.ts';
 import { ttlSeconds } from '../leases/leases.ts';
 import type { Connection } from '../transport/connection.ts';
 import { CONSOLE, type SlowCallWarnings } from '../transport/slow-call-warnings.ts';
@@ -253,11 +253,6 @@ class ReconciledRegistration extends Reconciler implements InternalRegistration 
     super(desired, options);
     this.#options = options;
     options.closers.add(this.#close);
-  }
-
-  on(event: 'state', listener: (event: RegistrationEvent) => void): Off {
-    checkEvent('a registration', event, 'state');
-    return this.onState(listener);
   }
 
   async update(part: InstanceDescription): Promise<void> {
