@@ -148,7 +148,6 @@ export {
   CloseCode,
   type FrameResult,
   type GapReason,
-  type GoawayReason,
   type KvEvent,
   type KvItem,
   type KvSelection,

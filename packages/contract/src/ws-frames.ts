@@ -162,7 +162,7 @@ export type Routing = {
 };
 
 export type GapReason = 'compacted' | 'overflow' | 'epoch';
-export type GoawayReason = 'shutdown' | 'rebalance';
+type GoawayReason = 'shutdown' | 'rebalance';
 
 /** The frames that concern one subscription, without its `id`: the lines of an ndjson stream. */
 export type StreamFrame =

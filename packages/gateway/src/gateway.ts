@@ -129,7 +129,7 @@ export function createGateway(given: GatewayOptions): Gateway {
     drain(withinMs) {
       sockets.drain();
       json.drain();
-      return v1.drain('shutdown', withinMs);
+      return v1.drain(withinMs);
     },
     close() {
       sockets.close();

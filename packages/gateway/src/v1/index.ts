@@ -1,6 +1,5 @@
 /** `/v1`: Muster's own REST API and watch protocol, built on `EtcdApi` and the `Registry`. */
 import type { IncomingMessage } from 'node:http';
-import type { GoawayReason } from '@muster/contract';
 import type { Hono } from 'hono';
 import type { WebSocket } from 'ws';
 import { headerMap } from '../http/reply.ts';
@@ -41,7 +40,7 @@ export type V1 = {
    * Answers long polls at once, sends `goaway` to all sockets, and ends all streams, spread over `withinMs`. Resolves
    * when all are closed. New sockets and streams are refused from then on; plain requests are still served.
    */
-  drain(reason?: GoawayReason, withinMs?: number): Promise<void>;
+  drain(withinMs?: number): Promise<void>;
 };
 
 export function createV1(deps: V1Deps): V1 {
@@ -67,9 +66,9 @@ export function createV1(deps: V1Deps): V1 {
     longPolls: context,
     answerMember: (question) => sampler.answer(question) ?? deps.registry.answerMember(question),
     stats: () => ({ sockets: watch.sockets, streams: context.streams }),
-    drain: (reason = 'shutdown', withinMs) => {
+    drain: (withinMs) => {
       context.releaseHeld();
-      return watch.drain(reason, withinMs);
+      return watch.drain(withinMs);
     },
   };
 }

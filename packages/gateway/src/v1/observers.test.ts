@@ -270,7 +270,7 @@ test('a caller that was sent away, or whose stream has ended, still counts', asy
     ?.pipeThrough(new TextDecoderStream())
     .pipeTo(new WritableStream({ write: () => Promise.reject(new Error('enough')) }))
     .catch(() => {});
-  const drained = server.v1.drain('shutdown', 60_000);
+  const drained = server.v1.drain(60_000);
   watcher.ws.close(1000);
   await drained;
   const { waiting, unknown } = await observers();

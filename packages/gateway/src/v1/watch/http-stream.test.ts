@@ -204,7 +204,7 @@ test('drain ends streams and says so', async () => {
   const made = testV1();
   const lines = new Lines(await made.ask('/v1/watch?prefix=k'));
   await lines.frame();
-  const drained = made.v1.drain('shutdown', 20);
+  const drained = made.v1.drain(20);
   const end = (await lines.frame()) as StreamFrame & { t: 'end' };
   assert.deepEqual([end.t, end.problem?.code], ['end', 'STOPPED']);
   assert.equal(await lines.next(), undefined);

@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { LIMITS, Limiter } from '@muster/admission';
 import { type Deferred, deferred } from '@muster/base';
-import { CloseCode, type GoawayReason, KvError, type ServerFrame } from '@muster/contract';
+import { CloseCode, KvError, type ServerFrame } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
@@ -120,11 +120,11 @@ export class WatchGateway {
    * Asks every client to reconnect elsewhere within `withinMs`, then closes the remaining ones. Resolves when all are
    * closed. New sockets and streams are refused from now on.
    */
-  drain(reason: GoawayReason, withinMs = this.#context.limits.goawayJitterMs): Promise<void> {
+  drain(withinMs = this.#context.limits.goawayJitterMs): Promise<void> {
     if (this.#draining) return this.#draining.promise;
     this.#draining = deferred();
     const { clock, prng } = this.#context;
-    for (const session of this.#sessions) session.goaway(reason, withinMs);
+    for (const session of this.#sessions) session.goaway(withinMs);
     for (const stream of this.#streams.keys()) {
       clock.schedule(prng.int(0, withinMs), () => stream.end(new KvError('STOPPED')));
     }

@@ -6,7 +6,6 @@ import type { Timer } from '@muster/base';
 import {
   type ClientFrame,
   CloseCode,
-  type GoawayReason,
   idToHex,
   KvError,
   passedBound,
@@ -144,12 +143,12 @@ export class WsSession {
   }
 
   /** Tells the client to reconnect elsewhere, and closes the socket `withinMs` later if the client has not. */
-  goaway(reason: GoawayReason, withinMs: number): void {
+  goaway(withinMs: number): void {
     if (this.#state === 'closed' || this.#closeTimer) return;
     const afterMs = this.#context.prng.int(0, withinMs);
-    this.#control({ t: 'goaway', afterMs, reason });
+    this.#control({ t: 'goaway', afterMs, reason: 'shutdown' });
     const { clock } = this.#context;
-    this.#closeTimer = clock.schedule(withinMs, () => this.#close(CloseCode.GOING_AWAY, reason));
+    this.#closeTimer = clock.schedule(withinMs, () => this.#close(CloseCode.GOING_AWAY, 'shutdown'));
   }
 
   #onMessage(data: RawData, isBinary: boolean): void {

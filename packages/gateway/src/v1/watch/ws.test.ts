@@ -544,7 +544,7 @@ test('goaway on drain: told first, closed with 1001 when the time is up, and new
   const server = await serve();
   const watcher = await Watcher.open(server.port);
   const stay = await Watcher.open(server.port);
-  const drained = server.v1.drain('shutdown', 150);
+  const drained = server.v1.drain(150);
   const goaway = await watcher.next('goaway');
   assert.ok(goaway.afterMs <= 150);
   watcher.ws.close();
