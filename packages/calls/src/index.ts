@@ -26,7 +26,7 @@ export { type OpenProbeConnection, openProbeConnection } from './load/probe-conn
 export type { Explanation, Scheme } from './pick/balancer.ts';
 export { readLane, replaceLane } from './route/baggage.ts';
 export { instanceMatcher, splitClusterName } from './route/instance-filter.ts';
-export type { Route, RoutedRequest, Subset } from './route/route.ts';
+export type { Route, Subset } from './route/route.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
 export { createFixedSource, ListSource } from './source/list-source.ts';
 export {

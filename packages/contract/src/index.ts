@@ -61,7 +61,6 @@ export { INSTANCE_FIELD_NAMES, INSTANCE_HEALTHS, INSTANCE_STATUSES, ORIGIN_SOURC
 export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
 export {
   hostAndPort,
-  isInstanceHost,
   isInstanceUrl,
   isLoopback,
   isWildcard,

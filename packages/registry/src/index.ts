@@ -18,7 +18,6 @@ export { Origins } from './routing/origins.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
 export { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX } from './store/check-keys.ts';
 export {
-  type CatalogQuery,
   decodeInstance,
   type InstanceId,
   instanceKey,
