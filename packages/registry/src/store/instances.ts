@@ -1,7 +1,7 @@
 /** The keys and stored documents of instances, and filters over them. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, equalBytes, prefixEnd, utf8, utf8TextOrUndefined } from '@muster/base';
+import { type Clock, equalBytes, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Author,
   computeEffectiveFields,
@@ -22,6 +22,7 @@ import {
   withMembers,
 } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
+import { toSpan } from './check-keys.ts';
 
 /** Names an instance by its namespace, service and id. */
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };
@@ -47,8 +48,7 @@ export function overrideKey({ ns, service, id }: InstanceId): Uint8Array {
 
 /** The key range of one service, or of the whole namespace if `service` is `*`. */
 export function serviceSpan(ns: string, service: string): { key: Uint8Array; rangeEnd: Uint8Array } {
-  const key = utf8(servicesPrefix(ns, service === '*' ? undefined : service));
-  return { key, rangeEnd: prefixEnd(key) };
+  return toSpan(servicesPrefix(ns, service === '*' ? undefined : service));
 }
 
 /** Rejects unless the caller may read the service, and otherwise gives the store's revision. It reads no keys. */

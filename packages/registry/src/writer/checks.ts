@@ -1,6 +1,6 @@
 /** Writes and deletes the keys that a registration with a health check needs besides its document. */
 
-import { EMPTY_BYTES, equalBytes, prefixEnd, utf8, utf8Text } from '@muster/base';
+import { EMPTY_BYTES, equalBytes, utf8, utf8Text } from '@muster/base';
 import {
   decodeStored,
   type HealthCheck,
@@ -12,7 +12,7 @@ import {
   type StoredInstance,
 } from '@muster/contract';
 import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
-import { checkIndexKey, toSecretsKey } from '../store/check-keys.ts';
+import { checkIndexKey, toSecretsKey, toSpan } from '../store/check-keys.ts';
 import { encodeSecrets, findDestination } from '../store/check-secrets.ts';
 import type { Change, Transaction } from './compare-and-set.ts';
 
@@ -83,7 +83,6 @@ export function decodeCheck({ value }: KeyValue): HealthCheck | undefined {
 /** Returns a warning if no server runs the checks. It never rejects, and says nothing if it cannot tell. */
 export async function noProberWarning(api: EtcdApi, call: CallOptions): Promise<string | undefined> {
   const options = { ...call, internal: true, timeoutMs: WARNING_TIMEOUT_MS };
-  const key = utf8(`${PROBER_ELECTION}/`);
-  const found = await permitted(api.range({ key, rangeEnd: prefixEnd(key) }, options)).catch(() => undefined);
+  const found = await permitted(api.range(toSpan(`${PROBER_ELECTION}/`), options)).catch(() => undefined);
   return found?.kvs.length === 0 ? NO_PROBER_WARNING : undefined;
 }
