@@ -105,7 +105,7 @@ function restore(cluster: SimCluster, m: SimMember): void {
   const members = voters.map((id) => ({ id, name: '', peerUrls: [], clientUrls: [], isLearner: false }));
   const { engine } = m.disk;
   new BackendImport(engine).finish({ members });
-  const confState = { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const confState = { voters, learners: [] };
   engine.put('meta', RAFT_META_KEY, encodeRaftMeta({ index: 3, term: 1, confState }));
   engine.commit(3);
   engine.flush(() => {});

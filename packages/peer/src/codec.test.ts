@@ -51,10 +51,7 @@ const raft: fc.Arbitrary<Message> = fc.oneof(
       term: number,
       confState: fc.record({
         voters: ids,
-        votersOutgoing: ids,
         learners: ids,
-        learnersNext: ids,
-        autoLeave: fc.boolean(),
       }),
     }),
   }),
@@ -98,6 +95,19 @@ function attempt(input: Uint8Array): PeerMessage | undefined {
 const plain = (message: PeerMessage): unknown => structuredClone(message);
 
 describe('peer codec', () => {
+  it('keeps the bytes that earlier builds send for a snapshot, and refuses a joint configuration', () => {
+    const hex =
+      '0008010000000000000003000000000000000207020201000000000000000200000000000000000103000000000000000000';
+    const wire = Buffer.from(hex, 'hex');
+    const snapshot = { index: 7, term: 2, confState: { voters: [1n, 2n], learners: [3n] } };
+    const message: Message = { type: 'snapshot', from: 1n, to: 3n, term: 2, snapshot };
+    assert.deepEqual(decodePeerMessage(wire), { type: 'raft', message });
+    assert.deepEqual(Buffer.from(encoded({ type: 'raft', message })), wire);
+    for (const reserved of [-12, -2, -1]) {
+      assert.throws(() => decodePeerMessage(wire.with(reserved, 1)), /joint configuration/);
+    }
+  });
+
   it('gives back every message as it was, within the announced bound', () => {
     fc.assert(
       fc.property(anyMessage, (message) => {

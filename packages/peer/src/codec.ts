@@ -100,9 +100,7 @@ export function peerMessageBytes(message: PeerMessage): number {
 }
 
 function countIds(state: ConfState): number {
-  return (
-    state.voters.length + state.votersOutgoing.length + state.learners.length + state.learnersNext.length
-  );
+  return state.voters.length + state.learners.length;
 }
 
 export function encodeRaftMessage(writer: ByteWriter, message: Message): void {
@@ -271,26 +269,29 @@ function decodeData(reader: ByteReader): Pick<Entry, 'type' | 'data'> {
   return { type: tagged % 2 === 1 ? 'config' : 'normal', data: reader.raw(Math.floor(tagged / 2)) };
 }
 
+/** The byte after each list and the last byte are reserved. They are zero, unless the configuration is joint. */
 function encodeSnapshotMeta(writer: ByteWriter, meta: SnapshotMeta): void {
   writer.varint(meta.index);
   writer.varint(meta.term);
   const state = meta.confState;
-  for (const ids of [state.voters, state.votersOutgoing, state.learners, state.learnersNext]) {
+  for (const ids of [state.voters, state.learners]) {
     writer.list(ids, (id) => writer.u64le(id));
+    writer.u8(0);
   }
-  writer.bool(state.autoLeave);
+  writer.u8(0);
 }
 
 function decodeSnapshotMeta(reader: ByteReader): SnapshotMeta {
   const index = reader.varint();
   const term = reader.varint();
   const ids = () => reader.list(() => reader.u64le(), PEER_LIMITS.confStateIds);
-  const confState: ConfState = {
-    voters: ids(),
-    votersOutgoing: ids(),
-    learners: ids(),
-    learnersNext: ids(),
-    autoLeave: reader.bool(),
+  const skipReserved = () => {
+    if (reader.u8() !== 0) throw new MalformedFrame('a joint configuration is not supported');
   };
-  return { index, term, confState };
+  const voters = ids();
+  skipReserved();
+  const learners = ids();
+  skipReserved();
+  skipReserved();
+  return { index, term, confState: { voters, learners } };
 }

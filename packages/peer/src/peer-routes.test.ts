@@ -7,7 +7,7 @@ import { introduce, Station } from '../test/harness.ts';
 
 const NOWHERE = 'http://127.0.0.1:1';
 const REQUEST = { type: 'request', id: 1, body: Uint8Array.of(1) } as const;
-const confState = { voters: [1n, 2n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+const confState = { voters: [1n, 2n], learners: [] };
 const SNAPSHOT: SnapshotMessage = {
   type: 'snapshot',
   from: 1n,

@@ -16,7 +16,7 @@ const message: SnapshotMessage = {
   snapshot: {
     index: 10,
     term: 2,
-    confState: { voters: [1n, 2n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false },
+    confState: { voters: [1n, 2n], learners: [] },
   },
 };
 

@@ -22,7 +22,7 @@ const MESSAGE: SnapshotMessage = {
   snapshot: {
     index: 10,
     term: 2,
-    confState: { voters: [1n, 2n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false },
+    confState: { voters: [1n, 2n], learners: [] },
   },
 };
 

@@ -3,7 +3,7 @@ import { mark } from '@muster/base';
 import { acceptAppend, acceptHeartbeat, acceptSnapshot } from './append.ts';
 import { startLeading } from './leader.ts';
 import { type Message, NONE } from './protocol/messages.ts';
-import { jointVoteResult, type VoteResult } from './quorum.ts';
+import { voteResult } from './quorum.ts';
 import type { RaftState } from './state.ts';
 import { knownCommit, learnCommit } from './vote.ts';
 
@@ -88,7 +88,7 @@ export function countOwnVote(s: RaftState): void {
 
 function recordVote(s: RaftState, granted: boolean, from: Message['from']): void {
   if (!s.votes.has(from)) s.votes.set(from, granted);
-  const result: VoteResult = jointVoteResult(s.conf.voters, s.conf.votersOutgoing, s.votes);
+  const result = voteResult(s.conf.voters, s.votes);
   if (result === 'lost') {
     mark('raft: election-lost');
     s.becomeFollower(s.term, NONE);

@@ -37,7 +37,6 @@ const bad: readonly [string, Partial<RaftConfig>, RegExp][] = [
   ['confState.voters', { confState: conf({ voters: [1n, 1n] }) }, /each id once/],
   ['confState.voters', { confState: conf({ voters: [0n] }) }, /a bigint/],
   ['confState.learners', { confState: conf({ voters: [1n], learners: [1n] }) }, /no id that is a voter/],
-  ['confState.learnersNext', { confState: conf({ voters: [1n], learnersNext: [2n] }) }, /votersOutgoing/],
 ];
 
 for (const [field, change, message] of bad) {

@@ -90,21 +90,15 @@ function requireId(field: string, value: unknown): void {
 }
 
 function requireConfState(conf: ConfState): void {
-  const incoming = new Set(conf.voters);
-  for (const list of ['voters', 'votersOutgoing', 'learners', 'learnersNext'] as const) {
+  for (const list of ['voters', 'learners'] as const) {
     for (const id of conf[list]) requireId(`confState.${list}`, id);
     if (new Set(conf[list]).size !== conf[list].length) {
       throw new ConfigError(`confState.${list}`, conf[list], 'each id once');
     }
   }
   for (const id of conf.learners) {
-    if (incoming.has(id) || conf.votersOutgoing.includes(id)) {
+    if (conf.voters.includes(id)) {
       throw new ConfigError('confState.learners', conf.learners, 'no id that is a voter too');
-    }
-  }
-  for (const id of conf.learnersNext) {
-    if (!conf.votersOutgoing.includes(id)) {
-      throw new ConfigError('confState.learnersNext', conf.learnersNext, 'only ids of votersOutgoing');
     }
   }
 }

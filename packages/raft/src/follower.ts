@@ -76,9 +76,5 @@ export function hurryAfterLeader(s: RaftState): void {
 
 /** How many voters other than the dead leader have a lower id. */
 function survivorRank(s: RaftState): number {
-  const lower = new Set<NodeId>();
-  for (const list of [s.conf.voters, s.conf.votersOutgoing]) {
-    for (const id of list) if (id !== s.goneLeader && id < s.id) lower.add(id);
-  }
-  return lower.size;
+  return s.conf.voters.filter((id) => id !== s.goneLeader && id < s.id).length;
 }

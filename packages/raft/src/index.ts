@@ -6,7 +6,6 @@ export { decodeConfChange, encodeConfChange } from './protocol/conf-change-codec
 export {
   type ConfChangeStep,
   EMPTY_CONF_STATE,
-  isJoint,
   memberIds,
   nextConfState,
 } from './protocol/membership.ts';

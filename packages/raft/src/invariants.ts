@@ -1,6 +1,6 @@
 /** Checks the safety rules of the Raft paper (figure 3), which must hold for a whole group at every moment. */
 import { AssertionFailed, equalBytes } from '@muster/base';
-import { isJoint, isVoter } from './protocol/membership.ts';
+import { isVoter } from './protocol/membership.ts';
 import type { ConfState, Entry, NodeId } from './protocol/messages.ts';
 import type { RaftStatus } from './status.ts';
 
@@ -214,7 +214,6 @@ function problemOf(now: RaftStatus): string | undefined {
   const installing = stableIndex === 0 && commit >= firstIndex - 1;
   if (!installing && firstIndex - 1 > applied) return 'only what is applied is compacted';
   if (!installing && (applying > stableIndex || stableIndex > lastIndex)) return 'applied is durable';
-  if (!isJoint(confState) && confState.learnersNext.length > 0) return 'learnersNext only while joint';
   for (const id of confState.learners) if (isVoter(confState, id)) return 'a learner does not vote';
   return undefined;
 }
@@ -226,8 +225,7 @@ function isOnQuorum(conf: ConfState, disks: readonly DiskView[], index: number, 
     disks.some(
       (d) => d.id === id && (d.compactedIndex >= index || (d.lastIndex >= index && d.term(index) === term)),
     );
-  const majority = (ids: readonly NodeId[]) => ids.length === 0 || 2 * ids.filter(has).length > ids.length;
-  return majority(conf.voters) && majority(conf.votersOutgoing);
+  return conf.voters.length === 0 || 2 * conf.voters.filter(has).length > conf.voters.length;
 }
 
 /** Builds the message only on failure, because the rules are checked after every step. */

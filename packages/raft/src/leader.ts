@@ -12,7 +12,7 @@ import {
   type NodeId,
   type ProposalRefusal,
 } from './protocol/messages.ts';
-import { jointValue } from './quorum.ts';
+import { majorityValue } from './quorum.ts';
 import type { ReadRequest } from './read-only.ts';
 import type { RaftState } from './state.ts';
 import { abortTransfer, continueTransfer, startTransfer } from './transfer.ts';
@@ -78,7 +78,7 @@ export function tickLeader(s: RaftState): void {
 /** A leader that has not heard from a majority for an election timeout steps down (thesis section 6.2). */
 function checkQuorum(s: RaftState): void {
   const active = (pr: Progress) => (pr.id === s.id || pr.recentActive ? 1 : 0);
-  const alive = jointValue(s.incoming, s.outgoing, active) === 1;
+  const alive = majorityValue(s.voters, active) === 1;
   for (const pr of s.peers) pr.recentActive = false;
   if (!alive) mark('raft: leader-without-its-quorum-steps-down');
   if (!alive) s.becomeFollower(s.term, NONE);
@@ -176,7 +176,7 @@ function receiveAppendResponse(s: RaftState, pr: Progress, m: AppendResponse): v
  * counts only once it is durable, like any other (thesis section 10.2.1).
  */
 export function maybeCommit(s: RaftState): void {
-  const index = jointValue(s.incoming, s.outgoing, matchOf);
+  const index = majorityValue(s.voters, matchOf);
   if (index > s.log.committed && index <= s.log.lastIndex && s.log.term(index) === s.term)
     s.log.commitTo(index);
   else if (index > s.log.committed) mark('raft: majority-of-an-older-term-does-not-commit');
@@ -211,7 +211,7 @@ export function startReadRound(s: RaftState): void {
 
 /** Answers the reads that a quorum has confirmed. It also runs when a membership change alters the quorum. */
 export function confirmReads(s: RaftState): void {
-  const round = jointValue(s.incoming, s.outgoing, (pr) => (pr.id === s.id ? s.reads.openRound : pr.readAck));
+  const round = majorityValue(s.voters, (pr) => (pr.id === s.id ? s.reads.openRound : pr.readAck));
   s.reads.confirm(round, (request, index) => answerRead(s, request, index));
 }
 

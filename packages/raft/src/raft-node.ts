@@ -4,11 +4,11 @@ import { type RaftConfig, validateConfig } from './config.ts';
 import { maybeStand } from './follower.ts';
 import { maybeCommit, type ProposedEntry, peerUnreachable, propose, snapshotSent } from './leader.ts';
 import { encodeConfChange } from './protocol/conf-change-codec.ts';
-import { type ConfChange, isJoint, isMember, nextConfState } from './protocol/membership.ts';
+import { type ConfChange, isMember, nextConfState } from './protocol/membership.ts';
 import { type ConfState, type Entry, type Message, NONE, type NodeId } from './protocol/messages.ts';
 import type { Ready, Role } from './ready.ts';
 import { ReadyBuilder } from './ready-builder.ts';
-import { afterConfChange, maybeLeaveJoint } from './reconfigure.ts';
+import { afterConfChange } from './reconfigure.ts';
 import { RaftState } from './state.ts';
 import { type RaftStatus, statusOf } from './status.ts';
 import { leaderGone, step, tick } from './step.ts';
@@ -174,7 +174,6 @@ export class RaftNode {
   /** All committed entries up to `index` have been applied. */
   onApplied(index: number): void {
     this.#s.log.appliedTo(index);
-    maybeLeaveJoint(this.#s);
     maybeStand(this.#s);
   }
 
@@ -186,10 +185,7 @@ export class RaftNode {
     const s = this.#s;
     const next = nextConfState(s.conf, change);
     if (typeof next === 'string') return s.conf;
-    assert(
-      next.voters.length > 0 && (isJoint(next) || next.learnersNext.length === 0),
-      'a whole configuration',
-    );
+    assert(next.voters.length > 0, 'a configuration has a voter');
     s.setConf(next);
     afterConfChange(s);
     return next;

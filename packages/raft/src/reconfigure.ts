@@ -2,14 +2,11 @@
 
 import { mark } from '@muster/base';
 import { flushAppends } from './append.ts';
-import { confirmReads, maybeCommit, propose } from './leader.ts';
-import { encodeConfChange } from './protocol/conf-change-codec.ts';
-import { isJoint, isVoter } from './protocol/membership.ts';
+import { confirmReads, maybeCommit } from './leader.ts';
+import { isVoter } from './protocol/membership.ts';
 import { NONE, type NodeId } from './protocol/messages.ts';
 import type { RaftState } from './state.ts';
 import { abortTransfer, orderElection } from './transfer.ts';
-
-const LEAVE_JOINT = encodeConfChange({ steps: [], context: new Uint8Array(0) });
 
 export function afterConfChange(s: RaftState): void {
   if (s.role !== 'leader') {
@@ -36,15 +33,7 @@ function resign(s: RaftState): void {
   mark('raft: leader-without-a-vote-resigns');
   flushAppends(s);
   let best: { readonly id: NodeId; readonly match: number } | undefined;
-  for (const pr of s.incoming) if (pr.recentActive && pr.match > (best?.match ?? -1)) best = pr;
+  for (const pr of s.voters) if (pr.recentActive && pr.match > (best?.match ?? -1)) best = pr;
   if (best) orderElection(s, best.id);
   s.becomeFollower(s.term, NONE);
-}
-
-/** The leader proposes to leave a joint configuration as soon as it is applied (thesis section 4.3). */
-export function maybeLeaveJoint(s: RaftState): void {
-  if (s.role !== 'leader' || !isJoint(s.conf) || !s.conf.autoLeave) return;
-  if (s.pendingConfIndex > s.log.applied) return;
-  // This is refused during a leadership transfer or under overload. The next tick tries again.
-  if (propose(s, [{ type: 'config', data: LEAVE_JOINT }])) mark('raft: leaving-joint-tried-again');
 }

@@ -48,8 +48,7 @@ export class RaftState {
 
   conf: ConfState;
   readonly progress = new Map<NodeId, Progress>();
-  incoming: Progress[] = [];
-  outgoing: Progress[] = [];
+  voters: Progress[] = [];
   /** All members but this one. */
   peers: Progress[] = [];
 
@@ -116,8 +115,7 @@ export class RaftState {
       else this.progress.set(id, this.#newProgress(id, isLearner));
     }
     const of = (list: readonly NodeId[]) => list.map((id) => this.progress.get(id) as Progress);
-    this.incoming = of(conf.voters);
-    this.outgoing = of(conf.votersOutgoing);
+    this.voters = of(conf.voters);
     this.peers = of(ids.filter((id) => id !== this.id));
   }
 

@@ -4,7 +4,6 @@ import { campaign, stepCandidate } from './candidate.ts';
 import { hurryAfterLeader, stepFollower } from './follower.ts';
 import { refuseProposal, stepLeader, tickLeader } from './leader.ts';
 import { type Message, NONE, type NodeId } from './protocol/messages.ts';
-import { maybeLeaveJoint } from './reconfigure.ts';
 import type { RaftState } from './state.ts';
 import { answerVote, deferVote, inLease, knownCommit, learnCommit, type VoteRequest } from './vote.ts';
 
@@ -137,7 +136,6 @@ function dispatch(s: RaftState, m: Message): void {
 export function tick(s: RaftState): void {
   if (s.role === 'leader') {
     tickLeader(s);
-    maybeLeaveJoint(s);
     return;
   }
   const deferred = s.deferredPreVote;

@@ -1,12 +1,11 @@
 /** The quick code against deliberately dumb twins, on random input. */
 import { strict as assert } from 'node:assert';
 import { describe, test } from 'node:test';
-import { expectMarks } from '@muster/base';
 import { fc } from '../../../test/support/fast-check.ts';
-import { type ConfState, EMPTY_CONF_STATE, type Entry, MemoryLog, nextConfState } from '../src/index.ts';
+import { type ConfChangeStep, type ConfState, type Entry, MemoryLog, nextConfState } from '../src/index.ts';
 import { Inflights } from '../src/inflights.ts';
 import { RaftLog } from '../src/log/log.ts';
-import { jointValue, jointVoteResult, majorityValue, voteResult } from '../src/quorum.ts';
+import { majorityValue, voteResult } from '../src/quorum.ts';
 import { entry } from './lone.ts';
 
 const RUNS = { numRuns: 500 };
@@ -30,47 +29,26 @@ describe('quorum', () => {
     );
   });
 
-  test('joint value: a majority of both', () => {
-    const joint = (a: number[], b: number[]) =>
-      assert.equal(
-        jointValue(a, b, (v) => v),
-        Math.min(dumb(a), dumb(b)),
-      );
-    fc.assert(fc.property(values, values, joint), RUNS);
-    fc.assert(
-      fc.property(values, (a) =>
-        assert.equal(
-          jointValue(a, [], (v) => v),
-          dumb(a),
-        ),
-      ),
-      RUNS,
-    );
-  });
-
   const ids = fc.uniqueArray(fc.bigInt(1n, 9n), { minLength: 1 });
   const votes = fc.array(fc.tuple(fc.bigInt(1n, 9n), fc.boolean())).map((all) => new Map(all));
 
   /** Tries all ways in which the missing votes may fall. */
-  function dumbVote(sets: readonly (readonly bigint[])[], cast: ReadonlyMap<bigint, boolean>) {
-    const missing = [...new Set(sets.flat())].filter((id) => !cast.has(id));
+  function dumbVote(set: readonly bigint[], cast: ReadonlyMap<bigint, boolean>) {
+    const missing = set.filter((id) => !cast.has(id));
     const outcomes = new Set<boolean>();
     for (let mask = 0; mask < 2 ** missing.length; mask++) {
       const all = new Map(cast);
       for (const [i, id] of missing.entries()) all.set(id, (mask & (1 << i)) !== 0);
-      outcomes.add(sets.every((set) => 2 * set.filter((id) => all.get(id)).length > set.length));
+      outcomes.add(2 * set.filter((id) => all.get(id)).length > set.length);
     }
     return outcomes.size === 2 ? 'pending' : outcomes.has(true) ? 'won' : 'lost';
   }
 
   test('votes', () => {
     fc.assert(
-      fc.property(ids, votes, (set, cast) => assert.equal(voteResult(set, cast), dumbVote([set], cast))),
+      fc.property(ids, votes, (set, cast) => assert.equal(voteResult(set, cast), dumbVote(set, cast))),
       RUNS,
     );
-    const joint = (a: bigint[], b: bigint[], cast: Map<bigint, boolean>) =>
-      assert.equal(jointVoteResult(a, b, cast), dumbVote([a, b], cast));
-    fc.assert(fc.property(ids, ids, votes, joint), RUNS);
   });
 });
 
@@ -234,46 +212,35 @@ test('memory log: an array of entries', () => {
   fc.assert(fc.property(fc.array(step, { maxLength: 30 }), run), { numRuns: 200 });
 });
 
-test('membership: a simple change and a joint one end in the same place', (t) => {
-  expectMarks(t, 'raft: change-goes-through-joint');
+test('membership: a change gives one member its role, and leaves the others theirs', () => {
   const someIds = (max: number) => fc.uniqueArray(fc.bigInt(1n, 7n), { maxLength: max });
   const start = fc.tuple(someIds(5), someIds(3)).filter(([voters]) => voters.length > 0);
-  const steps = fc.array(
-    fc.record({
-      type: fc.constantFrom('addVoter' as const, 'addLearner' as const, 'remove' as const),
-      node: fc.bigInt(1n, 7n),
-    }),
-    { minLength: 1, maxLength: 4 },
-  );
-  const run = ([voters, learners]: [bigint[], bigint[]], change: { type: string; node: bigint }[]) => {
+  const anyStep = fc.record({
+    type: fc.constantFrom('addVoter' as const, 'addLearner' as const, 'remove' as const),
+    node: fc.bigInt(1n, 7n),
+  });
+  const run = ([voters, learners]: [bigint[], bigint[]], step: ConfChangeStep) => {
     const conf: ConfState = {
-      ...EMPTY_CONF_STATE,
       voters,
       learners: learners.filter((id) => !voters.includes(id)),
     };
     const roles = new Map<bigint, string>();
     for (const id of conf.voters) roles.set(id, 'addVoter');
     for (const id of conf.learners) roles.set(id, 'addLearner');
-    for (const { type, node } of change) roles.set(node, type);
+    roles.set(step.node, step.type);
     const with_ = (role: string) =>
       [...roles]
         .filter(([, r]) => r === role)
         .map(([id]) => id)
         .sort();
     const context = new Uint8Array(0);
-    let next = nextConfState(conf, { steps: change as never, context });
+    const next = nextConfState(conf, { step, context });
     if (with_('addVoter').length === 0) {
       assert.equal(typeof next, 'string');
       return;
     }
     assert.ok(typeof next !== 'string');
-    const moved = [...new Set([...voters, ...with_('addVoter')])].filter(
-      (id) => voters.includes(id) !== with_('addVoter').includes(id),
-    );
-    assert.equal(next.votersOutgoing.length > 0, moved.length > 1);
-    if (next.votersOutgoing.length > 0) next = nextConfState(next, { steps: [], context });
-    assert.ok(typeof next !== 'string');
     assert.deepEqual([next.voters, next.learners], [with_('addVoter'), with_('addLearner')]);
   };
-  fc.assert(fc.property(start, steps, run), RUNS);
+  fc.assert(fc.property(start, anyStep, run), RUNS);
 });

@@ -28,11 +28,11 @@ export class GoldenScript {
 
   readonly #commands: Readonly<Record<string, (words: string[]) => void>> = {
     group: (words) => this.#open(words),
-    add: ([node]) => this.#sim.add(id(node)),
     campaign: ([node]) => this.#sim.node(id(node)).campaign(),
     tick: ([node, count]) => this.#tick(id(node), Number(count ?? 1)),
     propose: ([node, ...datas]) => this.#say(this.#sim.node(id(node)).propose(datas.map(bytes))),
-    conf: ([node, ...steps]) => this.#change(id(node), steps),
+    conf: ([node, type, member]) =>
+      this.#change(id(node), { type: type as ConfChangeStep['type'], node: id(member) }),
     read: ([node]) => this.#say({ accepted: this.#sim.read(id(node)) }),
     transfer: ([node, target]) => this.#say(this.#sim.node(id(node)).transferLeadership(id(target))),
     gone: ([peer, ...nodes]) => {
@@ -68,12 +68,8 @@ export class GoldenScript {
     if (!result.accepted) this.#out.push(`refused: ${result.reason ?? ''}`);
   }
 
-  #change(node: NodeId, words: string[]): void {
-    const steps: ConfChangeStep[] = [];
-    for (let i = 0; i < words.length; i += 2) {
-      steps.push({ type: words[i] as ConfChangeStep['type'], node: id(words[i + 1]) });
-    }
-    this.#say(this.#sim.node(node).proposeConfChange({ steps, context: new Uint8Array(0) }));
+  #change(node: NodeId, step: ConfChangeStep): void {
+    this.#say(this.#sim.node(node).proposeConfChange({ step, context: new Uint8Array(0) }));
   }
 
   #take(node: NodeId): boolean {
@@ -182,8 +178,8 @@ function entryText(e: Entry): string {
 }
 
 function confText(c: ConfState): string {
-  const list = (name: string, ids: readonly NodeId[]) => (ids.length > 0 ? ` ${name} ${ids.join(',')}` : '');
-  return `{voters ${c.voters.join(',')}${list('outgoing', c.votersOutgoing)}${list('learners', c.learners)}${list('next', c.learnersNext)}}`;
+  const learners = c.learners.length > 0 ? ` learners ${c.learners.join(',')}` : '';
+  return `{voters ${c.voters.join(',')}${learners}}`;
 }
 
 function messageText(m: Message): string {

@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert';
 import { test } from 'node:test';
-import { type ConfChangeStep, isJoint, type Message, memberIds, NONE, type NodeId } from '../src/index.ts';
+import { type Message, memberIds, NONE, type NodeId } from '../src/index.ts';
 import { SimGroup } from './sim-group.ts';
 
 /** Replays one seed: RAFT_SEED=5-3 node --test packages/raft/test/random-group.test.ts */
@@ -172,15 +172,11 @@ function gone(run: Run): void {
 function changeMembers(run: Run): void {
   const { group, pool } = run;
   const { prng } = group;
-  const steps: ConfChangeStep[] = [];
-  for (let n = prng.chance(0.6) ? 1 : prng.int(2, 3); n > 0; n--) {
-    const node = prng.pick(pool);
-    if (steps.some((s) => s.node === node)) continue;
-    steps.push({ type: prng.pick(['addVoter', 'addVoter', 'addLearner', 'remove'] as const), node });
-    if (!group.members.has(node)) group.add(node);
-  }
+  const node = prng.pick(pool);
+  const step = { type: prng.pick(['addVoter', 'addVoter', 'addLearner', 'remove'] as const), node };
+  if (!group.members.has(node)) group.add(node);
   const proposer = run.anyUp();
-  if (proposer !== undefined) group.node(proposer).proposeConfChange({ steps, context: NO_CONTEXT });
+  if (proposer !== undefined) group.node(proposer).proposeConfChange({ step, context: NO_CONTEXT });
 }
 
 /** Everything works again: the group must elect, commit, answer reads and become equal. */
@@ -190,7 +186,7 @@ function heal({ group }: Run): void {
     const leader = group.leader();
     if (!leader) return false;
     const goal = leader.status();
-    if (goal.commit !== goal.lastIndex || isJoint(goal.confState) || goal.transferee !== NONE) return false;
+    if (goal.commit !== goal.lastIndex || goal.transferee !== NONE) return false;
     return memberIds(leader.confState).every(
       (id) => group.member(id).applied === goal.lastIndex && group.node(id).leader === leader.id,
     );

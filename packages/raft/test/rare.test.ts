@@ -2,7 +2,6 @@
 import { strict as assert } from 'node:assert';
 import { test } from 'node:test';
 import { expectMarks } from '@muster/base';
-import { isJoint } from '../src/index.ts';
 import { bytes, entry, Lone, voters } from './lone.ts';
 import { change, ledBy, without } from './sim-group.ts';
 
@@ -91,7 +90,7 @@ test('a transfer ends when its target loses its vote', (t) => {
   expectMarks(t, 'raft: transfer-ends-with-its-targets-vote');
   const group = ledBy(1n, [1n, 2n, 3n]);
   const leader = group.node(1n);
-  leader.proposeConfChange(change(['remove', 3n]));
+  leader.proposeConfChange(change('remove', 3n));
   group.take(1n);
   assert.deepEqual(leader.transferLeadership(3n), { accepted: true });
   assert.deepEqual(leader.propose([bytes('x')]), { accepted: false, reason: 'transferring' });
@@ -100,20 +99,16 @@ test('a transfer ends when its target loses its vote', (t) => {
   assert.deepEqual(leader.propose([bytes('x')]), { accepted: true });
 });
 
-test('a joint configuration that cannot be left during a transfer is left after it', (t) => {
-  expectMarks(t, 'raft: leaving-joint-tried-again');
-  const group = ledBy(1n, [1n, 2n, 3n, 4n]);
+test('a change whose acknowledgements were lost is committed after the next heartbeat', (t) => {
+  expectMarks(t, 'raft: leader-looks-for-what-was-lost');
+  const group = ledBy(1n, [1n, 2n, 3n]);
   const leader = group.node(1n);
-  leader.proposeConfChange(change(['remove', 3n], ['remove', 4n]));
-  group.take(1n);
-  leader.transferLeadership(3n);
-  group.settle(without(3n));
-  assert.ok(isJoint(leader.confState), 'it is in force, and nothing can be proposed');
-  for (let i = 0; i < 12; i++) {
-    group.tick(1n);
-    group.settle(without(3n));
-  }
-  assert.deepEqual([leader.confState.voters, leader.confState.votersOutgoing], [[1n, 2n], []]);
+  leader.proposeConfChange(change('remove', 3n));
+  group.settle((m) => m.type !== 'appendResponse');
+  assert.deepEqual(leader.confState.voters, [1n, 2n, 3n]);
+  group.tick(1n);
+  group.settle();
+  assert.deepEqual(leader.confState.voters, [1n, 2n]);
 });
 
 test('a follower stops if its leader lacks a committed entry, instead of serving another history', () => {

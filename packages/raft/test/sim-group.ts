@@ -73,7 +73,7 @@ export class SimGroup {
   constructor(options: SimOptions) {
     this.prng = new Prng(options.seed);
     this.#config = options.config ?? {};
-    this.#bootConf = { ...EMPTY_CONF_STATE, voters: options.voters, learners: options.learners ?? [] };
+    this.#bootConf = { voters: options.voters, learners: options.learners ?? [] };
     this.history.push({ term: 0, confState: this.#bootConf });
     for (const id of [...options.voters, ...(options.learners ?? [])]) this.add(id, this.#bootConf);
   }
@@ -299,8 +299,8 @@ export function ledBy(leader: NodeId, ids: readonly NodeId[], learners: readonly
   return group;
 }
 
-export function change(...steps: (readonly [ConfChangeStep['type'], NodeId])[]) {
-  return { steps: steps.map(([type, node]) => ({ type, node })), context: new Uint8Array(0) };
+export function change(type: ConfChangeStep['type'], node: NodeId) {
+  return { step: { type, node }, context: new Uint8Array(0) };
 }
 
 /** All links but those of some nodes, for `settle`. */

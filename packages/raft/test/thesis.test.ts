@@ -2,9 +2,9 @@
 import { strict as assert } from 'node:assert';
 import { describe, test } from 'node:test';
 import { expectMarks } from '@muster/base';
-import { type ConfState, EMPTY_CONF_STATE, type Entry, encodeConfChange, type NodeId } from '../src/index.ts';
+import { type Entry, encodeConfChange, type NodeId } from '../src/index.ts';
 import { bytes, entry, Lone, voters } from './lone.ts';
-import { change, ledBy, type SimGroup, without } from './sim-group.ts';
+import { change, ledBy, without } from './sim-group.ts';
 
 describe('section 3.10: leadership transfer', () => {
   test('the target is brought up to date, told to stand, and leads without waiting for a timeout', (t) => {
@@ -53,26 +53,26 @@ describe('section 4.1: one membership change at a time', () => {
   test('a second one is refused until the first is applied', () => {
     const group = ledBy(1n, [1n, 2n, 3n]);
     const leader = group.node(1n);
-    assert.deepEqual(leader.proposeConfChange(change(['remove', 3n])), { accepted: true });
+    assert.deepEqual(leader.proposeConfChange(change('remove', 3n)), { accepted: true });
     const refused = { accepted: false, reason: 'confChangePending' };
-    assert.deepEqual(leader.proposeConfChange(change(['addLearner', 4n])), refused);
+    assert.deepEqual(leader.proposeConfChange(change('addLearner', 4n)), refused);
     group.settle();
     assert.deepEqual(leader.confState.voters, [1n, 2n]);
-    assert.deepEqual(leader.proposeConfChange(change(['addLearner', 4n])), { accepted: true });
+    assert.deepEqual(leader.proposeConfChange(change('addLearner', 4n)), { accepted: true });
   });
 
   test('a new leader waits for all that earlier terms may have left', (t) => {
     expectMarks(t, 'raft: membership-change-waits-for-another');
     const fresh = new Lone({ terms: [1, 1] }).lead();
     const refused = { accepted: false, reason: 'confChangePending' };
-    assert.deepEqual(fresh.node.proposeConfChange(change(['remove', 3n])), refused);
+    assert.deepEqual(fresh.node.proposeConfChange(change('remove', 3n)), refused);
   });
 
   test('one that does not fit is refused', () => {
     const group = ledBy(1n, [1n]);
     const refused = { accepted: false, reason: 'invalidConfChange' };
-    assert.deepEqual(group.node(1n).proposeConfChange(change(['remove', 1n])), refused);
-    assert.deepEqual(group.node(1n).proposeConfChange(change()), refused);
+    assert.deepEqual(group.node(1n).proposeConfChange(change('remove', 1n)), refused);
+    assert.deepEqual(group.node(1n).proposeConfChange(change('addVoter', 0n)), refused);
   });
 
   test('nobody stands for election while a committed change waits to be applied', (t) => {
@@ -81,7 +81,7 @@ describe('section 4.1: one membership change at a time', () => {
       index: 1,
       term: 1,
       type: 'config',
-      data: encodeConfChange(change(['remove', 3n])),
+      data: encodeConfChange(change('remove', 3n)),
     };
     const one = new Lone();
     one.step({ type: 'append', term: 1, entries: [config], commit: 1 });
@@ -90,7 +90,7 @@ describe('section 4.1: one membership change at a time', () => {
     one.node.onPersisted(ready.number);
     one.ticks(50);
     assert.equal(one.node.role, 'follower');
-    one.node.applyConfChange(change(['remove', 3n]));
+    one.node.applyConfChange(change('remove', 3n));
     one.node.takeReady();
     one.node.onApplied(1);
     assert.equal(one.ticks(1).node.role, 'preCandidate');
@@ -102,7 +102,7 @@ describe('section 4.2: availability through changes', () => {
     expectMarks(t, 'raft: append-to-a-node-without-members', 'raft: peer-asks-for-a-snapshot');
     const group = ledBy(1n, [1n, 2n, 3n]);
     group.add(4n);
-    group.node(1n).proposeConfChange(change(['addLearner', 4n]));
+    group.node(1n).proposeConfChange(change('addLearner', 4n));
     group.settle();
     group.tick(1n);
     group.settle();
@@ -123,7 +123,7 @@ describe('section 4.2: availability through changes', () => {
       'raft: waiting-order-to-stand-followed',
     );
     const group = ledBy(1n, [1n, 2n, 3n]);
-    group.node(1n).proposeConfChange(change(['remove', 1n]));
+    group.node(1n).proposeConfChange(change('remove', 1n));
     group.settle();
     assert.deepEqual([group.node(1n).role, group.leader()?.confState.voters], ['follower', [2n, 3n]]);
     assert.deepEqual(group.node(1n).propose([bytes('x')]), { accepted: false, reason: 'notMember' });
@@ -132,7 +132,7 @@ describe('section 4.2: availability through changes', () => {
   test('4.2.3: a removed node that does not know it cannot disturb', (t) => {
     expectMarks(t, 'raft: vote-refused-in-a-leaders-lease');
     const group = ledBy(1n, [1n, 2n, 3n, 4n]);
-    group.node(1n).proposeConfChange(change(['remove', 4n]));
+    group.node(1n).proposeConfChange(change('remove', 4n));
     group.settle(without(4n));
     for (let i = 0; i < 100; i++) {
       for (const m of group.up) group.tick(m.id);
@@ -144,7 +144,7 @@ describe('section 4.2: availability through changes', () => {
 
   test('a voter whose quorum has shrunk to itself learns so from those that do not vote any more', () => {
     const group = ledBy(2n, [1n, 2n]);
-    group.node(2n).proposeConfChange(change(['addLearner', 2n]));
+    group.node(2n).proposeConfChange(change('addLearner', 2n));
     // 1 takes the entry, and then hears neither of its commit nor the order to stand.
     group.settle((m) => m.to !== 1n || (m.type === 'append' && m.commit < 2));
     assert.ok(!group.leader());
@@ -164,7 +164,7 @@ describe('news of a commit that come with votes', () => {
       index: 1,
       term: 1,
       type: 'config',
-      data: encodeConfChange(change(['remove', 3n])),
+      data: encodeConfChange(change('remove', 3n)),
     };
     const one = new Lone();
     one.step({ type: 'append', term: 1, entries: [config] }).run();
@@ -180,72 +180,6 @@ describe('news of a commit that come with votes', () => {
     assert.equal(one.node.status().commit, 0);
     one.step({ type: 'preVote', term: 3, lastIndex: 2, lastTerm: 3, commit: 2, commitTerm: 2 }).run();
     assert.equal(one.node.status().commit, 2);
-  });
-});
-
-describe('section 4.3: joint consensus', () => {
-  const swap = change(['remove', 2n], ['remove', 3n], ['addVoter', 4n], ['addVoter', 5n]);
-
-  function joint(): { group: SimGroup; conf: ConfState } {
-    const group = ledBy(1n, [1n, 2n, 3n], [4n, 5n]);
-    group.node(1n).proposeConfChange(swap);
-    group.settle((m) => m.type !== 'appendResponse' || m.index <= 2);
-    return { group, conf: group.node(1n).confState };
-  }
-
-  test('more than one voter goes through both configurations and leaves the old one by itself', () => {
-    const { group, conf } = joint();
-    assert.deepEqual(
-      [conf.voters, conf.votersOutgoing],
-      [
-        [1n, 4n, 5n],
-        [1n, 2n, 3n],
-      ],
-    );
-    group.tick(1n);
-    group.settle();
-    const expected = { ...EMPTY_CONF_STATE, voters: [1n, 4n, 5n] };
-    for (const id of [1n, 4n, 5n]) assert.deepEqual(group.node(id).confState, expected);
-  });
-
-  test('in between both majorities are needed: to commit, to elect, to stay', () => {
-    for (const absent of [
-      [2n, 3n],
-      [4n, 5n],
-    ]) {
-      const { group } = joint();
-      const before = group.node(1n).status().commit;
-      group.node(1n).propose([bytes('x')]);
-      for (let i = 0; i < 25; i++) {
-        group.tick(1n);
-        group.settle(without(...absent));
-      }
-      assert.equal(group.node(1n).status().commit, before);
-      assert.notEqual(group.node(1n).role, 'leader');
-    }
-  });
-
-  test('a voter that becomes a learner votes in the old set until the end', (t) => {
-    expectMarks(t, 'raft: leader-looks-for-what-was-lost');
-    const group = ledBy(1n, [1n, 2n, 3n]);
-    group.node(1n).proposeConfChange(change(['addLearner', 2n], ['addLearner', 3n]));
-    group.settle((m) => m.type !== 'appendResponse' || m.index <= 2);
-    const { conf } = { conf: group.node(1n).confState };
-    assert.deepEqual([conf.voters, conf.votersOutgoing, conf.learnersNext], [[1n], [1n, 2n, 3n], [2n, 3n]]);
-    group.tick(1n);
-    group.settle();
-    assert.deepEqual(group.node(1n).confState.learners, [2n, 3n]);
-  });
-
-  test('a new leader leaves it when the old one could not', () => {
-    const { group } = joint();
-    group.settle();
-    group.crash(1n);
-    for (let i = 0; i < 80; i++) {
-      for (const m of group.up) group.tick(m.id);
-      group.settle();
-    }
-    assert.deepEqual(group.leader()?.confState.votersOutgoing, []);
   });
 });
 
@@ -381,7 +315,7 @@ describe('section 6.4: linearizable reads', () => {
 
   test('rounds under way complete when the quorum shrinks to the leader alone', () => {
     const group = ledBy(1n, [1n, 2n]);
-    group.node(1n).proposeConfChange(change(['remove', 2n]));
+    group.node(1n).proposeConfChange(change('remove', 2n));
     group.take(1n);
     group.read(1n);
     group.settle((m) => m.type !== 'heartbeatResponse');

@@ -55,10 +55,7 @@ let index = 0;
 function seal({ engine, machine }: Site): void {
   const confState = {
     voters: [1n, 2n],
-    votersOutgoing: [],
     learners: [3n],
-    learnersNext: [],
-    autoLeave: false,
   };
   engine.put('meta', RAFT_META_KEY, encodeRaftMeta({ index: ++index, term: 3, confState }));
   machine.flushMeta();

@@ -76,7 +76,7 @@ export class KnownPeer {
     const name = prng.chance(0.8) ? 's-1.snap' : prng.pick(['', '..', '../x', 'a/b', '\0', 'x'.repeat(300)]);
     const message = peerMessage(prng, prng.chance(0.9) ? SENDER : 9n, SELF);
     const link = await this.#dial('snapshot');
-    const confState = { voters: [1n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+    const confState = { voters: [1n], learners: [] };
     const snapshot = {
       type: 'snapshot',
       from: SENDER,

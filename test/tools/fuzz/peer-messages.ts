@@ -42,10 +42,7 @@ function raftMessage(prng: Prng, from: bigint, to: bigint): Message {
       const ids = () => Array.from({ length: prng.int(0, 4) }, () => prng.uint64());
       const confState = {
         voters: ids(),
-        votersOutgoing: ids(),
         learners: ids(),
-        learnersNext: ids(),
-        autoLeave: prng.chance(0.5),
       };
       return { type: 'snapshot', ...base, snapshot: { index, term: 3, confState } };
     }

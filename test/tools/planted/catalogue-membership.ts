@@ -37,9 +37,9 @@ export const MEMBERSHIP: readonly Planted[] = [
     edits: [
       {
         file: LEADER,
-        find: 'const index = jointValue(s.incoming, s.outgoing, matchOf);',
+        find: 'const index = majorityValue(s.voters, matchOf);',
         replace:
-          'const acknowledged = [...s.progress.values()].map(matchOf).sort((a, b) => b - a);\n  const index = acknowledged[Math.floor(s.incoming.length / 2)] ?? 0;',
+          'const acknowledged = [...s.progress.values()].map(matchOf).sort((a, b) => b - a);\n  const index = acknowledged[Math.floor(s.voters.length / 2)] ?? 0;',
       },
     ],
     oracle: ['raft'],
@@ -66,8 +66,8 @@ export const MEMBERSHIP: readonly Planted[] = [
     edits: [
       {
         file: 'packages/raft/src/protocol/membership.ts',
-        find: '    voters.delete(node);\n',
-        replace: "    if (type !== 'remove') voters.delete(node);\n",
+        find: '  voters.delete(node);\n',
+        replace: "  if (type !== 'remove') voters.delete(node);\n",
       },
     ],
     oracle: ['raft', 'liveness'],
@@ -94,7 +94,7 @@ export const MEMBERSHIP: readonly Planted[] = [
         file: 'packages/member/src/replication/recovery.ts',
         find: 'const meta = stored ? decodeRaftMeta(stored) : seed(options, machine);',
         replace:
-          'const found = stored ? decodeRaftMeta(stored) : seed(options, machine);\n  const first = options.initialMembers.map((member) => member.id);\n  const meta = first.length > 0 ? { ...found, confState: { ...EMPTY_CONF_STATE, voters: first } } : found;',
+          'const found = stored ? decodeRaftMeta(stored) : seed(options, machine);\n  const first = options.initialMembers.map((member) => member.id);\n  const meta = first.length > 0 ? { ...found, confState: { voters: first, learners: [] } } : found;',
       },
     ],
     oracle: ['raft', 'liveness', 'fatal'],

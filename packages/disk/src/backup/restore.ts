@@ -180,10 +180,7 @@ async function fillEngine(engine: LmdbEngine, index: number, plan: Plan): Promis
   const revision = into.finish(plan);
   const confState = {
     voters: plan.members.map(({ id }) => id),
-    votersOutgoing: [],
     learners: [],
-    learnersNext: [],
-    autoLeave: false,
   };
   engine.put('meta', RAFT_META_KEY, encodeRaftMeta({ index, term: TERM, confState }));
   await settle();

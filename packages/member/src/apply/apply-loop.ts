@@ -160,18 +160,16 @@ export class ApplyLoop {
 
   /**
    * Applies a membership change. The table of members accepts or rejects it, identically on every member, and raft's
-   * configuration follows in the same engine unit. A change without a command only leaves a joint configuration.
+   * configuration follows in the same engine unit.
    */
   #configure(entry: Entry, before: ConfState, done: Applied[]): ConfState {
     const change = decodeConfChange(entry.data);
-    if (change.context.length > 0) {
-      const decoded = decodeCommand(change.context);
-      const outcome = this.#member.machine.apply(decoded.command, decoded.origin, entry.index);
-      done.push({ decoded, outcome });
-      if ('error' in outcome) {
-        mark('member: committed-membership-change-does-not-take-place');
-        return before;
-      }
+    const decoded = decodeCommand(change.context);
+    const outcome = this.#member.machine.apply(decoded.command, decoded.origin, entry.index);
+    done.push({ decoded, outcome });
+    if ('error' in outcome) {
+      mark('member: committed-membership-change-does-not-take-place');
+      return before;
     }
     return this.#member.raft.applyConfChange(change);
   }

@@ -2,7 +2,7 @@ import type { ApplyOutcome, Command, Origin } from '@muster/kv';
 import type { Lessor } from '../leases/lessor.ts';
 import type { Membership } from '../membership/membership.ts';
 import type { LeadershipTransfer } from '../replication/leadership-transfer.ts';
-import { confChangeSteps } from '../requests/proposer.ts';
+import { toConfChangeStep } from '../requests/proposer.ts';
 import type { Requesting } from '../requests/requests.ts';
 import { followTokens, type SimpleTokens } from './simple-tokens.ts';
 
@@ -39,7 +39,7 @@ export function afterResponse(member: Applying, command: Command): void {
   if (command.type === 'storeEpoch') member.wake();
   // The transport tells a joining member which of the others have started.
   if (command.type === 'memberAttributes') member.membership.refresh();
-  if (confChangeSteps(command) || command.type === 'memberUpdate') {
+  if (toConfChangeStep(command) || command.type === 'memberUpdate') {
     member.membership.refresh();
     // Raft takes one membership change at a time. Whether or not this one succeeded, the next may follow.
     member.proposer.retryUnsent();

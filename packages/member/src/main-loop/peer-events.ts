@@ -50,8 +50,9 @@ function onRaftMessage(member: Member, message: Message): void {
   if (message.type === 'readIndex' && !member.epoch.settled) return;
   if (message.type === 'propose' && message.entries[0]?.type === 'config') {
     const { data } = message.entries[0];
-    // A change that cannot be decoded has no steps. Raft refuses it.
-    member.leadership.beforeChange(orElse(() => decodeConfChange(data).steps, []));
+    // A change that cannot be decoded has no step. Raft refuses it.
+    const step = orElse(() => decodeConfChange(data).step, undefined);
+    if (step) member.leadership.beforeChange(step);
   }
   member.raft.step(message);
 }

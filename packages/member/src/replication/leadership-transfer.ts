@@ -50,9 +50,9 @@ export class LeadershipTransfer {
    * A leader transfers leadership before its own removal, and its successor proposes the change. Otherwise it could
    * leave before the others know that the change is committed, and they could not elect a leader without it.
    */
-  beforeChange(steps: readonly ConfChangeStep[]): void {
+  beforeChange(step: ConfChangeStep): void {
     const { id, role } = this.#member.raft;
-    if (role !== 'leader' || !steps.some(({ type, node }) => type === 'remove' && node === id)) return;
+    if (role !== 'leader' || step.type !== 'remove' || step.node !== id) return;
     const target = this.#successor();
     if (target === undefined) return;
     mark('member: leadership-transferred-before-its-own-removal');

@@ -15,10 +15,7 @@ test('the raft record survives its codec', () => {
           confState: fc.record(
             {
               voters: ids,
-              votersOutgoing: ids,
               learners: ids,
-              learnersNext: ids,
-              autoLeave: fc.boolean(),
             },
             { noNullPrototype: true },
           ),
@@ -32,4 +29,16 @@ test('the raft record survives its codec', () => {
 
 test('a record of another version is refused', () => {
   assert.throws(() => decodeRaftMeta(new Uint8Array(40)), /version 0, expected 1/);
+});
+
+test('the record has the bytes of existing data directories, snapshots and backups, and is never joint', () => {
+  const hex =
+    '0100000000000000000700000000000000020002000000000000000100000000000000020000000100000000000000030000';
+  const bytes = Uint8Array.from(Buffer.from(hex, 'hex'));
+  const meta = { index: 7, term: 2, confState: { voters: [1n, 2n], learners: [3n] } };
+  assert.deepEqual(decodeRaftMeta(bytes), meta);
+  assert.deepEqual(encodeRaftMeta(meta), bytes);
+  for (const reserved of [1, 37, 49]) {
+    assert.throws(() => decodeRaftMeta(bytes.with(reserved, 1)), /joint configuration/);
+  }
 });

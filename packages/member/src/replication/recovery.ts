@@ -2,7 +2,6 @@ import { assert, mark, runSteps } from '@muster/base';
 import { decodeCommand, type Engine, type EngineReader, StateMachine } from '@muster/kv';
 import {
   decodeConfChange,
-  EMPTY_CONF_STATE,
   type Entry,
   type HardState,
   MemoryLog,
@@ -110,7 +109,7 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
   machine.cluster.setMember({ ...member, isLearner: false });
   // Writes that the others acknowledged may be missing, so this is a different store from now on.
   machine.forgetEpoch();
-  const alone: SnapshotMeta = { ...meta, confState: { ...EMPTY_CONF_STATE, voters: [self] } };
+  const alone: SnapshotMeta = { ...meta, confState: { voters: [self], learners: [] } };
   commitAt(engine, machine, alone);
   log.reset(alone.index, alone.term);
   const term = Math.max(start.hardState.term, alone.term);
@@ -154,7 +153,7 @@ function seed(
   const members = options.initialMembers;
   const voters = members.filter((m) => !m.isLearner).map((m) => m.id);
   const learners = members.filter((m) => m.isLearner).map((m) => m.id);
-  const meta: SnapshotMeta = { index: 0, term: 0, confState: { ...EMPTY_CONF_STATE, voters, learners } };
+  const meta: SnapshotMeta = { index: 0, term: 0, confState: { voters, learners } };
   for (const member of members) machine.cluster.setMember(member);
   commitAt(options.engine, machine, meta);
   return meta;

@@ -10,8 +10,8 @@ export type WriteDone = (outcome: ApplyOutcome | undefined, error: KvError | und
 export type PendingWrite = {
   readonly sequence: number;
   readonly data: Uint8Array;
-  /** Only a membership change has steps. `data` is then the context of raft's configuration change. */
-  readonly steps: readonly ConfChangeStep[] | undefined;
+  /** Only a membership change has a step. `data` is then the context of raft's configuration change. */
+  readonly step: ConfChangeStep | undefined;
   /** The deadline is a time on the monotonic clock. */
   readonly deadlineMs: number;
   readonly done: WriteDone;

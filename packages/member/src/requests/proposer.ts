@@ -8,7 +8,7 @@ import { type PendingWrite, PendingWrites, type WriteDone } from './pending.ts';
 
 type Done = (error: KvError | undefined) => void;
 /** It hears of a membership change just before raft does, so that a leader can step down before its own removal. */
-type Leadership = { beforeChange(steps: readonly ConfChangeStep[]): void };
+type Leadership = { beforeChange(step: ConfChangeStep): void };
 /** `origin` says in whose name the command runs; the default is the member's own. For `keptBytes`, see `quotaAllows`. */
 type WriteOptions = Partial<
   Pick<PendingWrite, 'client' | 'wantsLate' | 'onlyInTerm'> & { origin: Origin; keptBytes: number }
@@ -56,7 +56,7 @@ export class Proposer {
       deadlineMs: member.clock.nowMs() + member.timeoutMs(timeoutMs),
       done,
       onlyInTerm: options.onlyInTerm,
-      steps: confChangeSteps(command),
+      step: toConfChangeStep(command),
       client: options.client,
       wantsLate: options.wantsLate ?? false,
       proposedInTerm: 0,
@@ -130,9 +130,9 @@ export class Proposer {
   /** Passes a batch to raft. A membership change is always a batch of its own. */
   #hand(batch: readonly PendingWrite[], context: number): ConfChangeResult {
     const [first] = batch;
-    if (first?.steps) {
-      this.#leadership.beforeChange(first.steps);
-      return this.#member.raft.proposeConfChange({ steps: first.steps, context: first.data }, context);
+    if (first?.step) {
+      this.#leadership.beforeChange(first.step);
+      return this.#member.raft.proposeConfChange({ step: first.step, context: first.data }, context);
     }
     return this.#member.raft.propose(
       batch.map((write) => write.data),
@@ -206,7 +206,7 @@ export class Proposer {
     let taken = 0;
     for (const write of this.#queue) {
       if (batch.length === this.#member.limits.proposalBatchMax) break;
-      if (batch.length > 0 && (write.steps || batch[0]?.steps)) {
+      if (batch.length > 0 && (write.step || batch[0]?.step)) {
         mark('member: membership-change-travels-alone');
         break;
       }
@@ -265,14 +265,14 @@ export class Proposer {
 }
 
 /** Returns how a command changes raft's configuration, or `undefined` if it does not. */
-export function confChangeSteps(command: Command): readonly ConfChangeStep[] | undefined {
+export function toConfChangeStep(command: Command): ConfChangeStep | undefined {
   switch (command.type) {
     case 'memberAdd':
-      return [{ type: command.isLearner ? 'addLearner' : 'addVoter', node: command.id }];
+      return { type: command.isLearner ? 'addLearner' : 'addVoter', node: command.id };
     case 'memberPromote':
-      return [{ type: 'addVoter', node: command.id }];
+      return { type: 'addVoter', node: command.id };
     case 'memberRemove':
-      return [{ type: 'remove', node: command.id }];
+      return { type: 'remove', node: command.id };
     default:
       return undefined;
   }

@@ -17,15 +17,10 @@ export type Entry = {
 /** The state that must be durable before a message that depends on it is sent (Raft paper, figure 2). */
 export type HardState = { readonly term: number; readonly vote: NodeId; readonly commit: number };
 
-/** Members by role. In joint consensus `votersOutgoing` is not empty (thesis section 4.3). */
+/** A configuration lists the members by role. */
 export type ConfState = {
   readonly voters: readonly NodeId[];
-  readonly votersOutgoing: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** These voters become learners when the joint configuration is left. */
-  readonly learnersNext: readonly NodeId[];
-  /** Leave the joint configuration as soon as it is committed. */
-  readonly autoLeave: boolean;
 };
 
 /** A snapshot's identity. The data itself travels outside raft; the member ties the two together. */
