@@ -13,7 +13,6 @@ function config(change: Partial<RaftConfig>): RaftConfig {
     confState: { ...EMPTY_CONF_STATE, voters: [1n, 2n, 3n] },
     applied: 0,
     electionTicks: 10,
-    heartbeatTicks: 1,
     prng: new Prng(1),
     snapshotMeta: () => undefined,
     ...change,
@@ -25,8 +24,6 @@ const conf = (change: Partial<typeof EMPTY_CONF_STATE>) => ({ ...EMPTY_CONF_STAT
 const bad: readonly [string, Partial<RaftConfig>, RegExp][] = [
   ['id', { id: 0n }, /id is 0, expected a bigint from 1/],
   ['electionTicks', { electionTicks: 1.5 }, /electionTicks is 1.5, expected a whole number of at least 2/],
-  ['heartbeatTicks', { heartbeatTicks: 0 }, /expected a whole number of at least 1/],
-  ['electionTicks', { heartbeatTicks: 10 }, /expected more than heartbeatTicks \(10\)/],
   ['applied', { applied: 4 }, /applied is 4, expected at most the log's lastIndex \(3\)/],
   ['applied', { log: new MemoryLog(9, 2) }, /at least the log's compactedIndex \(9\)/],
   ['hardState.commit', { hardState: { term: 2, vote: 0n, commit: 4 } }, /at most the log's lastIndex \(3\)/],
@@ -43,7 +40,10 @@ for (const [field, change, message] of bad) {
   test(`a bad ${field} is named, with what was given and what is expected: ${message.source}`, () => {
     assert.throws(
       () => new RaftNode(config(change)),
-      (error) => error instanceof ConfigError && error.field === field && message.test(error.message),
+      (error) =>
+        error instanceof ConfigError &&
+        error.message.includes(`: ${field} is `) &&
+        message.test(error.message),
     );
   });
 }

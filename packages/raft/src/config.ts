@@ -29,7 +29,6 @@ export type RaftConfig = Partial<RaftLimits> & {
   readonly firstTermStep?: number;
   /** A follower that hears nothing for this many ticks, and up to twice as many, starts an election. */
   readonly electionTicks: number;
-  readonly heartbeatTicks: number;
   readonly prng: Prng;
   /** Describes a snapshot taken now, or returns `undefined` if none can be taken. The one sent may be newer. */
   readonly snapshotMeta: () => SnapshotMeta | undefined;
@@ -40,11 +39,8 @@ export type ResolvedConfig = Required<RaftConfig>;
 /** An invalid configuration. The message names the field, its value and what was expected. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
-  readonly field: string;
-
   constructor(field: string, given: unknown, expected: string) {
     super(`raft config: ${field} is ${String(given)}, expected ${expected}`);
-    this.field = field;
   }
 }
 
@@ -55,14 +51,6 @@ export function validateConfig(config: RaftConfig): ResolvedConfig {
   requireId('id', config.id);
   requireConfState(config.confState);
   requireInteger('electionTicks', config.electionTicks, 2);
-  requireInteger('heartbeatTicks', config.heartbeatTicks, 1);
-  if (config.electionTicks <= config.heartbeatTicks) {
-    throw new ConfigError(
-      'electionTicks',
-      config.electionTicks,
-      `more than heartbeatTicks (${config.heartbeatTicks})`,
-    );
-  }
   const resolved = withDefaults(config);
   requireInteger('firstTermStep', resolved.firstTermStep, 1);
   for (const name of Object.keys(DEFAULT_LIMITS) as (keyof RaftLimits)[])

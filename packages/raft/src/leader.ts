@@ -60,7 +60,6 @@ export function stepLeader(s: RaftState, m: Message): void {
 }
 
 export function tickLeader(s: RaftState): void {
-  s.heartbeatElapsed++;
   s.electionElapsed++;
   if (s.electionElapsed >= s.config.electionTicks) {
     s.electionElapsed = 0;
@@ -69,10 +68,7 @@ export function tickLeader(s: RaftState): void {
     if (s.transferee !== NONE) mark('raft: transfer-takes-too-long');
     abortTransfer(s);
   }
-  if (s.heartbeatElapsed >= s.config.heartbeatTicks) {
-    s.heartbeatElapsed = 0;
-    broadcastHeartbeat(s);
-  }
+  broadcastHeartbeat(s);
 }
 
 /** A leader that has not heard from a majority for an election timeout steps down (thesis section 6.2). */

@@ -12,7 +12,7 @@ import { afterConfChange } from './reconfigure.ts';
 import { RaftState } from './state.ts';
 import { type RaftStatus, statusOf } from './status.ts';
 import { leaderGone, step, tick } from './step.ts';
-import { startTransfer, type TransferResult } from './transfer.ts';
+import { startTransfer } from './transfer.ts';
 
 /** An accepted proposal may still be lost. A refused one has had no effect. */
 type ProposeResult =
@@ -64,6 +64,7 @@ export class RaftNode {
     return this.#s.conf;
   }
 
+  /** Advances time. A leader sends heartbeats at every tick. */
   tick(): void {
     tick(this.#s);
   }
@@ -134,12 +135,11 @@ export class RaftNode {
   }
 
   /** Hands leadership to a voter; a follower forwards the request. Aborts after an election timeout. */
-  transferLeadership(target: NodeId): TransferResult {
+  transferLeadership(target: NodeId): void {
     const s = this.#s;
     if (s.role === 'leader') return startTransfer(s, target);
-    if (s.leader === NONE) return { accepted: false, reason: 'noLeader' };
+    if (s.leader === NONE) return;
     s.send({ type: 'transferLeader', from: s.id, to: s.leader, term: s.term, target });
-    return ACCEPTED;
   }
 
   /** A message to `peer` could not be sent. */

@@ -36,7 +36,6 @@ export class RaftState {
 
   /** Ticks since the leader was heard from, or since this election began; on a leader, since CheckQuorum. */
   electionElapsed = 0;
-  heartbeatElapsed = 0;
   /** Randomised for each wait (Raft section 5.2). */
   electionTimeout = 0;
   /** The last leader, if it is known to be dead and has no successor yet; else NONE. It speeds up elections. */
@@ -203,7 +202,6 @@ export class RaftState {
       this.vote = NONE;
     }
     this.electionElapsed = 0;
-    this.heartbeatElapsed = 0;
     this.drawElectionTimeout();
     this.votes.clear();
     this.standWhenApplied = false;

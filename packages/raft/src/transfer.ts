@@ -4,27 +4,22 @@ import type { Progress } from './progress.ts';
 import { NONE, type NodeId } from './protocol/messages.ts';
 import type { RaftState } from './state.ts';
 
-export type TransferResult =
-  | { readonly accepted: true }
-  | { readonly accepted: false; readonly reason: 'noLeader' | 'notVoter' | 'inProgress' };
-
 /** Starts handing over. It is given up when an election timeout passes without a new leader. */
-export function startTransfer(s: RaftState, target: NodeId): TransferResult {
+export function startTransfer(s: RaftState, target: NodeId): void {
   if (target === s.id) {
     mark('raft: transfer-taken-back');
     s.transferee = NONE;
-    return { accepted: true };
+    return;
   }
   const pr = s.progress.get(target);
-  if (pr === undefined || pr.isLearner) return { accepted: false, reason: 'notVoter' };
-  if (s.transferee === target) return { accepted: false, reason: 'inProgress' };
+  if (pr === undefined || pr.isLearner) return;
+  if (s.transferee === target) return;
   s.transferee = target;
   s.electionElapsed = 0;
   if (!continueTransfer(s, pr)) {
     mark('raft: transfer-waits-for-its-target');
     pr.nudge = pr.state === 'replicate';
   }
-  return { accepted: true };
 }
 
 /** Sends `timeoutNow` if the target has the whole log. Returns whether it did. */

@@ -34,7 +34,7 @@ export class GoldenScript {
     conf: ([node, type, member]) =>
       this.#change(id(node), { type: type as ConfChangeStep['type'], node: id(member) }),
     read: ([node]) => this.#say({ accepted: this.#sim.read(id(node)) }),
-    transfer: ([node, target]) => this.#say(this.#sim.node(id(node)).transferLeadership(id(target))),
+    transfer: ([node, target]) => this.#sim.node(id(node)).transferLeadership(id(target)),
     gone: ([peer, ...nodes]) => {
       for (const node of nodes) this.#sim.node(id(node)).leaderGone(id(peer));
     },

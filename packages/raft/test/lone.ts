@@ -73,7 +73,6 @@ export class Lone {
       confState: options.conf ?? voters(1, 2, 3),
       applied: 0,
       electionTicks: 10,
-      heartbeatTicks: 2,
       prng: new Prng(options.seed ?? 1),
       snapshotMeta: () => undefined,
       ...options.config,

@@ -40,9 +40,9 @@ describe('section 5.1: terms', () => {
 });
 
 describe('section 5.2: leader election', () => {
-  test('a leader sends heartbeats to all at each heartbeat interval', () => {
+  test('a leader sends heartbeats to all at each tick', () => {
     const one = new Lone().lead();
-    assert.equal(one.ticks(1).drain('heartbeat').length, 0);
+    assert.equal(one.ticks(1).drain('heartbeat').length, 2);
     assert.deepEqual(
       one
         .ticks(1)

@@ -92,7 +92,7 @@ test('a transfer ends when its target loses its vote', (t) => {
   const leader = group.node(1n);
   leader.proposeConfChange(change('remove', 3n));
   group.take(1n);
-  assert.deepEqual(leader.transferLeadership(3n), { accepted: true });
+  leader.transferLeadership(3n);
   assert.deepEqual(leader.propose([bytes('x')]), { accepted: false, reason: 'transferring' });
   group.settle(without(3n));
   assert.deepEqual(leader.confState.voters, [1n, 2n]);

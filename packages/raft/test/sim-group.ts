@@ -118,7 +118,6 @@ export class SimGroup {
       confState: m.confState,
       applied: m.applied,
       electionTicks: 10,
-      heartbeatTicks: 1,
       prng: new Prng(this.prng.uint32()),
       snapshotMeta: () => this.snapshotMeta(m),
       ...this.#config,

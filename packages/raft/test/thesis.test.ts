@@ -11,7 +11,7 @@ describe('section 3.10: leadership transfer', () => {
     expectMarks(t, 'raft: proposal-refused-during-a-transfer', 'raft: transfer-waits-for-its-target');
     const group = ledBy(1n, [1n, 2n, 3n]);
     group.node(1n).propose([bytes('a')]);
-    assert.deepEqual(group.node(1n).transferLeadership(3n), { accepted: true });
+    group.node(1n).transferLeadership(3n);
     assert.deepEqual(group.node(1n).propose([bytes('b')]), { accepted: false, reason: 'transferring' });
     group.settle();
     assert.deepEqual([group.leader()?.id, group.leader()?.term], [3n, 2]);
@@ -41,7 +41,8 @@ describe('section 3.10: leadership transfer', () => {
     expectMarks(t, 'raft: transfer-taken-back');
     const group = ledBy(1n, [1n, 2n, 3n], [4n]);
     for (const id of [4n, 9n]) {
-      assert.deepEqual(group.node(1n).transferLeadership(id), { accepted: false, reason: 'notVoter' });
+      group.node(1n).transferLeadership(id);
+      assert.equal(group.node(1n).status().transferee, 0n);
     }
     group.node(1n).transferLeadership(2n);
     group.node(1n).transferLeadership(1n);

@@ -87,7 +87,6 @@ export abstract class MemberState {
       isCopy: options.isCopy === true,
       firstTermStep: mayDiverge ? options.prng.int(1, FIRST_TERM_STEP_MAX) : 1,
       electionTicks: Math.max(2, Math.round(options.electionMs / options.heartbeatMs)),
-      heartbeatTicks: 1,
       prng: options.prng,
       snapshotMeta: () => this.meta,
     });
