@@ -1,3 +1,5 @@
+import { binarySearch } from './collections/binary-search.ts';
+
 /** An opaque handle for a scheduled callback. */
 export type Timer = { readonly cancelled: boolean };
 
@@ -49,7 +51,7 @@ type ManualTimer = { cancelled: boolean; readonly at: number; readonly run: () =
 export class ManualClock implements Clock {
   #now: number;
   /** In the order in which they will run. */
-  #timers: ManualTimer[] = [];
+  readonly #timers: ManualTimer[] = [];
   #deferred: (() => void)[] = [];
   readonly #epochMs: number;
 
@@ -68,13 +70,15 @@ export class ManualClock implements Clock {
 
   schedule(delayMs: number, run: () => void): Timer {
     const timer: ManualTimer = { cancelled: false, at: this.#now + Math.max(0, delayMs), run };
-    this.#timers.splice(this.#timers.findLastIndex(({ at }) => at <= timer.at) + 1, 0, timer);
+    const index = binarySearch(this.#timers.length, (i) => (this.#timers[i] as ManualTimer).at <= timer.at);
+    this.#timers.splice(index, 0, timer);
     return timer;
   }
 
   cancel(timer: Timer): void {
     (timer as ManualTimer).cancelled = true;
-    this.#timers = this.#timers.filter((t) => t !== timer);
+    const index = this.#timers.indexOf(timer as ManualTimer);
+    if (index >= 0) this.#timers.splice(index, 1);
   }
 
   defer(run: () => void): void {
