@@ -5,13 +5,13 @@ import {
   type Definition,
   describeCommand,
   describeUnknownCommand,
+  Failure,
   type Group,
   groupCommands,
   int,
 } from '@muster/cli/command-line';
 import { FieldError } from '@muster/contract';
 import { type Command, type CommandBody, passArguments, runCommand } from './process/command.ts';
-import { Failure } from './process/failure.ts';
 
 /** The flags, the subcommands and the code of a command are loaded only when it is called. */
 type Branch = Definition & { load(): Promise<Subtree> };

@@ -14,7 +14,7 @@ export const Exit = {
   BAD_ARGS: 128,
 } as const;
 
-/** Ends the command: `Error: <message>` on standard error, unless the message is empty, and the exit code. */
+/** Ends a command with a message and an exit code. `ctl` prints `Error: <message>`, unless the message is empty. */
 export class Failure extends Error {
   override readonly name = 'Failure';
   readonly exitCode: number;

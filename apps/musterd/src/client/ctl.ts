@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { credentialsFrom, readPassword, reloading } from '@muster/base';
+import { Failure } from '@muster/cli/command-line';
 import { main } from '@muster/cli/main';
 import { isLoopback, parseUrlPort } from '@muster/contract';
 import { findHolder, findRegistry, type Registry } from '@muster/sdk/project';
-import { Failure } from '../process/failure.ts';
 import { dropInheritedLogin, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 
@@ -50,11 +50,11 @@ export function runDoctor(args: readonly string[]): Promise<void> {
 
 async function findLogin(members: readonly string[]) {
   const file = await useLogin(members);
-  return credentialsFrom(undefined, () => undefined, secret('MUSTER_TOKEN', { MUSTER_TOKEN_FILE: file }));
+  return credentialsFrom(undefined, () => undefined, secret('MUSTER_TOKEN', { MUSTER_TOKEN_FILE: file }, 1));
 }
 
-const secret = (name: string, env = process.env) =>
-  reloading(() => readPassword(env, name, readFileSync, (text) => new Failure(text, 2)));
+const secret = (name: string, env = process.env, exitCode = 2) =>
+  reloading(() => readPassword(env, name, readFileSync, (text) => new Failure(text, exitCode)));
 
 /** Refuses to use another project's registry that has taken over this project's port. */
 function checkOwner(registry: Registry): void {

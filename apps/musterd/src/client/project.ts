@@ -3,6 +3,7 @@
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { orElse, withDefaultHost } from '@muster/base';
+import { Failure } from '@muster/cli/command-line';
 import {
   findHolder,
   findRegistry,
@@ -15,7 +16,6 @@ import {
   type Running,
   runningFor,
 } from '@muster/sdk/project';
-import { Failure } from '../process/failure.ts';
 import { answers } from '../process/ports.ts';
 
 export class Project {

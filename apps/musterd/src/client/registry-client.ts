@@ -1,11 +1,10 @@
 /** Selects the registry and the credentials for `run`, `proxy` and `url` from flags, environment and project. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { groupFlags, string } from '@muster/cli/command-line';
+import { Failure, groupFlags, string } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, servicesPrefix, toLaneNamespace } from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
 import { findRegistry, type Registry } from '@muster/sdk/project';
-import { Failure } from '../process/failure.ts';
 import { dropInheritedLogin, findOtherCredentials, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 

@@ -1,7 +1,7 @@
 /** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
 
 import { pickServing } from '@muster/calls/rules';
-import { LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/command-line';
+import { Failure, LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/command-line';
 import {
   checkValues,
   INSTANCE_FILTERS,
@@ -12,7 +12,6 @@ import {
 import { MusterError } from '@muster/sdk';
 import { getRules, send } from '@muster/sdk/admin';
 import type { CommandBody, Invocation } from '../process/command.ts';
-import { Failure } from '../process/failure.ts';
 import { describeForeign, endpoints } from './project.ts';
 import {
   checkPermission,

@@ -1,6 +1,7 @@
 /** `musterd container`: the entry point of the container image. */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { Failure } from '@muster/cli/command-line';
 import {
   checkContainer,
   ensureCertificate,
@@ -10,7 +11,6 @@ import {
 } from '@muster/server/container';
 import { ctl } from '../client/ctl.ts';
 import { type Command, passArguments } from '../process/command.ts';
-import { Failure } from '../process/failure.ts';
 
 const gatewayApp = () => import('@muster/gateway-app/container');
 

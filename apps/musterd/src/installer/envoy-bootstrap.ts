@@ -2,10 +2,9 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { basename } from 'node:path';
-import { string } from '@muster/cli/command-line';
+import { Failure, string } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { defineCommand } from '../process/command.ts';
-import { Failure } from '../process/failure.ts';
 import { DEFAULT_XDS_URL, findTlsFiles, parseXdsUrl } from './xds-bootstrap.ts';
 
 const FILE = 'envoy.yaml';

@@ -2,10 +2,10 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Failure } from '@muster/cli/command-line';
 import { MUSTER_VERSION } from '@muster/server/version';
 import { readJson } from '../client/project.ts';
 import type { Command } from '../process/command.ts';
-import { Failure } from '../process/failure.ts';
 import { INIT_CLUSTER } from './cluster/commands.ts';
 import { readExampleEnvironment, readUnit, TARBALL } from './cluster/templates.ts';
 import { INIT_ENVOY } from './envoy-bootstrap.ts';

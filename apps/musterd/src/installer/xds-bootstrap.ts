@@ -1,8 +1,8 @@
 /** `musterd init xds`: writes the file that tells gRPC clients where Muster's xDS listener is. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
+import { Failure } from '@muster/cli/command-line';
 import type { Command } from '../process/command.ts';
-import { Failure } from '../process/failure.ts';
 
 const FILE = 'xds-bootstrap.json';
 export const DEFAULT_XDS_URL = 'http://127.0.0.1:8502';

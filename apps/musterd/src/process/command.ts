@@ -2,6 +2,7 @@
 import {
   type Definition,
   describeCommand,
+  Failure,
   type Flags,
   type FlagValues,
   formatUsage,
@@ -9,7 +10,6 @@ import {
   isGroup,
   parseLine,
 } from '@muster/cli/command-line';
-import { Failure } from './failure.ts';
 
 export type Invocation<F extends Flags = Flags> = {
   readonly args: readonly string[];

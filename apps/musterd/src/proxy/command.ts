@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   createFieldFlags,
+  Failure,
   type Flags,
   groupFlags,
   LANE_FIELD,
@@ -11,7 +12,6 @@ import {
 import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
 import { formatClientName, openRegistry, REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
-import { Failure } from '../process/failure.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { splitAuthority } from './access.ts';
 import { PROXY_FIELDS, parseUpstreams } from './options.ts';

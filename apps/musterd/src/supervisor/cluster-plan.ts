@@ -1,9 +1,9 @@
 /** Plans a project's members and ports from the flags, the free ports and the previous run. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { Failure } from '@muster/cli/command-line';
 import { type CommandLine, readCommandLine, scanFlags } from '@muster/server/command-line';
 import { describePortUser, readJson, writeJson } from '../client/project.ts';
-import { Failure } from '../process/failure.ts';
 import { freePort } from '../process/ports.ts';
 
 export const USUAL_PORT = 2379;

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { orElse } from '@muster/base';
+import { Failure } from '@muster/cli/command-line';
 import { isDefunct } from '@muster/cli/process-tree';
-import { Failure } from '../process/failure.ts';
 
 /** How long a program's leftover children get to act on a signal that they may have had already. */
 const TERM_AFTER_MS = 500;

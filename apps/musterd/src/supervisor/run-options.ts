@@ -1,6 +1,7 @@
 /** Reads the flags and variables of `musterd run`. */
 import {
   createFieldFlags,
+  Failure,
   type Flags,
   groupFlags,
   LANE_FIELD,
@@ -22,7 +23,6 @@ import {
 import { endpoints } from '../client/project.ts';
 import { REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { Invocation } from '../process/command.ts';
-import { Failure } from '../process/failure.ts';
 import { PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
 
 const SECONDS = {

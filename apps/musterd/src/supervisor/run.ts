@@ -3,6 +3,7 @@ import { constants, networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { deferred } from '@muster/base';
+import { Failure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, describeLanesOff, isLoopback, parseSeconds } from '@muster/contract';
 import { type Check, type Client, MusterError, type Registration } from '@muster/sdk';
 import { listLanes, send } from '@muster/sdk/admin';
@@ -16,7 +17,6 @@ import {
   openRegistry,
 } from '../client/registry-client.ts';
 import type { CommandBody } from '../process/command.ts';
-import { Failure } from '../process/failure.ts';
 import { addressTowards, answers, freePort, isFinishing, waitForConnections } from '../process/ports.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { addProxyVariables, formatUpstreamVariables } from '../proxy/options.ts';

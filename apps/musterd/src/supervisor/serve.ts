@@ -2,6 +2,7 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { Failure } from '@muster/cli/command-line';
 import { parseUrlPort } from '@muster/contract';
 import {
   type CommandLine,
@@ -13,7 +14,6 @@ import {
 import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
 import { describePortUser, Project } from '../client/project.ts';
-import { Failure } from '../process/failure.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { PROXY_PORT } from '../proxy/port.ts';
 import {

@@ -1,6 +1,6 @@
 /** `musterd sync`: imports instances from Kubernetes or from another cluster. docs/reference/sync.md has its rules. */
 import { printable, sleep } from '@muster/base';
-import { createFieldFlags, readFieldFlags } from '@muster/cli/command-line';
+import { createFieldFlags, Failure, readFieldFlags } from '@muster/cli/command-line';
 import {
   checkValues,
   DEFAULT_NAMESPACE,
@@ -22,7 +22,6 @@ import {
   REGISTRY_FLAGS,
 } from '../client/registry-client.ts';
 import type { Command } from '../process/command.ts';
-import { Failure } from '../process/failure.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { Copies, joinWrites, TXN } from './copies.ts';
 import { importWhileLeading } from './importer.ts';

@@ -2,9 +2,8 @@
 import { existsSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join, resolve } from 'node:path';
-import { bool, type FlagValues, int, string } from '@muster/cli/command-line';
+import { bool, Failure, type FlagValues, int, string } from '@muster/cli/command-line';
 import { defineCommand } from '../../process/command.ts';
-import { Failure } from '../../process/failure.ts';
 import { parseHosts } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
 import { TARBALL } from './templates.ts';

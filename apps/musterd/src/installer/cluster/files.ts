@@ -1,7 +1,7 @@
 /** What the administrator's commands and those on a host share: addresses, and files that are never half written. */
 import { closeSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isIP, isIPv6 } from 'node:net';
-import { Failure } from '../../process/failure.ts';
+import { Failure } from '@muster/cli/command-line';
 
 export type Owner = { readonly uid: number; readonly gid: number };
 

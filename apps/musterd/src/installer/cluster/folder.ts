@@ -15,6 +15,7 @@ import {
 import { isIP } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Failure } from '@muster/cli/command-line';
 import {
   createAuthority,
   issueCertificate,
@@ -22,7 +23,6 @@ import {
   type Purpose,
   readCommonName,
 } from '@muster/server/certificates';
-import { Failure } from '../../process/failure.ts';
 import { formatCluster, formatUrl, REMOVED_IDS, readHost, replaceFile, setVariables } from './files.ts';
 import { readUnit, TARBALL } from './templates.ts';
 

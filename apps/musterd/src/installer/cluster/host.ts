@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
+import { Failure } from '@muster/cli/command-line';
 import { readJson } from '../../client/project.ts';
-import { Failure } from '../../process/failure.ts';
 import { formatCluster, type Owner, REMOVED_IDS, replaceFile, setVariables } from './files.ts';
 
 const USER = 'muster';

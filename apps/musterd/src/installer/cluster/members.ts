@@ -2,9 +2,9 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
+import { Failure } from '@muster/cli/command-line';
 import { KvError } from '@muster/contract';
 import { clusterAdmin } from '@muster/server/cluster-admin';
-import { Failure } from '../../process/failure.ts';
 import { formatUrl, readHost } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
 

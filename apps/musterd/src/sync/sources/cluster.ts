@@ -1,5 +1,6 @@
 /** The source for `musterd sync cluster`: another Muster's own instances, from one subscription. */
 import { sleep } from '@muster/base';
+import { Failure } from '@muster/cli/command-line';
 import {
   INSTANCE_FIELDS,
   type Instance,
@@ -24,7 +25,6 @@ import {
   Subscription,
 } from '@muster/sdk/subscription';
 import { formatClientName } from '../../client/registry-client.ts';
-import { Failure } from '../../process/failure.ts';
 import { Drains } from './drains.ts';
 import {
   describeText,
