@@ -1,6 +1,5 @@
-import type { Clock } from '@muster/base';
+import { type Clock, repeat } from '@muster/base';
 import type { AutoCompaction } from '../config/config.ts';
-import { repeat } from '../monitoring/repeat.ts';
 
 const HOUR_MS = 3_600_000;
 const REVISION_PERIOD_MS = 5 * 60_000;

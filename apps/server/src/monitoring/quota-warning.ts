@@ -1,6 +1,5 @@
-import { type Clock, type Log, orElse } from '@muster/base';
+import { type Clock, type Log, orElse, repeat } from '@muster/base';
 import type { Config } from '../config/config.ts';
-import { repeat } from './repeat.ts';
 
 const PERIOD_MS = 1_000;
 /** A store that was compacted this recently has somebody who does that, such as Kubernetes' API server. */

@@ -2,7 +2,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { LIMITS, Limiter } from '@muster/admission';
-import { abridged, orElse, setRecent, type Timer } from '@muster/base';
+import { abridged, orElse, repeat, setRecent } from '@muster/base';
 import {
   type AccessDocument,
   isScopedToken,
@@ -69,18 +69,18 @@ export class Identities {
   readonly #watched = new Map<Identity, AbortController>();
   #keys = new Map<OidcIssuer, IssuerKeys>();
   #access: Accounts['access'];
-  #timer: Timer;
+  readonly #stopReviews: () => void;
 
   /** It follows the issuers' keys until it is closed. */
   constructor(accounts: Accounts, options: KeyOptions) {
     this.accounts = accounts;
     this.#options = options;
     this.#signatures = new Limiter(LIMITS.tokenChecks, options.clock);
-    this.#timer = options.clock.schedule(REVIEW_MS, () => this.#review());
+    this.#stopReviews = repeat(options.clock, REVIEW_MS, () => this.#review());
   }
 
   close(): void {
-    this.#options.clock.cancel(this.#timer);
+    this.#stopReviews();
   }
 
   /**
@@ -281,7 +281,6 @@ export class Identities {
 
   /** Keys are fetched before they are needed, so that a client can move here while its issuer is away. */
   #review(): void {
-    this.#timer = this.#options.clock.schedule(REVIEW_MS, () => this.#review());
     for (const keys of this.#followIssuers().values()) void keys.fetchIfDue();
     for (const [identity, ended] of this.#watched) {
       const refusal = this.#findRefusal(identity);

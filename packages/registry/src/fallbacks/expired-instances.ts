@@ -3,7 +3,7 @@
  * this server also knows the expired instances of a service that nobody has asked it for yet.
  */
 import { getScheduler } from '@muster/admission';
-import { EMPTY_BYTES, type Steps, sleep, type Timer, utf8, utf8TextOrUndefined } from '@muster/base';
+import { EMPTY_BYTES, repeat, type Steps, sleep, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Change,
   type Instance,
@@ -201,18 +201,15 @@ export class ExpiredInstances {
       async close() {},
     };
     const probe: Probe = (url, done) => {
-      let timer: Timer;
-      const check = (): void => {
-        void this.#dropIfTaken(followed, url);
-        timer = clock.schedule(PROBE_INTERVAL_MS, check);
-      };
+      const check = () => void this.#dropIfTaken(followed, url);
       check();
+      const stopChecks = repeat(clock, PROBE_INTERVAL_MS, check);
       const cancel = this.#probe(url, (result) => {
-        clock.cancel(timer);
+        stopChecks();
         done(result);
       });
       return () => {
-        clock.cancel(timer);
+        stopChecks();
         cancel();
       };
     };

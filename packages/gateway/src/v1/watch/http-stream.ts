@@ -1,7 +1,7 @@
 /** One subscription as an HTTP response: Server-Sent Events or newline-delimited JSON. */
 
 import type { BudgetShare } from '@muster/admission';
-import type { Timer } from '@muster/base';
+import { repeat } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
 import { toProblem } from '../../http/problem-details.ts';
 import { headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
@@ -65,7 +65,7 @@ export class HttpWatch implements FeedSink {
   #sink: ReadableStreamDefaultController<Uint8Array> | undefined;
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;
-  #heartbeat: Timer | undefined;
+  #stopHeartbeat: (() => void) | undefined;
 
   constructor(context: V1Context, cluster: ClusterWatch, request: StreamRequest) {
     this.#context = context;
@@ -163,7 +163,7 @@ export class HttpWatch implements FeedSink {
     this.#sink = controller;
     // An immediate first write tells the client and any proxies that the stream is open.
     if (this.#request.format === 'sse') this.#write(`retry: ${RETRY_MS}\n\n`);
-    this.#scheduleHeartbeat();
+    this.#startHeartbeat();
     this.feed.start(this.#request.epoch);
     // A bookmark tells a resuming client that it has caught up, even if nothing has changed.
     if (this.#request.from) this.#context.clock.defer(() => this.feed.requestProgress());
@@ -178,10 +178,9 @@ export class HttpWatch implements FeedSink {
     this.#unsent.hold(waiting < SMALL_BYTES ? 0 : waiting);
   }
 
-  #scheduleHeartbeat(): void {
+  #startHeartbeat(): void {
     const { clock, limits } = this.#context;
-    this.#heartbeat = clock.schedule(limits.heartbeatMs, () => {
-      this.#scheduleHeartbeat();
+    this.#stopHeartbeat = repeat(clock, limits.heartbeatMs, () => {
       if (!this.hasRoom) return;
       if (this.#request.format === 'sse') this.#write(':\n\n');
       else if (this.#request.selection === 'cluster') this.#write('\n');
@@ -213,7 +212,7 @@ export class HttpWatch implements FeedSink {
     this.#unsent.hold(0);
     this.feed.close();
     this.#routing?.close();
-    if (this.#heartbeat) this.#context.clock.cancel(this.#heartbeat);
+    this.#stopHeartbeat?.();
     this.#release();
     this.#request.onClosed();
   }
