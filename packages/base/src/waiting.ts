@@ -54,3 +54,28 @@ export function repeat(clock: Clock, periodMs: number, run: () => void): () => v
   });
   return () => clock.cancel(timer);
 }
+
+/** Lets tasks wait for a change that can happen many times. A wait that has ended leaves nothing behind. */
+export class Waiters {
+  readonly #waiting = new Set<() => void>();
+
+  /** Resolves at the next `wake`, after `ms`, or when the signal fires. */
+  wait(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+    if (signal?.aborted) return Promise.resolve();
+    return new Promise((resolve) => {
+      const finish = () => {
+        this.#waiting.delete(finish);
+        clock.cancel(timer);
+        off();
+        resolve();
+      };
+      this.#waiting.add(finish);
+      const timer = clock.schedule(ms, finish);
+      const off = onAbort(signal, finish);
+    });
+  }
+
+  wake(): void {
+    for (const finish of this.#waiting) finish();
+  }
+}

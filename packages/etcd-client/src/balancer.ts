@@ -1,4 +1,4 @@
-import type { Clock } from '@muster/base';
+import { type Clock, Waiters } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { CallFailure, canceled, deadlineExceeded } from './call-failure.ts';
 import type { EndpointChannel } from './channel.ts';
@@ -15,7 +15,7 @@ export class Balancer {
   readonly #waitForReady: () => boolean;
   readonly #sticky: boolean;
   readonly #allows: (channel: EndpointChannel) => boolean;
-  readonly #waiters = new Set<() => void>();
+  readonly #waiters = new Waiters();
   #channels: readonly EndpointChannel[] = [];
   #cursor = 0;
   #closed = false;
@@ -52,7 +52,7 @@ export class Balancer {
 
   /** Wakes the waiting calls after a connection has opened or closed. */
   wake(): void {
-    for (const wake of [...this.#waiters]) wake();
+    this.#waiters.wake();
   }
 
   close(): void {
@@ -95,7 +95,7 @@ export class Balancer {
       if (channel) return channel;
       const leftMs = endMs - this.#clock.nowMs();
       if (leftMs <= 0) throw (timeoutMs ?? dialMs) < dialMs ? deadlineExceeded(true) : this.#unreachable();
-      await this.#change(leftMs, signal);
+      await this.#waiters.wait(this.#clock, leftMs, signal);
     }
   }
 
@@ -106,19 +106,5 @@ export class Balancer {
       )
       .join(', ');
     return new CallFailure(GrpcCode.UNAVAILABLE, `no connection to any of ${urls}`, true);
-  }
-
-  #change(withinMs: number, signal: AbortSignal | undefined): Promise<void> {
-    return new Promise((resolve) => {
-      const done = () => {
-        this.#waiters.delete(done);
-        this.#clock.cancel(timer);
-        signal?.removeEventListener('abort', done);
-        resolve();
-      };
-      this.#waiters.add(done);
-      const timer = this.#clock.schedule(withinMs, done);
-      signal?.addEventListener('abort', done, { once: true });
-    });
   }
 }

@@ -1,7 +1,7 @@
 /** A copy of one service or of a whole namespace, which lists its keys once and then watches them. */
 
 import { getScheduler } from '@muster/admission';
-import type { Steps } from '@muster/base';
+import { type Steps, Waiters } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
 import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, WatchBatch } from '@muster/kv';
@@ -66,7 +66,7 @@ export class View {
   /** The time since which a fingerprint has shown changes that the watch has not delivered. */
   #owesSinceMs: number | undefined;
   /** The readers that wait for a change. Each waiter belongs to an open request, which bounds their number. */
-  readonly #waiters = new Set<() => void>();
+  readonly #waiters = new Waiters();
 
   constructor(context: RegistryContext, options: ViewOptions) {
     this.#context = context;
@@ -148,7 +148,7 @@ export class View {
           continue;
         }
       }
-      await this.#awaitChange(Math.min(pauseMs, deadlineMs - nowMs));
+      await this.#waiters.wait(this.#context.clock, Math.min(pauseMs, deadlineMs - nowMs));
     }
   }
 
@@ -192,32 +192,15 @@ export class View {
       this.#fingerprints.set(service, { revision: header.revision ?? 0, keys: count, modRevision });
     } finally {
       this.#comparing.delete(service);
-      this.#wake();
+      this.#waiters.wake();
     }
-  }
-
-  #awaitChange(timeoutMs: number): Promise<void> {
-    const { clock } = this.#context;
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        this.#waiters.delete(wake);
-        clock.cancel(timer);
-        resolve();
-      };
-      const timer = clock.schedule(timeoutMs, wake);
-      this.#waiters.add(wake);
-    });
-  }
-
-  #wake(): void {
-    for (const wake of this.#waiters) wake();
   }
 
   #reportChange(sliceBytes = 0): void {
     const addedBytes = (this.#isClosed ? 0 : this.#services.bytes + sliceBytes) - this.bytes;
     this.bytes += addedBytes;
     this.options.onChange(this, addedBytes);
-    if (this.#isClosed || (this.isLoaded && !this.#follower.isApplying)) this.#wake();
+    if (this.#isClosed || (this.isLoaded && !this.#follower.isApplying)) this.#waiters.wake();
   }
 
   /** The list need not be current, since the watch follows it. So a member that is cut off can load a view too. */
@@ -263,7 +246,7 @@ export class View {
   /** The first advance is the opening of the watch, which completes the load. */
   #noteAdvance(): void {
     this.#owesSinceMs = undefined;
-    if (this.#loadedAt > 0) return this.#wake();
+    if (this.#loadedAt > 0) return this.#waiters.wake();
     this.#loadedAt = this.revision;
     this.#reportChange();
   }

@@ -3,16 +3,7 @@
  * cursor lets each event be written once. The elected server is only the first to try.
  */
 import { getScheduler } from '@muster/admission';
-import {
-  deferred,
-  onAbort,
-  type Steps,
-  sleep,
-  sortInSteps,
-  type Timer,
-  utf8,
-  waitAtMost,
-} from '@muster/base';
+import { onAbort, type Steps, sleep, sortInSteps, type Timer, utf8, Waiters, waitAtMost } from '@muster/base';
 import { CONFIG_PREFIX, formatEpoch, ifModRevision, KvError, unless } from '@muster/contract';
 import type { Compare, KeyValue, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
@@ -72,7 +63,7 @@ export class Recorder {
   readonly #closed = new AbortController();
   readonly #eventCounts = new Map<string, number>();
   #following: Following | undefined;
-  #news = deferred<true>();
+  readonly #news = new Waiters();
   #timer: Timer | undefined;
   #hasCursor = false;
   /** It is halved while the store refuses transactions as too large. */
@@ -96,7 +87,7 @@ export class Recorder {
       this.#next = undefined;
       const { revision } = await this.#readCursor();
       // A server that has just got a leader, or another store, is about to begin its watches.
-      if (!this.#following) await waitAtMost(this.#session.context.clock, CATCH_UP_MS, this.#news.promise);
+      if (!this.#following) await this.#news.wait(this.#session.context.clock, CATCH_UP_MS);
       await this.#record(0, revision);
     }));
   }
@@ -146,8 +137,7 @@ export class Recorder {
   }
 
   readonly #onNews = (): void => {
-    this.#news.resolve(true);
-    this.#news = deferred();
+    this.#news.wake();
     this.#schedule();
   };
 
@@ -227,7 +217,7 @@ export class Recorder {
       const behind = queues.filter(({ revision }) => revision < wanted);
       if (behind.length === 0) break;
       for (const queue of behind) queue.requestProgress();
-      await waitAtMost(clock, CATCH_UP_MS / 10, this.#news.promise);
+      await this.#news.wait(clock, CATCH_UP_MS / 10);
     }
     return { following, revision: Math.min(...queues.map(({ revision }) => revision)) };
   }
