@@ -88,3 +88,17 @@ export class Collector {
     return true;
   }
 }
+
+/** Reads a body to its end. Rejects with the error of `refuse` as soon as the body exceeds `bytesMax`. */
+export async function readAtMost(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  bytesMax: number,
+  refuse = () => new Error(`the answer is longer than ${bytesMax} bytes`),
+): Promise<Uint8Array> {
+  const collector = new Collector(bytesMax);
+  for await (const chunk of chunks) {
+    if (collector.length + chunk.length > bytesMax) throw refuse();
+    collector.push(chunk);
+  }
+  return collector.bytes;
+}

@@ -24,7 +24,7 @@ export { IntegerMap } from './collections/integer-map.ts';
 export { addRecent, setRecent } from './collections/recent.ts';
 export { createObject, isObject, setMember } from './collections/safe-object.ts';
 export { HASHED_CHARS_MAX, TextMap } from './collections/text-map.ts';
-export { Collector } from './collector.ts';
+export { Collector, readAtMost } from './collector.ts';
 export { expectMarks, listenToMarks, mark } from './coverage-marks.ts';
 export { crc32c } from './crc32c.ts';
 export { withDefaultHost } from './default-host.ts';

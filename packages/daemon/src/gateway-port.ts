@@ -9,11 +9,10 @@ import { Agent, createServer, request } from 'node:https';
 import { type AddressInfo, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { LIMITS } from '@muster/admission';
-import { setRecent } from '@muster/base';
+import { readAtMost, setRecent } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { GatewayEntry } from '@muster/registry';
-import { readBody } from './http-client.ts';
 
 /** With any cipher that allows certificates, a server without the key could offer one. */
 const TLS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const;
@@ -31,7 +30,7 @@ export async function openGatewayPort(address: string, advertised: string | unde
   const secret = randomBytes(32);
   const options = { ...TLS, pskCallback: () => secret, handshakeTimeout: 2 * ANSWER_MS };
   const server = createServer({ ...options, keepAliveTimeout: IDLE_MS.server }, (req, res) => {
-    readBody(req, BYTES_MAX.question)
+    readAtMost(req, BYTES_MAX.question)
       .then(answer)
       .then(
         (body) => res.end(body),
@@ -68,7 +67,7 @@ export function createGatewayClient() {
     });
     // A later error also ends the response.
     const [response] = await once(sent.on('error', () => {}).end(question), 'response');
-    const body = await readBody(response, BYTES_MAX.answer);
+    const body = await readAtMost(response, BYTES_MAX.answer);
     return body.length > 0 ? body : undefined;
   };
 }

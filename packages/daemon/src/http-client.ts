@@ -1,7 +1,8 @@
-/** Reads responses of a bounded size from other servers. */
+/** Reads the metrics of other servers. */
 import { once } from 'node:events';
 import { type IncomingMessage, get as plain } from 'node:http';
 import { type RequestOptions, get as secure } from 'node:https';
+import { readAtMost, utf8Text } from '@muster/base';
 
 /** No server's page of metrics is this large. */
 const PAGE_BYTES_MAX = 16 * 1024 * 1024;
@@ -17,18 +18,8 @@ export async function fetchMetrics(clientUrl: string, options: RequestOptions): 
   // A later error also ends the response.
   request.on('error', () => {});
   const [response] = (await once(request, 'response')) as [IncomingMessage];
-  const page = String(await readBody(response, PAGE_BYTES_MAX));
+  const page = utf8Text(await readAtMost(response, PAGE_BYTES_MAX));
   if (response.statusCode !== 200) throw new Error(`${url} answers ${response.statusCode}`);
   const samples = [...page.matchAll(/^(\w+(?:\{.*\})?) (\S+)$/gm)];
   return new Map(samples.map(([, name = '', value]) => [name, Number(value)]));
-}
-
-export async function readBody(message: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of message) {
-    if ((bytes += chunk.length) > bytesMax) throw new Error(`the message has more than ${bytesMax} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }

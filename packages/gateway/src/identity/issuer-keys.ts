@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
-import { type Clock, type Log, orElse } from '@muster/base';
+import { type Clock, type Log, orElse, readAtMost, utf8Text } from '@muster/base';
 import { isLoopback, KvError, type OidcIssuer } from '@muster/contract';
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
 
@@ -138,10 +138,8 @@ export class IssuerKeys {
       const status = response.statusCode;
       const remedy = status === 401 || status === 403 ? ': give a token with --issuer-token-file' : '';
       if (status !== 200) throw new Error(`${url} answers ${status}${remedy}`);
-      let text = '';
-      for await (const chunk of response.setEncoding('utf8'))
-        if ((text += chunk).length > DOCUMENT_BYTES_MAX) throw new Error(`${url} answers with too much`);
-      return JSON.parse(text);
+      const refuse = () => new Error(`${url} answers with too much`);
+      return JSON.parse(utf8Text(await readAtMost(response, DOCUMENT_BYTES_MAX, refuse)));
     } finally {
       request.destroy();
     }

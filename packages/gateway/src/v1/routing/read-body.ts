@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { Collector } from '@muster/base';
+import { readAtMost } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Context } from 'hono';
 import { nodeEnv } from '../../http/node-bindings.ts';
@@ -20,13 +20,8 @@ export function readBody(c: Context, options: BodyOptions): Uint8Array | Promise
 }
 
 /** Reads the body of a request that did not come through Node's HTTP server, as in tests. */
-async function readFetchBody(request: Request, options: BodyOptions): Promise<Uint8Array> {
-  const collector = new Collector(options.maxBytes);
-  for await (const chunk of request.body ?? []) {
-    if (collector.length + chunk.length > options.maxBytes) throw tooLarge(options);
-    collector.push(chunk);
-  }
-  return collector.bytes;
+function readFetchBody(request: Request, options: BodyOptions): Promise<Uint8Array> {
+  return readAtMost(request.body ?? [], options.maxBytes, () => tooLarge(options));
 }
 
 const tooLarge = ({ maxBytes }: BodyOptions): KvError =>

@@ -8,7 +8,7 @@ import http2, { type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:ht
 import https from 'node:https';
 import { connect, isIP, isIPv6, type LookupFunction, type Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import { orElse } from '@muster/base';
+import { orElse, readAtMost } from '@muster/base';
 
 export type ProbeTarget = {
   /** A name or an IP address, without brackets. */
@@ -124,12 +124,7 @@ export function probeGrpc(target: ProbeTarget, service = ''): Promise<Verdict> {
     const { headers, stream, trailers } = await requestHttp2(target, request, checkRequest(service), signal);
     if (!headers['content-type']?.startsWith('application/grpc') && !headers['grpc-status'])
       throw new Error(`the answer is not gRPC, but HTTP with status ${headers[':status']}`);
-    let body = Buffer.alloc(0);
-    for await (const chunk of stream) {
-      body = Buffer.concat([body, chunk]);
-      if (body.length > GRPC_RESPONSE_BYTES_MAX)
-        throw new Error(`the answer is longer than ${GRPC_RESPONSE_BYTES_MAX} bytes`);
-    }
+    const body = Buffer.from(await readAtMost(stream, GRPC_RESPONSE_BYTES_MAX));
     // A call that fails at once has its status in the headers.
     const { 'grpc-status': code, 'grpc-message': message = '' } = { ...headers, ...trailers };
     if (code === undefined) throw new Error('the answer ended without a gRPC status');
