@@ -1,13 +1,12 @@
 /** Connects to the cluster behind the gateway, and tracks its version and reachability. */
 
-import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '@muster/base';
 import { isAuthError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import type { Logger } from '@muster/daemon/logger';
 import { CLIENT_LIMITS, type ClientTls, connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { VersionInfo } from '@muster/gateway';
-import { tlsReason } from '@muster/http-server';
+import { readPem, tlsReason } from '@muster/http-server';
 import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { CallOptions } from '@muster/kv';
@@ -231,12 +230,4 @@ function readCredentials({ user, password }: Pick<FlagValues, 'user' | 'password
   const colon = user.indexOf(':');
   if (password === '' && colon >= 0) return { name: user.slice(0, colon), password: user.slice(colon + 1) };
   return { name: user, password };
-}
-
-function readPem(file: string): Buffer {
-  try {
-    return readFileSync(file);
-  } catch (error) {
-    throw new StartRefused(`${file}: ${(error as Error).message}`);
-  }
 }

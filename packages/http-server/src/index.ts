@@ -9,4 +9,4 @@ export type { StreamListener } from './http2/stream.ts';
 export { connectionsThatFit, descriptorLimit } from './process/descriptor-limit.ts';
 export { acceptTls } from './tls/acceptor.ts';
 export { tlsReason } from './tls/alerts.ts';
-export { getCommonName, TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
+export { getCommonName, readPem, TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';

@@ -292,7 +292,7 @@ export class TlsIdentity {
 
   #read(roles: readonly (keyof TlsFiles)[]): Contents {
     const named = roles.filter((role) => this.#files[role] !== undefined);
-    return Object.fromEntries(named.map((role) => [role, read(this.#files[role] as string)]));
+    return Object.fromEntries(named.map((role) => [role, readPem(this.#files[role] as string)]));
   }
 
   #load(contents: Contents): SecureContexts {
@@ -427,7 +427,8 @@ function fingerprint(files: TlsFiles): string {
     .join(' ');
 }
 
-function read(file: string): Buffer {
+/** Throws `StartRefused`, in the words of etcd, if the file cannot be read. */
+export function readPem(file: string): Buffer {
   try {
     return readFileSync(file);
   } catch (error) {
