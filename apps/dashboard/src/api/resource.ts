@@ -1,4 +1,7 @@
 /** Hooks that keep a component's data current. */
+
+import { sleep } from '@muster/base';
+import { browserClock } from '@muster/sdk/browser-clock';
 import { signal } from '@preact/signals';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { endpoint } from './endpoint.ts';
@@ -22,17 +25,9 @@ export function refresh(): void {
   refreshes.value++;
 }
 
-/** Resolves after `ms`, or at once when the signal fires. */
+/** Resolves after `ms`, or at once when the signal fires. Otherwise even a pause of 0 lets the event loop turn. */
 export function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const done = () => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    const timer = setTimeout(done, signal.aborted ? 0 : ms);
-    signal.addEventListener('abort', done);
-  });
+  return sleep(browserClock, Math.max(ms, 1), signal);
 }
 
 /**
