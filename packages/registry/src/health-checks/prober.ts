@@ -12,17 +12,13 @@ import {
 import type { Compare, KeyValue, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
 import { toSecretsKey } from '../store/check-keys.ts';
-import { findDestination } from '../store/check-secrets.ts';
+import { type Destination, findDestination } from '../store/check-secrets.ts';
 import { type InstanceId, instanceKey, updateDocument } from '../store/instances.ts';
 import { type ProbeResult, Results } from './results.ts';
 import { type Examine, type Question, SecondOpinions } from './second-opinions.ts';
 import { Stalls } from './stalls.ts';
 
-/** The target of a probe. `host` is a name or an IP address without brackets. */
-export type ProbeRequest = {
-  readonly host: string;
-  readonly port: number;
-  readonly tls: boolean;
+export type ProbeRequest = Omit<Destination, 'check'> & {
   readonly timeoutMs: number;
   readonly check: StoredCheck;
   /** The key with the values of the check's headers, if it has any. */

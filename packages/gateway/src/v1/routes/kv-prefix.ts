@@ -3,7 +3,7 @@
 import { binaryString, compareBytes, fromBinaryString, keyAfter, prefixEnd, utf8 } from '@muster/base';
 import { type KeyPage, KvError } from '@muster/contract';
 import { countBytes, type Sample, scan, startingOver } from '@muster/etcd';
-import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
+import type { CallOptions, KeyValue, RangeResult, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
@@ -114,12 +114,8 @@ function checkCombination(query: ListRequest['query']): void {
   requireValues(query.encoding, query.keysOnly !== true, 'one of encoding and keysOnly');
 }
 
-type Page = {
+type Page = RangeResult & {
   readonly header: ResponseHeader;
-  readonly revision: number;
-  readonly kvs: readonly KeyValue[];
-  readonly count: number;
-  readonly more: boolean;
   readonly prefixes?: readonly Uint8Array[];
   /** The start of the next page or, in descending order, its exclusive end. */
   readonly next?: Uint8Array;
