@@ -1,5 +1,4 @@
 export { ConfigError, type RaftConfig } from './config.ts';
-export { type DiskView, GroupInvariants, type NodeView } from './invariants.ts';
 export { COPY_TERM_STEP } from './limits.ts';
 export { MemoryLog } from './log/memory-log.ts';
 export { decodeConfChange, encodeConfChange } from './protocol/conf-change-codec.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EMPTY_CONF_STATE, type Entry, GroupInvariants, MemoryLog, type NodeView } from '../src/index.ts';
+import { EMPTY_CONF_STATE, type Entry, MemoryLog } from '../src/index.ts';
+import { GroupInvariants, type NodeView } from './invariants.ts';
 
 const entry = (index: number, term: number): Entry => ({
   index,

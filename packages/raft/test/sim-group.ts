@@ -7,7 +7,6 @@ import {
   decodeConfChange,
   EMPTY_CONF_STATE,
   type Entry,
-  GroupInvariants,
   type HardState,
   MemoryLog,
   type Message,
@@ -16,6 +15,7 @@ import {
   RaftNode,
   type Ready,
 } from '../src/index.ts';
+import { GroupInvariants } from './invariants.ts';
 
 export type SimOptions = {
   readonly seed: number | string;

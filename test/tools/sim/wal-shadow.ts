@@ -1,5 +1,6 @@
 import type { Wal, WalBatch, WalContents, WalError } from '@muster/member';
-import type { DiskView, Entry, HardState } from '@muster/raft';
+import type { Entry, HardState } from '@muster/raft';
+import type { DiskView } from '../../../packages/raft/test/invariants.ts';
 import { Violation } from './violation.ts';
 
 /** A batch that was handed over and has not been reported: it may have replaced what was there from `firstIndex` on. */

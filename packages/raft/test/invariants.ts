@@ -1,8 +1,8 @@
 /** Checks the safety rules of the Raft paper (figure 3), which must hold for a whole group at every moment. */
 import { AssertionFailed, equalBytes } from '@muster/base';
-import { isVoter } from './protocol/membership.ts';
-import type { ConfState, Entry, NodeId } from './protocol/messages.ts';
-import type { RaftStatus } from './status.ts';
+import { isVoter } from '../src/protocol/membership.ts';
+import type { ConfState, Entry, NodeId } from '../src/protocol/messages.ts';
+import type { RaftStatus } from '../src/status.ts';
 
 /** A running node as the checker sees it; `RaftNode` is one. */
 export type NodeView = {
