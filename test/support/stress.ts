@@ -14,6 +14,10 @@ export const stressTest = (IS_STRESS ? test : () => {}) as typeof test;
 /** Returns how many cases a costly randomized test tries: all `count` in the stress tier, and otherwise a third. */
 export const scaleRuns = (count: number): number => (IS_STRESS ? count : Math.ceil(count / 3));
 
+/** Returns the costly cases that a test tries: all of them in the stress tier, and otherwise the first `count`. */
+export const sampleCases = <T>(cases: readonly T[], count = 1): readonly T[] =>
+  IS_STRESS ? cases : cases.slice(0, count);
+
 /** The seed of a randomized test. `SEED=7 npm test -- FILE` replays another one. */
 export const SEED: number = Number(process.env.SEED ?? 1);
 assert.ok(Number.isSafeInteger(SEED), `SEED: expected a whole number, got ${process.env.SEED}`);

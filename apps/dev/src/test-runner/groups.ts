@@ -1,6 +1,6 @@
 /**
  * The unit tests of a package share one process, as in Go. With a process for each file, loading and warming up the same
- * code takes a third of the time.
+ * code takes a third of the time. The checks in `test/smoke/tidy` share a process too.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -11,7 +11,12 @@ const ENTRIES = 'node_modules/.cache/muster-test-groups';
 export function groupByPackage(files: readonly string[]): string[] {
   mkdirSync(ENTRIES, { recursive: true });
   const suites = JSON.stringify(new URL('./suites.ts', import.meta.url));
-  return [...Map.groupBy(files, (file) => /^(packages|apps)\/[^/]+/.exec(file)?.[0] ?? file)]
+  return [
+    ...Map.groupBy(
+      files,
+      (file) => /^((packages|apps)\/[^/]+|test\/smoke(?=\/tidy))/.exec(file)?.[0] ?? file,
+    ),
+  ]
     .sort(([, a], [, b]) => b.length - a.length)
     .flatMap(([name, group]) => {
       if (group.length === 1) return group;

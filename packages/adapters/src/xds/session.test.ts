@@ -10,6 +10,7 @@ import { GrpcCode, type RouteRule, servicesPrefix } from '@muster/contract';
 import { type GrpcStatus, toGrpcStatus } from '@muster/etcd';
 import { type Credentials, instanceKey, Registry } from '@muster/registry';
 import { AdapterFallbacks } from '@muster/registry/fallbacks';
+import { stressTest } from '../../../../test/support/stress.ts';
 import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import {
@@ -543,7 +544,7 @@ test('one answer of Envoy covers the changes of many services', async () => {
   assert.deepEqual(new Set(observers.map(({ seen }) => seen())), new Set([revision]));
 });
 
-test('Envoy gets only as many clusters as it can name in one request', async () => {
+stressTest('Envoy gets only as many clusters as it can name in one request', async () => {
   const { put, open, logged } = await setup();
   for (let i = 0; i < 1400; i++) await put(`${i}`.padEnd(128, 's'), 'a', 1);
   const envoy = openEnvoy(open());

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { SEED } from '../../../../test/support/stress.ts';
+import { SEED, scaleRuns } from '../../../../test/support/stress.ts';
 import { BoltDamaged } from './format.ts';
 import { BoltFile } from './reader.ts';
 import { memorySource } from './source.ts';
@@ -87,7 +87,7 @@ test('random contents come back', () => {
         .sort(order);
       assert.deepEqual(read(write(content)), content);
     }),
-    { numRuns: 60 },
+    { numRuns: scaleRuns(60) },
   );
 });
 

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
+import { stressTest } from '../../../../test/support/stress.ts';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
 test('grant, look, renew, revoke; a dead lease is 410 everywhere', async () => {
@@ -59,7 +60,7 @@ test('negative ids, absurd times to live and bad ids', async () => {
   assert.equal((await ask('/v1/leases/keepalive', putJson({ ids: [] }, 'POST'))).status, 400);
 });
 
-test('batches of renewals that are refused at once are not all answered in one iteration', async () => {
+stressTest('batches of renewals that are refused at once are not all answered in one iteration', async () => {
   const { ask, api } = testV1();
   let calls = 0;
   const refusal = new KvError('PERMISSION_DENIED');

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { expectMarks, runSteps, type Steps, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import { eventText, Harness, kvText, rangeRequest } from '../../test/store-harness.ts';
 import { type ModelOutcome, StoreModel } from '../../test/store-model.ts';
 import type {
@@ -345,9 +346,9 @@ test('random commands, reads, compactions and crashes agree with the dumb model'
         revisions += model.currentRevision;
       },
     ),
-    { numRuns: Number(process.env.STORE_RUNS ?? 800) },
+    { numRuns: Number(process.env.STORE_RUNS ?? scaleRuns(800)) },
   );
-  assert.ok(revisions > 8000, `only ${revisions} revisions were made`);
+  assert.ok(revisions > scaleRuns(8000), `only ${revisions} revisions were made`);
 });
 
 test('every member that applies the same log has the same hash, wherever it compacts and restarts', () => {

@@ -5,6 +5,7 @@ import { KvError } from '@muster/contract';
 import type { Command } from '@muster/kv';
 import { collectionWorkOf } from '../../../../test/support/collection-work.ts';
 import { collectGarbage } from '../../../../test/support/garbage.ts';
+import { stressTest } from '../../../../test/support/stress.ts';
 import { standIn } from '../../test/stand-in.ts';
 import { DEFAULT_LIMITS } from '../host/limits.ts';
 import { Lessor } from './lessor.ts';
@@ -182,7 +183,7 @@ describe('lessor', () => {
     assert.deepEqual(log[0]?.command, { type: 'leaseRevoke', id: 9999n, incarnation: 0 });
   });
 
-  test('a backlog of checkpoints is spread over the following ticks', () => {
+  stressTest('a backlog of checkpoints is spread over the following ticks', () => {
     const { leases, lessor, clock, log, applyNext, pass } = harness();
     for (let id = 1n; id <= 60_000n; id++) leases.grant(id, 600);
     lessor.promote();

@@ -11,6 +11,7 @@ import {
   type StoredCheck,
 } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
+import { stressTest } from '../../../../test/support/stress.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Registry } from '../registry.ts';
 import { OPINIONS_PREFIX, toSpan } from '../store/check-keys.ts';
@@ -82,28 +83,31 @@ function setup(t: TestContext) {
   return { clock, store, writer, warnings, toName, run, register, shown, start, revision, scripted };
 }
 
-test('5,000 checks every 10 s are spread evenly, and write nothing while nothing changes', async (t) => {
-  const { clock, run, register, start, revision, shown } = setup(t);
-  for (let i = 0; i < 5000; i++) await register(`h${i}`, {}, `ns${i % 7}`);
-  const bySecond = new Map<number, number>();
-  const checks = start('one', async ({ host }) => {
-    const second = Math.floor(clock.nowMs() / 1000);
-    bySecond.set(second, (bySecond.get(second) ?? 0) + 1);
-    return host === 'h7' ? FAIL : PASS;
-  });
-  await run(20_000, 200);
-  assert.equal(checks.size, 5000);
-  assert.deepEqual(
-    [(await shown('h7', 'ns0')).health, (await shown('h8', 'ns1')).health],
-    ['critical', 'passing'],
-  );
-  const before = await revision();
-  await run(32_000, 200);
-  assert.equal(await revision(), before);
-  const counts = Array.from({ length: 30 }, (_, i) => bySecond.get(21 + i) ?? 0);
-  assert.ok(Math.abs(counts.reduce((a, b) => a + b) - 15_000) < 50, String(counts));
-  assert.ok(Math.max(...counts) < 600, String(counts));
-});
+stressTest(
+  '5,000 checks every 10 s are spread evenly, and write nothing while nothing changes',
+  async (t) => {
+    const { clock, run, register, start, revision, shown } = setup(t);
+    for (let i = 0; i < 5000; i++) await register(`h${i}`, {}, `ns${i % 7}`);
+    const bySecond = new Map<number, number>();
+    const checks = start('one', async ({ host }) => {
+      const second = Math.floor(clock.nowMs() / 1000);
+      bySecond.set(second, (bySecond.get(second) ?? 0) + 1);
+      return host === 'h7' ? FAIL : PASS;
+    });
+    await run(20_000, 200);
+    assert.equal(checks.size, 5000);
+    assert.deepEqual(
+      [(await shown('h7', 'ns0')).health, (await shown('h8', 'ns1')).health],
+      ['critical', 'passing'],
+    );
+    const before = await revision();
+    await run(32_000, 200);
+    assert.equal(await revision(), before);
+    const counts = Array.from({ length: 30 }, (_, i) => bySecond.get(21 + i) ?? 0);
+    assert.ok(Math.abs(counts.reduce((a, b) => a + b) - 15_000) < 50, String(counts));
+    assert.ok(Math.max(...counts) < 600, String(counts));
+  },
+);
 
 test('the prober reads no instance that has no check', async (t) => {
   const { store, writer, toName, run, register, start } = setup(t);

@@ -59,10 +59,7 @@ test('the environment says who asks, and whom to trust', () => {
   assert.deepEqual(fromFile(), { name: 'ann', password: ' x y' });
   writeFileSync(file, '\n');
   assert.throws(fromFile, /^MusterError: MUSTER_PASSWORD_FILE: .*ann is empty: expected a password$/);
-  assert.throws(
-    () => createTlsReader({ MUSTER_CERT: process.execPath }),
-    /set both MUSTER_CERT and MUSTER_KEY/,
-  );
+  assert.throws(() => createTlsReader({ MUSTER_CERT: file }), /set both MUSTER_CERT and MUSTER_KEY/);
 });
 
 test('a login of the environment is for its members alone', async (t) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_STRESS, SEED } from '../../../support/stress.ts';
+import { IS_STRESS, SEED, sampleCases } from '../../../support/stress.ts';
 import { runScene } from './queues.ts';
 import { runCallsSeed } from './run.ts';
 import { BUSY_SCENES, USUAL_SETTING } from './scenes.ts';
@@ -14,7 +14,7 @@ test(`calls by name keep their invariants in ${SEEDS} simulated outages`, async 
   }
 });
 
-for (const scene of BUSY_SCENES)
+for (const scene of sampleCases(BUSY_SCENES))
   test(`60 callers are nearly as quick as a chooser that knows every queue: ${scene}`, () => {
     const [own, best] = (['muster', 'all-knowing'] as const).map((way) =>
       runScene({ ...USUAL_SETTING, scene }, 1, way),
