@@ -1,11 +1,13 @@
 /** `npm run setup:interop` installs the packages of Debian, PyPI and conda-forge, and builds the programs in Go and Java that the slower tiers use. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { PUBLISHED } from '../../../apps/dev/src/release/published.ts';
 import { installCondaPrograms } from '../../support/conda.ts';
 import { missingPackages } from '../../support/debian.ts';
 import { buildGoPrograms } from '../../support/go.ts';
 import { buildJavaPrograms } from '../../support/java.ts';
 import { grpcJsXdsProject } from '../../support/npm.ts';
+import { packed } from '../../support/packed.ts';
 import { installPythonPrograms } from '../../support/python.ts';
 
 async function aptGet(...args: readonly string[]): Promise<void> {
@@ -38,6 +40,11 @@ async function installPackages(): Promise<void> {
     );
 }
 
+/** Test files that run side by side would otherwise each pack the same package. */
+async function packAll(): Promise<void> {
+  for (const { name } of PUBLISHED) await packed(name);
+}
+
 function report(error: unknown): void {
   console.error((error as Error).message);
   process.exitCode = 1;
@@ -51,6 +58,7 @@ const steps = [
   installCondaPrograms(),
   buildGoPrograms(),
   grpcJsXdsProject(),
+  packAll(),
 ];
 await Promise.all(steps.map((step) => step.catch(report)));
 if (!process.exitCode) console.log('Everything that the tests need is installed.');
