@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { Etcd3, EtcdAuthenticationFailedError, EtcdPermissionDeniedError, type IOptions, Range } from 'etcd3';
+import { sampleCases } from '../support/stress.ts';
 import { canRun, KINDS, type Servers, startServers } from './servers.ts';
 
 for (const kind of KINDS) {
-  for (const tls of [false, true]) {
+  for (const tls of sampleCases([true, false])) {
     const skip = !canRun(kind);
     describe(`etcd3 of npm on ${kind}, ${tls ? 'TLS' : 'plain'}`, { skip }, () => {
       let servers: Servers;

@@ -8,12 +8,13 @@ import { CertificateAuthority } from '../support/certificates.ts';
 import { Child } from '../support/child.ts';
 import { goProgram } from '../support/go.ts';
 import { freePorts } from '../support/ports.ts';
+import { sampleCases } from '../support/stress.ts';
 import { startServers } from './servers.ts';
 
 describe("etcd's Go client 3.5.0", () => {
   const program = goProgram('etcd-client-3.5.0');
   const skip = program === undefined;
-  for (const tls of [false, true]) {
+  for (const tls of sampleCases([true, false])) {
     test(`puts, watches and renews a lease, ${tls ? 'TLS' : 'plain'}`, { skip }, async () => {
       const servers = await startServers('muster', { tls });
       try {

@@ -10,6 +10,7 @@ import { Child } from '../support/child.ts';
 import { debianProgram } from '../support/debian.ts';
 import { goProgram } from '../support/go.ts';
 import { MUSTERCTL } from '../support/programs.ts';
+import { stressTest } from '../support/stress.ts';
 import { canRun, KINDS, type Servers, startServers } from './servers.ts';
 
 const etcdctl = debianProgram('etcdctl');
@@ -201,20 +202,23 @@ for (const kind of KINDS) {
       assert.equal(watchers[1]?.output, watchers[0]?.output);
     });
 
-    test('a lock is held by one program at a time, and given back at the end of its command', async () => {
-      const holder = new Child(MUSTERCTL, [`--endpoints=${endpoint}`, 'lock', 'l']);
-      await holder.ready(async () => assert.match(holder.output, /^l\/[0-9a-f]+\n$/));
-      const waiter = on(etcdctl as string, 'lock l -- echo mine');
-      await on(MUSTERCTL, 'put l-other 1');
-      assert.equal(await holder.stop('SIGINT'), 'exit code 130');
-      const { code, out } = await waiter;
-      assert.deepEqual([code, out], [0, 'mine\n']);
-      const { code: failed, err } = await on(MUSTERCTL, 'lock l -- false');
-      assert.deepEqual([failed, err], [1, 'Error: exit status 1\n']);
-      assert.equal((await on(MUSTERCTL, 'get --prefix l/')).out, '');
-    });
+    stressTest(
+      'a lock is held by one program at a time, and given back at the end of its command',
+      async () => {
+        const holder = new Child(MUSTERCTL, [`--endpoints=${endpoint}`, 'lock', 'l']);
+        await holder.ready(async () => assert.match(holder.output, /^l\/[0-9a-f]+\n$/));
+        const waiter = on(etcdctl as string, 'lock l -- echo mine');
+        await on(MUSTERCTL, 'put l-other 1');
+        assert.equal(await holder.stop('SIGINT'), 'exit code 130');
+        const { code, out } = await waiter;
+        assert.deepEqual([code, out], [0, 'mine\n']);
+        const { code: failed, err } = await on(MUSTERCTL, 'lock l -- false');
+        assert.deepEqual([failed, err], [1, 'Error: exit status 1\n']);
+        assert.equal((await on(MUSTERCTL, 'get --prefix l/')).out, '');
+      },
+    );
 
-    test('a snapshot is saved whole, and both programs read the same in it', async () => {
+    stressTest('a snapshot is saved whole, and both programs read the same in it', async () => {
       const dir = temporaryDirectory('musterctl');
       try {
         const path = join(dir, 's.db');
@@ -261,7 +265,7 @@ for (const kind of KINDS) {
 const newest = goProgram('etcdctl-3.7.5');
 
 describe('musterctl and etcdctl 3.7.5', { skip: newest === undefined }, () => {
-  test('print the same of what is new', async () => {
+  stressTest('print the same of what is new', async () => {
     const servers = await startServers('muster');
     const on = (program: string, line: string) =>
       runProgram(program, [`--endpoints=${servers.addresses[0]}`, ...line.split(' ')]);
@@ -389,7 +393,7 @@ describe('services', () => {
     }
   });
 
-  test('are registered until the command is stopped, picked, and taken out', async () => {
+  stressTest('are registered until the command is stopped, picked, and taken out', async () => {
     const servers = await startServers('muster');
     const endpoint = `--endpoints=${servers.addresses[0]}`;
     const ctl = (...args: string[]) => runProgram(MUSTERCTL, [endpoint, 'service', ...args]);

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { Child } from '../support/child.ts';
 import { debianProgram } from '../support/debian.ts';
 import { base64 } from '../support/etcd-json.ts';
+import { sampleCases } from '../support/stress.ts';
 import { canRun, KINDS, type Servers, startServers } from './servers.ts';
 
 /** Debian's own interpreter: another one on the path would not find Debian's modules. */
@@ -34,7 +35,7 @@ async function addUsers({ endpoints }: Servers): Promise<void> {
 const MUSTER_FLAGS = ['--legacy-auth'];
 
 for (const kind of KINDS) {
-  for (const withUsers of [false, true]) {
+  for (const withUsers of sampleCases([true, false])) {
     const title = `patroni on ${kind}, ${withUsers ? 'as a user' : 'without users'}`;
     describe(title, { skip: !present || !canRun(kind) }, () => {
       test('locks, renews, watches, fails over and races', async () => {

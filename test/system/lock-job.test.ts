@@ -7,6 +7,7 @@ import { type Client, connect } from '@muster/sdk';
 import { Child } from '../support/child.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { MUSTERCTL } from '../support/programs.ts';
+import { stressTest } from '../support/stress.ts';
 
 const LIMIT = { timeout: 30_000 };
 /** A command that names its process and then runs for longer than any test. */
@@ -66,21 +67,25 @@ for (const [name, script] of [
   });
 }
 
-test('waiters keep their places, and leave no second key, when every endpoint is down', LIMIT, async () => {
-  const keys = async () => (await muster.kv.list('turn/')).items.map(({ key }) => key);
-  const first = await muster.lock('turn', { ttl: '60s' });
-  const waiter = start('lock', '--ttl=60', 'turn', '--', 'echo', 'mine');
-  await waiter.ready(async () => assert.equal((await keys()).length, 2));
-  const candidate = start('elect', 'turn', 'me');
-  await candidate.ready(async () => assert.equal((await keys()).length, 3));
-  const queued = await keys();
-  await cluster.members[0]?.stop('SIGKILL');
-  await cluster.members[0]?.start();
-  await first.release();
-  assert.equal(await waiter.exited, 'exit code 0');
-  await says(candidate, /\nme\n/);
-  assert.ok(queued.includes(candidate.output.split('\n')[0] as string), candidate.output);
-});
+stressTest(
+  'waiters keep their places, and leave no second key, when every endpoint is down',
+  LIMIT,
+  async () => {
+    const keys = async () => (await muster.kv.list('turn/')).items.map(({ key }) => key);
+    const first = await muster.lock('turn', { ttl: '60s' });
+    const waiter = start('lock', '--ttl=60', 'turn', '--', 'echo', 'mine');
+    await waiter.ready(async () => assert.equal((await keys()).length, 2));
+    const candidate = start('elect', 'turn', 'me');
+    await candidate.ready(async () => assert.equal((await keys()).length, 3));
+    const queued = await keys();
+    await cluster.members[0]?.stop('SIGKILL');
+    await cluster.members[0]?.start();
+    await first.release();
+    assert.equal(await waiter.exited, 'exit code 0');
+    await says(candidate, /\nme\n/);
+    assert.ok(queued.includes(candidate.output.split('\n')[0] as string), candidate.output);
+  },
+);
 
 test('a leader whose key is deleted stops leading', LIMIT, async () => {
   const leader = start('elect', 'chair', 'me');

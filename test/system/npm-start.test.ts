@@ -40,7 +40,7 @@ async function listPids(child: Child, url: string): Promise<number[]> {
   return pids.map(Number);
 }
 
-test('it starts, tells of deaths, stops in order, and finds its data again', async () => {
+stressTest('it starts, tells of deaths, stops in order, and finds its data again', async () => {
   const plan = await planStart();
   const { port: base } = plan;
   const url = `http://127.0.0.1:${base}`;
@@ -119,7 +119,7 @@ stressTest(
   },
 );
 
-test('nothing goes on serving when it is killed', async () => {
+stressTest('nothing goes on serving when it is killed', async () => {
   const plan = await planStart();
   const child = await waitUntilUp(start(plan));
   const answer = await fetch(`${plan.endpoints[0]}/v1/services/orders/instances/orders-1`);

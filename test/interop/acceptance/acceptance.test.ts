@@ -11,6 +11,7 @@ import { debianProgram, skipWithout } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERCTL, SERVER } from '../../support/programs.ts';
+import { stressTest } from '../../support/stress.ts';
 
 const HERE = import.meta.dirname;
 
@@ -33,7 +34,7 @@ describe('acceptance checks', () => {
 
   test('the JSON gateway of one member', () => checkGateway(addressesOf(one)[0] as string));
 
-  test('the JSON gateway of each of three members', async () => {
+  stressTest('the JSON gateway of each of three members', async () => {
     for (const address of addressesOf(three)) await checkGateway(address);
   });
 

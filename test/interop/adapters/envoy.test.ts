@@ -113,38 +113,44 @@ describe('Envoy', { skip: program === undefined }, () => {
     assert.equal(await countRejections(world.member), 0);
   });
 
-  test('it honours weights, holds up drains, avoids dead instances, and outlasts the registry', async () => {
-    await using world = await World.start({ flags, register: { ttl: '10m' } });
-    const [light, heavy] = [await world.add('light'), await world.add('heavy', { weight: 3 })];
-    await using envoy = await startEnvoy(toUrl(world.ports[1]));
-    await world.untilSeen([envoy], [light, heavy]);
-    const count = (await envoy.repeat(100)).filter((id) => id === 'light').length;
-    assert.ok(count >= 23 && count <= 27, `${count} of 100`);
+  stressTest(
+    'it honours weights, holds up drains, avoids dead instances, and outlasts the registry',
+    async () => {
+      await using world = await World.start({ flags, register: { ttl: '10m' } });
+      const [light, heavy] = [await world.add('light'), await world.add('heavy', { weight: 3 })];
+      await using envoy = await startEnvoy(toUrl(world.ports[1]));
+      await world.untilSeen([envoy], [light, heavy]);
+      const count = (await envoy.repeat(100)).filter((id) => id === 'light').length;
+      assert.ok(count >= 23 && count <= 27, `${count} of 100`);
 
-    await heavy.registration.update({ status: 'draining' });
-    const { observers, allSeen } = await heavy.registration.drain({ waitForObservers: true, timeout: '10m' });
-    assert.deepEqual([allSeen, observers.length], [true, 1]);
-    assert.match(observers[0]?.client ?? '', /edge/);
+      await heavy.registration.update({ status: 'draining' });
+      const { observers, allSeen } = await heavy.registration.drain({
+        waitForObservers: true,
+        timeout: '10m',
+      });
+      assert.deepEqual([allSeen, observers.length], [true, 1]);
+      assert.match(observers[0]?.client ?? '', /edge/);
 
-    const dead = [await world.add('dead1'), await world.add('dead2')];
-    await world.untilSeen([envoy], [light, ...dead]);
-    for (const { kill } of dead) kill();
-    // A GET may be sent again, also if it meets a connection that has just been closed.
-    const answers = await Promise.all(Array.from({ length: 50 }, () => envoy.call()));
-    assert.deepEqual(new Set([...answers, ...(await envoy.repeat(20, 'POST'))]), new Set(['light']));
+      const dead = [await world.add('dead1'), await world.add('dead2')];
+      await world.untilSeen([envoy], [light, ...dead]);
+      for (const { kill } of dead) kill();
+      // A GET may be sent again, also if it meets a connection that has just been closed.
+      const answers = await Promise.all(Array.from({ length: 50 }, () => envoy.call()));
+      assert.deepEqual(new Set([...answers, ...(await envoy.repeat(20, 'POST'))]), new Set(['light']));
 
-    const member = world.cluster.members[1] as MusterMember;
-    await member.stop('SIGKILL');
-    assert.deepEqual(new Set(await envoy.repeat(SAMPLE_CALLS)), new Set(['light']));
-    const later = await world.add('later');
-    await member.start();
-    await until(async () => {
-      const answer = await envoy.call();
-      answers.push(answer);
-      return answer === later.id;
-    });
-    assert.deepEqual(new Set(answers), new Set(['light', 'later']));
-  });
+      const member = world.cluster.members[1] as MusterMember;
+      await member.stop('SIGKILL');
+      assert.deepEqual(new Set(await envoy.repeat(SAMPLE_CALLS)), new Set(['light']));
+      const later = await world.add('later');
+      await member.start();
+      await until(async () => {
+        const answer = await envoy.call();
+        answers.push(answer);
+        return answer === later.id;
+      });
+      assert.deepEqual(new Set(answers), new Set(['light', 'later']));
+    },
+  );
 
   test('it follows traffic rules, and loses no call while they change', async (t) => {
     await using world = await World.start({ flags });

@@ -17,6 +17,7 @@ import { goProgram } from '../../support/go.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { World } from './world.ts';
 
@@ -128,22 +129,26 @@ describe('Prometheus', { concurrency: true, skip: skipWithout('prometheus') }, (
     await (await scrapeWithUsers(t, url, url)).until('muster_catalog_complete', 1);
   });
 
-  test('does so through a gateway in front of etcd, and keeps its targets when etcd is gone', {
-    skip: !etcd,
-  }, async (t) => {
-    const store = await startEtcd(etcd as string, ['--bcrypt-cost=4']);
-    const gateway = makeGateway((await freePorts(1))[0] as number, [store.url]);
-    t.after(() => Promise.all([gateway.stop('SIGKILL'), store.stop()]));
-    await gateway.start();
-    const prometheus = await scrapeWithUsers(t, store.url, gateway.url);
-    await store.stop();
-    await prometheus.until('muster_catalog_current', 0);
-    await prometheus.until('muster_service_healthy_instances', 2);
-    await prometheus.until('ALERTS{alertname="MusterServiceHasNoHealthyInstance"}');
-    const headers = { authorization: `Basic ${btoa('prometheus:se:cret')}` };
-    const ask = (query: string) => fetch(`${gateway.url}/v1/sd/prometheus${query}`, { headers });
-    assert.equal(((await (await ask('')).json()) as unknown[]).length, 1);
-    assert.equal((await ask('?ns=unknown')).status, 503);
-    assert.equal((await prometheus.sees()).length, 1);
-  });
+  stressTest(
+    'does so through a gateway in front of etcd, and keeps its targets when etcd is gone',
+    {
+      skip: !etcd,
+    },
+    async (t) => {
+      const store = await startEtcd(etcd as string, ['--bcrypt-cost=4']);
+      const gateway = makeGateway((await freePorts(1))[0] as number, [store.url]);
+      t.after(() => Promise.all([gateway.stop('SIGKILL'), store.stop()]));
+      await gateway.start();
+      const prometheus = await scrapeWithUsers(t, store.url, gateway.url);
+      await store.stop();
+      await prometheus.until('muster_catalog_current', 0);
+      await prometheus.until('muster_service_healthy_instances', 2);
+      await prometheus.until('ALERTS{alertname="MusterServiceHasNoHealthyInstance"}');
+      const headers = { authorization: `Basic ${btoa('prometheus:se:cret')}` };
+      const ask = (query: string) => fetch(`${gateway.url}/v1/sd/prometheus${query}`, { headers });
+      assert.equal(((await (await ask('')).json()) as unknown[]).length, 1);
+      assert.equal((await ask('?ns=unknown')).status, 503);
+      assert.equal((await prometheus.sees()).length, 1);
+    },
+  );
 });

@@ -69,7 +69,7 @@ async function enableUsers(url: string) {
 
 // The tests wait for clients most of the time.
 describe('xDS', { concurrency: 3 }, () => {
-  test('callers fail over to another cluster, and return', { skip }, async (t) => {
+  stressTest('callers fail over to another cluster, and return', { skip }, async (t) => {
     await using world = await World.start({ flags, serve: serveGrpc, register: { ttl: '10m' } });
     const named = 'xds:///orders.eu.cluster.muster';
     await using callers = await startCallers(urlOf(world.port), { targets: [ORDERS, named] });
@@ -126,7 +126,7 @@ describe('xDS', { concurrency: 3 }, () => {
     assert.deepEqual(await Promise.all(metrics), [0, 4]);
   });
 
-  test('callers follow traffic rules, and lose no call while they change', { skip }, async (t) => {
+  stressTest('callers follow traffic rules, and lose no call while they change', { skip }, async (t) => {
     await using world = await startWorld();
     const instances = await addVersions(world);
     const beta = `${ORDERS}#x-beta`;

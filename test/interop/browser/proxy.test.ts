@@ -16,6 +16,7 @@ import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { stressTest } from '../../support/stress.ts';
 
 const VITE = join(dirname(createRequire(DASHBOARD).resolve('vite/package.json')), 'bin/vite.js');
 const FOREIGN = 'foreign.example';
@@ -143,7 +144,7 @@ describe("a project's proxy in a browser", { skip: skipWithout('chromium') }, ()
     await page.getByRole('heading', { name: 'ordered' }).waitFor();
   });
 
-  test("follows the console's links, which only the proxy's namespace has", async () => {
+  stressTest("follows the console's links, which only the proxy's namespace has", async () => {
     const page = await open(`http://127.0.0.1:${port}/ui/`);
     const link = page.getByRole('link', { name: new URL(toUrl('orders')).host });
     const follow = async () => {

@@ -15,6 +15,7 @@ import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { install } from '../../support/npm.ts';
 import { packed } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
 
@@ -132,7 +133,7 @@ describe('the React example, with users and tokens of 5 s', { skip: CHROMIUM ===
     assert.deepEqual(await recorder(tabs[0], 'outsideScope()'), Array(3).fill('PERMISSION_DENIED'));
   });
 
-  test('misses and repeats no event through a rolling restart', async () => {
+  stressTest('misses and repeats no event through a rolling restart', async () => {
     // The history holds what was written, including the writes that were repeated after a lost answer.
     const truth = [writer.watch('flags/'), writer.watch('/muster/default/services/orders/')];
     await Promise.all(truth.map(({ ready }) => ready));

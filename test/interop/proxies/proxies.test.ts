@@ -11,6 +11,7 @@ import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { grpcAnswer, type ProxyServer, startHaproxy, startNginx } from '../../support/proxies.ts';
+import { stressTest } from '../../support/stress.ts';
 import { RawClient } from '../raw-client.ts';
 
 const CHROMIUM = debianProgram('chromium');
@@ -131,7 +132,7 @@ describe('behind a proxy', { skip: isMissing }, () => {
     assert.equal(await statusOf({ a: 'a\x7f' }), 400);
   });
 
-  test('the console, at the root and below a path', async () => {
+  stressTest('the console, at the root and below a path', async () => {
     for (const at of [...proxies.map(({ url }) => `${url}/`), `${proxies[0]?.url}/muster/ui/`, `${bare}/`]) {
       const page = await browser.newPage();
       const sockets: string[] = [];
@@ -145,7 +146,7 @@ describe('behind a proxy', { skip: isMissing }, () => {
     }
   });
 
-  test('each member restarts, and no request fails', async (t) => {
+  stressTest('each member restarts, and no request fails', async (t) => {
     const failures: string[] = [];
     let stopped = false;
     let answered = 0;

@@ -6,6 +6,7 @@ import { callsFailingSuite } from '../../suites/sdk/calls-failing-suite.ts';
 import { callsSuite } from '../../suites/sdk/calls-suite.ts';
 import { assertAllSeen } from '../../suites/sdk/cluster.ts';
 import { grpcNamesSuite } from '../../suites/sdk/grpc-names-suite.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { describeOnPackedGateways, skip, startPackedGateways } from './packed-gateways.ts';
 
@@ -43,4 +44,4 @@ test('no call fails while instances come and drain, and one gateway and the lead
 
 describeOnPackedGateways('calls by name', callsSuite);
 describeOnPackedGateways('failing calls', callsFailingSuite);
-describeOnPackedGateways('gRPC calls', grpcNamesSuite);
+if (IS_STRESS) describeOnPackedGateways('gRPC calls', grpcNamesSuite);

@@ -12,6 +12,7 @@ import { goProgram } from '../../support/go.ts';
 import { startMuster } from '../../support/muster.ts';
 import { type OidcIssuer, startOidcProvider } from '../../support/oidc-provider.ts';
 import { freePorts } from '../../support/ports.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
 import {
@@ -151,23 +152,26 @@ describe('single sign-on in the console', NEEDS_CHROMIUM, () => {
     await insecure.getByRole('alert').getByText('only on pages with HTTPS').waitFor();
   });
 
-  test('the page outlives its tokens, and asks again once the issuer has ended the sign-in', async () => {
-    issuer.settings.idTokenSeconds = 6;
-    const page = await open();
-    await signIn(page, 'ann');
-    await button(page, 'Log out ann').waitFor();
-    const { refused } = issuer.counts;
-    const headers = { authorization: `Bearer ${(await readSession(page)).token}` };
-    await until(async () => (await fetch(`${member}/v1/auth/user`, { headers })).status === 401);
-    await register(member, 'i2');
-    await button(page, 'Drain i2').waitFor();
-    assert.deepEqual([await page.getByRole('dialog').count(), issuer.counts.refused], [0, refused]);
-    await issuer.endSignIns();
-    await page.getByText('Your session has ended').waitFor();
-    issuer.settings.idTokenSeconds = 3600;
-    await signIn(page, 'ann');
-    await button(page, 'Drain i2').waitFor();
-  });
+  stressTest(
+    'the page outlives its tokens, and asks again once the issuer has ended the sign-in',
+    async () => {
+      issuer.settings.idTokenSeconds = 6;
+      const page = await open();
+      await signIn(page, 'ann');
+      await button(page, 'Log out ann').waitFor();
+      const { refused } = issuer.counts;
+      const headers = { authorization: `Bearer ${(await readSession(page)).token}` };
+      await until(async () => (await fetch(`${member}/v1/auth/user`, { headers })).status === 401);
+      await register(member, 'i2');
+      await button(page, 'Drain i2').waitFor();
+      assert.deepEqual([await page.getByRole('dialog').count(), issuer.counts.refused], [0, refused]);
+      await issuer.endSignIns();
+      await page.getByText('Your session has ended').waitFor();
+      issuer.settings.idTokenSeconds = 3600;
+      await signIn(page, 'ann');
+      await button(page, 'Drain i2').waitFor();
+    },
+  );
 
   test('a browser with a certificate is logged in without a prompt', async (t) => {
     const authority = new CertificateAuthority();

@@ -8,6 +8,7 @@ import { listEvents, send } from '@muster/sdk/admin';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
 import { type OidcIssuer, startOidcProvider } from '../../support/oidc-provider.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUsers } from '../../support/users.ts';
 import { type Console, NEEDS_CHROMIUM, startConsole } from '../browser/console/harness.ts';
@@ -127,7 +128,7 @@ describe('musterd login', NEEDS_CHROMIUM, () => {
     assert.match(await musterd('doctor'), /user name is empty/);
   });
 
-  test('is renewed by the commands that run, one at a time, until the issuer ends it', async (t) => {
+  stressTest('is renewed by the commands that run, one at a time, until the issuer ends it', async (t) => {
     issuer.settings.idTokenSeconds = 12;
     await logIn('ann');
     const { refused } = issuer.counts;
@@ -159,7 +160,7 @@ describe('musterd login', NEEDS_CHROMIUM, () => {
       assert.match(output, /^1: .*your login has ended: run `musterd login`/);
   });
 
-  test('outlasts an outage of the issuer, and an expiry between commands', async () => {
+  stressTest('outlasts an outage of the issuer, and an expiry between commands', async () => {
     await logIn('ann');
     issuer.settings.isDown = true;
     sleepOverExpiry();

@@ -11,6 +11,7 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { install } from '../../support/npm.ts';
+import { stressTest } from '../../support/stress.ts';
 import { envOf, installExample, rollingRestart } from './stack.ts';
 
 const QUIET = { DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
@@ -72,7 +73,7 @@ for (const { name, command, installed, withAllRights } of RUNTIMES) {
       );
     });
 
-    test('a rolling restart of three instances fails no call', async (t) => {
+    stressTest('a rolling restart of three instances fails no call', async (t) => {
       const storefront = start('storefront');
       t.after(() => storefront.stop());
       await using view = await muster.services.discover('storefront');

@@ -15,6 +15,7 @@ import { RecordingSink } from '../../../apps/musterd/test/recording-sink.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { ADMIN_TOKEN } from '../../support/kubernetes.ts';
 import { listen } from '../../support/musterd-proxy.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { CORE, skipWithoutKubernetes, startWorkloads, type Workloads } from './workloads.ts';
 
@@ -277,7 +278,7 @@ describe('the Kubernetes source', { skip: skipWithoutKubernetes }, () => {
       assert.deepEqual([...kinds].sort(), ['EndpointSliceList', 'PartialObjectMetadataList', 'ServiceList']);
     });
 
-    test('anew when a watch falls silent and never ends', async (t) => {
+    stressTest('anew when a watch falls silent and never ends', async (t) => {
       const { expectCalls } = await followThrough(t, ({ searchParams }) =>
         searchParams.delete('timeoutSeconds'),
       );
@@ -363,30 +364,33 @@ describe('the Kubernetes source', { skip: skipWithoutKubernetes }, () => {
     await expectCalls(/^unreachable: .* 410 .*\nreplace/m);
   });
 
-  test('leaves a server that shuts down with open watches, and deletes nothing when it comes back wiped', async (t) => {
-    const { sink, expectCalls } = follow(t, { all: true, watchSeconds: 2 });
-    await expectCalls(/^replace [1-9]/m);
-    const { store } = sink;
-    kube.server.beginShutdown();
-    await expectCalls(/^unreachable: cannot reach Kubernetes at .*ECONNREFUSED/m);
-    await kube.server.wipe();
-    await kube.server.start();
-    await expectCalls(/^replace 0/m);
-    assert.ok(store && sink.store !== store);
-    // Outside of tests, the API server writes such a slice for itself.
-    await until(() => kube.server.call('GET', `${CORE}/services/kubernetes`));
-    await kube.addService('last', { selector: null, ports: [{ name: 'https', port: 443 }] });
-    for (const name of ['kubernetes', 'last'])
-      await kube.server.call('POST', SLICES, {
-        metadata: { name, labels: { 'kubernetes.io/service-name': name } },
-        addressType: 'IPv4',
-        ports: [{ name: 'https', port: 443 }],
-        endpoints: [{ addresses: [A] }],
-      });
-    await until(() => sink.instances.has(`last/${A}:443`));
-    assert.equal(sink.instances.size, 1);
-    assert.doesNotMatch(sink.calls.join('\n'), /^delete/m);
-  });
+  stressTest(
+    'leaves a server that shuts down with open watches, and deletes nothing when it comes back wiped',
+    async (t) => {
+      const { sink, expectCalls } = follow(t, { all: true, watchSeconds: 2 });
+      await expectCalls(/^replace [1-9]/m);
+      const { store } = sink;
+      kube.server.beginShutdown();
+      await expectCalls(/^unreachable: cannot reach Kubernetes at .*ECONNREFUSED/m);
+      await kube.server.wipe();
+      await kube.server.start();
+      await expectCalls(/^replace 0/m);
+      assert.ok(store && sink.store !== store);
+      // Outside of tests, the API server writes such a slice for itself.
+      await until(() => kube.server.call('GET', `${CORE}/services/kubernetes`));
+      await kube.addService('last', { selector: null, ports: [{ name: 'https', port: 443 }] });
+      for (const name of ['kubernetes', 'last'])
+        await kube.server.call('POST', SLICES, {
+          metadata: { name, labels: { 'kubernetes.io/service-name': name } },
+          addressType: 'IPv4',
+          ports: [{ name: 'https', port: 443 }],
+          endpoints: [{ addresses: [A] }],
+        });
+      await until(() => sink.instances.has(`last/${A}:443`));
+      assert.equal(sink.instances.size, 1);
+      assert.doesNotMatch(sink.calls.join('\n'), /^delete/m);
+    },
+  );
 });
 
 async function bindRole(name: string, verbs: string[], resources = ['services', 'endpointslices', 'pods']) {

@@ -13,7 +13,7 @@ import { type Client, type ConnectOptions, connect, type MusterError, type Regis
 import { interceptors, MockAgent, request, FormData as UndiciForm } from 'undici';
 import { WebSocketServer } from 'ws';
 import { CertificateAuthority } from '../../support/certificates.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { stressTest, stressTimeLimit } from '../../support/stress.ts';
 import { assertAllSeen, type StartCluster, type TestCluster } from './cluster.ts';
 
 let cluster: TestCluster;
@@ -515,7 +515,7 @@ export function callsSuite(startCluster: StartCluster): void {
     socket.close();
   });
 
-  test('reach more services than a member would let one client watch', async () => {
+  stressTest('reach more services than a member would let one client watch', async () => {
     const { port } = await instance('many', 'a', echo('a'));
     const names = Array.from({ length: 260 }, (_, i) => `many-${i}`);
     const init = {

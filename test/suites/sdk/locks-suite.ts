@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Client, connect, type Lock } from '@muster/sdk';
 import { atExit } from '../../support/at-exit.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { stressTest, stressTimeLimit } from '../../support/stress.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
 
 const LEADER = fileURLToPath(new URL('leader.child.ts', import.meta.url));
@@ -135,7 +135,7 @@ export function locksSuite(startCluster: StartCluster): void {
     assert.ok(Number(fence) > 0);
   });
 
-  test('one process can have, and wait for, more locks than a socket has watches', async () => {
+  stressTest('one process can have, and wait for, more locks than a socket has watches', async () => {
     const names = Array.from({ length: MANY }, (_, i) => `many/${i}`);
     const held = await Promise.all(names.map((name) => muster.lock(name, { ttl: '60s' })));
     const waiters = names.map((name) => other.lock(name, { ttl: '60s' }, () => name));

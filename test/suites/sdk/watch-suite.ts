@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { type Change, type Client, connect, type Watch } from '@muster/sdk';
 import { CutProxy } from '../../support/cut-proxy.ts';
-import { SEED } from '../../support/stress.ts';
+import { SEED, stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
 
@@ -68,7 +68,7 @@ export function watchSuite(startCluster: StartCluster): void {
     assert.deepEqual(keys, ['f/2', 'f/3', 'f/4']);
   });
 
-  test('cut a hundred times: every revision, in order, whole; a slow consumer too', async () => {
+  stressTest('cut a hundred times: every revision, in order, whole; a slow consumer too', async () => {
     const prng = new Prng(SEED);
     const proxies = await Promise.all(cluster.endpoints.map((url) => CutProxy.start(url, prng, 20_000)));
     const client = connect({ endpoints: proxies.map((proxy) => proxy.url) });

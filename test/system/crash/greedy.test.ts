@@ -7,6 +7,7 @@ import { after, before, test } from 'node:test';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import { WebSocket } from 'ws';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { stressTest } from '../../support/stress.ts';
 
 const MAX = 20;
 const GREEDY = '127.0.0.1';
@@ -57,7 +58,7 @@ for (const [what, open] of [
 /** What a watch over gRPC is made of: a request to create one for the key `a`. */
 const CREATE = Buffer.from([0, 0, 0, 0, 5, 0x0a, 3, 0x0a, 1, 0x61]);
 
-test('one address cannot have all watches', async () => {
+stressTest('one address cannot have all watches', async () => {
   const session = connectHttp2(url);
   closers.push(() => session.destroy());
   session.on('error', () => {});

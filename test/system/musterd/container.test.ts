@@ -12,6 +12,7 @@ import { leaveOnScaleDown } from '../../../apps/server/src/container/scale-down.
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { type Pod, podsOf } from '../../support/pod.ts';
+import { stressTest } from '../../support/stress.ts';
 
 const MANIFESTS = fileURLToPath(new URL('../../../apps/musterd/deploy/kubernetes.yaml', import.meta.url));
 const FOUNDERS = 3;
@@ -60,7 +61,7 @@ describe('the pods of a StatefulSet', () => {
     assert.equal((await voters(...NAMES)).get('muster-0'), ids.get('muster-0'));
   });
 
-  it('grow, shrink, and grow again', async () => {
+  stressTest('grow, shrink, and grow again', async () => {
     const fourth = pods[3] as Pod;
     fourth.create();
     await voters(...NAMES, 'muster-3');

@@ -9,6 +9,7 @@ import { Child } from '../../support/child.ts';
 import { getLocalhost } from '../../support/localhost.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
 
@@ -65,7 +66,7 @@ describe("a project's proxy", () => {
     assert.match(child.output, /To stop: .*\n$/);
   });
 
-  it('keeps its port from one start to the next, and takes another if that is in use', async () => {
+  stressTest('keeps its port from one start to the next, and takes another if that is in use', async () => {
     const port = await portsInARow(1);
     const { child, cwd } = await serve([`--local-proxy=${port}`]);
     await child.stop();
@@ -80,7 +81,7 @@ describe("a project's proxy", () => {
     assert.match(await readPage(moved.url), new RegExp(`"proxy-port" content="${moved.proxyPort}"`));
   });
 
-  it('leaves a port to the member that is to have it', async () => {
+  stressTest('leaves a port to the member that is to have it', async () => {
     const port = await portsInARow(2);
     const { proxyPort } = await serve([`--port=${port}`, `--local-proxy=${port + 1}`]);
     assert.ok(proxyPort > 0 && proxyPort !== port + 1);

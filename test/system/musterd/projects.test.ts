@@ -7,6 +7,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { stressTest } from '../../support/stress.ts';
 
 const START_MS = 60_000;
 
@@ -37,7 +38,7 @@ describe('projects on one machine', () => {
     assert.doesNotMatch(registry.output, /Debugger|inspector/);
   });
 
-  it('keep their ports from one start to the next, while these are free', async () => {
+  stressTest('keep their ports from one start to the next, while these are free', async () => {
     const port = await portsInARow(2);
     const url = `http://127.0.0.1:${port}`;
     const project = newProject();

@@ -8,7 +8,7 @@ import { after, before, describe, it } from 'node:test';
 import { atExit, temporaryDirectory } from '../../support/at-exit.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { MUSTERD } from '../../support/programs.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { stressTest, stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 const CTRL_C = '\x03';
@@ -127,7 +127,7 @@ describe('musterd run at a terminal', () => {
     });
   }
 
-  it('says what it waits for, and kills at the second Ctrl-C what does not end', async () => {
+  stressTest('says what it waits for, and kills at the second Ctrl-C what does not end', async () => {
     const terminal = new Terminal('sh -c "node server.cjs stubborn; exit 5"');
     const pid = await terminal.serverPid();
     terminal.type(CTRL_C);
@@ -151,14 +151,17 @@ describe('musterd run at a terminal', () => {
     await until(async () => (await instances()).length === 0);
   });
 
-  it('leaves nothing running when the terminal is closed on a program that outlives SIGHUP', async () => {
-    const terminal = new Terminal('node server.cjs reloads');
-    const pid = await terminal.serverPid();
-    terminal.process.kill('SIGKILL');
-    await until(() => !isAlive(pid));
-  });
+  stressTest(
+    'leaves nothing running when the terminal is closed on a program that outlives SIGHUP',
+    async () => {
+      const terminal = new Terminal('node server.cjs reloads');
+      const pid = await terminal.serverPid();
+      terminal.process.kill('SIGKILL');
+      await until(() => !isAlive(pid));
+    },
+  );
 
-  it('passes on a SIGHUP that is no hangup, and does not drain a program that reloads', async () => {
+  stressTest('passes on a SIGHUP that is no hangup, and does not drain a program that reloads', async () => {
     // Under npm, `node` can be a shell script that SIGHUP would kill.
     const terminal = new Terminal(
       `sh -c "echo musterd is \\$PPID; exec '${process.execPath}' server.cjs reloads"`,
@@ -173,16 +176,19 @@ describe('musterd run at a terminal', () => {
     assert.deepEqual(statuses, ['up']);
   });
 
-  it('ends what a killed program left running, and fails even if Node ignores that signal', async () => {
-    const terminal = new Terminal('sh -c "echo shell is \\$\\$; node server.cjs; exit 5"');
-    const pid = await terminal.serverPid();
-    const [, shell] = await terminal.says(/shell is (\d+)/);
-    process.kill(Number(shell), 'SIGPIPE');
-    const { status } = await terminal.end();
-    const isLeft = isAlive(pid);
-    if (isLeft) process.kill(pid, 'SIGKILL');
-    assert.deepEqual({ status, isLeft }, { status: 141, isLeft: false });
-  });
+  stressTest(
+    'ends what a killed program left running, and fails even if Node ignores that signal',
+    async () => {
+      const terminal = new Terminal('sh -c "echo shell is \\$\\$; node server.cjs; exit 5"');
+      const pid = await terminal.serverPid();
+      const [, shell] = await terminal.says(/shell is (\d+)/);
+      process.kill(Number(shell), 'SIGPIPE');
+      const { status } = await terminal.end();
+      const isLeft = isAlive(pid);
+      if (isLeft) process.kill(pid, 'SIGKILL');
+      assert.deepEqual({ status, isLeft }, { status: 141, isLeft: false });
+    },
+  );
 
   it('passes SIGTERM to the program alone, and then ends what that left running', async () => {
     const terminal = new Terminal('sh -c "echo musterd is \\$PPID; node server.cjs; exit 5"');

@@ -12,6 +12,7 @@ import { assertPrints, examplesOf } from '../../support/examples.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { nodeOf, projectWith } from '../../support/npm.ts';
 import { packed } from '../../support/packed.ts';
+import { sampleCases } from '../../support/stress.ts';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -31,7 +32,7 @@ describe('the resolver for grpc-js as a package', () => {
 
   test('is well-formed for those who check packages', () => checkPackage(tarball));
 
-  for (const version of VERSIONS) {
+  for (const version of sampleCases(VERSIONS)) {
     test(`runs the example of its README with grpc-js ${version}, which passes the compiler`, async () => {
       const grpc = `@grpc/grpc-js@${version}`;
       const project = await projectWith(

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
+import { sampleCases } from '../../support/stress.ts';
 
 const DOCKERFILE = fileURLToPath(new URL('../../../apps/musterd/deploy/Dockerfile', import.meta.url));
 const CPUS = { amd64: 'x64', arm64: 'arm64' } as const;
@@ -22,7 +23,7 @@ before(async () => {
 describe('the image', () => {
   const text = readFileSync(DOCKERFILE, 'utf8');
 
-  for (const [platform, cpu] of Object.entries(CPUS)) {
+  for (const [platform, cpu] of sampleCases(Object.entries(CPUS))) {
     it(`has what was compiled for ${platform}, and no other`, () => {
       const folder = temporaryDirectory('image');
       const [, step = ''] = /^RUN --mount=type=bind,target=\/context ((?:.*\\\n)*.*)$/m.exec(text) ?? [];

@@ -12,7 +12,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { installed, type NodeVersion, nodes, packed, plainEnv, sizesOf } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
-import { IS_STRESS, stressTimeLimit } from '../../support/stress.ts';
+import { IS_STRESS, stressTest, stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { publishHere } from './registry.ts';
 
@@ -146,7 +146,7 @@ describe('musterd from npm', () => {
     });
   }
 
-  it('keeps its data, and is found by whoever starts it twice', async () => {
+  stressTest('keeps its data, and is found by whoever starts it twice', async () => {
     const cwd = temporaryDirectory('project');
     const first = musterd('', cwd);
     const { url, curl, stop } = await banner(first);
@@ -163,7 +163,7 @@ describe('musterd from npm', () => {
     assert.equal(readFileSync(join(cwd, '.muster/.gitignore'), 'utf8'), '*\n');
   });
 
-  it('takes another port where somebody has the usual one, and says so', async () => {
+  stressTest('takes another port where somebody has the usual one, and says so', async () => {
     const server = createServer();
     // Whoever has it already does as well.
     await new Promise<void>((resolve) =>
@@ -184,7 +184,7 @@ describe('musterd from npm', () => {
     server.close();
   });
 
-  it('says what is so where flags name the port and the folder', async () => {
+  stressTest('says what is so where flags name the port and the folder', async () => {
     const [port] = await freePorts(1);
     const chosen = `http://127.0.0.1:${port}`;
     const directory = temporaryDirectory('chosen');
@@ -197,7 +197,7 @@ describe('musterd from npm', () => {
     await child.stop();
   });
 
-  it('leaves nothing behind when it is ephemeral, not even when it is killed', async () => {
+  stressTest('leaves nothing behind when it is ephemeral, not even when it is killed', async () => {
     // Other tests start ephemeral registries meanwhile.
     const temporary = temporaryDirectory('own');
     const left = () => readdirSync(temporary).filter((name) => name.startsWith('musterd-'));
@@ -216,14 +216,14 @@ describe('musterd from npm', () => {
     }
   });
 
-  it('ends with the npx that runs it', async () => {
+  stressTest('ends with the npx that runs it', async () => {
     const npx = terminal('npx musterd --ephemeral', project);
     const { url } = await banner(npx);
     await npx.stop('SIGTERM');
     await until(() => assert.rejects(get(`${url}/v1/services`)));
   });
 
-  it('serves a cluster whose members can be killed', async () => {
+  stressTest('serves a cluster whose members can be killed', async () => {
     const cwd = temporaryDirectory('project');
     const child = musterd('--members 3', cwd);
     const { url, curl } = await banner(child);

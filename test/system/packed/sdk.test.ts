@@ -14,6 +14,7 @@ import { assertPrints, exampleCertificates, examplesOf } from '../../support/exa
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { nodeOf, projectWith } from '../../support/npm.ts';
 import { packed } from '../../support/packed.ts';
+import { stressTest } from '../../support/stress.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -207,18 +208,21 @@ describe('the SDK as a package', () => {
     );
   });
 
-  test('runs the examples of its documents as they stand, as JavaScript, one after the other and again', async () => {
-    const registry = cluster.endpoints.join();
-    const env = { ...process.env, MUSTER_ENDPOINTS: registry, TLS_DIR: exampleCertificates() };
-    const node = await nodeOf('22.12.0');
-    for (const [i, code] of [...EXAMPLES, ...EXAMPLES].entries()) {
-      const program = join(project, `example-${i}.js`);
-      writeFileSync(program, code.replaceAll('http://127.0.0.1:2379', registry));
-      const { stdout } = await run(node, [program], { env, timeout: 30_000 });
-      assertPrints(code, stdout);
-    }
-    assert.ok(EXAMPLES.length >= 4, `found ${EXAMPLES.length}`);
-  });
+  stressTest(
+    'runs the examples of its documents as they stand, as JavaScript, one after the other and again',
+    async () => {
+      const registry = cluster.endpoints.join();
+      const env = { ...process.env, MUSTER_ENDPOINTS: registry, TLS_DIR: exampleCertificates() };
+      const node = await nodeOf('22.12.0');
+      for (const [i, code] of [...EXAMPLES, ...EXAMPLES].entries()) {
+        const program = join(project, `example-${i}.js`);
+        writeFileSync(program, code.replaceAll('http://127.0.0.1:2379', registry));
+        const { stdout } = await run(node, [program], { env, timeout: 30_000 });
+        assertPrints(code, stdout);
+      }
+      assert.ok(EXAMPLES.length >= 4, `found ${EXAMPLES.length}`);
+    },
+  );
 
   const compilers = {
     // The compiler that most have, with the types of Node alone; and this repository's, with a browser's alone.

@@ -12,7 +12,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { nodeOf, projectWith } from '../../support/npm.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { IS_STRESS, stressTest, stressTimeLimit } from '../../support/stress.ts';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -93,7 +93,12 @@ describe('the kit for tests as a package', () => {
 
   before(async () => {
     tarball = await packed(NAMES.test);
-    project = await projectWith(tarball, await packed(NAMES.sdk), '@types/node@20', 'vitest@4');
+    project = await projectWith(
+      tarball,
+      await packed(NAMES.sdk),
+      '@types/node@20',
+      ...(IS_STRESS ? ['vitest@4'] : []),
+    );
   });
 
   test('is well-formed for those who check packages', () => checkPackage(tarball));
@@ -119,7 +124,7 @@ describe('the kit for tests as a package', () => {
     await runs(process.execPath, '--test', file('suite.test.js', NODE_SUITE), ...files);
   });
 
-  test('serves a suite of vitest', async () => {
+  stressTest('serves a suite of vitest', async () => {
     await runs(
       process.execPath,
       'node_modules/vitest/vitest.mjs',
@@ -137,30 +142,33 @@ describe('the kit for tests as a package', () => {
     await runs(process.execPath, join(ROOT, 'node_modules/typescript/bin/tsc'), ...args);
   });
 
-  test('starts within 300 ms in four runners at once, of which nothing is left when they are killed', async () => {
-    const program = join(project, file('runner.js', RUNNER));
-    const runners = Array.from({ length: 4 }, () => {
-      const cwd = temporaryDirectory('runner');
-      const env = { ...plainEnv(), HOME: cwd, TMPDIR: cwd, XDG_CACHE_HOME: cwd };
-      return { cwd, child: new Child(process.execPath, [program], { cwd, env }) };
-    });
-    const shared = readdirSync('/dev/shm');
-    for (const { child, cwd } of runners) {
-      await child.ready(async () => JSON.parse(child.output), 60_000);
-      const { median, url } = JSON.parse(child.output) as { median: number; url: string };
-      console.log(`median of 50 starts beside three others: ${median.toFixed(1)} ms`);
-      stressTimeLimit(median, 300);
-      assert.deepEqual(childrenOf(child.process.pid as number), []);
-      child.process.kill('SIGKILL');
-      await child.exited;
-      await assert.rejects(fetch(url));
-      assert.deepEqual(readdirSync(cwd), []);
-    }
-    assert.deepEqual(
-      readdirSync('/dev/shm').filter((name) => !shared.includes(name)),
-      [],
-    );
-  });
+  stressTest(
+    'starts within 300 ms in four runners at once, of which nothing is left when they are killed',
+    async () => {
+      const program = join(project, file('runner.js', RUNNER));
+      const runners = Array.from({ length: 4 }, () => {
+        const cwd = temporaryDirectory('runner');
+        const env = { ...plainEnv(), HOME: cwd, TMPDIR: cwd, XDG_CACHE_HOME: cwd };
+        return { cwd, child: new Child(process.execPath, [program], { cwd, env }) };
+      });
+      const shared = readdirSync('/dev/shm');
+      for (const { child, cwd } of runners) {
+        await child.ready(async () => JSON.parse(child.output), 60_000);
+        const { median, url } = JSON.parse(child.output) as { median: number; url: string };
+        console.log(`median of 50 starts beside three others: ${median.toFixed(1)} ms`);
+        stressTimeLimit(median, 300);
+        assert.deepEqual(childrenOf(child.process.pid as number), []);
+        child.process.kill('SIGKILL');
+        await child.exited;
+        await assert.rejects(fetch(url));
+        assert.deepEqual(readdirSync(cwd), []);
+      }
+      assert.deepEqual(
+        readdirSync('/dev/shm').filter((name) => !shared.includes(name)),
+        [],
+      );
+    },
+  );
 });
 
 /** Linux keeps them by the thread that started them. */

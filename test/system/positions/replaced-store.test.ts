@@ -12,6 +12,7 @@ import { makeGateway } from '../../support/gateway.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { assertForeignCursors, keepPositions, type Positions, put } from '../../support/positions.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 async function assertForeignTags(url: string, { keyTag, pageTag, epoch }: Positions): Promise<void> {
@@ -112,29 +113,34 @@ test('a restored store is another one, however far it has come since', async () 
   }
 });
 
-test('a store that was put back from a copy of its directory is another one, however far it has come since', async () => {
-  const cluster = await startMuster(1);
-  const [member] = cluster.members as [MusterMember];
-  try {
-    await put(member.clientUrl, 'p/0');
-    await member.stop();
-    const copy = `${member.dataDir}.copy`;
-    cpSync(member.dataDir, copy, { recursive: true, preserveTimestamps: true });
-    await member.start();
-    const kept = await keepPositions(member.clientUrl);
-    await member.stop('SIGKILL');
-    await member.start();
-    const again = await fetch(`${member.clientUrl}/v1/kv/p/0`, { headers: { 'if-none-match': kept.keyTag } });
-    assert.equal(again.status, 304, 'an ordinary restart changes nothing');
-    await member.stop('SIGKILL');
-    rmSync(member.dataDir, { recursive: true });
-    renameSync(copy, member.dataDir);
-    await member.start();
-    await assertForeignCursors(member.clientUrl, kept);
-    await keepPositions(member.clientUrl);
-    await assertForeignCursors(member.clientUrl, kept);
-    await assertForeignTags(member.clientUrl, kept);
-  } finally {
-    await cluster.close();
-  }
-});
+stressTest(
+  'a store that was put back from a copy of its directory is another one, however far it has come since',
+  async () => {
+    const cluster = await startMuster(1);
+    const [member] = cluster.members as [MusterMember];
+    try {
+      await put(member.clientUrl, 'p/0');
+      await member.stop();
+      const copy = `${member.dataDir}.copy`;
+      cpSync(member.dataDir, copy, { recursive: true, preserveTimestamps: true });
+      await member.start();
+      const kept = await keepPositions(member.clientUrl);
+      await member.stop('SIGKILL');
+      await member.start();
+      const again = await fetch(`${member.clientUrl}/v1/kv/p/0`, {
+        headers: { 'if-none-match': kept.keyTag },
+      });
+      assert.equal(again.status, 304, 'an ordinary restart changes nothing');
+      await member.stop('SIGKILL');
+      rmSync(member.dataDir, { recursive: true });
+      renameSync(copy, member.dataDir);
+      await member.start();
+      await assertForeignCursors(member.clientUrl, kept);
+      await keepPositions(member.clientUrl);
+      await assertForeignCursors(member.clientUrl, kept);
+      await assertForeignTags(member.clientUrl, kept);
+    } finally {
+      await cluster.close();
+    }
+  },
+);

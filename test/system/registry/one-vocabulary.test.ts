@@ -18,6 +18,7 @@ import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { sampleCases } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 type Values = Record<string, unknown>;
@@ -315,7 +316,7 @@ describe('a bad value gets the same sentence everywhere', () => {
     ['permanent', { permanent: true, ttl: '5s' }],
     ['check.interval', { check: { tcp: true, interval: '2h' } }],
   ];
-  for (const [name, values] of mistakes) {
+  for (const [name, values] of sampleCases(mistakes, 3)) {
     test(`for the fields ${JSON.stringify(values).slice(0, 50)}, which register nothing`, async (t) => {
       const all = { namespace, id, url: LEASED.url, ...values };
       const sentence = await readRefusal(REGISTER.rest?.(t, 'refused', all));
@@ -332,7 +333,7 @@ describe('a bad value gets the same sentence everywhere', () => {
       assert.deepEqual(await list('refused'), []);
     });
   }
-  for (const [name, [, , bad]] of Object.entries(FILTERS)) {
+  for (const [name, [, , bad]] of sampleCases(Object.entries(FILTERS))) {
     test(`for the filter ${name}`, async (t) => {
       const sentence = await readRefusal(list('refused', { [name]: bad }));
       assert.match(sentence ?? '', new RegExp(`^${name}: expected `));

@@ -10,6 +10,7 @@ import { serveV1, type TestServer } from '../../../packages/gateway/test/v1-harn
 import { type Client, connect, MusterError, textCodec } from '../../../packages/sdk/src/node/index.ts';
 import { RestClient } from '../../../packages/sdk/src/transport/rest-client.ts';
 import { collectGarbage } from '../../support/garbage.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 let registry: TestServer;
@@ -272,7 +273,7 @@ test('a signal that outlives a drain or a leadership keeps nothing of them', asy
   assert.equal(derive.mock.calls.filter((call) => call.arguments[0].includes(signal)).length, 0);
 });
 
-test('more instances than a socket may watch are all restored, and leave room for views', async () => {
+stressTest('more instances than a socket may watch are all restored, and leave room for views', async () => {
   const url = 'http://127.0.0.1:1';
   const all = await Promise.all(
     Array.from({ length: 300 }, () => muster.services.register({ name: 'many', url })),

@@ -22,6 +22,7 @@ import { startCaller } from '../../suites/sdk/callers.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { freePorts } from '../../support/ports.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { count, keysOf, portOf, rig } from './outages/rig.ts';
 
@@ -103,7 +104,7 @@ describe('rules and lanes', { concurrency: 2 }, () => {
     await reaches(admin, 'c');
   });
 
-  test('a promotion prefers its version only until the others have gone', async (t) => {
+  stressTest('a promotion prefers its version only until the others have gone', async (t) => {
     const { client, instance } = await rig(t);
     const [admin, old] = [client(), await instance('a', { version: '1' })];
     await instance('b', { version: '2' });
@@ -116,7 +117,7 @@ describe('rules and lanes', { concurrency: 2 }, () => {
     await reaches(admin, 'b,c');
   });
 
-  test('a caller has seen rules only when it has read them, also behind a gateway', async (t) => {
+  stressTest('a caller has seen rules only when it has read them, also behind a gateway', async (t) => {
     const { admin, apply, member } = await startOrders(t);
     const gateway = makeGateway((await freePorts(1))[0] as number, [member.clientUrl]);
     t.after(() => gateway.stop('SIGKILL'));
@@ -140,22 +141,25 @@ describe('rules and lanes', { concurrency: 2 }, () => {
     await until(async () => assert.deepEqual(await list('1s'), ['c0 true', 'c1 true']));
   });
 
-  test('a caller that starts without the registry has the rules and lanes of its cacheFile', async (t) => {
-    const { client, member, apply, addLane } = await startOrders(t, to('1'));
-    const cacheFile = join(temporaryDirectory('rules'), 'muster.json');
-    const earlier = client({ cacheFile });
-    assert.equal(await reach(earlier), 'a');
-    await addLane();
-    await apply(to('2'));
-    await reaches(earlier, 'b');
-    await earlier.close();
-    await apply([]);
-    await member.stop();
-    const later = client({ cacheFile });
-    assert.deepEqual([await reach(later), await reach(later, IN_LANE)], ['b', 'copy']);
-    await member.start();
-    await reaches(later, 'a,b');
-  });
+  stressTest(
+    'a caller that starts without the registry has the rules and lanes of its cacheFile',
+    async (t) => {
+      const { client, member, apply, addLane } = await startOrders(t, to('1'));
+      const cacheFile = join(temporaryDirectory('rules'), 'muster.json');
+      const earlier = client({ cacheFile });
+      assert.equal(await reach(earlier), 'a');
+      await addLane();
+      await apply(to('2'));
+      await reaches(earlier, 'b');
+      await earlier.close();
+      await apply([]);
+      await member.stop();
+      const later = client({ cacheFile });
+      assert.deepEqual([await reach(later), await reach(later, IN_LANE)], ['b', 'copy']);
+      await member.start();
+      await reaches(later, 'a,b');
+    },
+  );
 
   test('a caller keeps its rules while it is cut off, and then learns that they are gone', async (t) => {
     const { relayed, apply, cut, heal, member, startEmpty } = await startOrders(t, to('2'));
@@ -172,7 +176,7 @@ describe('rules and lanes', { concurrency: 2 }, () => {
     await reaches(relayed, 'a,b');
   });
 
-  test('rules arrive over event streams if WebSockets are refused', async (t) => {
+  stressTest('rules arrive over event streams if WebSockets are refused', async (t) => {
     const { client, member, apply, warnings } = await startOrders(t, to('2'));
     const proxy = createServer((from, response) => {
       const { method, headers } = from;
@@ -190,7 +194,7 @@ describe('rules and lanes', { concurrency: 2 }, () => {
     await reaches(caller, 'a');
   });
 
-  test('a caller of so many services that they share one view follows rules and lanes', async (t) => {
+  stressTest('a caller of so many services that they share one view follows rules and lanes', async (t) => {
     const { client, apply, addLane } = await startOrders(t, to('2'));
     const caller = client();
     const names = Array.from({ length: NAMES_ALONE_MAX }, (_, i) => `s${i}`);

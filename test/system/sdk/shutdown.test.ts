@@ -9,6 +9,7 @@ import { serveV1, type TestServer } from '../../../packages/gateway/test/v1-harn
 import { type Client, connect } from '../../../packages/sdk/src/node/index.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
+import { sampleCases } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 const LIMIT = { timeout: 30_000 };
@@ -135,7 +136,7 @@ const PROGRAMS: Record<string, readonly [code: string, end: RegExp, signal?: Nod
 };
 
 describe('a program ends and leaves nothing behind if', { concurrency: 4 }, () => {
-  for (const [title, [code, expected, signal = 'SIGTERM']] of Object.entries(PROGRAMS)) {
+  for (const [title, [code, expected, signal = 'SIGTERM']] of sampleCases(Object.entries(PROGRAMS), 4)) {
     test(title, LIMIT, async (t) => assert.match(await (await start(t, code)).end(signal), expected));
   }
 

@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { keepOpen } from '../../support/keep-open.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { stressTest, stressTimeLimit } from '../../support/stress.ts';
 
 const b64 = (text: string): string => Buffer.from(text).toString('base64');
 
@@ -222,7 +222,7 @@ test('signed tokens are good on members that have the public key alone, until us
   }
 });
 
-test('a password that takes too long is answered in time, and holds nobody else up', async () => {
+stressTest('a password that takes too long is answered in time, and holds nobody else up', async () => {
   // Half a minute of a core for each.
   const cluster = await startMuster(1, { flags: ['--bcrypt-cost=19'] });
   const [member] = cluster.members;

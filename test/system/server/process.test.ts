@@ -9,7 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { deferred } from '@muster/base';
 import { freePorts } from '../../support/ports.ts';
 import { SERVER } from '../../support/programs.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { stressTest, stressTimeLimit } from '../../support/stress.ts';
 
 /** A server process with what it says. */
 class Run {
@@ -179,7 +179,7 @@ describe('the server process', () => {
     assert.doesNotMatch(run.stderr, /Debugger|inspector/i);
   });
 
-  it('defragments before it serves when enough of the file is free', async () => {
+  stressTest('defragments before it serves when enough of the file is free', async () => {
     const [client, peer] = await freePorts(2);
     const home = join(directory, 'defragmented');
     const flags = flagsOf(home, [client as number], [peer as number], 0);
@@ -207,7 +207,7 @@ describe('the server process', () => {
     await run.end('SIGTERM');
   });
 
-  it('stops at once on a second signal', async () => {
+  stressTest('stops at once on a second signal', async () => {
     const [client, peer] = await freePorts(2);
     const flags = flagsOf(join(directory, 'second'), [client as number], [peer as number], 0);
     const run = start([...flags, '--shutdown-timeout=60s'], { ETCD_LOG_LEVEL: 'info' });
@@ -242,7 +242,7 @@ describe('the server process', () => {
     await run.end('SIGKILL');
   });
 
-  it('sends clients away at once when there is no other member', async () => {
+  stressTest('sends clients away at once when there is no other member', async () => {
     const [client, peer] = await freePorts(2);
     const run = start(flagsOf(join(directory, 'pages'), [client as number], [peer as number], 0));
     await run.ready();

@@ -11,6 +11,7 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { post } from '../../support/etcd-json.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
+import { stressTest } from '../../support/stress.ts';
 import { awaitIds, awaitState, declare, listIds, QUIET, runSync, startSync } from '../../support/sync.ts';
 
 const started: MusterCluster[] = [];
@@ -29,40 +30,43 @@ after(() => Promise.all(started.map((one) => one.close())));
 syncSuite(() => registries);
 
 describe('with registries of their own', { concurrency: true }, () => {
-  test('a wiped source removes nothing until its instances have had time to return, and a wiped registry is filled again', async (t) => {
-    const urls = await startBoth('--max-txn-ops=8');
-    const [origin, local] = urls.members as [MusterMember, MusterMember];
-    await using eu = connect({ endpoints: urls.eu, ...QUIET });
-    await using us = connect({ endpoints: urls.us, ...QUIET });
-    for (const id of 'abcde') await declare(eu, 'orders', id);
-    const importer = startSync(urls.us, ['cluster', `--from=${urls.eu}`, '--name=eu']);
-    t.after(() => importer.stop('SIGKILL'));
-    await awaitState(us, 'synced');
-    const wipe = async (member: MusterMember) => {
-      await member.stop('SIGKILL');
-      rmSync(member.dataDir, { recursive: true });
-    };
-    await wipe(origin);
-    const { since, reason } = await awaitState(us, 'unreachable');
-    assert.match(`${reason}`, /127\.0\.0\.1/);
-    await origin.start();
-    assert.equal((await awaitState(us, 'empty')).since, since);
-    await declare(eu, 'orders', 'f');
-    await awaitIds(
-      us,
-      'orders',
-      [...'abcdef'].map((id) => `${id}@eu`),
-    );
-    await declare(eu, 'orders', 'a');
-    await awaitIds(us, 'orders', ['a@eu', 'f@eu']);
+  stressTest(
+    'a wiped source removes nothing until its instances have had time to return, and a wiped registry is filled again',
+    async (t) => {
+      const urls = await startBoth('--max-txn-ops=8');
+      const [origin, local] = urls.members as [MusterMember, MusterMember];
+      await using eu = connect({ endpoints: urls.eu, ...QUIET });
+      await using us = connect({ endpoints: urls.us, ...QUIET });
+      for (const id of 'abcde') await declare(eu, 'orders', id);
+      const importer = startSync(urls.us, ['cluster', `--from=${urls.eu}`, '--name=eu']);
+      t.after(() => importer.stop('SIGKILL'));
+      await awaitState(us, 'synced');
+      const wipe = async (member: MusterMember) => {
+        await member.stop('SIGKILL');
+        rmSync(member.dataDir, { recursive: true });
+      };
+      await wipe(origin);
+      const { since, reason } = await awaitState(us, 'unreachable');
+      assert.match(`${reason}`, /127\.0\.0\.1/);
+      await origin.start();
+      assert.equal((await awaitState(us, 'empty')).since, since);
+      await declare(eu, 'orders', 'f');
+      await awaitIds(
+        us,
+        'orders',
+        [...'abcdef'].map((id) => `${id}@eu`),
+      );
+      await declare(eu, 'orders', 'a');
+      await awaitIds(us, 'orders', ['a@eu', 'f@eu']);
 
-    await wipe(local);
-    await local.start();
-    await awaitState(us, 'synced');
-    assert.deepEqual(await listIds(us, 'orders'), ['a@eu', 'f@eu']);
-  });
+      await wipe(local);
+      await local.start();
+      await awaitState(us, 'synced');
+      assert.deepEqual(await listIds(us, 'orders'), ['a@eu', 'f@eu']);
+    },
+  );
 
-  test('a source with TLS takes a certificate, and each missing flag is named', async (t) => {
+  stressTest('a source with TLS takes a certificate, and each missing flag is named', async (t) => {
     const authority = new CertificateAuthority();
     const { cert, key } = authority.issue({ name: 'importer' });
     const flags = [

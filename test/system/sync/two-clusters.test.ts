@@ -14,7 +14,7 @@ import { startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERCTL, MUSTERD } from '../../support/programs.ts';
-import { IS_STRESS, stressTimeLimit } from '../../support/stress.ts';
+import { IS_STRESS, stressTest, stressTimeLimit } from '../../support/stress.ts';
 import {
   awaitIds,
   awaitState,
@@ -126,42 +126,45 @@ test('drains on both sides at once do not wait for each other', async () => {
   });
 });
 
-test('a cut link removes nothing and slows neither side, and both agree soon after it heals', async (t) => {
-  /** Returns the mean time of a registration and a call. */
-  const work = async ({ name, muster, call }: Side, forMs: number) => {
-    let rounds = 0;
-    for (const endMs = performance.now() + (IS_STRESS ? forMs : 100); performance.now() < endMs; rounds++) {
-      await declare(muster, 'busy', 'a', { version: `${rounds}` });
-      assert.equal(await call(), name);
-    }
-    return forMs / rounds;
-  };
-  const listCopies = () =>
-    onBoth(({ muster }, { name }) =>
-      Promise.all(['orders', 'stock'].map((one) => listInstances(muster, one, name))),
-    );
-  const [before, usualMs] = [await listCopies(), await onBoth((side) => work(side, 10_000))];
-  link.cut();
-  const cutMs = await onBoth((side) => work(side, 300_000));
-  await onBoth(async ({ muster }) => {
-    await declare(muster, 'stock', 'b');
-    await send(muster, deregisterInstance({ service: 'stock', id: 'a' }));
-    await awaitState(muster, 'unreachable');
-  });
-  assert.deepEqual(await listCopies(), before);
-  link.heal();
-  const healedMs = performance.now();
-  await onBoth(({ muster }, { name }) => awaitIds(muster, 'stock', ['b', `b@${name}`]));
-  const tookMs = performance.now() - healedMs;
-  if (IS_STRESS)
-    t.diagnostic(
-      `a round took ${usualMs} ms, and ${cutMs} ms during the cut; they agreed after ${tookMs} ms`,
-    );
-  stressTimeLimit(tookMs, 5000);
-  stressTimeLimit(Math.max(...cutMs), 1.2 * Math.max(...usualMs));
-});
+stressTest(
+  'a cut link removes nothing and slows neither side, and both agree soon after it heals',
+  async (t) => {
+    /** Returns the mean time of a registration and a call. */
+    const work = async ({ name, muster, call }: Side, forMs: number) => {
+      let rounds = 0;
+      for (const endMs = performance.now() + (IS_STRESS ? forMs : 100); performance.now() < endMs; rounds++) {
+        await declare(muster, 'busy', 'a', { version: `${rounds}` });
+        assert.equal(await call(), name);
+      }
+      return forMs / rounds;
+    };
+    const listCopies = () =>
+      onBoth(({ muster }, { name }) =>
+        Promise.all(['orders', 'stock'].map((one) => listInstances(muster, one, name))),
+      );
+    const [before, usualMs] = [await listCopies(), await onBoth((side) => work(side, 10_000))];
+    link.cut();
+    const cutMs = await onBoth((side) => work(side, 300_000));
+    await onBoth(async ({ muster }) => {
+      await declare(muster, 'stock', 'b');
+      await send(muster, deregisterInstance({ service: 'stock', id: 'a' }));
+      await awaitState(muster, 'unreachable');
+    });
+    assert.deepEqual(await listCopies(), before);
+    link.heal();
+    const healedMs = performance.now();
+    await onBoth(({ muster }, { name }) => awaitIds(muster, 'stock', ['b', `b@${name}`]));
+    const tookMs = performance.now() - healedMs;
+    if (IS_STRESS)
+      t.diagnostic(
+        `a round took ${usualMs} ms, and ${cutMs} ms during the cut; they agreed after ${tookMs} ms`,
+      );
+    stressTimeLimit(tookMs, 5000);
+    stressTimeLimit(Math.max(...cutMs), 1.2 * Math.max(...usualMs));
+  },
+);
 
-test('a restore of one side is followed in both directions', async () => {
+stressTest('a restore of one side is followed in both directions', async () => {
   const { members, endpoints } = eu.cluster;
   const file = join(temporaryDirectory('backup'), 'eu.db');
   const run = (...args: string[]) =>

@@ -9,7 +9,7 @@ import type { Page } from 'playwright-core';
 import { fleet, SICK } from '../../../support/fleet.ts';
 import { freePorts } from '../../../support/ports.ts';
 import { slowCaller } from '../../../support/slow-caller.ts';
-import { IS_STRESS } from '../../../support/stress.ts';
+import { IS_STRESS, stressTest } from '../../../support/stress.ts';
 import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -211,28 +211,31 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await blind.getByRole('button', { name: 'Drain c3' }).waitFor();
   });
 
-  test('four windows side by side leave one of the six connections to a host for an action', async (t) => {
-    const profile = await world.browser.newContext();
-    t.after(() => profile.close());
-    // With the default of 30 s, a blocked window could wait for the end of a long poll.
-    profile.setDefaultTimeout(15_000);
-    const open = async (hash: string) => {
-      const window = await profile.newPage();
-      await window.goto(`${world.cluster.endpoints[0]}/ui/${hash}`);
-      await window.getByRole('region', { name: 'Recent events' }).locator('.empty, li').first().waitFor();
-      return window;
-    };
-    const [overview] = [await open('#/'), await open('#/'), await open('#/')];
-    const service = await open('#/services/billing');
-    await service.getByRole('button', { name: 'Resume b2' }).click();
-    await service.getByRole('dialog').getByRole('button', { name: 'Resume' }).click();
-    await overview.getByRole('row', { name: 'billing' }).getByText('2 of 2').waitFor();
-  });
+  stressTest(
+    'four windows side by side leave one of the six connections to a host for an action',
+    async (t) => {
+      const profile = await world.browser.newContext();
+      t.after(() => profile.close());
+      // With the default of 30 s, a blocked window could wait for the end of a long poll.
+      profile.setDefaultTimeout(15_000);
+      const open = async (hash: string) => {
+        const window = await profile.newPage();
+        await window.goto(`${world.cluster.endpoints[0]}/ui/${hash}`);
+        await window.getByRole('region', { name: 'Recent events' }).locator('.empty, li').first().waitFor();
+        return window;
+      };
+      const [overview] = [await open('#/'), await open('#/'), await open('#/')];
+      const service = await open('#/services/billing');
+      await service.getByRole('button', { name: 'Resume b2' }).click();
+      await service.getByRole('dialog').getByRole('button', { name: 'Resume' }).click();
+      await overview.getByRole('row', { name: 'billing' }).getByText('2 of 2').waitFor();
+    },
+  );
 
   const size = IS_STRESS ? 20_000 : 5_000;
   const [all, allButOne] = [size, size - 1].map((count) => count.toLocaleString('en'));
 
-  test(`three clicks drain the one sick instance among ${all}, and nobody calls it`, async (t) => {
+  stressTest(`three clicks drain the one sick instance among ${all}, and nobody calls it`, async (t) => {
     await world.admin.call('DELETE', '/v1/kv?prefix=/muster/');
     await world.admin.putAll(fleet(size, { services: 1000 }));
     const muster = connect({ endpoints: world.admin.endpoint, clientName: 'checkout' });
@@ -253,7 +256,7 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await checkView(page, 'service-drained');
   });
 
-  test(`a single service of ${all} instances is paged, with the sick one first`, async () => {
+  stressTest(`a single service of ${all} instances is paged, with the sick one first`, async () => {
     await world.admin.putAll(fleet(size, { ns: 'one', services: 1 }));
     await goTo('#/?ns=one');
     await page.getByRole('rowheader').first().getByRole('link').click();

@@ -6,6 +6,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { connect } from '@muster/sdk';
 import { z } from 'zod';
 import { temporaryDirectory } from '../../../support/at-exit.ts';
+import { stressTest } from '../../../support/stress.ts';
 import { until } from '../../../support/until.ts';
 import { count, keysOf, portOf, rig } from './rig.ts';
 
@@ -66,30 +67,36 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
     await until(() => readFileSync(cacheFile, 'utf8').includes('"id":"c"'));
   });
 
-  test('the saved instances outlast a registry that comes back empty, and another restart', async (t) => {
-    const { member, client, cacheFile, startEmpty } = await saved(t);
-    await member.stop();
-    const first = client({ cacheFile });
-    const view = await first.services.discover('orders');
-    await startEmpty();
-    await until(
-      () => view.explain().instances.filter(({ why }) => /kept as a suspect/.test(why)).length === 2,
-    );
-    await first.close();
-    await member.stop();
-    const second = client({ cacheFile });
-    assert.deepEqual(keysOf(await count(200, () => second.fetch(ORDERS), 10)), ['a', 'b']);
-  });
+  stressTest(
+    'the saved instances outlast a registry that comes back empty, and another restart',
+    async (t) => {
+      const { member, client, cacheFile, startEmpty } = await saved(t);
+      await member.stop();
+      const first = client({ cacheFile });
+      const view = await first.services.discover('orders');
+      await startEmpty();
+      await until(
+        () => view.explain().instances.filter(({ why }) => /kept as a suspect/.test(why)).length === 2,
+      );
+      await first.close();
+      await member.stop();
+      const second = client({ cacheFile });
+      assert.deepEqual(keysOf(await count(200, () => second.fetch(ORDERS), 10)), ['a', 'b']);
+    },
+  );
 
-  test('a caller that starts after the registry has come back empty calls the saved instances', async (t) => {
-    const { member, client, cacheFile, startEmpty } = await saved(t);
-    await member.stop();
-    await startEmpty();
-    const muster = client({ cacheFile });
-    assert.deepEqual(keysOf(await count(200, () => muster.fetch(ORDERS), 10)), ['a', 'b']);
-  });
+  stressTest(
+    'a caller that starts after the registry has come back empty calls the saved instances',
+    async (t) => {
+      const { member, client, cacheFile, startEmpty } = await saved(t);
+      await member.stop();
+      await startEmpty();
+      const muster = client({ cacheFile });
+      assert.deepEqual(keysOf(await count(200, () => muster.fetch(ORDERS), 10)), ['a', 'b']);
+    },
+  );
 
-  test('saved instances that have expired meanwhile are called while they answer', async (t) => {
+  stressTest('saved instances that have expired meanwhile are called while they answer', async (t) => {
     const { member, client, cacheFile } = await saved(t);
     await client().kv.delete('/muster/default/services/orders/a');
     await client().kv.delete('/muster/default/services/orders/b');
@@ -100,40 +107,43 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
     assert.deepEqual(keysOf(await count(200, () => view.fetch('/'), 10)), ['a', 'b']);
   });
 
-  test('a configuration outlasts a registry that is down or comes back empty, but not its deletion', async (t) => {
-    const { member, client, cacheFile, startEmpty, warnings } = await saved(t);
-    const schema = z.number().default(0);
-    const start = async () => {
-      const muster = client({ cacheFile });
-      return { muster, config: await muster.config('rate', schema) };
-    };
-    const first = await start();
-    await first.muster.config('unset', schema);
-    await first.muster.kv.put('config/rate', '1');
-    await first.muster.kv.put('config/rate', '"invalid"');
-    await until(() => first.config.invalid ?? false);
-    await first.muster.close();
-    const second = await start();
-    assert.equal(second.config.value, 1);
-    await second.muster.close();
+  stressTest(
+    'a configuration outlasts a registry that is down or comes back empty, but not its deletion',
+    async (t) => {
+      const { member, client, cacheFile, startEmpty, warnings } = await saved(t);
+      const schema = z.number().default(0);
+      const start = async () => {
+        const muster = client({ cacheFile });
+        return { muster, config: await muster.config('rate', schema) };
+      };
+      const first = await start();
+      await first.muster.config('unset', schema);
+      await first.muster.kv.put('config/rate', '1');
+      await first.muster.kv.put('config/rate', '"invalid"');
+      await until(() => first.config.invalid ?? false);
+      await first.muster.close();
+      const second = await start();
+      assert.equal(second.config.value, 1);
+      await second.muster.close();
 
-    await member.stop();
-    const third = await start();
-    assert.deepEqual([third.config.value, (await third.muster.config('unset', schema)).value], [1, 0]);
-    assert.ok(warnings.some((line) => /config\/rate yet, so the value saved at .* is used/.test(line)));
-    await startEmpty();
-    assert.match((await until(() => third.config.invalid ?? false)).message, /wiped or restored/);
-    assert.equal(third.config.value, 1);
-    await third.muster.close();
+      await member.stop();
+      const third = await start();
+      assert.deepEqual([third.config.value, (await third.muster.config('unset', schema)).value], [1, 0]);
+      assert.ok(warnings.some((line) => /config\/rate yet, so the value saved at .* is used/.test(line)));
+      await startEmpty();
+      assert.match((await until(() => third.config.invalid ?? false)).message, /wiped or restored/);
+      assert.equal(third.config.value, 1);
+      await third.muster.close();
 
-    const { muster, config } = await start();
-    await until(() => config.invalid ?? false);
-    assert.equal(config.value, 1);
-    await muster.kv.put('config/rate', '2');
-    await until(() => config.value === 2 && !config.invalid);
-    await muster.kv.delete('config/rate');
-    await until(() => config.value === 0);
-  });
+      const { muster, config } = await start();
+      await until(() => config.invalid ?? false);
+      assert.equal(config.value, 1);
+      await muster.kv.put('config/rate', '2');
+      await until(() => config.value === 2 && !config.invalid);
+      await muster.kv.delete('config/rate');
+      await until(() => config.value === 0);
+    },
+  );
 
   test('what was saved from another cluster is not used', async (t) => {
     const { cacheFile, client: own } = await saved(t);
@@ -150,7 +160,7 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
     await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
   });
 
-  test('programs that start together all get their services into the file', async (t) => {
+  stressTest('programs that start together all get their services into the file', async (t) => {
     const { client, cacheFile, instance } = await saved(t);
     const names = ['w', 'x', 'y', 'z'];
     for (const name of names) await instance(name, { name });
@@ -158,7 +168,7 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
     await until(() => names.every((name) => readFileSync(cacheFile, 'utf8').includes(`"service":"${name}"`)));
   });
 
-  test('programs that share the file keep the services of each other', async (t) => {
+  stressTest('programs that share the file keep the services of each other', async (t) => {
     const { member, client, cacheFile, instance } = await saved(t);
     await instance('x', { name: 'billing' });
     const other = client({ cacheFile });

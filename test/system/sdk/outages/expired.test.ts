@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
 import type { DiscoverOptions, ServiceView } from '@muster/sdk';
+import { sampleCases, stressTest } from '../../../support/stress.ts';
 import { until } from '../../../support/until.ts';
 import { count, keysOf, kill, portOf, rig } from './rig.ts';
 
@@ -28,12 +29,12 @@ async function cutOff(t: TestContext, lost: number, size: number, filter?: Disco
 }
 
 describe('when instances expire but keep serving', { concurrency: 4 }, () => {
-  for (const [lost, size] of [
+  for (const [lost, size] of sampleCases([
+    [3, 3],
     [1, 1],
     [2, 2],
-    [3, 3],
     [9, 10],
-  ] as const) {
+  ] as const)) {
     test(`${lost} of ${size} keep their share of the calls`, async (t) => {
       const { caller, view, ids, warnings, heal } = await cutOff(t, lost, size);
       await untilKept(view, lost);
@@ -62,7 +63,7 @@ describe('when instances expire but keep serving', { concurrency: 4 }, () => {
     await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
   });
 
-  test('dead ones behind forwarders are dropped, although they are the majority', async (t) => {
+  stressTest('dead ones behind forwarders are dropped, although they are the majority', async (t) => {
     const { rest, instance, client } = await rig(t);
     await instance('well');
     const view = await client().services.discover('orders');
@@ -90,7 +91,7 @@ describe('when instances expire but keep serving', { concurrency: 4 }, () => {
     ['in maintenance', { status: 'maintenance' }, undefined],
     ['outside the filter of the view', { version: '2.0.0' }, { version: '^1' }],
   ] as const) {
-    test(`a new instance at the same URL replaces one, also ${what}`, async (t) => {
+    stressTest(`a new instance at the same URL replaces one, also ${what}`, async (t) => {
       const { view, instances, rest } = await cutOff(t, 1, 1, filter);
       await untilKept(view, 1);
       await rest('PUT', 'successor', { url: `http://127.0.0.1:${instances[0]?.port}`, ...document });
@@ -143,7 +144,7 @@ test('a dead instance is not kept because an unregistered program has taken its 
   await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
 });
 
-test('a dead instance is not kept when another service has registered its address', async (t) => {
+stressTest('a dead instance is not kept when another service has registered its address', async (t) => {
   const { rest, listen, client } = await rig(t);
   const port = portOf(await listen((_, response) => response.end('billing')));
   await rest('PUT', 'a', { url: `http://127.0.0.1:${port}/api`, ttl: 4 });
@@ -154,7 +155,7 @@ test('a dead instance is not kept when another service has registered its addres
   await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
 });
 
-test('expired instances become a last resort once as many are registered', async (t) => {
+stressTest('expired instances become a last resort once as many are registered', async (t) => {
   const { view, instance } = await cutOff(t, 1, 1);
   await untilKept(view, 1);
   await instance('successor');

@@ -7,8 +7,13 @@ import type { EntryResource } from '@muster/contract';
 import { bytesCodec, connect } from '@muster/sdk';
 import type { Page } from 'playwright-core';
 import { z } from 'zod';
+import {
+  type Console,
+  checkView,
+  NEEDS_CHROMIUM,
+  startConsole,
+} from '../../../interop/browser/console/harness.ts';
 import { MUSTERCTL } from '../../../support/programs.ts';
-import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 const AWKWARD = `it's "$HOME" \`id\` $(id) !! \\n %s\n\tsecond line\n`;

@@ -10,7 +10,6 @@ import { startMuster } from '../../support/muster.ts';
 import { awaitOutput, NO_PROXY_VARIABLES, startProxy } from '../../support/musterd-proxy.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { countAnswers, fetchText } from '../../support/routing.ts';
-import { IS_STRESS } from '../../support/stress.ts';
 
 /** It has no code for lanes. Its arguments are its service, its label, and the service that it calls. */
 const SERVICE = `
@@ -89,7 +88,7 @@ test("Chromium reaches each lane's copy, and no ordinary call does", {
     const lane = ['alice.', 'bob.'][at % 22] ?? '';
     return `${lane}: ${await fetchText(agent, port, { host: `shop.${lane}localhost` })}`;
   };
-  const callsPerLane = IS_STRESS ? 500 : 50;
+  const callsPerLane = 500;
   const [counts] = await Promise.all([
     countAnswers(22 * callsPerLane, ask),
     visit('shop.alice.localhost', 'alice'),

@@ -7,7 +7,7 @@ import { overrideInstance, send } from '@muster/sdk/admin';
 import type { Child } from '../../support/child.ts';
 import { post } from '../../support/etcd-json.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
-import { IS_STRESS, SEED } from '../../support/stress.ts';
+import { SEED } from '../../support/stress.ts';
 import { declare, Link, listInstances, QUIET, startSync } from '../../support/sync.ts';
 import { until } from '../../support/until.ts';
 
@@ -123,7 +123,7 @@ test(`the copies follow their source, and never go back or vanish early (seed ${
     () => cut(true),
   ];
   await change(30).then(agree);
-  for (let round = 0; round < (IS_STRESS ? 6 : 1); round++)
+  for (let round = 0; round < 6; round++)
     for (const fault of prng.shuffle(faults)) {
       await change(prng.int(1, 30));
       await fault();

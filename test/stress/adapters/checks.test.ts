@@ -17,7 +17,6 @@ import { makeGateway } from '../../support/gateway.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERCTL } from '../../support/programs.ts';
-import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 const GUIDE = readFileSync(new URL('../../../docs/guide/health-checks.md', import.meta.url), 'utf8');
@@ -145,7 +144,7 @@ describe('checks that the registry runs', { concurrency: true }, () => {
   });
 
   const options = { skip: skipWithout('redis-server', 'etcd') };
-  stressTest('gateways in front of etcd with users elect a prober, which hands over', options, async (t) => {
+  test('gateways in front of etcd with users elect a prober, which hands over', options, async (t) => {
     const server = await redis(t);
     const etcd = await startEtcd(debianProgram('etcd') as string, ['--bcrypt-cost=4']);
     t.after(() => etcd.stop());
