@@ -1,6 +1,7 @@
 /** Runs one tier of tests, or the named files: `main.ts TIER [--test-name-pattern=REGEX] [FILE or FOLDER ...]`. */
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { run } from 'node:test';
@@ -15,7 +16,8 @@ import { getTestLimitMs, type Tier, testFiles } from './tiers.ts';
 /** One file more than there are cores keeps them busy while tests wait. The cap bounds the memory. */
 const CONCURRENCY = Math.min(availableParallelism() + 1, 8);
 const CHECKS = {
-  types: ['node_modules/typescript/bin/tsc', '--noEmit'],
+  // Each further checker of the compiler repeats much of the work, and the other cores have work of their own.
+  types: ['node_modules/typescript/bin/tsc', '--noEmit', '--checkers', '1'],
   lint: ['node_modules/@biomejs/biome/bin/biome', 'check', '.'],
 };
 
@@ -33,8 +35,9 @@ if (tier === 'stress') process.env.SEED ??= String(randomInt(2 ** 31));
 
 if (named.length > 0) await runTests(named.flatMap(testFilesAt));
 else {
-  if (tier === 'unit') runChecks();
+  const checks = tier === 'unit' ? Object.entries(CHECKS).map(runCheck) : [];
   process.env.PROGRAMS_UNDER_TEST = await bundlePrograms();
+  await Promise.all(checks);
   const paths = testFiles(tier);
   // A group waits for each of its suites, and a pattern can keep one from running.
   const isGrouped = tier === 'unit' && values['test-name-pattern'] === undefined;
@@ -67,11 +70,10 @@ function testFilesAt(path: string): string[] {
   process.exit(2);
 }
 
-function runChecks(): void {
-  for (const [name, args] of Object.entries(CHECKS)) {
-    console.log(`Checking ${name}...`);
-    if (spawnSync(process.execPath, args, { stdio: 'inherit' }).status !== 0) summary.failures.push(name);
-  }
+async function runCheck([name, args]: [string, string[]]): Promise<void> {
+  console.log(`Checking ${name}...`);
+  const [status] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
+  if (status !== 0) summary.failures.push(name);
 }
 
 async function runTests(paths: readonly string[]): Promise<void> {
