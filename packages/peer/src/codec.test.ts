@@ -4,6 +4,7 @@ import { ByteReader, ByteWriter } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import type { Message } from '@muster/raft';
 import { fc } from '../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../test/support/stress.ts';
 import { decodePeerMessage, encodePeerMessage, peerMessageBytes } from './codec.ts';
 import { MalformedFrame } from './frames.ts';
 
@@ -115,7 +116,7 @@ describe('peer codec', () => {
         assert.deepEqual(plain(decodePeerMessage(wire)), plain(message));
         assert.ok(wire.length <= peerMessageBytes(message), `${wire.length} > ${peerMessageBytes(message)}`);
       }),
-      { numRuns: 2000 },
+      { numRuns: scaleRuns(2000) },
     );
   });
 
@@ -125,7 +126,7 @@ describe('peer codec', () => {
         const wire = encoded({ type: 'raft', message });
         assert.equal(attempt(wire.subarray(0, at % wire.length)), undefined);
       }),
-      { numRuns: 1000 },
+      { numRuns: scaleRuns(1000) },
     );
   });
 
@@ -150,7 +151,7 @@ describe('peer codec', () => {
         const message = attempt(input);
         if (message !== undefined) assert.deepEqual(encoded(message), new Uint8Array(input));
       }),
-      { numRuns: 5000 },
+      { numRuns: scaleRuns(5000) },
     );
   });
 

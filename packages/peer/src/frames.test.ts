@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { concatBytes } from '@muster/base';
 import { fc } from '../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../test/support/stress.ts';
 import {
   batchMessages,
   buildFrame,
@@ -82,7 +83,7 @@ describe('frames', () => {
           assert.ok(error instanceof MalformedFrame, String(error));
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: scaleRuns(2000) },
     );
   });
 

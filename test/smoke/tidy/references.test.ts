@@ -1,4 +1,4 @@
-/** The documents keep up with the code's errors and flags. `openapi/generate.test.ts` finds stale generated pages. */
+/** The documents keep up with the code's errors and flags. `test/system/docs/generated.test.ts` finds stale generated pages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { files, read } from '../../../apps/dev/src/repository.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { sampleCases } from '../../support/stress.ts';
 import { type SeedTally, tallyOf } from './seeds.ts';
 
 const seeds =
@@ -8,7 +9,7 @@ const seeds =
 
 // The seeds run before the first test, because node:test tracks every promise from then on, which doubles their time.
 const results: SeedTally[] = [];
-for (const seed of seeds) results.push(await tallyOf(Number(seed)));
+for (const seed of sampleCases(seeds, 3)) results.push(await tallyOf(Number(seed)));
 
 test('seeds that once failed pass', () => {
   const failures = results.flatMap(({ seed, failed }) =>

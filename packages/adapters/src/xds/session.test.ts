@@ -529,7 +529,7 @@ test("Envoy's clusters come with their services, and go five minutes after them"
   assert.deepEqual(await envoy.news(20_000), ['Cluster']);
 });
 
-test('one answer of Envoy covers the changes of many services', async () => {
+stressTest('one answer of Envoy covers the changes of many services', async () => {
   const { put, open, observers } = await setup();
   const services = Array.from({ length: NAMES_MAX + 1 }, (_, i) => `s${i}`);
   for (const service of services) await put(service, 'a', 1);

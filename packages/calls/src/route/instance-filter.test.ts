@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { INSTANCE_FILTERS } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import { compileVersionFilter } from './instance-filter.ts';
 
 test('versions', () => {
@@ -63,6 +64,6 @@ test('every filter that is accepted compiles', () => {
         if (INSTANCE_FILTERS.version.accepts(filter)) compileVersionFilter(filter)(filter.slice(1));
       },
     ),
-    { numRuns: 3000 },
+    { numRuns: scaleRuns(3000) },
   );
 });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { httpStatusOfGrpc } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import { toGrpcStatus } from '../messages/status.ts';
 import { METHODS } from '../rpc/methods.ts';
 import { decodeBase64, encodeBase64 } from './base64.ts';
@@ -257,7 +258,7 @@ test('base64 survives a round trip, and is as strict as etcd whatever is changed
       assert.equal(taken !== undefined, right !== undefined, JSON.stringify(text));
       if (taken !== undefined) assert.deepEqual(Buffer.from(taken), Buffer.from(right as string, 'base64'));
     }),
-    { numRuns: 5000 },
+    { numRuns: scaleRuns(5000) },
   );
 });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import { JsonScanner } from './scanner.ts';
 
 /** Feeds `source` in pieces of the given sizes, in bytes, and returns the whole values and what came of the rest. */
@@ -70,7 +71,7 @@ test('what JSON.parse takes is one value, what it refuses is not', () => {
       }
       assert.equal(values.length === 1 && (end === 'nothing' || end === 'value'), valid, text);
     }),
-    { numRuns: 2000 },
+    { numRuns: scaleRuns(2000) },
   );
 });
 

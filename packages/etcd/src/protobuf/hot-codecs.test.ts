@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
 import type { Compare, Event, KeyValue, RequestOp, ResponseHeader, ResponseOp, TxnResult } from '@muster/kv';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import * as rpc from '../gen/rpc_pb.js';
 import {
   COMPARE_RESULTS,
@@ -244,7 +245,7 @@ describe('codecs by hand', () => {
           assert.deepEqual(Uint8Array.from(encoded), Uint8Array.from(generated));
           assert.deepEqual(codec.read(Uint8Array.from(encoded)), value);
         }),
-        { numRuns: RUNS },
+        { numRuns: scaleRuns(RUNS) },
       );
     });
 
@@ -263,7 +264,7 @@ describe('codecs by hand', () => {
             );
           }
         }),
-        { numRuns: RUNS },
+        { numRuns: scaleRuns(RUNS) },
       );
     });
   }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
 test('a body that is not JSON, not UTF-8, or not sent as JSON', async () => {
@@ -154,7 +155,7 @@ test('whatever is asked, the answer is one the document allows and never a 500',
       const response = await v1.app.request(url, init);
       assert.ok(response.status < 500 || response.status === 503, `${response.status} ${method} ${url}`);
     }),
-    { numRuns: 600 },
+    { numRuns: scaleRuns(600) },
   );
   assert.equal((await ask('/v1/status')).status, 200);
 });

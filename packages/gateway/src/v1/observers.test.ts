@@ -8,6 +8,7 @@ import { CloseCode, type ErrorCode, KvError, type ObserverList, WATCH_PROTOCOL }
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { stressTest } from '../../../../test/support/stress.ts';
 import { until } from '../../../../test/support/until.ts';
 import { json, putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
 import type { V1Deps } from '../index.ts';
@@ -335,7 +336,7 @@ test('a subscription that has not begun yet counts, unless the store denies its 
   }
 });
 
-test('neither one service nor one user can take all slots for waiting requests', async () => {
+stressTest('neither one service nor one user can take all slots for waiting requests', async () => {
   const floods: Record<string, (i: number) => [service: string, token: string]> = {
     'one service': (i) => ['greedy', `user${i}.1`],
     'one user': (i) => [`s${i}`, `ann.${i}`],

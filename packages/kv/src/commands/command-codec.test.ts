@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AssertionFailed, utf8 } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import type { Permission } from '../api/auth-api.ts';
 import type { Compare, PutRequest, RangeRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import { decodeCommand, encodeCommand } from './command-codec.ts';
@@ -148,7 +149,7 @@ test('every command comes back from its bytes', () => {
       const decoded = decodeCommand(encodeCommand(requestId, original, from));
       assert.deepEqual(decoded, { requestId, command: original, origin: from });
     }),
-    { numRuns: 1000 },
+    { numRuns: scaleRuns(1000) },
   );
 });
 
@@ -189,7 +190,7 @@ test('random bytes are refused or decoded, but nothing else happens', () => {
         assert.ok(error instanceof AssertionFailed, String(error));
       }
     }),
-    { numRuns: 2000 },
+    { numRuns: scaleRuns(2000) },
   );
 });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import { IntervalSet } from './interval-set.ts';
 
 const word = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\0'), maxLength: 3 });
@@ -21,7 +22,7 @@ test('an interval set covers what any of its intervals does, and keeps them apar
       const flat = set.intervals.flat();
       assert.deepEqual(flat, [...new Set(flat)].sort());
     }),
-    { numRuns: 500 },
+    { numRuns: scaleRuns(500) },
   );
 });
 
@@ -51,7 +52,7 @@ test('a key that is taken out is covered no more, and gaps are what is not cover
         assert.deepEqual(gaps.flat(), [...new Set(gaps.flat())].sort());
       },
     ),
-    { numRuns: 500 },
+    { numRuns: scaleRuns(500) },
   );
 });
 
@@ -82,7 +83,7 @@ test('a set of thousands of intervals agrees with a list of flags', () => {
       const flat = set.intervals.flat();
       assert.deepEqual(flat, [...new Set(flat)].sort());
     }),
-    { numRuns: 40 },
+    { numRuns: scaleRuns(40) },
   );
 });
 

@@ -1,4 +1,4 @@
-/** What rollouts must decide. The unit tier runs a few seeds, and the stress tier a thousand. */
+/** What rollouts must decide. The system tier runs a few seeds, and the stress tier a thousand. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Scene, simulateRollouts } from './run.ts';
-import { testRollouts } from './suite.ts';
+import { type Scene, simulateRollouts } from '../../tools/sim/rollouts/run.ts';
+import { testRollouts } from '../../tools/sim/rollouts/suite.ts';
 
 testRollouts({ rollouts: 2, others: 2 });
 

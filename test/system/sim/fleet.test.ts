@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_STRESS } from '../../../support/stress.ts';
-import { runFleet } from './run.ts';
+import { IS_STRESS } from '../../support/stress.ts';
+import { runFleet } from '../../tools/sim/fleet/run.ts';
 
 for (const hasUsers of IS_STRESS ? [false, true] : [true])
   test(`a fleet ${hasUsers ? 'with' : 'without'} users that needs longer than a ttl to return loses nothing`, async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse } from 'yaml';
-import { generate } from './generate.ts';
+import { generate } from '../../../openapi/generate.ts';
 
 test('the committed files are what the document generates', async () => {
   for (const { target, text } of await generate()) {
@@ -18,7 +18,7 @@ const OTHER_ERRORS: Readonly<Record<string, string>> = {
 };
 
 test('every operation has an id, a summary, its tag, and problems only as problem+json', () => {
-  const document = parse(readFileSync(new URL('./gateway.v1.yaml', import.meta.url), 'utf8'));
+  const document = parse(readFileSync(new URL('../../../openapi/gateway.v1.yaml', import.meta.url), 'utf8'));
   const tags = new Set(document.tags.map((tag: { name: string }) => tag.name));
   const ids = new Set<string>();
   for (const [path, item] of Object.entries<Record<string, Operation>>(document.paths)) {
