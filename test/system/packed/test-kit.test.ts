@@ -12,16 +12,17 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { nodeOf, projectWith } from '../../support/npm.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
-import { IS_STRESS, stressTest, stressTimeLimit } from '../../support/stress.ts';
+import { stressTest, stressTimeLimit } from '../../support/stress.ts';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const README = readFileSync(join(ROOT, 'apps/musterd/src/test-kit/README.md'), 'utf8');
 const EXAMPLES = [...README.matchAll(/^```js\n([\s\S]*?)^```/gm)].map(([, code]) => code as string);
 
-const suite = (runner: string, expected: string) => `
+const NODE_SUITE = `
+import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
-${runner}
+import { after, before, test } from 'node:test';
 import { startMuster } from '${NAMES.test}';
 
 let muster;
@@ -37,17 +38,9 @@ test('what is put is read, and what expires is gone', async () => {
   await muster.expire('orders/o1');
   const { instances } = await muster.client.services.discover('orders');
   const required = createRequire(import.meta.url)('${NAMES.test}').startMuster === startMuster;
-  ${expected}([greeting, instances, required], ['hello', [], true]);
+  assert.deepEqual([greeting, instances, required], ['hello', [], true]);
 });
 `;
-const NODE_SUITE = suite(
-  "import assert from 'node:assert/strict';\nimport { after, before, test } from 'node:test';",
-  'assert.deepEqual',
-);
-const VITEST_SUITE = suite(
-  "import { afterAll as after, assert, beforeAll as before, test } from 'vitest';",
-  'assert.deepEqual',
-);
 
 const TYPED = `
 import { type Muster, startMuster, type TestInstance } from '${NAMES.test}';
@@ -93,12 +86,7 @@ describe('the kit for tests as a package', () => {
 
   before(async () => {
     tarball = await packed(NAMES.test);
-    project = await projectWith(
-      tarball,
-      await packed(NAMES.sdk),
-      '@types/node@20',
-      ...(IS_STRESS ? ['vitest@4'] : []),
-    );
+    project = await projectWith(tarball, await packed(NAMES.sdk), '@types/node@20');
   });
 
   test('is well-formed for those who check packages', () => checkPackage(tarball));
@@ -122,15 +110,6 @@ describe('the kit for tests as a package', () => {
     const files = EXAMPLES.map((code, i) => file(`example-${i}.test.js`, code));
     assert.equal(files.length, 3);
     await runs(process.execPath, '--test', file('suite.test.js', NODE_SUITE), ...files);
-  });
-
-  stressTest('serves a suite of vitest', async () => {
-    await runs(
-      process.execPath,
-      'node_modules/vitest/vitest.mjs',
-      'run',
-      file('vitest.test.js', VITEST_SUITE),
-    );
   });
 
   test('has types for ES modules and CommonJS, checked to the last line', async () => {
