@@ -10,6 +10,7 @@ import { Child } from './child.ts';
 import { base64, post } from './etcd-json.ts';
 import { startMuster } from './muster.ts';
 import { pythonProgram } from './python.ts';
+import { addUser, enableAuth } from './users.ts';
 
 const PROGRAM = pythonProgram('schemathesis');
 const HOOKS = fileURLToPath(new URL('../interop/python/schemathesis_hooks.py', import.meta.url));
@@ -54,19 +55,10 @@ async function fill(url: string): Promise<void> {
 
 /** Turns authentication on. Resolves with the token of a user who may write every key, but read only some. */
 async function restrictedUser(url: string): Promise<string> {
-  for (const name of ['root', 'ann']) {
-    await post(url, '/v3/auth/user/add', { name, password: 'secret' });
-    await post(url, '/v3/auth/role/add', { name });
-    await post(url, '/v3/auth/user/grant', { user: name, role: name });
-  }
-  for (const [permType, key, end] of [
-    ['WRITE', '\0', '\0'],
-    ['READWRITE', '/', 'k'],
-  ] as const) {
-    const perm = { permType, key: base64(key), range_end: base64(end) };
-    await post(url, '/v3/auth/role/grant', { name: 'ann', perm });
-  }
-  await post(url, '/v3/auth/enable', {});
+  await addUser(url, 'ann', 'secret', { '': 'WRITE' });
+  const perm = { permType: 'READWRITE', key: base64('/'), range_end: base64('k') };
+  await post(url, '/v3/auth/role/grant', { name: 'ann', perm });
+  await enableAuth(url, 'secret');
   const login = await post(url, '/v3/auth/authenticate', { name: 'ann', password: 'secret' });
   return (login as { token: string }).token;
 }

@@ -18,6 +18,7 @@ import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { configOf } from '../../support/proxies.ts';
 import { until } from '../../support/until.ts';
+import { addUser, enableAuth } from '../../support/users.ts';
 import { type Consumer, World } from './world.ts';
 
 const GUIDE = new URL('../../../docs/guide/consul.md', import.meta.url);
@@ -147,16 +148,9 @@ test('npm consul reads through a gateway in front of etcd, with users and after 
   await assert.rejects(consul.kv.get('a'), /does not serve Consul's KV store/);
   await assert.rejects(consul.agent.service.register('billing'), /musterd run/);
 
-  await post(etcd.url, '/v3/auth/user/add', { name: 'root', password: 'pw' });
-  await post(etcd.url, '/v3/auth/role/add', { name: 'root' });
-  await post(etcd.url, '/v3/auth/user/grant', { user: 'root', role: 'root' });
-  const [key, range_end] = ['o', 'p'].map((end) => base64(`/muster/default/services/${end}`));
-  await post(etcd.url, '/v3/auth/user/add', { name: 'ann', password: 'pw' });
-  await post(etcd.url, '/v3/auth/role/add', { name: 'ann' });
-  await post(etcd.url, '/v3/auth/role/grant', { name: 'ann', perm: { permType: 'READ', key, range_end } });
-  await post(etcd.url, '/v3/auth/user/grant', { user: 'ann', role: 'ann' });
+  await addUser(etcd.url, 'ann', 'pw', { '/muster/default/services/o': 'READ' });
   await put('a', 'secret');
-  await post(etcd.url, '/v3/auth/enable', {});
+  await enableAuth(etcd.url, 'pw');
   for (const token of ['', 'root', 'root:wrong'])
     await assert.rejects(ids({ token, consistent: true }), /forbidden/);
   await until(async () => (await ids({ token: 'root:pw', consistent: true })) === 'a,b');

@@ -11,12 +11,13 @@ import { condaProgram } from '../../support/conda.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
 import { dnsPortIn } from '../../support/dns.ts';
 import { startEtcd } from '../../support/etcd.ts';
-import { base64, post, putKey } from '../../support/etcd-json.ts';
+import { putKey } from '../../support/etcd-json.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
 import { freePorts } from '../../support/ports.ts';
 import { configOf } from '../../support/proxies.ts';
 import { until } from '../../support/until.ts';
+import { addUser, enableAuth } from '../../support/users.ts';
 import { type Consumer, World } from './world.ts';
 
 const GUIDE = new URL('../../../docs/guide/dns.md', import.meta.url);
@@ -119,15 +120,7 @@ describe('DNS', { concurrency: true }, () => {
     t.after(() => store.stop());
     const put = (service: string, host: string) =>
       putKey(store.url, `/muster/default/services/${service}/a`, JSON.stringify({ url: `http://${host}` }));
-    const call = (path: string, body: object) => post(store.url, `/v3/auth/${path}`, body);
-    for (const name of ['root', 'dns']) {
-      await call('user/add', { name, password: `${name}-secret` });
-      await call('role/add', { name });
-      await call('user/grant', { user: name, role: name });
-    }
-    const prefix = '/muster/default/services/orders';
-    const perm = { permType: 'READ', key: base64(`${prefix}/`), range_end: base64(`${prefix}0`) };
-    await call('role/grant', { name: 'dns', perm });
+    await addUser(store.url, 'dns', 'dns-secret', { '/muster/default/services/orders/': 'READ' });
     const [port] = await freePorts(1);
     const gateway = makeGateway(
       port as number,
@@ -143,7 +136,7 @@ describe('DNS', { concurrency: true }, () => {
     await answers('orders.muster', 'NXDOMAIN');
     await Promise.all([put('orders', '10.0.0.1'), put('secret', '10.0.0.2')]);
     await answers('orders.muster', '10.0.0.1');
-    await call('enable', {});
+    await enableAuth(store.url, 'root-secret');
     await answers('secret.muster', 'REFUSED');
     await store.stop();
     await answers('other.muster', 'SERVFAIL');

@@ -13,13 +13,14 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
-import { base64, post } from '../../support/etcd-json.ts';
+import { post } from '../../support/etcd-json.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
+import { addUser, enableAuth } from '../../support/users.ts';
 import { addVersions, followRules } from './rules.ts';
 import { World } from './world.ts';
 import { type Caller, ORDERS, serveGrpc, skip, startCallers } from './xds-callers.ts';
@@ -54,15 +55,9 @@ async function register(url: string, path: string, token = '') {
 
 /** Turns authentication on, with the user ann, who may read `orders`. Resolves with a token for each user. */
 async function enableUsers(url: string) {
-  const [key, range_end] = ['/', '0'].map((end) => base64(`/muster/default/services/orders${end}`));
-  const steps = [
-    ...['root', 'ann', 'powerless'].map((name) => ['user/add', { name, password: name }] as const),
-    ...['root', 'ann'].map((name) => ['role/add', { name }] as const),
-    ...['root', 'ann'].map((name) => ['user/grant', { user: name, role: name }] as const),
-    ['role/grant', { name: 'ann', perm: { permType: 'READ', key, range_end } }],
-    ['enable', {}],
-  ] as const;
-  for (const [path, body] of steps) await post(url, `/v3/auth/${path}`, body);
+  await addUser(url, 'ann', 'ann', { '/muster/default/services/orders/': 'READ' });
+  await addUser(url, 'powerless', 'powerless');
+  await enableAuth(url, 'root');
   return async (name: string): Promise<string> =>
     ((await post(url, '/v3/auth/authenticate', { name, password: name })) as { token: string }).token;
 }

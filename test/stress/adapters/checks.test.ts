@@ -18,6 +18,7 @@ import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERCTL } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
+import { addUser, enableAuth } from '../../support/users.ts';
 
 const GUIDE = readFileSync(new URL('../../../docs/guide/health-checks.md', import.meta.url), 'utf8');
 const NETWORKS = '--health-check-networks=127.0.0.0/8';
@@ -148,25 +149,9 @@ describe('checks that the registry runs', { concurrency: true }, () => {
     const server = await redis(t);
     const etcd = await startEtcd(debianProgram('etcd') as string, ['--bcrypt-cost=4']);
     t.after(() => etcd.stop());
-    const v3 = async (path: string, body: object) => {
-      const response = await fetch(`${etcd.url}/v3/auth/${path}`, {
-        method: 'POST',
-        body: JSON.stringify(body),
-      });
-      assert.ok(response.ok, await response.text());
-    };
-    for (const [name, prefix] of [
-      ['root', '/'],
-      ['ann', '/muster/default/'],
-      ['checks', '/muster/'],
-    ] as const) {
-      await v3('user/add', { name, password: 'secret' });
-      await v3('role/add', { name });
-      await v3('user/grant', { user: name, role: name });
-      const perm = { permType: 'READWRITE', key: btoa(prefix), range_end: btoa(`${prefix.slice(0, -1)}0`) };
-      await v3('role/grant', { name, perm });
-    }
-    await v3('enable', {});
+    await addUser(etcd.url, 'ann', 'secret', { '/muster/default/': 'READWRITE' });
+    await addUser(etcd.url, 'checks', 'secret', { '/muster/': 'READWRITE' });
+    await enableAuth(etcd.url, 'secret');
     const as = (user: string, args: string[], input = '') =>
       ctl([etcd.url], [`--user=${user}:secret`, ...args], input);
     const [plainPort, ...ports] = await freePorts(4);

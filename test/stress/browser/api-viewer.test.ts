@@ -5,6 +5,7 @@ import { type Browser, chromium, type Locator, type Page } from 'playwright-core
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { startNginx } from '../../support/proxies.ts';
+import { enableAuth } from '../../support/users.ts';
 
 const CHROMIUM = debianProgram('chromium-headless-shell');
 const NGINX = debianProgram('nginx');
@@ -116,14 +117,7 @@ describe('the API viewer', { skip: CHROMIUM === undefined }, () => {
   });
 
   test('needs no login, and takes a token', async () => {
-    for (const [path, body] of [
-      ['user/add', { name: 'root', password: 'secret' }],
-      ['user/grant', { user: 'root', role: 'root' }],
-      ['enable', {}],
-    ] as const)
-      assert.ok(
-        (await fetch(`${member}/v3/auth/${path}`, { method: 'POST', body: JSON.stringify(body) })).ok,
-      );
+    await enableAuth(member, 'secret');
     await page.goto(`${member}/docs/`);
     assert.equal((await execute('listMembers')).status, 401);
     const login = await execute('login', { body: '{"name":"root","password":"secret"}' });

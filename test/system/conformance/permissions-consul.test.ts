@@ -5,6 +5,7 @@ import { base64, post } from '../../support/etcd-json.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
+import { addUser } from '../../support/users.ts';
 
 const ORDERS = 'health/service/orders';
 const LISTS = [
@@ -71,14 +72,8 @@ describe("permissions in Consul's API", () => {
   });
 
   test('enabling users ends the blocking query of a client without a token', async () => {
-    for (const name of ['root', 'orders', 'powerless']) {
-      await post(url, '/v3/auth/user/add', { name, password: 'pw' });
-      await post(url, '/v3/auth/role/add', { name });
-      await post(url, '/v3/auth/user/grant', { user: name, role: name });
-    }
-    const prefix = '/muster/default/services/orders';
-    const perm = { permType: 'READ', key: base64(`${prefix}/`), range_end: base64(`${prefix}0`) };
-    await post(url, '/v3/auth/role/grant', { name: 'orders', perm });
+    for (const name of ['root', 'powerless']) await addUser(url, name, 'pw');
+    await addUser(url, 'orders', 'pw', { '/muster/default/services/orders/': 'READ' });
     const { reply } = await hold('');
     await post(url, '/v3/auth/enable', {});
     assert.equal((await reply).status, 403);

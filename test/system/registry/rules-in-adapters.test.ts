@@ -16,12 +16,12 @@ import {
   summaryOf,
 } from '../../../packages/adapters/test/xds-messages.ts';
 import { RawCall } from '../../../packages/etcd/test/grpc-harness.ts';
-import { base64, post } from '../../support/etcd-json.ts';
 import { putImported, putOrigin } from '../../support/imported.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERCTL, MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
+import { addUser, enableAuth } from '../../support/users.ts';
 
 const resolver = new Resolver();
 let cluster: MusterCluster;
@@ -266,13 +266,7 @@ test('the commands follow the rules, also for a user who may read only the servi
     await run(MUSTERCTL, 'service', 'explain', 'billing'),
     /^new, no, no route leads to it.*\nold, yes, .*route 1/m,
   );
-  const [key, range_end] = ['/', '0'].map((end) => base64(`/muster/default/services/billing${end}`));
-  for (const name of ['root', 'ann']) {
-    await post(rest, '/v3/auth/user/add', { name, password: name });
-    await post(rest, '/v3/auth/role/add', { name });
-    await post(rest, '/v3/auth/user/grant', { user: name, role: name });
-  }
-  await post(rest, '/v3/auth/role/grant', { name: 'ann', perm: { permType: 'READ', key, range_end } });
-  await post(rest, '/v3/auth/enable', {});
+  await addUser(rest, 'ann', 'ann', { '/muster/default/services/billing/': 'READ' });
+  await enableAuth(rest, 'root');
   assert.equal(await run(MUSTERCTL, 'service', 'pick', 'billing', '--user=ann:ann'), 'http://10.0.0.3:80\n');
 });

@@ -24,6 +24,7 @@ import { makeGateway } from '../../support/gateway.ts';
 import { freePorts } from '../../support/ports.ts';
 import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
+import { addUser, enableAuth } from '../../support/users.ts';
 import { count, keysOf, portOf, rig } from './outages/rig.ts';
 
 const ORDERS = { service: 'orders' };
@@ -231,25 +232,11 @@ describe('rules and lanes', { concurrency: 2 }, () => {
   test('permissions separate registering, lanes and rules', async (t) => {
     const { client, member, addLane, listen } = await startOrders(t, to('2'));
     await addLane();
-    const post = async (path: string, body: object) =>
-      assert.ok(
-        (await fetch(`${member.clientUrl}/v3/auth/${path}`, { method: 'POST', body: JSON.stringify(body) }))
-          .ok,
-      );
-    for (const [name, permType, prefix] of [
-      ['root', 'READ', '/'],
-      ['owner', 'READWRITE', '/muster/default/'],
-      ['bob', 'READWRITE', '/muster/~bob.default/'],
-      ['caller', 'READ', '/muster/default/services/orders/'],
-      ['pipeline', 'READWRITE', '/muster/~rules/default/'],
-    ] as const) {
-      await post('user/add', { name, password: name });
-      await post('role/add', { name });
-      await post('user/grant', { user: name, role: name });
-      const range = { key: btoa(prefix), range_end: btoa(prefix.replace(/\/$/, '0')) };
-      await post('role/grant', { name, perm: { permType, ...range } });
-    }
-    await post('enable', {});
+    await addUser(member.clientUrl, 'owner', 'owner', { '/muster/default/': 'READWRITE' });
+    await addUser(member.clientUrl, 'bob', 'bob', { '/muster/~bob.default/': 'READWRITE' });
+    await addUser(member.clientUrl, 'caller', 'caller', { '/muster/default/services/orders/': 'READ' });
+    await addUser(member.clientUrl, 'pipeline', 'pipeline', { '/muster/~rules/default/': 'READWRITE' });
+    await enableAuth(member.clientUrl, 'root');
     const logIn = (user: string) => client({ auth: { name: user, password: user } });
     const [owner, bob, caller] = [logIn('owner'), logIn('bob'), logIn('caller')];
     const denied = { code: 'PERMISSION_DENIED' };

@@ -8,6 +8,19 @@ import type { CallOptions } from '@muster/kv';
 import { ClusterWatch } from './cluster-state.ts';
 import type { V1Context } from './context.ts';
 
+function watchCluster(api: object, clock: ManualClock): ClusterWatch {
+  const context = {
+    api,
+    clock,
+    scheduler: getScheduler(clock),
+    limits: { clusterPollMs: 1000 },
+    leaderlessCall: (call: CallOptions) => call,
+    internalCall: () => ({}),
+    refuseScopedToken() {},
+  };
+  return new ClusterWatch(context as unknown as V1Context, {});
+}
+
 test('a change of the cluster reaches a crowd of listeners a few at a time', async () => {
   const clock = new ManualClock();
   let revision = 1;
@@ -19,15 +32,7 @@ test('a change of the cluster reaches a crowd of listeners a few at a time', asy
     },
     memberList: async () => ({ members: [] }),
   };
-  const calls = { leaderlessCall: () => ({}), internalCall: () => ({}), refuseScopedToken() {} };
-  const context = {
-    api,
-    clock,
-    scheduler: getScheduler(clock),
-    limits: { clusterPollMs: 1000 },
-    ...calls,
-  } as unknown as V1Context;
-  const cluster = new ClusterWatch(context, {});
+  const cluster = watchCluster(api, clock);
   const told = Array.from({ length: 1000 }, () => 0);
   for (const at of told.keys()) {
     cluster.listen({
@@ -58,19 +63,7 @@ test('a listener whose permission cannot be checked now holds up no other', asyn
       token === undefined ? { header: { memberId: 1n, revision }, leader: 0n } : new Promise(() => {}),
     memberList: async () => ({ members: [] }),
   };
-  const calls = {
-    leaderlessCall: (call: CallOptions) => call,
-    internalCall: () => ({}),
-    refuseScopedToken() {},
-  };
-  const context = {
-    api,
-    clock,
-    scheduler: getScheduler(clock),
-    limits: { clusterPollMs: 1000 },
-    ...calls,
-  } as unknown as V1Context;
-  const cluster = new ClusterWatch(context, {});
+  const cluster = watchCluster(api, clock);
   const told: number[] = [];
   cluster.listen({
     call: () => ({ token: 'made up' }),
@@ -103,19 +96,7 @@ test('listeners learn that their token has ended, or that the cluster no longer 
     },
     memberList: async () => ({ members: [{ id: 1n, name: 'one', peerUrls: [], clientUrls: [] }] }),
   };
-  const calls = {
-    leaderlessCall: (call: CallOptions) => call,
-    internalCall: () => ({}),
-    refuseScopedToken() {},
-  };
-  const context = {
-    api,
-    clock,
-    scheduler: getScheduler(clock),
-    limits: { clusterPollMs: 1000 },
-    ...calls,
-  } as unknown as V1Context;
-  const cluster = new ClusterWatch(context, {});
+  const cluster = watchCluster(api, clock);
   const last: Record<string, string> = {};
   for (const token of ['new', 'old']) {
     cluster.listen({
@@ -155,19 +136,7 @@ test('polls do not keep alive the token of a caller or of a listener that has le
     },
     memberList: async () => ({ members: [] }),
   };
-  const calls = {
-    leaderlessCall: (call: CallOptions) => call,
-    internalCall: () => ({}),
-    refuseScopedToken() {},
-  };
-  const context = {
-    api,
-    clock,
-    scheduler: getScheduler(clock),
-    limits: { clusterPollMs: 1000 },
-    ...calls,
-  } as unknown as V1Context;
-  const cluster = new ClusterWatch(context, {});
+  const cluster = watchCluster(api, clock);
   const listen = (token: string) =>
     cluster.listen({ call: () => ({ token }), onState() {}, onRefused: assert.ifError });
   listen('stays');
