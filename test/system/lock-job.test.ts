@@ -9,7 +9,6 @@ import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { MUSTERCTL } from '../support/programs.ts';
 import { stressTest } from '../support/stress.ts';
 
-const LIMIT = { timeout: 30_000 };
 /** A command that names its process and then runs for longer than any test. */
 const JOB = `sh -c 'echo job $$; exec sleep 60'`;
 
@@ -58,7 +57,7 @@ for (const [name, script] of [
   ['a job that ignores SIGTERM', `trap '' TERM; ${JOB}; echo done`],
   ...(process.platform === 'linux' ? [['a job whose parent is gone', `(${JOB} &); sleep 60`]] : []),
 ] as [string, string][]) {
-  test(`a deleted lock key ends ${name}`, LIMIT, async () => {
+  test(`a deleted lock key ends ${name}`, async () => {
     const { holder, job } = await hold(name, script);
     await deleteKeyOf(name);
     assert.equal(await holder.exited, 'exit code 1');
@@ -67,34 +66,30 @@ for (const [name, script] of [
   });
 }
 
-stressTest(
-  'waiters keep their places, and leave no second key, when every endpoint is down',
-  LIMIT,
-  async () => {
-    const keys = async () => (await muster.kv.list('turn/')).items.map(({ key }) => key);
-    const first = await muster.lock('turn', { ttl: '60s' });
-    const waiter = start('lock', '--ttl=60', 'turn', '--', 'echo', 'mine');
-    await waiter.ready(async () => assert.equal((await keys()).length, 2));
-    const candidate = start('elect', 'turn', 'me');
-    await candidate.ready(async () => assert.equal((await keys()).length, 3));
-    const queued = await keys();
-    await cluster.members[0]?.stop('SIGKILL');
-    await cluster.members[0]?.start();
-    await first.release();
-    assert.equal(await waiter.exited, 'exit code 0');
-    await says(candidate, /\nme\n/);
-    assert.ok(queued.includes(candidate.output.split('\n')[0] as string), candidate.output);
-  },
-);
+stressTest('waiters keep their places, and leave no second key, when every endpoint is down', async () => {
+  const keys = async () => (await muster.kv.list('turn/')).items.map(({ key }) => key);
+  const first = await muster.lock('turn', { ttl: '60s' });
+  const waiter = start('lock', '--ttl=60', 'turn', '--', 'echo', 'mine');
+  await waiter.ready(async () => assert.equal((await keys()).length, 2));
+  const candidate = start('elect', 'turn', 'me');
+  await candidate.ready(async () => assert.equal((await keys()).length, 3));
+  const queued = await keys();
+  await cluster.members[0]?.stop('SIGKILL');
+  await cluster.members[0]?.start();
+  await first.release();
+  assert.equal(await waiter.exited, 'exit code 0');
+  await says(candidate, /\nme\n/);
+  assert.ok(queued.includes(candidate.output.split('\n')[0] as string), candidate.output);
+});
 
-test('a leader whose key is deleted stops leading', LIMIT, async () => {
+test('a leader whose key is deleted stops leading', async () => {
   const leader = start('elect', 'chair', 'me');
   await says(leader, /\nme\n/);
   await deleteKeyOf('chair');
   assert.equal(await leader.exited, 'exit code 1');
 });
 
-test("after SIGTERM the lock is held until a script's foreground job has ended", LIMIT, async () => {
+test("after SIGTERM the lock is held until a script's foreground job has ended", async () => {
   const slow = `sh -c 'trap "echo ending" TERM; echo job $$; for i in $(seq 600); do sleep 0.1; done'`;
   const { holder, job } = await hold('slow', `${slow}; echo done`);
   holder.process.kill('SIGTERM');
@@ -105,26 +100,22 @@ test("after SIGTERM the lock is held until a script's foreground job has ended",
   assert.equal((await muster.kv.list('slow/')).items.length, 0);
 });
 
-test(
-  'without a terminal every signal is passed on, and none ends musterctl before its job',
-  LIMIT,
-  async () => {
-    const names = ['HUP', 'INT', 'QUIT', 'USR1', 'USR2', 'ALRM'] as const;
-    const traps = names.map((name) => `trap 'echo got ${name}' ${name}`).join('; ');
-    const { holder, job } = await hold(
-      'kept',
-      `${traps}; echo job $$; for i in $(seq 600); do sleep 0.1; done`,
-    );
-    for (const name of names) {
-      holder.process.kill(`SIG${name}`);
-      await says(holder, new RegExp(`got ${name}`));
-    }
-    await holder.stop('SIGTERM');
-    assert.ok(!runs(job));
-  },
-);
+test('without a terminal every signal is passed on, and none ends musterctl before its job', async () => {
+  const names = ['HUP', 'INT', 'QUIT', 'USR1', 'USR2', 'ALRM'] as const;
+  const traps = names.map((name) => `trap 'echo got ${name}' ${name}`).join('; ');
+  const { holder, job } = await hold(
+    'kept',
+    `${traps}; echo job $$; for i in $(seq 600); do sleep 0.1; done`,
+  );
+  for (const name of names) {
+    holder.process.kill(`SIG${name}`);
+    await says(holder, new RegExp(`got ${name}`));
+  }
+  await holder.stop('SIGTERM');
+  assert.ok(!runs(job));
+});
 
-test('the signals that etcdctl ignores neither end a leader nor open a debugger', LIMIT, async () => {
+test('the signals that etcdctl ignores neither end a leader nor open a debugger', async () => {
   const leader = start('elect', 'calm', 'me');
   await says(leader, /\nme\n/);
   for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const) leader.process.kill(signal);
@@ -132,14 +123,14 @@ test('the signals that etcdctl ignores neither end a leader nor open a debugger'
   assert.doesNotMatch(leader.output, /Debugger|inspector/);
 });
 
-test('a job that ends by itself may leave a process behind', LIMIT, async () => {
+test('a job that ends by itself may leave a process behind', async () => {
   const { holder, job } = await hold('starter', 'sleep 60 & echo job $!');
   assert.equal(await holder.exited, 'exit code 0');
   assert.ok(runs(job));
   process.kill(Number(job));
 });
 
-test('a job reads the terminal, and may take Ctrl-C more than once', LIMIT, async (t) => {
+test('a job reads the terminal, and may take Ctrl-C more than once', async (t) => {
   const job = `process.on('SIGINT', () => console.log('ready'));
     fs.createReadStream('/dev/tty').once('data', (line) => console.log('got ' + line));
     console.log('ready');`;

@@ -61,7 +61,7 @@ async function member(t: TestContext, clusterId: bigint | undefined, epoch = 'e'
 /** The first choice waits for every endpoint, so that it does not depend on the speed of the machine. */
 class PatientClock extends NodeClock {
   override schedule(delayMs: number, run: () => void) {
-    return super.schedule(delayMs === CLIENT_LIMITS.firstChoiceMs ? LIMIT.timeout : delayMs, run);
+    return super.schedule(delayMs === CLIENT_LIMITS.firstChoiceMs ? 60_000 : delayMs, run);
   }
 }
 
@@ -81,9 +81,7 @@ function clientOf(t: TestContext, members: readonly { readonly url: string }[]) 
   return { put, read, renew, reported };
 }
 
-const LIMIT = { timeout: 20_000 };
-
-test('an endpoint of another cluster gets no call, even while it is the only one', LIMIT, async (t) => {
+test('an endpoint of another cluster gets no call, even while it is the only one', async (t) => {
   const [foreign, a, b] = await Promise.all([member(t, 2n), member(t, 1n), member(t, 1n)]);
   const { put, reported } = clientOf(t, [foreign, a, b]);
   for (let i = 0; i < 6; i++) await put();
@@ -95,7 +93,7 @@ test('an endpoint of another cluster gets no call, even while it is the only one
   assert.equal(foreign.puts, 0);
 });
 
-test('of two stores with one cluster id, the first listed is used', LIMIT, async (t) => {
+test('of two stores with one cluster id, the first listed is used', async (t) => {
   const [first, second] = await Promise.all([member(t, 1n, 'x'), member(t, 1n, 'y')]);
   const { put, reported } = clientOf(t, [first, second]);
   for (let i = 0; i < 4; i++) await put();
@@ -103,7 +101,7 @@ test('of two stores with one cluster id, the first listed is used', LIMIT, async
   assert.match(await reported, /epoch y.* and not .*epoch x/);
 });
 
-test('a cluster that is founded anew is followed, also behind fewer endpoints', LIMIT, async (t) => {
+test('a cluster that is founded anew is followed, also behind fewer endpoints', async (t) => {
   const [a, b, c] = await Promise.all([member(t, 1n), member(t, 1n), member(t, 1n)]);
   const { put, read } = clientOf(t, [a, b, c]);
   while (a.puts === 0 || b.puts === 0 || c.puts === 0) await put();
@@ -117,7 +115,7 @@ test('a cluster that is founded anew is followed, also behind fewer endpoints', 
   assert.equal(await read(), 4n);
 });
 
-test('a half-dead endpoint gets no write until it answers again', LIMIT, async (t) => {
+test('a half-dead endpoint gets no write until it answers again', async (t) => {
   const [good, failing, dead] = await Promise.all([member(t, 1n), member(t, 1n), member(t, undefined)]);
   const { put } = clientOf(t, [good, failing, dead]);
   while (failing.puts === 0) await put();
@@ -136,28 +134,24 @@ test('a half-dead endpoint gets no write until it answers again', LIMIT, async (
   while (failing.puts === puts) await put();
 });
 
-test('a joining member that has no epoch yet does not shut out the member beside it', LIMIT, async (t) => {
+test('a joining member that has no epoch yet does not shut out the member beside it', async (t) => {
   const [joining, voter] = await Promise.all([member(t, 1n, ''), member(t, 1n)]);
   await clientOf(t, [joining, voter]).put();
   assert.deepEqual([joining.puts, voter.puts], [0, 1]);
 });
 
-test(
-  'a proxy that names no cluster takes over from a member that is connected but fails',
-  LIMIT,
-  async (t) => {
-    // etcd's grpc-proxy refuses a watch with an empty header.
-    const [direct, dead, proxy] = await Promise.all([member(t, 1n), member(t, undefined), member(t, 0n)]);
-    const { put } = clientOf(t, [direct, dead, proxy]);
-    await put();
-    direct.clusterId = undefined;
-    await assert.rejects(put());
-    for (let i = 0; i < 3; i++) await put();
-    assert.deepEqual([direct.puts, dead.puts, proxy.puts], [2, 0, 3]);
-  },
-);
+test('a proxy that names no cluster takes over from a member that is connected but fails', async (t) => {
+  // etcd's grpc-proxy refuses a watch with an empty header.
+  const [direct, dead, proxy] = await Promise.all([member(t, 1n), member(t, undefined), member(t, 0n)]);
+  const { put } = clientOf(t, [direct, dead, proxy]);
+  await put();
+  direct.clusterId = undefined;
+  await assert.rejects(put());
+  for (let i = 0; i < 3; i++) await put();
+  assert.deepEqual([direct.puts, dead.puts, proxy.puts], [2, 0, 3]);
+});
 
-test('reads leave a frozen member before their deadline, and a write stays with it', LIMIT, async (t) => {
+test('reads leave a frozen member before their deadline, and a write stays with it', async (t) => {
   const [a, b] = await Promise.all([member(t, 1n), member(t, 1n)]);
   const { put, read } = clientOf(t, [a, b]);
   while (a.puts === 0 || b.puts === 0) await put();
@@ -165,7 +159,7 @@ test('reads leave a frozen member before their deadline, and a write stays with 
   const before = a.puts + b.puts;
   let ended = 0;
   for (let i = 0; i < 2; i++)
-    put(LIMIT.timeout).then(
+    put(20_000).then(
       () => ended++,
       () => {},
     );
@@ -176,7 +170,7 @@ test('reads leave a frozen member before their deadline, and a write stays with 
 });
 
 for (const code of ['DISK_FULL', 'DISK_FAILED', 'TOO_MANY_OPEN_FILES', 'NO_LEADER'] as const) {
-  test(`a write refused with ${code} goes to another member, and fails if all refuse`, LIMIT, async (t) => {
+  test(`a write refused with ${code} goes to another member, and fails if all refuse`, async (t) => {
     const members = await Promise.all([member(t, 1n), member(t, 1n)]);
     const [unfit, other] = members;
     const { put } = clientOf(t, members);
@@ -192,22 +186,18 @@ for (const code of ['DISK_FULL', 'DISK_FAILED', 'TOO_MANY_OPEN_FILES', 'NO_LEADE
   });
 }
 
-test(
-  'a write that may have been applied, or that the whole cluster refuses, is sent once',
-  LIMIT,
-  async (t) => {
-    const members = await Promise.all([member(t, 1n), member(t, 1n)]);
-    const { put } = clientOf(t, members);
-    const codes = ['STOPPED', 'TIMEOUT', 'NO_SPACE', 'CORRUPT', 'TOO_MANY_REQUESTS'] as const;
-    for (const code of codes) {
-      for (const one of members) one.refusal = ERRORS[code];
-      await assert.rejects(put(), { code });
-    }
-    assert.equal(members[0].puts + members[1].puts, codes.length);
-  },
-);
+test('a write that may have been applied, or that the whole cluster refuses, is sent once', async (t) => {
+  const members = await Promise.all([member(t, 1n), member(t, 1n)]);
+  const { put } = clientOf(t, members);
+  const codes = ['STOPPED', 'TIMEOUT', 'NO_SPACE', 'CORRUPT', 'TOO_MANY_REQUESTS'] as const;
+  for (const code of codes) {
+    for (const one of members) one.refusal = ERRORS[code];
+    await assert.rejects(put(), { code });
+  }
+  assert.equal(members[0].puts + members[1].puts, codes.length);
+});
 
-test('renewals leave a frozen member although no other call waits there', LIMIT, async (t) => {
+test('renewals leave a frozen member although no other call waits there', async (t) => {
   const [a, b] = await Promise.all([member(t, 1n), member(t, 1n)]);
   const { put, renew } = clientOf(t, [a, b]);
   while (a.puts === 0 || b.puts === 0) await put();

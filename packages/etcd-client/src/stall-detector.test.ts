@@ -10,7 +10,6 @@ import { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { connectEtcd } from './remote-etcd.ts';
 
-const LIMIT = { timeout: 20_000 };
 const key = Uint8Array.of(1);
 
 /** Stands in for a member. While it is cut off it answers only what it can answer alone. */
@@ -99,24 +98,20 @@ async function cluster(t: TestContext) {
 }
 
 for (const kind of ['read', 'renew'] as const) {
-  test(
-    `a call to ${kind} leaves a member that is cut off, for one that answers but does not know its token`,
-    LIMIT,
-    async (t) => {
-      const { first, own, next, grace, ...calls } = await cluster(t);
-      own.isCutOff = next.isCutOff = true;
-      const waiting = calls[kind]();
-      const endGrace = await grace();
-      assert.equal(await calls.read(true), first);
-      endGrace();
-      assert.equal(await waiting, (first + 2) % 3);
-      own.isCutOff = false;
-      assert.equal(await calls.read(true), (first + 2) % 3);
-    },
-  );
+  test(`a call to ${kind} leaves a member that is cut off, for one that answers but does not know its token`, async (t) => {
+    const { first, own, next, grace, ...calls } = await cluster(t);
+    own.isCutOff = next.isCutOff = true;
+    const waiting = calls[kind]();
+    const endGrace = await grace();
+    assert.equal(await calls.read(true), first);
+    endGrace();
+    assert.equal(await waiting, (first + 2) % 3);
+    own.isCutOff = false;
+    assert.equal(await calls.read(true), (first + 2) % 3);
+  });
 }
 
-test('a slow member that completes other calls is kept, and no call is sent twice', LIMIT, async (t) => {
+test('a slow member that completes other calls is kept, and no call is sent twice', async (t) => {
   const { read, first, own, next, last, grace } = await cluster(t);
   own.isCutOff = true;
   const before = next.reads + last.reads;
@@ -132,7 +127,7 @@ test('a slow member that completes other calls is kept, and no call is sent twic
   assert.equal(await read(true), first);
 });
 
-test('a stall that follows to the next member does not move the calls again at once', LIMIT, async (t) => {
+test('a stall that follows to the next member does not move the calls again at once', async (t) => {
   const { read, own, next, last, grace, looks } = await cluster(t);
   own.isCutOff = next.isCutOff = true;
   const waiting = read();
@@ -146,36 +141,28 @@ test('a stall that follows to the next member does not move the calls again at o
   assert.equal(last.reads - before, 2);
 });
 
-test(
-  "a client's wait for a lock that times out does not move the others from a healthy member",
-  LIMIT,
-  async (t) => {
-    const { read, lock, first } = await cluster(t);
-    await assert.rejects(lock(), { code: 'DEADLINE' });
-    // The later reads follow the two calls of the probe on their connection.
-    for (let i = 0; i < 10; i++) assert.equal(await read(true), first);
-  },
-);
+test("a client's wait for a lock that times out does not move the others from a healthy member", async (t) => {
+  const { read, lock, first } = await cluster(t);
+  await assert.rejects(lock(), { code: 'DEADLINE' });
+  // The later reads follow the two calls of the probe on their connection.
+  for (let i = 0; i < 10; i++) assert.equal(await read(true), first);
+});
 
-test(
-  "a client's timeout leads away from a member that then fails the gateway's own check",
-  LIMIT,
-  async (t) => {
-    const { read, lock, first, own } = await cluster(t);
-    own.isCutOff = true;
-    const { failed } = EndpointChannel.prototype;
-    const hasFailed = new Promise((resolve) =>
-      t.mock.method(EndpointChannel.prototype, 'failed', function (this: EndpointChannel) {
-        resolve(failed.call(this));
-      }),
-    );
-    await assert.rejects(lock(), { code: 'DEADLINE' });
-    await hasFailed;
-    assert.notEqual(await read(true), first);
-  },
-);
+test("a client's timeout leads away from a member that then fails the gateway's own check", async (t) => {
+  const { read, lock, first, own } = await cluster(t);
+  own.isCutOff = true;
+  const { failed } = EndpointChannel.prototype;
+  const hasFailed = new Promise((resolve) =>
+    t.mock.method(EndpointChannel.prototype, 'failed', function (this: EndpointChannel) {
+      resolve(failed.call(this));
+    }),
+  );
+  await assert.rejects(lock(), { code: 'DEADLINE' });
+  await hasFailed;
+  assert.notEqual(await read(true), first);
+});
 
-test("a client's read that a member gives up is retried at another", LIMIT, async (t) => {
+test("a client's read that a member gives up is retried at another", async (t) => {
   const { read, first, own } = await cluster(t);
   own.isLate = true;
   assert.notEqual(

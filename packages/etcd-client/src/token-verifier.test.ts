@@ -7,7 +7,6 @@ import { EPOCH_METADATA } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { connectEtcd } from './remote-etcd.ts';
 
-const LIMIT = { timeout: 20_000 };
 const caller = { connection: {}, aborted: false };
 const pair = { key: Uint8Array.of(1), value: Uint8Array.of(1) };
 
@@ -35,22 +34,18 @@ async function serve(t: TestContext, metadata = {}) {
   return { api: remote.api, calls };
 }
 
-test(
-  'a write or renewal whose token etcd does not verify is not sent, and does not wait for ever',
-  LIMIT,
-  async (t) => {
-    const { api, calls } = await serve(t);
-    const options = { caller, token: 'slow' };
-    const late = { code: 'DEADLINE', detail: /did not verify the token/ };
-    await Promise.all([
-      assert.rejects(api.put(pair, options), late),
-      assert.rejects(api.leaseKeepAlive({ id: 1n }, options), late),
-    ]);
-    assert.deepEqual(new Set(calls), new Set(['Range slow']));
-  },
-);
+test('a write or renewal whose token etcd does not verify is not sent, and does not wait for ever', async (t) => {
+  const { api, calls } = await serve(t);
+  const options = { caller, token: 'slow' };
+  const late = { code: 'DEADLINE', detail: /did not verify the token/ };
+  await Promise.all([
+    assert.rejects(api.put(pair, options), late),
+    assert.rejects(api.leaseKeepAlive({ id: 1n }, options), late),
+  ]);
+  assert.deepEqual(new Set(calls), new Set(['Range slow']));
+});
 
-test('each token is tried once at etcd, and none at a member that has shown an epoch', LIMIT, async (t) => {
+test('each token is tried once at etcd, and none at a member that has shown an epoch', async (t) => {
   for (const [metadata, expected] of [
     [{}, ['Range a', 'Put a', 'Put a', 'Range b', 'Put b']],
     [{ [EPOCH_METADATA]: 'e' }, ['Range a', 'Put a', 'Put a', 'Put b']],

@@ -11,7 +11,6 @@ import { Child } from '../../support/child.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERCTL, SERVER } from '../../support/programs.ts';
 
-const LIMIT = { timeout: 60_000 };
 const ca = new CertificateAuthority();
 const [port, peerPort, plainPort] = await freePorts(3);
 const secure = `https://127.0.0.1:${port}`;
@@ -37,11 +36,11 @@ after(async () => {
   await member.stop('SIGKILL');
 });
 
-test('refreshing the endpoints does not add one without TLS', LIMIT, async () => {
+test('refreshing the endpoints does not add one without TLS', async () => {
   assert.deepEqual(await remote.sync(), [secure]);
 });
 
-test('musterctl --cluster does not use a URL without TLS', LIMIT, async (t) => {
+test('musterctl --cluster does not use a URL without TLS', async (t) => {
   const flags = [`--endpoints=${secure}`, `--cacert=${ca.cert}`];
   const musterctl = new Child(MUSTERCTL, [...flags, 'endpoint', 'health', '--cluster']);
   t.after(() => musterctl.stop());

@@ -12,7 +12,6 @@ import { Child } from '../../support/child.ts';
 import { sampleCases } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
-const LIMIT = { timeout: 30_000 };
 const load = (name: string) => `(await import(${JSON.stringify(import.meta.resolve(name))}))`;
 const EXIT_3 = `${load('signal-exit-3')}.default(() => console.log('three'));`;
 const EXIT_4 = `${load('signal-exit')}.onExit(() => console.log('four'));`;
@@ -51,7 +50,7 @@ async function start(t: TestContext, code: string, under: readonly string[] = []
   const child = new Child(command as string, args, { env: { NODE_COMPILE_CACHE: join(directory, 'cache') } });
   t.after(() => child.stop('SIGKILL'));
   const closed = once(child.process, 'close');
-  await child.ready(async () => assert.match(child.output, /ready\n/), LIMIT.timeout);
+  await child.ready(async () => assert.match(child.output, /ready\n/));
   const keys = async () =>
     (await muster.kv.list({ prefix: '' })).items.filter(({ key }) => key.includes(name));
   /** Returns the further output and how the program ended, and checks that it has left nothing behind. */
@@ -137,14 +136,14 @@ const PROGRAMS: Record<string, readonly [code: string, end: RegExp, signal?: Nod
 
 describe('a program ends and leaves nothing behind if', { concurrency: 4 }, () => {
   for (const [title, [code, expected, signal = 'SIGTERM']] of sampleCases(Object.entries(PROGRAMS), 4)) {
-    test(title, LIMIT, async (t) => assert.match(await (await start(t, code)).end(signal), expected));
+    test(title, async (t) => assert.match(await (await start(t, code)).end(signal), expected));
   }
 
   for (const [title, code] of Object.entries({
     'it waits for a semaphore': `for (;;) await muster.semaphore(name, { places: 1 })${FAILS};`,
     'it waits for a lock inside another': `await muster.lock(name, () => muster.lock(name))${FAILS};`,
   })) {
-    test(title, LIMIT, async (t) => {
+    test(title, async (t) => {
       const { keys, end } = await start(t, `ready(); ${code}`);
       await until(async () => (await keys()).length === 2);
       assert.equal(await end('SIGTERM'), 'SIGTERM');
@@ -156,7 +155,7 @@ describe('a program ends and leaves nothing behind if', { concurrency: 4 }, () =
     'it is a worker that still needs its client when it is disconnected': `process.exitCode = 1; process.once('disconnect', async () => {
       await sleep(50); await muster.kv.get(name); await muster.close(); process.exitCode = 0; });`,
   })) {
-    test(title, LIMIT, async (t) => {
+    test(title, async (t) => {
       const { end } = await start(
         t,
         `import cluster from 'node:cluster';
@@ -169,7 +168,7 @@ describe('a program ends and leaves nothing behind if', { concurrency: 4 }, () =
 
   const namespace = ['--user', '--pid', '--fork'];
   const skip = spawnSync('unshare', [...namespace, 'true']).status !== 0 && 'needs user namespaces';
-  test('it is the first process of a container', { ...LIMIT, skip }, async (t) => {
+  test('it is the first process of a container', { skip }, async (t) => {
     const { end } = await start(t, `${SERVES} console.log('ready'); process.kill(process.pid);`, [
       'unshare',
       ...namespace,
