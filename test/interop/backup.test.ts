@@ -14,6 +14,7 @@ import { debianProgram } from '../support/debian.ts';
 import { healthy, startEtcd } from '../support/etcd.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
+import { stressTest } from '../support/stress.ts';
 import { until } from '../support/until.ts';
 
 const etcd = debianProgram('etcd');
@@ -75,45 +76,48 @@ async function load(remote: RemoteEtcd, prng: Prng, stop: AbortSignal): Promise<
   }
 }
 
-test('a snapshot taken under load is restored into a new cluster with the content of its revision', async () => {
-  const source = await startMuster(3);
-  const remote = connectEtcd({ endpoints: source.endpoints });
-  let restored: MusterCluster | undefined;
-  try {
-    const stop = new AbortController();
-    const loads = Array.from({ length: 8 }, (_, i) => load(remote, new Prng(i), stop.signal));
-    const path = join(temporaryDirectory('backup'), 's.db');
-    await until(async () => (await remote.api.range({ key: utf8('x') })).header.revision! >= 700);
-    await remote.api.compact({ revision: 250 });
-    await save(remote.api, path);
-    const { header } = await remote.api.range({ key: utf8('x') });
-    stop.abort();
-    await Promise.all(loads);
-    const { revision } = backupStatus(path);
-    assert.ok(revision >= 700 && revision <= header.revision!);
-    restored = await restoredCluster(path, 3, 'another');
-    for (const endpoint of restored.endpoints) {
-      const again = connectEtcd({ endpoints: [endpoint] });
-      const now = await again.api.range(ALL);
-      assert.equal(now.header.revision, revision);
-      assert.notEqual(now.header.clusterId, header.clusterId);
-      for (const at of [250, 500, revision])
-        assert.deepEqual(await contentAt(again.api, at), await contentAt(remote.api, at));
-      assert.deepEqual((await again.api.leaseLeases()).leases.length, 8);
+stressTest(
+  'a snapshot taken under load is restored into a new cluster with the content of its revision',
+  async () => {
+    const source = await startMuster(3);
+    const remote = connectEtcd({ endpoints: source.endpoints });
+    let restored: MusterCluster | undefined;
+    try {
+      const stop = new AbortController();
+      const loads = Array.from({ length: 8 }, (_, i) => load(remote, new Prng(i), stop.signal));
+      const path = join(temporaryDirectory('backup'), 's.db');
+      await until(async () => (await remote.api.range({ key: utf8('x') })).header.revision! >= 700);
+      await remote.api.compact({ revision: 250 });
+      await save(remote.api, path);
+      const { header } = await remote.api.range({ key: utf8('x') });
+      stop.abort();
+      await Promise.all(loads);
+      const { revision } = backupStatus(path);
+      assert.ok(revision >= 700 && revision <= header.revision!);
+      restored = await restoredCluster(path, 3, 'another');
+      for (const endpoint of restored.endpoints) {
+        const again = connectEtcd({ endpoints: [endpoint] });
+        const now = await again.api.range(ALL);
+        assert.equal(now.header.revision, revision);
+        assert.notEqual(now.header.clusterId, header.clusterId);
+        for (const at of [250, 500, revision])
+          assert.deepEqual(await contentAt(again.api, at), await contentAt(remote.api, at));
+        assert.deepEqual((await again.api.leaseLeases()).leases.length, 8);
+        await again.close();
+      }
+      const again = connectEtcd({ endpoints: restored.endpoints });
+      assert.equal((await again.api.put({ key: utf8('a'), value: utf8('b') })).header.revision, revision + 1);
       await again.close();
+      // Its members start again as any others do.
+      await restored.members[0]?.stop();
+      await restored.members[0]?.start();
+    } finally {
+      await remote.close();
+      await source.close();
+      await restored?.close();
     }
-    const again = connectEtcd({ endpoints: restored.endpoints });
-    assert.equal((await again.api.put({ key: utf8('a'), value: utf8('b') })).header.revision, revision + 1);
-    await again.close();
-    // Its members start again as any others do.
-    await restored.members[0]?.stop();
-    await restored.members[0]?.start();
-  } finally {
-    await remote.close();
-    await source.close();
-    await restored?.close();
-  }
-});
+  },
+);
 
 test('etcd reads, restores and serves a snapshot of Muster', { skip }, async () => {
   const dir = temporaryDirectory('backup');

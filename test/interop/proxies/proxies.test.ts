@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { create } from '@bufbuild/protobuf';
 import { connect } from '@muster/sdk';
 import { createWatchClient, eventStreams, get } from '@muster/sdk/modular';
-import { type Browser, chromium } from 'playwright-core';
+import { chromium } from 'playwright-core';
 import { KV, Watch, WatchRequestSchema } from '../../../packages/etcd/src/gen/rpc_pb.js';
 import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram } from '../../support/debian.ts';
@@ -24,16 +24,13 @@ describe('behind a proxy', { skip: isMissing }, () => {
   let cluster: MusterCluster;
   let proxies: readonly ProxyServer[];
   let bare: string;
-  let browser: Browser;
   before(async () => {
     cluster = await startMuster(3, { flags: [`--dashboard-dir=${DASHBOARD}`, '--shutdown-delay=2s'] });
     const nginx = await startNginx(NGINX as string, cluster.endpoints);
     bare = nginx.bare;
     proxies = [nginx, await startHaproxy(HAPROXY as string, cluster.endpoints)];
-    browser = await chromium.launch({ executablePath: CHROMIUM ?? '', args: FLAGS });
   });
   after(async () => {
-    await browser?.close();
     await Promise.all(proxies?.map((proxy) => proxy.stop()) ?? []);
     await cluster?.close();
   });
@@ -133,6 +130,7 @@ describe('behind a proxy', { skip: isMissing }, () => {
   });
 
   stressTest('the console, at the root and below a path', async () => {
+    await using browser = await chromium.launch({ executablePath: CHROMIUM ?? '', args: FLAGS });
     for (const at of [...proxies.map(({ url }) => `${url}/`), `${proxies[0]?.url}/muster/ui/`, `${bare}/`]) {
       const page = await browser.newPage();
       const sockets: string[] = [];

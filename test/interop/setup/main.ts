@@ -1,4 +1,4 @@
-/** `npm run setup:interop` installs the packages of Debian, PyPI and conda-forge, and builds the programs in Go and Java that the slower tiers use. */
+/** `npm run setup:interop` installs the packages of Debian, PyPI and conda-forge, builds the programs in Go and Java, and packs Muster, all for the slower tiers. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { PUBLISHED } from '../../../apps/dev/src/release/published.ts';

@@ -14,7 +14,7 @@ import { until } from '../../support/until.ts';
 import { Hosts, skipWithoutHosts } from './hosts.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const only = process.env.GUIDE_PAGE ?? (IS_STRESS ? undefined : 'install');
+const only = process.env.GUIDE_PAGE ?? (IS_STRESS ? undefined : 'backup');
 const readPage = (page: string) => readFileSync(join(root, 'docs/operating', page), 'utf8');
 const readBlock = (page: string, language: string) =>
   readPage(page).split(`\`\`\`${language}\n`)[1]?.split('```')[0] as string;

@@ -18,7 +18,7 @@ const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const [EXAMPLE = ''] = examplesOf(readFileSync(join(ROOT, 'packages/grpc-resolver/README.md'), 'utf8'));
 /** The ends of the range that the package asks for. */
-const VERSIONS = ['1.14.0', '1.14'] as const;
+const VERSIONS = ['1.14', '1.14.0'] as const;
 
 describe('the resolver for grpc-js as a package', () => {
   let tarball: string;
