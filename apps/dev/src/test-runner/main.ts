@@ -1,7 +1,6 @@
 /** Runs one tier of tests, or the named files: `main.ts TIER [--test-name-pattern=REGEX] [FILE or FOLDER ...]`. */
-import { spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { run } from 'node:test';
@@ -37,11 +36,11 @@ if (named.length > 0) await runTests(named.flatMap(testFilesAt));
 else {
   const checks = tier === 'unit' ? Object.entries(CHECKS).map(runCheck) : [];
   process.env.PROGRAMS_UNDER_TEST = await bundlePrograms();
-  await Promise.all(checks);
   const paths = testFiles(tier);
   // A group waits for each of its suites, and a pattern can keep one from running.
   const isGrouped = tier === 'unit' && values['test-name-pattern'] === undefined;
   await runTests(isGrouped ? groupByPackage(paths) : paths);
+  for (const report of await Promise.all(checks)) process.stdout.write(report);
 }
 console.log(`\n${summary} It took ${Math.round(process.uptime())} s.`);
 if (process.env.SEED !== undefined) console.log(`SEED=${process.env.SEED} repeats this run.`);
@@ -70,10 +69,15 @@ function testFilesAt(path: string): string[] {
   process.exit(2);
 }
 
-async function runCheck([name, args]: [string, string[]]): Promise<void> {
+/** Runs beside the tests. Resolves with the output of a check that fails, which belongs next to the summary. */
+function runCheck([name, args]: [string, string[]]): Promise<string> {
   console.log(`Checking ${name}...`);
-  const [status] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
-  if (status !== 0) summary.failures.push(name);
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, (error, stdout, stderr) => {
+      if (error) summary.failures.push(name);
+      resolve(error ? stdout + stderr : '');
+    });
+  });
 }
 
 async function runTests(paths: readonly string[]): Promise<void> {
