@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_STRESS, SEED, sampleCases } from '../../../support/stress.ts';
-import { runScene } from './queues.ts';
-import { runCallsSeed } from './run.ts';
-import { BUSY_SCENES, USUAL_SETTING } from './scenes.ts';
+import { IS_STRESS, SEED, sampleCases } from '../../support/stress.ts';
+import { runScene } from '../../tools/sim/calls/queues.ts';
+import { runCallsSeed } from '../../tools/sim/calls/run.ts';
+import { BUSY_SCENES, USUAL_SETTING } from '../../tools/sim/calls/scenes.ts';
 
 const SEEDS = IS_STRESS ? 10_000 : 75;
 

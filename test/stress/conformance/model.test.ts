@@ -1,7 +1,7 @@
+import { ALL_CASES } from '../../suites/conformance/cases/index.ts';
+import { runConformance } from '../../suites/conformance/suite.ts';
+import { EtcdModel } from '../../suites/model/etcd-model.ts';
 import { RealClock } from '../../support/real-clock.ts';
-import { EtcdModel } from '../model/etcd-model.ts';
-import { ALL_CASES } from './cases/index.ts';
-import { runConformance } from './suite.ts';
 
 runConformance(
   {

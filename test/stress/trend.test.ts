@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '@muster/base';
-import { inParts, median, RISE_MAX, trendOf, VALUES } from './trend.ts';
+import { inParts, median, RISE_MAX, trendOf, VALUES } from '../support/trend.ts';
 
 /** Series of each kind: enough for a part in a hundred to show. */
 const SERIES = 300;
