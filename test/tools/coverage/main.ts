@@ -42,7 +42,7 @@ const listener = new URL('./listen.ts', import.meta.url).href;
 /** Whole clusters in one process, held against the model and etcd's rules. */
 const IN_PROCESS = [
   'test/suites/conformance/member.test.ts',
-  'test/suites/conformance/model.test.ts',
+  'test/stress/conformance/model.test.ts',
   'test/suites/model/member-vs-model.test.ts',
 ];
 
