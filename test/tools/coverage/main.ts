@@ -52,7 +52,7 @@ const RUNS: Record<string, () => readonly string[]> = {
     '--test',
     '--test-reporter=dot',
     ...globSync(`packages/{${PACKAGES.join()}}/{src,test}/**/*.test.ts`, { cwd: root }),
-    ...globSync('test/system/{disk,scale}/*.test.ts', { cwd: root }),
+    ...globSync(['test/system/{disk,scale}/*.test.ts', 'test/stress/scale/*.test.ts'], { cwd: root }),
     ...IN_PROCESS,
   ],
   simulator: () => [simulator, '--from', values.from, '--seeds', values.seeds],
