@@ -48,11 +48,11 @@ export const isScopedToken = (token: string | undefined): token is string =>
 export const BUILT_IN_ROLES = ['viewer', 'operator', 'admin'] as const;
 export type BuiltInRole = (typeof BUILT_IN_ROLES)[number];
 
-/** Gives a role, or the login of a service, to the tokens whose `claim` is `value` or lists it. */
-export type ClaimRule = { readonly claim: string; readonly value: string } & (
-  | { readonly role: BuiltInRole; readonly service?: undefined }
-  | { readonly service: string; readonly role?: undefined }
-);
+/** What a user or a rule is given. `grants` has the store's roles for its lanes and rollouts, such as `lane:alice`. */
+export type Grant = { readonly role?: BuiltInRole; readonly grants?: readonly string[] };
+
+/** Gives a grant, or the login of a service, to the tokens whose `claim` is `value` or lists it. */
+export type ClaimRule = Grant & { readonly claim: string; readonly value: string; readonly service?: string };
 
 export type OidcIssuer = {
   /** It must equal a token's `iss`. */
@@ -72,6 +72,8 @@ export type AccessDocument = {
   readonly version: number;
   /** The names under `users`. */
   readonly users: readonly string[];
+  /** The `calls` of each service's user, as `NAMESPACE/NAME`. It is absent if there are no services. */
+  readonly calls?: Readonly<Record<string, readonly string[]>>;
   readonly issuers: readonly OidcIssuer[];
 };
 
@@ -96,17 +98,24 @@ export function decodeAccess(permissions: readonly { readonly key: Uint8Array }[
   return newest;
 }
 
-/** Returns the user as whom a rule's tokens act. All people with one role share a user. */
-export const toRuleUser = ({ role, service }: ClaimRule): string => service ?? `role:${role}`;
+/** Returns the user as whom a rule's tokens act. All people with equal grants share a user. */
+export const toRuleUser = ({ role, service, grants = [] }: ClaimRule): string =>
+  service ?? `role:${[role ?? [], grants].flat().join('+')}`;
+
+/** Returns the users as whom a token may act: that of `matchRule`, and then those of its other rules with lanes or rollouts. */
+export function matchUsers(rules: readonly ClaimRule[], claims: object): string[] {
+  const granting = rules.filter((rule) => rule.grants && matchRule([rule], claims));
+  return [...new Set([matchRule(rules, claims) ?? [], granting].flat().map(toRuleUser))];
+}
 
 /** Returns the matching rule that permits most. An operator may do all that a service may, and a viewer may not. */
 export function matchRule(rules: readonly ClaimRule[], claims: object): ClaimRule | undefined {
   const matching = rules.filter(({ claim, value }) => readClaim(claims, claim).includes(value));
   for (const role of ['admin', 'operator', undefined, 'viewer']) {
-    const rule = matching.find((candidate) => candidate.role === role);
+    const rule = matching.find((candidate) => candidate.role === role && (role ?? candidate.service));
     if (rule) return rule;
   }
-  return undefined;
+  return matching[0];
 }
 
 /** Returns a claim's values as text. A dot leads into an object, or belongs to a name, as in `kubernetes.io.namespace`. */
@@ -149,19 +158,25 @@ export function suggestAccessLine(
       ? 'viewer'
       : 'operator';
   const field = hasRole ? undefined : suggestField(access, key.slice(0, SHOWN_CHARS), user);
-  const line = field ? `services: { ${user ?? 'NAME'}: { ${field} } }` : suggestRoleLine(role, user);
+  const given = `role: ${role}`;
+  const line = field ? `services: { ${user ?? 'NAME'}: { ${field} } }` : suggestUserLine(given, user);
   // A registration begins by reading its instance.
   const [, lane, ns, name, instance] = SERVICE_KEY.exec(key.slice(0, SHOWN_CHARS)) ?? [];
+  if (lane && !(field && user)) return suggestGrantLine('lanes', ns, lane, hasRole ? user : undefined);
   if (hasRole || lane || !name || (access === 'read' && !instance)) return line;
   const owner = ns === DEFAULT_NAMESPACE ? name : `${ns}/${name}`;
   return `${line}. To register, log in as ${owner} instead, with services: { ${owner}: {} }`;
 }
 
-/** Returns the line of the access file that gives `user` a role. */
-export function suggestRoleLine(role: BuiltInRole, user = 'NAME'): string {
-  if (user.startsWith('role:')) return `role: ${role}, in a rule of the token's issuer`;
-  return `users: { ${user}: { role: ${role} } }`;
+/** Returns the line of the access file that gives `user` a field, such as `role: admin`. */
+export function suggestUserLine(field: string, user = 'NAME'): string {
+  if (user.startsWith('role:')) return `${field}, in a rule of the token's issuer`;
+  return `users: { ${user}: { ${field} } }`;
 }
+
+/** Returns the line of the access file that gives `user` one lane, or the rollouts of one service. */
+export const suggestGrantLine = (field: string, ns = DEFAULT_NAMESPACE, name = '', user?: string): string =>
+  suggestUserLine(`${field}: [${ns === DEFAULT_NAMESPACE ? '' : `${ns}/`}${name}]`, user);
 
 function suggestField(access: 'read' | 'write', key: string, user: string | undefined): string | undefined {
   const own = splitServiceName(user ?? '');

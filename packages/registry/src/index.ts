@@ -14,6 +14,7 @@ export {
   type RegistryLimits,
   type RegistryOptions,
 } from './registry.ts';
+export { toRulesKey } from './routing/keys.ts';
 export { Origins } from './routing/origins.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
 export { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX } from './store/check-keys.ts';

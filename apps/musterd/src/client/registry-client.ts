@@ -114,7 +114,7 @@ export async function describeRefusal(
       if (/lanes are off/.test((error as Error).message)) return (error as Error).message;
       return (
         `${who} has no role with the permission ${permission} on ${formatServiceKeys(service, permission)}, which root can grant: ` +
-        `musterd ctl role grant-permission ROLE ${permission} ${formatServiceKeys(service, permission)} --prefix`
+        `musterd ctl role grant-permission ROLE ${permission} ${formatServiceKeys(service, permission)} --prefix${/, or to add to the access file .*/.exec(detail)?.[0].replace('to add to', 'in') ?? ''}`
       );
     case 'DEADLINE':
     case 'CONNECTION_LOST':

@@ -8,6 +8,7 @@ import {
   isScopedToken,
   KvError,
   matchRule,
+  matchUsers,
   type OidcIssuer,
   readClaim,
   toRuleUser,
@@ -57,6 +58,8 @@ type Proof = {
   endsAtMs: number;
   /** The document by which `endsAtMs` and the user were found last. */
   access?: AccessDocument;
+  /** The users of all rules that count. A call that is denied to one user is tried as the next. */
+  users?: readonly string[];
 };
 
 export class Identities {
@@ -147,6 +150,12 @@ export class Identities {
     };
   }
 
+  /** Returns the further users of a token that `describe` has accepted, as the store names them. */
+  listOtherUsers(token = ''): string[] {
+    const users = this.recall(token)?.proof?.users?.slice(1) ?? [];
+    return users.map((user) => (this.covers(token) ? this.accounts.toStoreName(user) : user));
+  }
+
   /** Returns a signal that fires with a `KvError` within a second after the identity's token has ended. */
   follow(identity: Identity): AbortSignal | undefined {
     if (!identity.proof) return undefined;
@@ -159,7 +168,7 @@ export class Identities {
   /** Resolves with the issuers at which people can sign in. */
   async listSignIns(options: CallOptions): Promise<readonly OidcIssuer[]> {
     if (this.accounts.access === undefined) await this.accounts.refresh(options);
-    const issuers = [...this.#followIssuers()].filter(([{ rules }]) => rules.some(({ role }) => role));
+    const issuers = [...this.#followIssuers()].filter(([{ rules }]) => rules.some((rule) => !rule.service));
     await Promise.all(issuers.map(([, keys]) => keys.hasSignIn ?? keys.fetchIfDue()));
     return issuers.filter(([, keys]) => keys.hasSignIn !== false).map(([issuer]) => issuer);
   }
@@ -244,12 +253,14 @@ export class Identities {
   }
 
   /** Returns why a token that was accepted is not valid any more. */
-  #findRefusal({ user, proof }: Identity): KvError | undefined {
+  #findRefusal({ proof }: Identity): KvError | undefined {
     const { access } = this.accounts;
     if (proof === undefined || typeof access !== 'object') return undefined;
     if (proof.access !== access) {
-      const [issuer, rule] = [this.#findIssuer(proof.claims), this.#findRule(proof.claims)];
-      if (!issuer || !rule || toRuleUser(rule) !== user || this.#keys.get(issuer) !== proof.keys)
+      const issuer = this.#findIssuer(proof.claims);
+      const users = matchUsers(issuer?.rules ?? [], proof.claims);
+      proof.users ??= users;
+      if (!issuer || `${users}` !== `${proof.users}` || this.#keys.get(issuer) !== proof.keys)
         return WITHDRAWN;
       const { exp = 0, iat = 0 } = proof.claims;
       proof.endsAtMs = Math.min(exp, iat + issuer.maxAgeSeconds) * 1000;

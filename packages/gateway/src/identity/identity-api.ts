@@ -1,6 +1,6 @@
 /** Certificates and OIDC tokens, as a layer around `EtcdApi` that turns them into calls of a user of the store. */
 import { type Clock, onAbort, utf8Text } from '@muster/base';
-import { ERRORS, KvError, suggestAccessLine, suggestRoleLine } from '@muster/contract';
+import { ERRORS, KvError, suggestAccessLine, suggestUserLine } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
 import {
   type CallOptions,
@@ -18,7 +18,7 @@ import type { Identities, Identity } from './identities.ts';
 
 type Call = (...args: unknown[]) => Promise<unknown>;
 /** `identity` is absent while authentication is off. */
-type Acting = { readonly identity: Identity | undefined; readonly call: CallOptions };
+type Acting = { readonly identity: Identity | undefined; readonly call: CallOptions; readonly user?: string };
 
 const PROBE_TIMEOUT_MS = 5000;
 const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
@@ -51,20 +51,21 @@ export function withIdentities<Api extends EtcdApi>(api: Api, identities: Identi
   return Object.create(api, Object.getOwnPropertyDescriptors({ ...calls, ...streams }));
 }
 
-/** Returns the options with which the store is called for a covered token. It waits only if it must, to keep calls in order. */
-export function actAs(identities: Identities, options: CallOptions): Acting | Promise<Acting> {
+/** Returns the options with which the store is called for a covered token, as its `nth` user. It waits only if it must, to keep calls in order. */
+export function actAs(identities: Identities, options: CallOptions, nth = 0): Acting | Promise<Acting> {
   const { token, login } = options;
   const anonymous = withoutCredentials(options);
   const act = (identity: Identity | undefined): Acting | Promise<Acting> => {
     if (identity === undefined) return { identity, call: anonymous };
+    const user = identity.proof?.users?.[nth] ?? identity.user;
     if (login && !login.isProven) {
-      login.user = { username: identity.user, authRevision: 0 };
+      login.user = { username: user, authRevision: 0 };
       login.ended = identities.follow(identity);
     }
-    const call = identities.accounts.actAs(identity.user, anonymous);
+    const call = identities.accounts.actAs(user, anonymous);
     return call instanceof Promise
-      ? call.then((identified) => ({ identity, call: identified }))
-      : { identity, call };
+      ? call.then((identified) => ({ identity, user, call: identified }))
+      : { identity, user, call };
   };
   if (login?.isProven && login.user) return act({ user: login.user.username, name: login.user.username });
   const identity = identities.identify(token as string, anonymous);
@@ -78,16 +79,19 @@ async function callAs(
   request: unknown,
   send: Call,
 ) {
-  for (let isRepeated = false; ; isRepeated = true) {
-    const acting = actAs(identities, options);
-    const { identity, call } = acting instanceof Promise ? await acting : acting;
+  for (let [nth, isRepeated] = [0, false]; ; ) {
+    const acting = actAs(identities, options, nth);
+    const { identity, user, call } = acting instanceof Promise ? await acting : acting;
     try {
       return await send(call);
     } catch (error) {
       if (!identity) throw error;
-      if (!forgetIfEnded(identities, identity, call, error))
+      const isEnded = forgetIfEnded(identities, user, call, error);
+      if (isEnded && isRepeated)
+        throw new KvError('UNAVAILABLE', { detail: 'the users keep changing: try again' });
+      isRepeated = isEnded;
+      if (!isEnded && (KvError.from(error).code !== 'PERMISSION_DENIED' || !identity.proof?.users?.[++nth]))
         throw explain(identities, identity, error, method, request);
-      if (isRepeated) throw new KvError('UNAVAILABLE', { detail: 'the users keep changing: try again' });
     }
   }
 }
@@ -101,12 +105,7 @@ async function* saveAs(
 }
 
 /** Returns whether the store has refused a login that this server made for the client, and then drops that. */
-function forgetIfEnded(
-  { accounts }: Identities,
-  { user }: Identity,
-  { token }: CallOptions,
-  error: unknown,
-): boolean {
+function forgetIfEnded({ accounts }: Identities, user = '', { token }: CallOptions, error: unknown): boolean {
   if (token === undefined || KvError.from(error).row.http !== 401) return false;
   accounts.forget?.(user, token);
   return true;
@@ -117,7 +116,7 @@ type Layer = { readonly api: EtcdApi; readonly identities: Identities; readonly 
 /** The watch ends when its token does. */
 function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
   const { api, identities, clock } = layer;
-  const open = ({ identity, call }: Acting): WatchHandle => {
+  const open = ({ identity, user, call }: Acting): WatchHandle => {
     if (identity === undefined) return api.watch(request, sink, call);
     let header = NO_HEADER;
     let listeners: readonly (() => void)[] = [];
@@ -131,7 +130,7 @@ function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: 
         if (response.type !== 'canceled') return sink(response);
         forget();
         const error = KvError.fromText(response.reason);
-        if (forgetIfEnded(identities, identity, call, error))
+        if (forgetIfEnded(identities, user, call, error))
           return sink({ ...response, reason: ERRORS.UNAVAILABLE.text });
         const explained = explain(identities, identity, error, 'range', request);
         return sink(explained === error ? response : toCanceled(explained, header));
@@ -158,7 +157,12 @@ function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: 
         api.range(probe, { ...(call as CallOptions), timeoutMs: PROBE_TIMEOUT_MS });
       await callAs(identities, options, 'range', probe, read).catch(() => {});
     }
-    return actAs(identities, options);
+    for (let nth = 0; ; nth++) {
+      const acting = await actAs(identities, options, nth);
+      if (!acting.identity?.proof?.users?.[nth + 1]) return acting;
+      if (identities.accounts.findPermissions(acting.user ?? '')?.mayRead(request.key, request.rangeEnd))
+        return acting;
+    }
   };
   const refuse = (error: unknown): WatchHandle => {
     let isCanceled = false;
@@ -217,7 +221,7 @@ function explain(
       detail: `${user} may not ${what}: the access file permits it with ${line}`,
     });
   if (!['range', 'put', 'deleteRange', 'txn'].includes(method))
-    return deny('administer the store', suggestRoleLine('admin', user));
+    return deny('administer the store', suggestUserLine('role: admin', user));
   const missing = listAccesses({ type: method, [method]: request } as RequestOp).filter(
     ({ type, key, rangeEnd }) =>
       type === 'read' ? !permissions.mayRead(key, rangeEnd) : !permissions.mayWrite(key, rangeEnd),

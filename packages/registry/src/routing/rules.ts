@@ -8,6 +8,7 @@ import {
   type Lanes,
   parseRules,
   type Rules,
+  suggestGrantLine,
 } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, EtcdApi, RequestOp } from '@muster/kv';
@@ -48,20 +49,20 @@ export async function updateRules(
       if (result.succeeded) return { header: result.header, document, isChanged: true };
     }
   } catch (error) {
-    throw explainDenial(
-      error,
-      `changing rules needs the permission to read and write the key /muster/~rules/${name.ns}/${name.service}`,
-    );
+    explainRulesDenial(error, name);
   }
   throw new KvError('CONFLICT', { detail: 'the rules keep changing: try again' });
 }
 
-function explainDenial(error: unknown, detail: string): unknown {
-  return KvError.from(error).code === 'PERMISSION_DENIED'
-    ? new KvError('PERMISSION_DENIED', {
-        detail: `${detail}, which the access file gives with role: operator`,
-      })
-    : error;
+/** Throws the error, and adds to a denial the line of the access file that permits the service's rollouts. */
+export function explainRulesDenial(error: unknown, { ns, service }: ServiceId): never {
+  const needed = `changing rules needs the permission to read the service, and to read and write the key /muster/~rules/${ns}/${service}`;
+  throw explainDenial(error, needed, `${suggestGrantLine('rollouts', ns, service)}, or with role: operator`);
+}
+
+function explainDenial(error: unknown, needed: string, line = 'role: operator'): unknown {
+  if (KvError.from(error).code !== 'PERMISSION_DENIED') return error;
+  return new KvError('PERMISSION_DENIED', { detail: `${needed}, which the access file gives with ${line}` });
 }
 
 /** Throws CONFLICT while a rollout owns the rules. */

@@ -10,6 +10,7 @@ import {
   CONFIG_PREFIX,
   configKey,
   configVersionsPrefix,
+  type Grant,
   isConfigName,
   isLaneName,
   isLoopback,
@@ -24,13 +25,15 @@ import {
   toOriginKey,
 } from '@muster/contract';
 import { type Permission, type PermissionType, ROOT } from '@muster/kv';
-import { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX } from '@muster/registry';
+import { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX, toRulesKey } from '@muster/registry';
 import { isMap, parseYaml, refuseFile } from '../../process/yaml-file.ts';
 
 export type AccessFile = {
   /** The permissions of each service, by the name of its user. */
   readonly services: ReadonlyMap<string, readonly Permission[]>;
-  readonly users: ReadonlyMap<string, BuiltInRole>;
+  /** What each service calls, as `NAMESPACE/NAME`. */
+  readonly calls: Readonly<Record<string, readonly string[]>>;
+  readonly users: ReadonlyMap<string, Grant>;
   readonly issuers: readonly OidcIssuer[];
 };
 
@@ -52,6 +55,23 @@ export const ROLE_PERMISSIONS: Readonly<Record<Exclude<BuiltInRole, 'admin'>, re
     permit('write', CHECK_SECRETS_PREFIX),
   ],
 };
+
+const GRANT_FIELDS = ['role', 'lanes', 'rollouts'];
+
+/** Returns the permissions of a role such as `lane:alice` or `rollout:staging/orders`. */
+export function listGranted(role: string, { calls }: AccessFile): Permission[] {
+  const { ns, name } = splitServiceName(role.replace(/^\w+:/, ''));
+  if (role.startsWith('rollout:'))
+    return [permitCall(`${ns}/${name}`), { type: 'readwrite', key: toRulesKey({ ns, service: name }) }];
+  const called = Object.entries(calls).flatMap(([user, to]) => (splitServiceName(user).ns === ns ? to : []));
+  const found = [`${ns}/*`, ...called.filter((service) => !service.startsWith(`${ns}/`))];
+  return [permit('readwrite', servicesPrefix(toLaneNamespace(ns, name))), ...found.map(permitCall)];
+}
+
+function permitCall(called: string): Permission {
+  const { ns, name } = splitServiceName(called);
+  return permit('read', servicesPrefix(ns, name === '*' ? '' : name));
+}
 
 /** Throws a `Failure` that lists what is wrong in the whole file. The files that it names are relative to `folder`. */
 export function parseAccessFile(text: string, file: string, folder: string): AccessFile {
@@ -82,7 +102,7 @@ export function parseAccessFile(text: string, file: string, folder: string): Acc
         reader.problems.push(`issuers[${i}].rules[${j}].service: ${service} is not listed under services`);
   }
   if (reader.problems.length > 0) throw refuseFile(file, reader.problems);
-  return { services, users, issuers };
+  return { services, calls: reader.calls, users, issuers };
 }
 
 export const isSameIssuer = (a: OidcIssuer, b: OidcIssuer): boolean =>
@@ -91,6 +111,7 @@ export const isSameIssuer = (a: OidcIssuer, b: OidcIssuer): boolean =>
 /** Its methods note a problem and return something harmless, so that one run finds all problems. */
 class Reader {
   readonly problems: string[] = [];
+  readonly calls: Record<string, string[]> = {};
   readonly #folder: string;
 
   constructor(folder: string) {
@@ -115,13 +136,13 @@ class Reader {
       const called = splitServiceName(text);
       return isNamespace(called.ns) && (called.name === '*' || isServiceName(called.name));
     };
+    const calls = readTexts('calls', isCallable, 'names of services, as NAME, NAMESPACE/NAME or "*"');
+    this.calls[user] = calls.map((called) => (called.includes('/') ? called : `${ns}/${called}`)).sort();
     const isOutside = (prefix: string) => !prefix.startsWith('/muster') && !'/muster'.startsWith(prefix);
     for (const field of ['checks', 'sync'])
       this.#expect(`${at}.${field}`, typeof (fields[field] ?? false) === 'boolean', 'true or false');
     return [
-      ...readTexts('calls', isCallable, 'names of services, as NAME, NAMESPACE/NAME or "*"')
-        .map((text) => splitServiceName(text, ns))
-        .map((called) => permit('read', servicesPrefix(called.ns, called.name === '*' ? '' : called.name))),
+      ...this.calls[user].map(permitCall),
       ...readTexts('config', isConfigName, 'names of configurations').flatMap((config): Permission[] => [
         { type: 'read', key: utf8(configKey(config)) },
         permit('read', configVersionsPrefix(config)),
@@ -142,16 +163,17 @@ class Reader {
     ];
   }
 
-  readUser(name: string, line: unknown): BuiltInRole {
+  readUser(name: string, line: unknown): Grant {
     const at = `users.${name}`;
     this.#expect(
       at,
       name !== '' && !/^(role:|muster-gateway\/)/.test(name),
       'the common name of a certificate',
     );
-    const role = this.#readRole(`${at}.role`, this.readFields(at, line, ['role']).role);
-    this.#expect(`${at}.role`, name !== ROOT || role === 'admin', 'admin, which the user root always is');
-    return role;
+    const grant = this.#readGrant(at, this.readFields(at, line, GRANT_FIELDS));
+    this.#expect(at, Object.keys(grant).length > 0, 'role, lanes or rollouts');
+    this.#expect(`${at}.role`, name !== ROOT || grant.role === 'admin', 'admin, which root always is');
+    return grant;
   }
 
   readIssuer(at: string, line: unknown): OidcIssuer {
@@ -195,17 +217,30 @@ class Reader {
   }
 
   #readRule(at: string, line: unknown): ClaimRule {
-    const { claim, value, role, service } = this.readFields(at, line, ['claim', 'value', 'role', 'service']);
-    this.#expect(at, (role === undefined) !== (service === undefined), 'either role or service');
+    const fields = this.readFields(at, line, ['claim', 'value', 'service', ...GRANT_FIELDS]);
+    const [{ claim, value, service }, grant] = [fields, this.#readGrant(at, fields)];
+    const isEmpty = Object.keys(grant).length === 0;
+    this.#expect(at, isEmpty !== (service === undefined), 'either service, or role, lanes or rollouts');
     const match = {
       claim: this.#readText(`${at}.claim`, claim, 'the name of a claim, such as sub or groups'),
       value: this.#readText(`${at}.value`, typeof value === 'boolean' ? String(value) : value, 'a text'),
     };
-    if (role !== undefined) return { ...match, role: this.#readRole(`${at}.role`, role) };
-    return {
-      ...match,
-      service: service === undefined ? '' : this.#readText(`${at}.service`, service, 'a name'),
+    if (service === undefined) return { ...match, ...grant };
+    return { ...match, service: this.#readText(`${at}.service`, service, 'a name') };
+  }
+
+  #readGrant(at: string, fields: Readonly<Record<string, unknown>>): Grant {
+    const read = (kind: string, isName: (name: string) => boolean) => {
+      const isValid = (text: string) =>
+        isNamespace(splitServiceName(text).ns) && isName(splitServiceName(text).name);
+      return this.readList(`${at}.${kind}s`, fields[`${kind}s`])
+        .map((item) => this.#readText(`${at}.${kind}s`, item, 'names, as NAME or NAMESPACE/NAME', isValid))
+        .map((name) => `${kind}:${name.replace(/^default\//, '')}`);
     };
+    const grants = [...new Set([...read('lane', isLaneName), ...read('rollout', isServiceName)])].sort();
+    const given = fields.role === undefined ? {} : { role: this.#readRole(`${at}.role`, fields.role) };
+    // An admin lacks nothing, and the check for a lockout knows its tokens as the user role:admin.
+    return grants.length === 0 || given.role === 'admin' ? given : { ...given, grants };
   }
 
   #readRole(at: string, role: unknown): BuiltInRole {

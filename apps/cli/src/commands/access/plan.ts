@@ -3,15 +3,14 @@ import { equalBytes, hex, utf8Text } from '@muster/base';
 import {
   ACCESS_ROLE,
   type AccessDocument,
-  BUILT_IN_ROLES,
-  type BuiltInRole,
   decodeAccess,
   encodeAccess,
+  type Grant,
   toRuleUser,
 } from '@muster/contract';
 import { type CallOptions, type EtcdApi, type Permission, ROOT } from '@muster/kv';
 import { Failure } from '../../process/failure.ts';
-import { type AccessFile, isSameIssuer, ROLE_PERMISSIONS } from './access-file.ts';
+import { type AccessFile, isSameIssuer, listGranted, ROLE_PERMISSIONS } from './access-file.ts';
 
 export type AuthState = {
   /** The roles of each user. */
@@ -41,9 +40,12 @@ export type Plan = {
 };
 
 const SERVICE_ROLE_PREFIX = 'service:';
-const STORE_ROLES = ['viewer', 'operator', ROOT];
+const GRANT_ROLE = /^(lane|rollout):/;
 
-const toStoreRole = (role: BuiltInRole): string => (role === 'admin' ? ROOT : role);
+/** Whether the file gives such a role to users and rules. */
+const isUserRole = (role: string) => ['viewer', 'operator', ROOT].includes(role) || GRANT_ROLE.test(role);
+const toStoreRoles = ({ role, grants = [] }: Grant): string[] =>
+  [role === 'admin' ? ROOT : (role ?? []), grants].flat();
 const identifyRange = ({ key, rangeEnd }: Permission): string =>
   `${hex(key)} ${hex(rangeEnd ?? new Uint8Array())}`;
 const describe = ({ type, key, rangeEnd }: Permission): string =>
@@ -58,7 +60,9 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
     (old) => !file.issuers.some((issuer) => isSameIssuer(issuer, old)),
   );
   const otherUsers = before.users.filter((name) => !file.services.has(name) && !file.users.has(name));
-  const steps = [...planRoles(planning), ...planUsers(planning), ...planIssuers(planning)];
+  const grantees = [...file.users.values(), ...file.issuers.flatMap(({ rules }) => rules)];
+  const grants = grantees.flatMap((grantee) => grantee.grants ?? []);
+  const steps = [...planRoles(planning, grants), ...planUsers(planning), ...planIssuers(planning)];
   const drop = (kind: Step['kind'], name: string, remove: () => readonly string[]) =>
     steps.push({
       kind,
@@ -71,19 +75,23 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
     if (!role.startsWith(SERVICE_ROLE_PREFIX) || file.services.has(name)) continue;
     drop('service', name, () => [
       ...planner.deleteRole(role),
-      ...(file.users.has(name) ? [] : planner.deleteUser(name, [role])),
+      ...(file.users.has(name) ? [] : planner.deleteUser(name, (held) => held === role)),
     ]);
   }
-  for (const name of otherUsers) drop('user', name, () => planner.deleteUser(name, STORE_ROLES));
+  for (const name of otherUsers) drop('user', name, () => planner.deleteUser(name));
   for (const issuer of otherIssuers) drop('issuer', issuer.url, () => []);
+  const calls = Object.entries({ ...(!prunes && before.calls), ...file.calls }).sort();
   const document = {
     version: before.version,
     users: [...file.users.keys(), ...(prunes ? [] : otherUsers)].sort(),
+    ...(calls.length > 0 && { calls: Object.fromEntries(calls) }),
     issuers: [...file.issuers, ...(prunes ? [] : otherIssuers)],
   };
   const ruleUsers = document.issuers.flatMap(({ rules }) => rules.map(toRuleUser));
-  for (const name of prunes ? BUILT_IN_ROLES.map((role) => `role:${role}`) : [])
-    if (!ruleUsers.includes(name)) planner.deleteUser(name, STORE_ROLES);
+  for (const name of prunes ? state.users.keys() : [])
+    if (name.startsWith('role:') && !ruleUsers.includes(name)) planner.deleteUser(name);
+  for (const role of prunes ? state.roles.keys() : [])
+    if (GRANT_ROLE.test(role) && !grants.includes(role)) drop('role', role, () => planner.deleteRole(role));
   const writes = planner.takeWrites();
   // The document comes last, so that a run that was cut short still knows what it has to remove.
   const isSame = before.version > 0 && equalBytes(encodeAccess(document), encodeAccess(before));
@@ -104,8 +112,9 @@ function toStep(kind: Step['kind'], name: string, existed: boolean, changes: rea
   return { kind, name, result: !existed ? 'created' : changes.length > 0 ? 'changed' : 'unchanged', changes };
 }
 
-function planRoles({ state, before, planner }: Planning): Step[] {
-  return Object.entries(ROLE_PERMISSIONS).flatMap(([name, permissions]) => {
+function planRoles({ file, state, before, planner }: Planning, grants: readonly string[]): Step[] {
+  const granted = Object.fromEntries(grants.map((role) => [role, listGranted(role, file)]));
+  return Object.entries({ ...ROLE_PERMISSIONS, ...granted }).flatMap(([name, permissions]) => {
     const own = permissions.map(describe);
     if (
       before.version === 0 &&
@@ -122,16 +131,16 @@ function planRoles({ state, before, planner }: Planning): Step[] {
 function planUsers({ file, state, before, planner }: Planning): Step[] {
   const services = [...file.services].map(([name, permissions]) => {
     const role = SERVICE_ROLE_PREFIX + name;
-    const former = before.users.includes(name) ? STORE_ROLES : [];
-    if (state.users.get(name)?.includes(ROOT) && !former.includes(ROOT))
+    const wasUser = before.users.includes(name);
+    if (state.users.get(name)?.includes(ROOT) && !wasUser)
       throw new Failure(
         `nothing was written, because the service ${name} would log in as the user ${name}, who may do everything: give the service another name or a namespace, or take the role root from that user`,
       );
-    const changes = [...planner.putRole(role, permissions), ...planner.putUser(name, role, former)];
+    const changes = [...planner.putRole(role, permissions), ...planner.putUser(name, [role], wasUser)];
     return toStep('service', name, state.roles.has(role), changes);
   });
-  const users = [...file.users].map(([name, role]) =>
-    toStep('user', name, state.users.has(name), planner.putUser(name, toStoreRole(role), STORE_ROLES)),
+  const users = [...file.users].map(([name, grant]) =>
+    toStep('user', name, state.users.has(name), planner.putUser(name, toStoreRoles(grant), true)),
   );
   return [...services, ...users];
 }
@@ -142,7 +151,7 @@ function planIssuers({ file, before, planner }: Planning): Step[] {
     const changes = compareLines(listLines(old), listLines(issuer));
     for (const rule of issuer.rules) {
       const user = toRuleUser(rule);
-      if (rule.role && planner.putUser(user, toStoreRole(rule.role), []).length > 0)
+      if (!rule.service && planner.putUser(user, toStoreRoles(rule), false).length > 0)
         changes.push(`+user ${user}`);
     }
     return toStep('issuer', issuer.url, old !== undefined, changes);
@@ -151,11 +160,13 @@ function planIssuers({ file, before, planner }: Planning): Step[] {
 
 /** The roles that begin with `muster-` are the gateways' own, and permit nothing. */
 function listWarnings({ file, state, before }: Planning): string[] {
-  return [...file.services.keys()].flatMap((name) => {
-    const managed = [SERVICE_ROLE_PREFIX + name, ...(before.users.includes(name) ? STORE_ROLES : [])];
-    const others = (state.users.get(name) ?? []).filter(
-      (role) => !managed.includes(role) && !role.startsWith('muster-'),
-    );
+  return [...state.users].flatMap(([name, roles]) => {
+    const isHandMade = roles.some((role) => !isUserRole(role) && !/^(service:|muster-)/.test(role));
+    if (isHandMade && file.services.size > 0 && !file.services.has(name))
+      return `drains and rollouts ignore the calls of ${name}: if it calls services, list it under services`;
+    const others = (file.services.has(name) ? roles : [])
+      .filter((role) => role !== SERVICE_ROLE_PREFIX + name && !role.startsWith('muster-'))
+      .filter((role) => !before.users.includes(name) || !isUserRole(role));
     if (others.length === 0) return [];
     return `${name} may do more than its line says, by the role ${others.join(' and ')}: user revoke-role takes that away`;
   });
@@ -166,7 +177,7 @@ function listLines(issuer: AccessDocument['issuers'][number] | undefined): strin
   return [
     ...Object.entries(settings).map(([name, value]) => `${name} ${value}`),
     ...(ca ? [`ca …${ca.replace(/-----.*?-----|\s/g, '').slice(-12)}`] : []),
-    ...rules.map(({ claim, value, role, service }) => `${claim}=${value} is ${role ?? service}`),
+    ...rules.map((rule) => `${rule.claim}=${rule.value} is ${toRuleUser(rule).replace(/^role:/, '')}`),
   ];
 }
 
@@ -210,19 +221,17 @@ class Planner {
     return compareLines(surplus.map(describe), missing.map(describe));
   }
 
-  /** Gives the user `role`, and takes away those of `former`. A user who exists keeps the password and other roles. */
-  putUser(name: string, role: string, former: readonly string[]): string[] {
+  /** Gives the user `roles`, which may replace what the file gave before. A user who exists keeps the password and other roles. */
+  putUser(name: string, roles: readonly string[], replaces: boolean): string[] {
     const held = this.#users.get(name);
     if (!held)
       this.#additions.push((api, options) => api.userAdd({ name, password: '', noPassword: true }, options));
-    const isMissing = !held?.includes(role);
-    if (isMissing) this.#additions.push((api, options) => api.userGrantRole({ user: name, role }, options));
-    const revoked = this.#revoke(
-      name,
-      former.filter((formerRole) => formerRole !== role),
-    );
-    this.#users.set(name, [...(held ?? []), role]);
-    return [...(isMissing ? [`+role ${role}`] : []), ...revoked];
+    const missing = roles.filter((role) => !held?.includes(role));
+    for (const role of missing)
+      this.#additions.push((api, options) => api.userGrantRole({ user: name, role }, options));
+    this.#users.set(name, [...(held ?? []), ...missing]);
+    const revoked = this.#revoke(name, (role) => replaces && !roles.includes(role));
+    return [...missing.map((role) => `+role ${role}`), ...revoked];
   }
 
   deleteRole(role: string): string[] {
@@ -231,21 +240,17 @@ class Planner {
   }
 
   /** A user who has roles that the file did not give stays, with those. */
-  deleteUser(name: string, roles: readonly string[]): string[] {
+  deleteUser(name: string, isGiven = isUserRole): string[] {
     const held = this.#users.get(name);
     if (name === ROOT || !held) return [];
-    if (held.some((role) => !roles.includes(role)))
-      return this.#revoke(
-        name,
-        roles.filter((role) => STORE_ROLES.includes(role)),
-      );
+    if (!held.every(isGiven)) return this.#revoke(name, isGiven);
     if (held.includes(ROOT)) this.demoted.add(name);
     this.#removals.push((api, options) => api.userDelete({ name }, options));
     return [`-user ${name}`];
   }
 
-  #revoke(name: string, roles: readonly string[]): string[] {
-    const revoked = roles.filter((role) => this.#users.get(name)?.includes(role));
+  #revoke(name: string, isLost: (role: string) => boolean): string[] {
+    const revoked = this.#users.get(name)?.filter((role) => isUserRole(role) && isLost(role)) ?? [];
     if (revoked.includes(ROOT)) this.demoted.add(name);
     for (const role of revoked)
       this.#removals.push((api, options) => api.userRevokeRole({ name, role }, options));

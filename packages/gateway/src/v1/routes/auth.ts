@@ -54,8 +54,9 @@ export async function getUser(
   const body: CurrentUser = await findCurrentUser(deps, call).catch((error) =>
     KvError.from(error).code === 'PERMISSION_DENIED' ? Promise.reject(error) : {},
   );
-  const permissions =
-    request.query.permissions && body.user && (await listPermissions(context, body.user, call));
+  const users = body.user && [body.user, ...(deps.identities?.listOtherUsers(call.token) ?? [])];
+  const list = (user: string) => listPermissions(context, user, call);
+  const permissions = request.query.permissions && users && (await Promise.all(users.map(list))).flat();
   return json(
     { ...body, ...(permissions && { permissions }) },
     200,
