@@ -83,10 +83,12 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
     { ...runtime, api: options.ownApi ?? api },
     { send: createGatewayClient(), expectCallers: () => registry.observers.expectCallers() },
   );
+  const { accounts } = options.identities ?? {};
   const registry: Registry = new Registry({
     ...runtime,
     ...runtime.policy.history,
     ...options,
+    users: accounts && { api, accounts, identify: (call) => findCurrentUser(options, call) },
     api: entry ? gateways.serve(entry, api) : api,
     allowsLanes: runtime.policy.allowsLanes,
     isMember: isLeader !== undefined,

@@ -16,6 +16,7 @@ import { ServiceCache } from './cache/service-cache.ts';
 import { Callers, type ObserversQuery, type ServerOptions } from './callers/callers.ts';
 import type { CallsQuestion } from './callers/calls.ts';
 import { withObservedWatches } from './callers/grpc-observers.ts';
+import type { Users } from './callers/logins.ts';
 import { Observers } from './callers/observers.ts';
 import { SocketClient } from './callers/socket-client.ts';
 import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
@@ -62,6 +63,7 @@ export type RegistryOptions = StoreOptions &
   ServerOptions &
   Partial<EventLimits> & {
     readonly limits?: RegistryLimits;
+    readonly users?: Users | undefined;
     /** Calls with the server's own permissions, if `api` cannot do that with `internal`. */
     readonly ownApi?: EtcdApi;
     /** Whether the store is in this process, so that a serializable read costs no round trip. */
@@ -127,7 +129,7 @@ export class Registry {
     const table = (this.routing = new RoutingTable(session, options.allowsLanes ?? false));
     this.rules = new RulesStore(context, session, table);
     this.cache = new ServiceCache(context, this, options);
-    this.observers = new Observers(context.clock, limits.observers);
+    this.observers = new Observers(context.clock, limits.observers, options.users);
     const { trafficRows, ...eventLimits } = { ...HISTORY_LIMITS, ...options };
     this.traffic = new TrafficTable(context.clock, trafficRows);
     this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);

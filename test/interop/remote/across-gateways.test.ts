@@ -76,7 +76,7 @@ async function drainPastSlowCaller(): Promise<void> {
         shop,
       );
       const seen = Object.fromEntries(observers.map(({ client, seen }) => [client, seen]));
-      assert.deepEqual([seen, allSeen], [{ quick: true, slow: isSeen }, isSeen]);
+      assert.deepEqual([seen, allSeen], [{ 'shop (quick)': true, 'shop (slow)': isSeen }, isSeen]);
     });
   await awaitObservers(true);
   await registration.update({ status: 'draining' });
@@ -100,7 +100,7 @@ async function callThrough(running: readonly Gateway[], service: string): Promis
     await using caller = connect({ endpoints: url, auth: { token: shop }, clientName: `caller-${at}` });
     for (let left = 10 + at; left > 0; left--) await (await caller.fetch(`http://${service}.muster/`)).text();
   }
-  const expected = Object.fromEntries(running.map((_, at) => [`caller-${at}`, [10 + at, 0]]));
+  const expected = { shop: [running.reduce((sum, _, at) => sum + 10 + at, 0), 0] };
   for (const { url } of running)
     await until(async () => assert.deepEqual(await countTraffic(url, service, 'caller', shop), expected));
 }

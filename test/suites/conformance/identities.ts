@@ -13,6 +13,7 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { freePorts } from '../../support/ports.ts';
 import { AUDIENCE, startIssuer, type TokenIssuer } from '../../support/token-issuer.ts';
 import { until } from '../../support/until.ts';
+import { testGrants } from './grants.ts';
 import { type ClientTls, overHttp, overSocket } from './scoped-tokens/protocols.ts';
 import { asRoot, call, listProbes, logIn, type Probe, prepare, type Server } from './scoped-tokens/suite.ts';
 import { type HttpRequest, SECRET } from './scoped-tokens/table.ts';
@@ -439,4 +440,7 @@ export function testIdentities(
       }
       assert.deepEqual(wrong, []);
     });
+
+  // These tests replace the access file.
+  testGrants(() => ({ server, issuer, issue, ask, caFile: authority.cert }));
 }

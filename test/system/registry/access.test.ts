@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
+import { openCaller } from '../../suites/conformance/grants.ts';
 import { asRoot, call, logIn } from '../../suites/conformance/scoped-tokens/suite.ts';
 import { applyAccess, runAccessApply } from '../../support/access.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -12,6 +13,7 @@ import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERCTL } from '../../support/programs.ts';
 import { AUDIENCE, startIssuer } from '../../support/token-issuer.ts';
+import { until } from '../../support/until.ts';
 
 const ROOT = '--user=root:pw';
 const authority = new CertificateAuthority();
@@ -58,6 +60,28 @@ test("it does not take over a role of somebody's own, and says that users are of
   await post(url, '/v3/auth/enable', {});
 });
 
+test('while the file lists no service, users made by hand are callers, unless they are only viewers', async (t) => {
+  await asRoot(url, 'auth/role/add', { name: 'reader' });
+  await asRoot(url, 'auth/role/grant', {
+    name: 'reader',
+    perm: { key: btoa('/muster/'), range_end: btoa('/muster0') },
+  });
+  for (const name of ['reader', 'viewer']) {
+    await asRoot(url, 'auth/user/add', { name, password: 'pw' });
+    t.after(() => asRoot(url, 'auth/user/delete', { name }));
+    await asRoot(url, 'auth/user/grant', { user: name, role: name });
+    await openCaller(t, { url }, await logIn(url, name), 'orders');
+  }
+  const root = await logIn(url, 'root');
+  await until(async () => {
+    const { observers } = await call(url, root, 'GET /v1/services/orders/observers');
+    assert.deepEqual(
+      (observers as unknown as { client: string }[]).map(({ client }) => client),
+      ['reader (billing)'],
+    );
+  });
+});
+
 for (const page of ['operating/access.md', 'reference/access.md'])
   test(`the file in ${page} is valid, a dry run writes nothing, and neither does a second run`, async () => {
     const text = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8');
@@ -81,7 +105,12 @@ test('an invalid file gets all its problems with their places, and writes nothin
   const before = await readRevision();
   const file = {
     services: { fine: {}, orders: { call: ['a'], config: 'b', keys: ['/'] }, root: {}, 'a b': {} },
-    users: { ann: { role: 'boss' }, fine: { role: 'viewer' } },
+    users: {
+      ann: { role: 'boss' },
+      fine: { role: 'viewer' },
+      dev: { lanes: ['a.b'], rollouts: ['*'] },
+      idle: {},
+    },
     issuers: [
       {
         url: 'http://login.example.com',
@@ -108,7 +137,10 @@ test('an invalid file gets all its problems with their places, and writes nothin
     'issuers[0].ca: expected a readable PEM file',
     'issuers[0].rules[0].value: expected a text, got 7: put it in quotes',
     'issuers[0].rules[0].service: shop is not listed',
-    'issuers[0].rules[1]: expected either role or service',
+    'issuers[0].rules[1]: expected either service, or role, lanes or rollouts',
+    'users.dev.lanes: expected names',
+    'users.dev.rollouts: expected names',
+    'users.idle: expected role, lanes or rollouts',
   ])
     assert.ok(stderr.includes(problem), `${problem}\n${stderr}`);
   for (const text of ['', '[', '- a'])
@@ -119,7 +151,7 @@ test('an invalid file gets all its problems with their places, and writes nothin
 test('a line is applied exactly, and only --prune removes what is left out, though nothing made by hand', async () => {
   for (const name of ['legacy', 'manual']) await asRoot(url, 'auth/user/add', { name, password: 'pw' });
   await asRoot(url, 'auth/role/add', { name: 'own' });
-  await asRoot(url, 'auth/user/grant', { user: 'legacy', role: 'own' });
+  for (const user of ['legacy', 'manual']) await asRoot(url, 'auth/user/grant', { user, role: 'own' });
   const first = {
     services: { legacy: { calls: ['a', 'b'] }, 'staging/gone': { calls: ['a'] } },
     users: { bob: { role: 'operator' } },
@@ -134,6 +166,7 @@ test('a line is applied exactly, and only --prune removes what is left out, thou
     stdout,
     'KIND, NAME, RESULT, CHANGES\nservice, legacy, changed, -read /muster/default/services/b/*\nservice, staging/gone, not in the file, \nuser, bob, not in the file, \n',
   );
+  assert.match(stderr, /drains and rollouts ignore the calls of manual:/);
   assert.match(stderr, /legacy may do more than its line says, by the role own.*--prune removes it/s);
   assert.deepEqual([await readCode('a'), await readCode('b')], [undefined, 'PERMISSION_DENIED']);
   const show = promisify(execFile)(MUSTERCTL, [

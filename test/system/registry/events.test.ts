@@ -104,7 +104,7 @@ test('with users, a change names its author in the event and the log, and reader
     (await callRest<Traffic>(`${server}/v1/traffic?by=caller`, token)).rows
       .map((row) => `${row.caller} ${row.service}`)
       .sort();
-  await until(async () => assert.deepEqual(await listCalls(root), ['vault hidden', 'vault orders']));
+  await until(async () => assert.deepEqual(await listCalls(root), ['root hidden', 'root orders']));
   assert.deepEqual(await listCalls(shop), ['null orders']);
   const read = (path: string, token?: string) =>
     fetch(server + path, { headers: token ? { authorization: `Bearer ${token}` } : {} });

@@ -7,7 +7,7 @@ import type { KnownService, Registry, ServiceCache } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { Bodies, type Body } from './bodies.ts';
-import { type Question, toFollowed } from './question.ts';
+import type { Question } from './question.ts';
 
 export type Answer = {
   readonly body: Body;
@@ -117,7 +117,7 @@ export class Answers {
     const changedAt = Math.max(1, askedAt, ...known.map((state) => state.changedAt));
     const names = asked.filter((_, i) => isKnown(reads[i] as Read));
     if (exists && question.calls !== false && question.service !== '*')
-      for (const name of names) this.#observers.noteLookup(toFollowed(question, name));
+      for (const name of names) this.#observers.noteLookup({ ...question, name });
     return then(this.#bodies.encode(question.view, snapshots, client), (body): Answer => {
       const index = question.service === '*' ? this.#computeIndex(question, body, changedAt) : changedAt;
       return { body, index, isCurrent, names, exists };

@@ -6,7 +6,7 @@ import type { Subscription } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { type Answer, type Answers, unconfirmed } from './answers.ts';
-import { type Question, toFollowed } from './question.ts';
+import type { Question } from './question.ts';
 
 /** The gateway's count of long polls, and its signal to answer them. */
 export type LongPolls = {
@@ -88,7 +88,7 @@ export class BlockingQueries {
     res.on('close', end);
     watch.add(waiter);
     const called = question.calls === false ? [] : names;
-    const polls = called.map((name) => registry.observers.addLongPoll(toFollowed(question, name)));
+    const polls = called.map((name) => registry.observers.addLongPoll({ ns, name, credentials }));
     const outcome = await woken.promise;
     for (const leave of polls) leave();
     clock.cancel(timer);

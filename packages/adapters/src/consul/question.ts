@@ -67,13 +67,6 @@ export function readCredentials(
 const isPrometheus = (headers: IncomingHttpHeaders): boolean =>
   headers['user-agent']?.startsWith('Prometheus/') === true;
 
-/** Returns what a question tells the drains, which linger for its client unless it has `calls: false`. */
-export const toFollowed = ({ ns, credentials }: Question, name: string) => ({
-  ns,
-  name,
-  token: credentials && 'token' in credentials ? credentials.token : undefined,
-});
-
 /** Whether this is a GET with a short URL, and without any header that `readCredentials` or `parseQuestion` reads. */
 export function isDecidedByUrl({
   method,

@@ -112,7 +112,7 @@ export class Lookup {
         const query = { ns, service: names[i] as string, credentials, mayLag: true };
         const state = yield query;
         if (hasInstances(state)) {
-          this.#context.registry.observers.noteLookup({ ns, name: query.service });
+          this.#context.registry.observers.noteLookup({ ns, name: query.service, credentials });
           return { query, snapshot: state.snapshot };
         }
         // A member without a leader cannot confirm that a service is empty, but may know another spelling.

@@ -430,7 +430,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     if (version.revision !== undefined && target.service) {
       const seen = () => (this.#hasRoutes(target) ? target.seenWith(watch.accepted) : 0);
       watch.leave ??= this.#host.observers.add(
-        { ...target.service, token: this.#token },
+        { ...target.service, token: this.#token, credentials: this.#host.user },
         this.#observer,
         seen,
       );

@@ -1,7 +1,7 @@
 /** Counts observers by caller and called service. */
 import type { Steps } from '@muster/base';
 import type { Call, CallList } from '@muster/contract';
-import type { ObserverClient, Observers } from './observers.ts';
+import { listServices, type ObserverClient, type Observers } from './observers.ts';
 
 /** With `services`, only the calls to and from these services are wanted. */
 export type CallsQuestion = { readonly ns: string; readonly services?: readonly string[] | undefined };
@@ -47,14 +47,14 @@ export function* reportCalls(table: Observers, { ns, services }: CallsQuestion):
   for (const calling of table.listCallings(ns)) {
     if (++looked % STEP_ENTRIES === 0) yield;
     if (calling === undefined) continue;
-    const { service, client, isDeclared } = calling;
+    const { service, client, login, isDeclared } = calling;
     const isCalled = wanted === undefined || service === '*' || wanted.has(service);
     if (!isDeclared) {
       if (isCalled) undeclared++;
       continue;
     }
     let known = clients.get(client);
-    if (known === undefined) clients.set(client, (known = { callers: listCallers(client, ns) }));
+    if (known === undefined) clients.set(client, (known = { callers: listCallers(client, ns, login.user) }));
     if (known.countedFor === service) continue;
     known.countedFor = service;
     for (const caller of known.callers)
@@ -64,12 +64,12 @@ export function* reportCalls(table: Observers, { ns, services }: CallsQuestion):
   return counter.list(undeclared > 0 ? [overGrpc] : []);
 }
 
-/** Names a client by the services that it registers, or else by its program. */
-export function listCallers({ client, registers }: ObserverClient, ns: string): Caller[] {
-  const services = registers?.(ns) ?? [];
+/** Names a client by its user, or else by the services that it registers, or else by its program. */
+export function listCallers(observer: ObserverClient, ns: string, user: string | undefined): Caller[] {
+  const services = listServices(observer, ns, user);
   return services.length > 0
     ? services.map((from) => ({ from }))
-    : [{ program: client.replace(HOST_AND_PROCESS, '') }];
+    : [{ program: user || observer.client.replace(HOST_AND_PROCESS, '') }];
 }
 
 /** Adds up the reports of all servers. A calling service that the client may not read is counted without its name. */

@@ -5,10 +5,14 @@ import { assert, type Clock, type Steps, setRecent, waitAtMost } from '@muster/b
 import {
   CALLER_RETURN_MS,
   isScopedToken,
+  isServiceName,
   type Observer,
   type ObserverList,
   type SyncFrame,
+  splitServiceName,
 } from '@muster/contract';
+import { type Credentials, identifyLogin } from '../store/login.ts';
+import { CallerLogin, type Users } from './logins.ts';
 
 /**
  * A disconnected client may keep calling from its stale view, so drains wait this long for it. After that, the client has most likely
@@ -24,6 +28,8 @@ const POLLED_MS = 10_000;
 const LINGER_SECONDS = 3;
 /** The callers in a cluster whose importer has left count as unknown for this long. */
 const LOST_IMPORTERS = { ms: 3_600_000, count: 64 };
+/** Requests with the same credentials share the search for their user for up to this long. */
+const SHARED_LOGINS = { ms: 10_000, count: 1024 };
 /** One server's report names at most this many observers. */
 const NAMED_MAX = 100;
 
@@ -49,13 +55,16 @@ export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
   readonly sync?: SyncFrame | undefined;
 };
 
-/** The service that a client follows, which may be `*`, and the client's token. */
-type Followed = { readonly ns: string; readonly name: string; readonly token?: string | undefined };
+/** The service that a client follows, which may be `*`. The client has its `token`, or else `credentials`. */
+type Followed = {
+  readonly ns: string;
+  readonly name: string;
+  readonly token?: string | undefined;
+  readonly credentials?: Credentials | undefined;
+};
 
 /** An open subscription with `calls`. `service` may be `*`. */
-type Calling = {
-  readonly service: string;
-  readonly client: ObserverClient;
+type Calling = Pick<Entry, 'service' | 'client' | 'login'> & {
   /** False for a gRPC watch, whose client may or may not call the instances. */
   readonly isDeclared: boolean;
 };
@@ -63,6 +72,7 @@ type Calling = {
 type Entry = {
   readonly service: string;
   readonly client: ObserverClient;
+  readonly login: CallerLogin;
   /** Returns the revision up to which the client has seen everything. HTTP streams do not report one. */
   seen: (() => number) | undefined;
   lostAtMs: number | undefined;
@@ -102,13 +112,15 @@ type CallerCounts = {
   silent: number;
   /** The number of subscriptions beyond the limit, which were not looked at. */
   skipped: number;
-  /** The subscriptions that have not begun yet, each with the revision that its client has seen. */
-  readonly doubtful: Map<Entry, number | undefined>;
+  readonly logins: Map<ObserverClient, CallerLogin>;
   /** Whether callers that the table does not know may be about to reconnect. */
   readonly reconnecting: boolean;
   /** Whether a client waits in a long poll of the service, or has looked the service up lately. */
-  readonly isPolled: boolean;
+  isPolled: boolean;
 };
+
+/** The client of every long poll. */
+const POLLER: ObserverClient = { client: '', address: '' };
 
 /**
  * Holds one entry for each subscription with `calls`. Acknowledgements cost nothing here, because `reports` polls for them. An open
@@ -124,8 +136,8 @@ export class Observers {
   readonly #lostLimiter: Limiter;
   /** The time until which each service expects the return of callers that did not fit into `#lost`, earliest first. */
   readonly #expected = new Map<string, number>();
-  /** The number of long polls that each service has. */
-  readonly #polls = new Map<string, number>();
+  readonly #users: Users | undefined;
+  readonly #logins = new Map<string, CallerLogin>();
   /** When each service was last looked up, earliest first. */
   readonly #lookups = new Map<string, number>();
   /** The importers that have left, by namespace and cluster, earliest first. */
@@ -136,7 +148,8 @@ export class Observers {
   #allExpectedUntilMs = Number.NEGATIVE_INFINITY;
 
   /** `countMax` bounds the subscriptions to one service that a report looks at, and the disconnected subscriptions that are kept. */
-  constructor(clock: Clock, countMax: number) {
+  constructor(clock: Clock, countMax: number, users?: Users) {
+    this.#users = users;
     this.#clock = clock;
     this.#countMax = countMax;
     this.#lostLimiter = new Limiter({ ...LIMITS.lostObservers, capacity: countMax }, clock);
@@ -147,25 +160,33 @@ export class Observers {
     this.#allExpectedUntilMs = this.#clock.nowMs() + CALLER_RETURN_MS;
   }
 
+  /** Returns a client's login, or `undefined` for a scoped token. Any web page may have such a token, so it counts for nothing. */
+  findLogin({ token, credentials }: Partial<Followed>): CallerLogin | undefined {
+    const given = token ? { token } : credentials;
+    if (given && 'token' in given && isScopedToken(given.token)) return undefined;
+    const key = `${Math.floor(this.#clock.nowMs() / SHARED_LOGINS.ms)} ${identifyLogin(given)}`;
+    const known = this.#logins.get(key);
+    // Credentials that have named no user may name one by now.
+    if (!known || known.isRefused || known.user === '')
+      setRecent(this.#logins, key, new CallerLogin(this.#users, given), SHARED_LOGINS.count);
+    return this.#logins.get(key);
+  }
+
   /** Makes drains linger for a client that has just been given the instances of a service, and will ask again. */
-  noteLookup({ ns, name, token }: Followed): void {
-    if (isScopedToken(token)) return;
-    const [key, nowMs] = [toKey(ns, name), this.#clock.nowMs()];
+  noteLookup(followed: Followed, known?: CallerLogin): void {
+    const [key, nowMs] = [toKey(followed.ns, followed.name), this.#clock.nowMs()];
     // A busy service is looked up very often, and moving it in the map costs more than checking its last time.
-    if (nowMs - (this.#lookups.get(key) ?? Number.NEGATIVE_INFINITY) >= POLLED_MS / 100)
-      setRecent(this.#lookups, key, nowMs, this.#countMax);
+    if (nowMs - (this.#lookups.get(key) ?? Number.NEGATIVE_INFINITY) < POLLED_MS / 100) return;
+    const note = (mayCall: boolean) => mayCall && setRecent(this.#lookups, key, nowMs, this.#countMax);
+    checkCaller(known ?? this.findLogin(followed), followed, note);
   }
 
   /** Makes drains linger for a client that may read the service and waits for its next change. Call the result when the poll is answered. */
   addLongPoll(followed: Followed): () => void {
-    if (isScopedToken(followed.token)) return () => {};
-    const key = toKey(followed.ns, followed.name);
-    this.#polls.set(key, (this.#polls.get(key) ?? 0) + 1);
+    const [login, leave] = [this.findLogin(followed), this.add(followed, POLLER)];
     return () => {
-      const left = (this.#polls.get(key) as number) - 1;
-      if (left > 0) this.#polls.set(key, left);
-      else this.#polls.delete(key);
-      this.noteLookup(followed);
+      leave(false);
+      this.noteLookup(followed, login);
     };
   }
 
@@ -174,17 +195,18 @@ export class Observers {
    * function that removes the entry; pass `true` to it if the client may go on calling.
    */
   add(
-    { ns, name, token }: Followed,
+    followed: Followed,
     client: ObserverClient,
     seen?: () => number,
     permission?: Permission,
   ): (isLost: boolean) => void {
-    // Any web page may have a scoped token, and must not hold up a drain.
-    if (isScopedToken(token)) return () => {};
+    const [{ ns, name }, login] = [followed, this.findLogin(followed)];
+    if (!login) return () => {};
     this.#forgetLost();
     const entry: Entry = {
       service: toKey(ns, name),
       client,
+      login,
       seen,
       lostAtMs: undefined,
       permission,
@@ -193,34 +215,33 @@ export class Observers {
     };
     const entries = this.#byService.get(entry.service) ?? new Set();
     this.#byService.set(entry.service, entries.add(entry));
-    return (isLost) => {
-      const mayHaveView = permission?.mayHaveView !== false;
-      const cluster = mayHaveView && name === '*' && client.sync?.cluster;
+    const leave = (isLost: boolean, mayCall: boolean) => {
+      const [cluster, atMs] = [mayCall && name === '*' && client.sync?.cluster, this.#clock.nowMs()];
       if (cluster)
-        setRecent(
-          this.#lostImporters,
-          toKey(ns, cluster),
-          { ns, cluster, atMs: this.#clock.nowMs() },
-          LOST_IMPORTERS.count,
-        );
-      if (isLost && mayHaveView) this.#lose(entry);
+        setRecent(this.#lostImporters, toKey(ns, cluster), { ns, cluster, atMs }, LOST_IMPORTERS.count);
+      if (isLost && mayCall) this.#lose(entry);
       else this.#forget(entry);
     };
+    return (isLost) =>
+      permission?.mayHaveView === false
+        ? this.#forget(entry)
+        : checkCaller(login, followed, (mayCall) => leave(isLost, mayCall));
   }
 
   /**
    * Answers questions in steps. Questions about the same service share one pass over its subscriptions.
    *
    * A subscription that has not begun may belong to a caller that comes back with an old view, or to a user who may not read the
-   * service. The answers then wait for the store's verdict, and leave out only the subscriptions that the store denies.
+   * service. The answers then wait for the store's verdict, and leave out only the subscriptions that the store denies. They wait for
+   * unknown users likewise.
    */
   *reports(questions: readonly ObserverQuestion[]): Steps<ObserverReport[] | Promise<ObserverReport[]>> {
     this.#forgetLost();
-    const known = new Map<string, CallerCounts>();
-    const verdicts: Promise<void>[] = [];
+    const known = new Map<string, Entry[]>();
+    const verdicts: Promise<unknown>[] = [];
     for (const question of questions) {
       const key = identifyCallers(question);
-      if (!known.has(key)) known.set(key, yield* this.#collectCallers(question, verdicts));
+      if (!known.has(key)) known.set(key, yield* this.#listEntries(question, verdicts));
       yield;
     }
     const rest = this.#conclude(questions, known);
@@ -237,17 +258,30 @@ export class Observers {
       yield undefined;
       if (!key.startsWith(prefix)) continue;
       const service = key.slice(prefix.length);
-      for (const { client, seen, lostAtMs, permission } of entries) {
+      for (const { client, login, seen, lostAtMs, permission } of entries) {
         const isOpen = lostAtMs === undefined && permission?.mayHaveView !== false;
-        yield isOpen ? { service, client, isDeclared: (seen ?? permission) !== undefined } : undefined;
+        const isListed = isOpen && client !== POLLER && login.isCallerOf(ns, service);
+        yield isListed
+          ? { service, client, login, isDeclared: (seen ?? permission) !== undefined }
+          : undefined;
       }
     }
   }
 
-  *#collectCallers(
-    { ns, service, isLocal }: ObserverQuestion,
-    verdicts: Promise<void>[],
-  ): Steps<CallerCounts> {
+  /** Lists the subscriptions that may count, and adds to `verdicts` the checks that they still need. */
+  *#listEntries({ ns, service, isLocal }: ObserverQuestion, verdicts: Promise<unknown>[]): Steps<Entry[]> {
+    const entries = [service, '*'].flatMap((name) => [...(this.#byService.get(toKey(ns, name)) ?? [])]);
+    for (const [at, entry] of entries.entries()) {
+      const [{ permission }, loading] = [entry, entry.login.load()];
+      if (loading) verdicts.push(loading);
+      if (permission?.mayHaveView === false)
+        verdicts.push((entry.verdict ??= this.#checkPermission(entry, permission)));
+      if (at % STEP_ENTRIES === 0) yield;
+    }
+    return isLocal ? entries.filter(({ client }) => !client.sync) : entries;
+  }
+
+  *#countCallers({ ns, service }: ObserverQuestion, entries: readonly Entry[]): Steps<CallerCounts> {
     const now = this.#clock.nowMs();
     const keys = [toKey(ns, service), toKey(ns, '*')];
     const callers: CallerCounts = {
@@ -256,38 +290,25 @@ export class Observers {
       gone: new Map(),
       silent: 0,
       skipped: 0,
-      doubtful: new Map(),
+      logins: new Map(),
       reconnecting: now < this.#allExpectedUntilMs || keys.some((key) => this.#expected.has(key)),
-      isPolled: keys.some(
-        (key) =>
-          this.#polls.has(key) || now - (this.#lookups.get(key) ?? Number.NEGATIVE_INFINITY) < POLLED_MS,
-      ),
+      isPolled: keys.some((key) => now - (this.#lookups.get(key) ?? Number.NEGATIVE_INFINITY) < POLLED_MS),
     };
-    for (const key of keys) {
-      const entries = this.#byService.get(key) ?? new Set();
-      let counted = 0;
-      let looked = 0;
-      for (const entry of entries) {
-        if (counted === this.#countMax) {
-          callers.skipped += Math.max(1, entries.size - looked);
-          break;
-        }
-        const { client, seen, lostAtMs = now, permission } = entry;
-        if (isLocal && client.sync) continue;
-        // Subscriptions that have not begun do not count against the limit, or they could crowd out the permitted subscriptions.
-        if (permission && !permission.mayHaveView) {
-          callers.doubtful.set(entry, seen?.());
-          verdicts.push((entry.verdict ??= this.#checkPermission(entry, permission)));
-        } else {
-          count(
-            callers,
-            now - lostAtMs < LOST_MS ? callers.clients : callers.gone,
-            client,
-            client.sync ? countImporter(callers, entry, client.sync, service) : seen?.(),
-          );
-          counted++;
-        }
-        if (++looked % STEP_ENTRIES === 0) yield;
+    let counted = 0;
+    for (const [at, entry] of entries.entries()) {
+      if (at % STEP_ENTRIES === 0) yield;
+      const { client, login, seen, lostAtMs = now, permission } = entry;
+      const hasBegun = permission?.mayHaveView !== false;
+      if (login.isCallerOf(ns, service) === false || (!hasBegun && entry.isDenied)) continue;
+      if (client === POLLER) callers.isPolled = true;
+      // Subscriptions that have not begun do not count against the limit, or they could crowd out the permitted subscriptions.
+      else if (hasBegun && ++counted > this.#countMax) callers.skipped++;
+      else {
+        const upTo = hasBegun && client.sync ? countImporter(callers, entry, client.sync, service) : seen?.();
+        const group = now - lostAtMs < LOST_MS ? callers.clients : callers.gone;
+        if (upTo === undefined) callers.silent++;
+        else group.set(client, Math.min(upTo, group.get(client) ?? upTo));
+        callers.logins.set(client, login);
       }
     }
     return callers;
@@ -299,29 +320,20 @@ export class Observers {
     entry.verdict = undefined;
   }
 
-  *#conclude(
-    questions: readonly ObserverQuestion[],
-    known: ReadonlyMap<string, CallerCounts>,
-  ): Steps<ObserverReport[]> {
-    for (const callers of known.values()) {
-      let looked = 0;
-      for (const [{ client, isDenied }, seen] of callers.doubtful) {
-        if (!isDenied) count(callers, callers.clients, client, seen);
-        if (++looked % STEP_ENTRIES === 0) yield;
-      }
-    }
+  *#conclude(questions: readonly ObserverQuestion[], entries: Map<string, Entry[]>): Steps<ObserverReport[]> {
+    const known = new Map<string, CallerCounts>();
     const reports: ObserverReport[] = [];
     for (const question of questions) {
-      reports.push(this.#report(known.get(identifyCallers(question)) as CallerCounts, question));
+      const key = identifyCallers(question);
+      if (!known.has(key)) known.set(key, yield* this.#countCallers(question, entries.get(key) ?? []));
+      reports.push(this.#report(known.get(key) as CallerCounts, question));
       yield;
     }
     return reports;
   }
 
-  #report(
-    { clients, gone, silent, skipped, reconnecting, isPolled, importers }: CallerCounts,
-    { ns, revision, named, isLocal }: ObserverQuestion,
-  ): ObserverReport {
+  #report(callers: CallerCounts, { ns, revision, named, isLocal }: ObserverQuestion): ObserverReport {
+    const { clients, gone, silent, skipped, reconnecting, isPolled, importers } = callers;
     const waiting = countBehind(clients, revision);
     const goneBehind = countBehind(gone, revision);
     const unknown = [];
@@ -339,7 +351,7 @@ export class Observers {
           !isLocal && importer.ns === ns && this.#clock.nowMs() - importer.atMs < LOST_IMPORTERS.ms,
       )
       .map(({ cluster }) => cluster);
-    const observers = named ? listObservers(clients, ns, revision) : [];
+    const observers = named ? listObservers(callers, ns, revision) : [];
     return {
       seen: clients.size - waiting,
       waiting,
@@ -392,14 +404,17 @@ export class Observers {
   }
 }
 
-function count(
-  callers: CallerCounts,
-  group: CallerCounts['clients'],
-  client: ObserverClient,
-  seen: number | undefined,
-): void {
-  if (seen === undefined) callers.silent++;
-  else group.set(client, Math.min(seen, group.get(client) ?? Number.POSITIVE_INFINITY));
+/** Tells `then` whether a client may be a caller, at once unless the store is being asked for the client's user. */
+function checkCaller(login: CallerLogin | undefined, { ns, name }: Followed, then: (is: boolean) => void) {
+  const tell = () => then(login !== undefined && login.isCallerOf(ns, name) !== false);
+  void (login?.load()?.then(tell) ?? tell());
+}
+
+/** Returns the services as which a client calls. A client's own claims count only while it has no user. */
+export function listServices({ registers }: ObserverClient, ns: string, user?: string): readonly string[] {
+  if (!user) return registers?.(ns) ?? [];
+  const own = splitServiceName(user);
+  return own.ns === ns && isServiceName(own.name) ? [own.name] : [];
 }
 
 /** Returns the revision that the callers behind an importer have seen. */
@@ -416,17 +431,15 @@ function countBehind(clients: ReadonlyMap<ObserverClient, number>, revision: num
 }
 
 /** Clients that have not seen the revision come first. */
-function listObservers(
-  clients: ReadonlyMap<ObserverClient, number>,
-  ns: string,
-  revision: number,
-): Observer[] {
+function listObservers({ clients, logins }: CallerCounts, ns: string, revision: number): Observer[] {
   const names: Observer[] = [];
   for (const seen of [false, true]) {
-    for (const [{ client, address, registers }, upTo] of clients) {
+    for (const [observer, upTo] of clients) {
       if (names.length === NAMED_MAX) return names;
       if (upTo >= revision !== seen) continue;
-      const services = [...(registers?.(ns) ?? [])];
+      const [{ address }, user] = [observer, logins.get(observer)?.user];
+      const client = user ? `${user} (${observer.client})` : observer.client;
+      const services = [...listServices(observer, ns, user)];
       names.push({ client, address, revision: upTo, seen, ...(services.length > 0 && { services }) });
     }
   }

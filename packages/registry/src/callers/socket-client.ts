@@ -1,13 +1,13 @@
 import {
   DEFAULT_NAMESPACE,
   instanceOfKey,
-  isScopedToken,
   type ReportRow,
   type SyncFrame,
   type WatchSelection,
 } from '@muster/contract';
 import { PROGRAM, type TrafficTable } from '../traffic/traffic-table.ts';
 import { listCallers } from './calls.ts';
+import type { CallerLogin } from './logins.ts';
 import type { ObserverClient, Observers, Permission } from './observers.ts';
 
 /** Each service that a client registers counts as a caller of every service that the client calls, so their number is bounded. */
@@ -19,8 +19,8 @@ type Feed = Permission & { readonly delivered?: number | undefined };
 type Calling = {
   readonly ns: string;
   readonly name: string;
-  /** The feed is `undefined` for a scoped token: any web page may have such a token, and must not make a service look broken. */
-  readonly feed: Feed | undefined;
+  readonly feed: Feed;
+  readonly login: CallerLogin | undefined;
   /** Removes the subscription from the observers. */
   readonly leave: (isLost: boolean) => void;
 };
@@ -39,6 +39,7 @@ export class SocketClient implements ObserverClient {
   /** The subscriptions with `calls`, by their id. */
   readonly #calling = new Map<string, Calling>();
   #hasReported = false;
+  #hasWaited = false;
   /** The instances whose keys the client watches, by the id of the subscription. Most sockets have none. */
   #instances: Map<string, { readonly namespace: string; readonly service: string }> | undefined;
 
@@ -59,7 +60,7 @@ export class SocketClient implements ObserverClient {
     if ('service' in selection && selection.service.calls) {
       const { name, ns = DEFAULT_NAMESPACE } = selection.service;
       const leave = this.#observers.add({ ns, name, token }, this, seen, feed);
-      this.#calling.set(id, { ns, name, feed: isScopedToken(token) ? undefined : feed, leave });
+      this.#calling.set(id, { ns, name, feed, login: this.#observers.findLogin({ token }), leave });
     }
     const instance = 'kv' in selection && instanceOfKey(selection.kv.key ?? '');
     if (instance) (this.#instances ??= new Map()).set(id, instance);
@@ -80,23 +81,28 @@ export class SocketClient implements ObserverClient {
     this.#hasReported = false;
   }
 
-  /** Adds a report on traffic. Only the rows of services that the client follows as a caller count. */
+  /** Adds a report on traffic. Only the rows of services that the client follows as a declared caller count. */
   report(rows: readonly ReportRow[], ns = DEFAULT_NAMESPACE): void {
-    const called = new Set<string>();
-    for (const calling of this.#calling.values())
-      if (calling.ns === ns && calling.feed?.delivered !== undefined) called.add(calling.name);
-    if (called.size > 0 && !this.#hasReported) {
+    const open = [...this.#calling.values()].filter(
+      ({ ns: own, feed, login }) => own === ns && feed.delivered !== undefined && login,
+    );
+    const [loading] = open.flatMap(({ login }) => login?.load() ?? []);
+    // A short-lived client reports at once, so one report may wait until the store has named the user.
+    if (loading && !this.#hasWaited) {
+      this.#hasWaited = true;
+      return void loading.then(() => this.report(rows, ns));
+    }
+    // A socket can change its token. A single login both names the report and permits its rows.
+    const { login } = open.findLast(({ name, login }) => login?.isCallerOf(ns, name)) ?? open.at(-1) ?? {};
+    const called = new Set(open.map(({ name }) => name));
+    const mayReport = (name: string) =>
+      (called.has(name) || called.has('*')) && !!login?.isCallerOf(ns, name);
+    if (!this.#hasReported && [...called].some(mayReport)) {
       this.#hasReported = true;
       this.#traffic.reporters++;
     }
-    const [{ from, program } = {}] = listCallers(this, ns);
-    this.#traffic.add(
-      ns,
-      from ?? PROGRAM + program,
-      rows,
-      (name) => called.has(name) || called.has('*'),
-      this,
-    );
+    const [{ from, program } = {}] = listCallers(this, ns, login?.user);
+    this.#traffic.add(ns, from ?? PROGRAM + program, rows, mayReport, this, login?.user);
   }
 
   /** Returns the sorted names of the client's services in a namespace. */

@@ -1,10 +1,11 @@
 /** Collects the callers' reports during one step of a rollout, and decides the next step from the findings of all servers. */
+import { groupBy } from '@muster/base';
 import type { ReportRow, Rollout, TrafficCounts } from '@muster/contract';
 import { Counters, type Counts } from '../traffic/counters.ts';
 import { CallerSample, type Evidence } from './caller-sample.ts';
 import { addLogRatios, mixLogRatios, NO_LOG_RATIOS } from './sequential-test.ts';
 
-/** A server keeps separate samples for this many callers. Further callers share these samples. */
+/** A server keeps separate samples for this many callers. Further callers share a sample with callers of the same user. */
 const SAMPLES_MAX = 32;
 /** The upper bound for the chance that a version is rolled back although it is no worse. */
 const ALPHA = 0.01;
@@ -20,6 +21,8 @@ const CALLS_MIN = 30;
  * report, and the whole step if they make enough `callsPerSecond` to be expected to reach the new version.
  */
 const SINGLE_CALLER = { calls: 5, ms: 2500, callsPerSecond: 2 };
+const NO_REPORTS =
+  'no caller has reported any (with users on, only a service that lists this one under calls in the access file counts)';
 
 /** The findings of one server. `intervalMs` is how often the server's callers report. */
 export type Findings = {
@@ -32,7 +35,7 @@ export type Findings = {
 export class Analysis {
   readonly #step: Pick<Rollout, 'version' | 'share'>;
   readonly #totals = { canary: new Counters(), baseline: new Counters() };
-  readonly #samples: CallerSample[] = [];
+  readonly #samples = new Map<string, CallerSample>();
   readonly #places = new WeakMap<object, number>();
   #callersSeen = 0;
 
@@ -41,10 +44,14 @@ export class Analysis {
   }
 
   /** Adds the rows of one service from one report. */
-  add(caller: object, rows: readonly ReportRow[]): void {
+  add(caller: object, rows: readonly ReportRow[], user = ''): void {
     const place = this.#places.get(caller) ?? this.#callersSeen++ % SAMPLES_MAX;
     this.#places.set(caller, place);
-    const sample = (this.#samples[place] ??= new CallerSample(this.#step.share / 100));
+    const own = `${place} ${user}`;
+    const key = this.#samples.has(own) || this.#samples.size < SAMPLES_MAX ? own : `0 ${user}`;
+    const sample = this.#samples.get(key) ?? new CallerSample(this.#step.share / 100);
+    this.#samples.set(key, sample);
+    sample.evidence.user = user;
     for (const { instance, version, remote, calls, errors, latency = [] } of rows) {
       if (instance === undefined || remote) continue;
       const side = version === this.#step.version ? 'canary' : 'baseline';
@@ -57,7 +64,7 @@ export class Analysis {
 
   report(intervalMs: number): Findings {
     const { canary, baseline } = this.#totals;
-    const callers = this.#samples.map(({ evidence }) => ({ ...evidence }));
+    const callers = [...this.#samples.values()].map(({ evidence }) => ({ ...evidence }));
     return { canary: canary.toCounts(), baseline: baseline.toCounts(), callers, intervalMs };
   }
 }
@@ -77,7 +84,7 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
     return { action, reason: `${finding}: at ${share} %, ${figures}`, canary, baseline };
   };
   const reportsDueMs = SINGLE_CALLER.ms + Math.max(0, ...findings.map(({ intervalMs }) => intervalMs - 1000));
-  const callers = findings.flatMap((finding) => finding.callers);
+  const callers = mergeByUser(findings.flatMap((finding) => finding.callers));
   const areSilent = (others: readonly Evidence[]) => {
     const areBusy = count(others, 'reported') >= (SINGLE_CALLER.callsPerSecond * elapsedMs) / 1000;
     return (
@@ -93,7 +100,7 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
   if (Math.min(canary.calls, baseline.calls) < CALLS_MIN)
     return conclude(
       'wait',
-      `waiting, because there are too few calls to compare (${CALLS_MIN} on each side are needed)`,
+      `waiting, because there are too few calls to compare (${CALLS_MIN} on each side are needed)${callers.length > 0 ? '' : `, and ${NO_REPORTS}`}`,
     );
   if (count(callers, 'compared') < CALLS_MIN)
     return conclude(
@@ -112,6 +119,16 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
 
 const count = (callers: readonly Evidence[], calls: 'reported' | 'compared') =>
   callers.reduce((sum, caller) => sum + caller[calls], 0);
+
+/** Makes one caller of all sockets of a user, so that they cannot outvote other users. The sockets of an only user check each other. */
+function mergeByUser(sockets: readonly Evidence[]): readonly Evidence[] {
+  const users = [...groupBy(sockets, ({ user }) => user).values()].map((own) => ({
+    reported: count(own, 'reported'),
+    compared: count(own, 'compared'),
+    logRatios: own.reduce((sum, { logRatios }) => addLogRatios(sum, logRatios), NO_LOG_RATIOS),
+  }));
+  return users.length > 1 ? users : sockets;
+}
 
 /** Combines the callers' evidence. For each caller, `without` has the likelihood ratio that remains if that caller is left out. */
 function weigh(callers: readonly Evidence[]) {

@@ -11,6 +11,7 @@ const STRATUM_CALLS_MIN = 10;
 const UNUSUAL = { errors: 2, share: 2.5 };
 
 export type Evidence = {
+  user?: string;
   /** The number of calls to all versions. */
   reported: number;
   /** The number of calls to the new version that can be paired with a call to another version in the same stratum. */

@@ -16,7 +16,7 @@ import type { Catalog } from '../catalog/catalog.ts';
 import type { Session } from '../election/session.ts';
 import type { RulesDocument, ServiceId } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
-import { type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.ts';
+import { explainRulesDenial, type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.ts';
 import { decodeInstance, serviceSpan } from '../store/instances.ts';
 import { identify, type PeerQueries } from '../store/peer-queries.ts';
 import type { TrafficTable } from '../traffic/traffic-table.ts';
@@ -57,7 +57,7 @@ export class Rollouts {
       questionsMax: 8,
       report: this.#report.bind(this),
     });
-    host.traffic.onReport = (ns, caller, rows) => this.#take(ns, caller, rows);
+    host.traffic.onReport = this.#take.bind(this);
   }
 
   /** Follows the rollouts until the signal fires, and advances them while this server `isElected`. */
@@ -117,7 +117,8 @@ export class Rollouts {
 
   /** Starts a rollout. Rejects with a `FieldError`, or with CONFLICT if another rollout is running. */
   async start(name: ServiceId, start: RolloutStart, call: CallOptions) {
-    const versions = new Set((await this.#listInstances(name, call)).map(({ version = '' }) => version));
+    const instances = await this.#listInstances(name, call).catch((error) => explainRulesDenial(error, name));
+    const versions = new Set(instances.map(({ version = '' }) => version));
     return this.#change(name, call, undefined, (before) => {
       refuseIfRunning(before);
       return planStart(before.routes, start, versions, this.#now());
@@ -219,10 +220,10 @@ export class Rollouts {
     return snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value)).filter(isLocal);
   }
 
-  #take(ns: string, caller: object, rows: readonly ReportRow[]): void {
+  #take(ns: string, caller: object, rows: readonly ReportRow[], user?: string): void {
     if (this.#analyses.size === 0) return;
     for (const [service, own] of groupBy(rows, (row) => row.service))
-      this.#analyses.get(`${ns}/${service}`)?.analysis.add(caller, own);
+      this.#analyses.get(`${ns}/${service}`)?.analysis.add(caller, own, user);
   }
 
   #find({ ns, service, changedAt }: StepId): Findings | null {

@@ -65,7 +65,7 @@ export class TrafficTable {
   /** The number of open sockets that have sent a report. */
   reporters = 0;
   /** Gets the permitted rows of each report. `client` is the same object for all reports on one socket. */
-  onReport = (_ns: string, _client: object, _rows: readonly ReportRow[]): void => {};
+  onReport = (_ns: string, _client: object, _rows: readonly ReportRow[], _user?: string): void => {};
   readonly #clock: Clock;
   readonly #cellsMax: number;
   /** Oldest first. Slots without calls are left out. */
@@ -91,6 +91,7 @@ export class TrafficTable {
     rows: readonly ReportRow[],
     mayReport: (service: string) => boolean,
     client: object = {},
+    user?: string,
   ): void {
     if (!rows.every(hasValidBins)) return void this.reports.malformed++;
     const nowMs = this.#clock.wallMs();
@@ -101,11 +102,8 @@ export class TrafficTable {
       else if (!this.#addRow(slot, ns, caller, row, nowMs)) result = 'full';
     }
     this.reports[result]++;
-    this.onReport(
-      ns,
-      client,
-      result === 'accepted' ? rows : rows.filter(({ service }) => mayReport(service)),
-    );
+    const permitted = result === 'accepted' ? rows : rows.filter(({ service }) => mayReport(service));
+    this.onReport(ns, client, permitted, user);
   }
 
   /** Adds up the slots from `fromMs` on. */

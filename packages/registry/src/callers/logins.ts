@@ -1,0 +1,71 @@
+/** Tells who a caller is, and which calls it has declared (docs/reference/access.md#declared-callers). */
+import { type AccessDocument, GATEWAY_USER_PREFIX, isRefusal } from '@muster/contract';
+import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { Credentials } from '../store/login.ts';
+
+const TIMEOUT_MS = 3000;
+/** The access file gives these roles to people and tools, and the last kind only marks the issuers of scoped tokens. */
+const isLimitedRole = (role: string) => /^(viewer$|operator$|lane:|rollout:|muster-token-)/.test(role);
+
+/** What a server knows of the store's users. `accounts.access` is `undefined` before the first `refresh`. */
+export type Users = {
+  readonly api: EtcdApi;
+  readonly accounts: {
+    readonly access: AccessDocument | 'off' | undefined;
+    refresh(call: CallOptions): Promise<unknown>;
+  };
+  /** Names the user of a call, and rejects if it cannot tell. */
+  identify(call: CallOptions): Promise<{ readonly user?: string }>;
+};
+
+export class CallerLogin {
+  /** It is empty for an anonymous client, and `undefined` while it is unknown or users are off. */
+  user: string | undefined;
+  /** The credentials are invalid, or this gateway may not ask whose they are. */
+  isRefused = false;
+  readonly #users: Users | undefined;
+  readonly #credentials: { readonly token?: string; readonly user?: string };
+  #hasOnlyLimitedRoles = false;
+  #loading: Promise<unknown> | undefined;
+
+  /** It begins at once to find the user, because a subscription outlives its token. */
+  constructor(users: Users | undefined, credentials: Credentials | undefined) {
+    this.#users = users;
+    this.#credentials = credentials ?? {};
+    void this.load();
+  }
+
+  /** Returns a promise, which never rejects, if the store still has to be asked for the user. */
+  load(): Promise<unknown> | undefined {
+    if (!this.#users || this.#users.accounts.access === 'off') return (this.user = undefined);
+    if (this.user !== undefined || this.isRefused) return undefined;
+    return (this.#loading ??= this.#identify(this.#users)
+      .catch((error) => (this.isRefused = isRefusal(error) || error.code === 'NOT_CAPABLE'))
+      .finally(() => (this.#loading = undefined)));
+  }
+
+  /** Whether this is a declared caller of a service, or of all services for `*`. The result is `undefined` if the user is unknown. */
+  isCallerOf(ns: string, service: string): boolean | undefined {
+    const [{ user }, access] = [this, this.#users ? this.#users.accounts.access : 'off'];
+    if (access === 'off') return true;
+    if (access === undefined || user === undefined)
+      return this.isRefused && access?.calls ? false : undefined;
+    if (!access.calls)
+      return !this.#hasOnlyLimitedRoles && !access.users.includes(user) && !user.startsWith('role:');
+    const called = Object.hasOwn(access.calls, user) ? (access.calls[user] ?? []) : [];
+    return called.includes(`${ns}/${service}`) || called.includes(`${ns}/*`);
+  }
+
+  async #identify({ api, accounts, identify }: Users): Promise<void> {
+    const { token, user: given } = this.#credentials;
+    const call = { ...(token && { token }), timeoutMs: TIMEOUT_MS };
+    // A gateway without the role root is refused, and then knows of no access file.
+    if (!accounts.access)
+      await accounts.refresh({}).catch((error) => accounts.access ?? Promise.reject(error));
+    if (accounts.access === 'off') return;
+    const name = given ?? (await identify(call)).user ?? '';
+    if (token && name && !accounts.access?.calls)
+      this.#hasOnlyLimitedRoles = (await api.userGet({ name }, call)).roles.every(isLimitedRole);
+    this.user = name.replace(GATEWAY_USER_PREFIX, '');
+  }
+}
