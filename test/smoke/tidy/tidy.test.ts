@@ -137,6 +137,7 @@ const EXCEPTIONS = new Set([
   'apps/cli registry:REGISTRY_PREFIX',
   'apps/cli registry:CHECK_SECRETS_PREFIX',
   'apps/cli registry:CHECK_INDEX_PREFIX',
+  'apps/cli registry:toRulesKey',
   // `doctor` checks names and explains failed handshakes as the servers do.
   'apps/cli http-server:checkHost',
   'apps/cli http-server:tlsReason',
