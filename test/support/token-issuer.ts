@@ -16,7 +16,8 @@ export type TokenIssuer = {
   /** The number of requests for the keys so far. */
   fetches: number;
   isAway: boolean;
-  sign(claims: JWTPayload, key?: Key): Promise<string>;
+  /** `typ` goes into the token's header. */
+  sign(claims: JWTPayload, key?: Key, typ?: string): Promise<string>;
   close(): void;
 };
 
@@ -43,11 +44,11 @@ export async function startIssuer(): Promise<TokenIssuer> {
     keys: [await createKey()],
     fetches: 0,
     isAway: false,
-    sign(claims: JWTPayload, key = issuer.keys[0] as Awaited<ReturnType<typeof createKey>>): Promise<string> {
+    sign(claims: JWTPayload, key = issuer.keys[0] as Key, typ?: string): Promise<string> {
       const iat = Math.floor(Date.now() / 1000);
       const { kid } = key.jwk;
       return new SignJWT({ iss: url, aud: AUDIENCE, iat, exp: iat + 3600, jti: randomUUID(), ...claims })
-        .setProtectedHeader({ alg: 'RS256', ...(kid && { kid }) })
+        .setProtectedHeader({ alg: 'RS256', ...(kid && { kid }), ...(typ && { typ }) })
         .sign(key.privateKey);
     },
     close: () => void server.close(),

@@ -35,6 +35,22 @@ export function isRefusal(thrown: unknown): boolean {
   return http === 401 || http === 403;
 }
 
+const FORWARDING_HEADERS = [
+  'forwarded',
+  'via',
+  'x-forwarded-client-cert',
+  'x-forwarded-for',
+  'x-forwarded-host',
+  'x-forwarded-port',
+  'x-forwarded-proto',
+  'x-real-ip',
+];
+
+/** Whether a proxy has forwarded the request, so that the connection's certificate says nothing of the client. Names are in lower case. */
+export function isForwarded(headers: Readonly<Record<string, unknown>>): boolean {
+  return FORWARDING_HEADERS.some((name) => headers[name] !== undefined);
+}
+
 /** The JOSE header of every scoped token. Its type tells it from the JWT of a login (RFC 8725, section 3.11). */
 export const SCOPED_TOKEN_HEADER = { alg: 'HS256', typ: 'scoped+jwt' } as const;
 
@@ -121,7 +137,7 @@ export function matchRule(rules: readonly ClaimRule[], claims: object): ClaimRul
 /** Returns a claim's values as text. A dot leads into an object, or belongs to a name, as in `kubernetes.io.namespace`. */
 export function readClaim(claims: object, path: string): string[] {
   // Some issuers let people enter any address.
-  const { email_verified: isVerified = true } = claims as { readonly email_verified?: unknown };
+  const { email_verified: isVerified } = claims as { readonly email_verified?: unknown };
   if (path === 'email' && String(isVerified) !== 'true') return [];
   return Object.entries(claims).flatMap(([name, value]) => {
     if (name === path)

@@ -9,6 +9,7 @@ export {
   GATEWAY_USER_PREFIX,
   type Grant,
   isAuthError,
+  isForwarded,
   isRefusal,
   isScopedToken,
   matchRule,

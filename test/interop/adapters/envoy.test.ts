@@ -19,6 +19,7 @@ import { MUSTERD } from '../../support/programs.ts';
 import { findEnvoy } from '../../support/python.ts';
 import { IS_STRESS, stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
+import { addUsers } from '../../support/users.ts';
 import { addVersions, followRules } from './rules.ts';
 import { World } from './world.ts';
 import { serveGrpc } from './xds-callers.ts';
@@ -167,12 +168,14 @@ describe('Envoy', { skip: program === undefined }, () => {
   test('it carries gRPC and WebSockets, ejects a failing instance, and reads a namespace over TLS', async (t) => {
     const [port] = await freePorts(1);
     const authority = new CertificateAuthority();
-    const [server, client] = [authority.issue({ name: 'member' }), authority.issue({ name: 'edge' })];
+    const [server, client] = [authority.issue({ name: 'member' }), authority.issue({ name: 'root' })];
     const url = `https://127.0.0.1:${port}`;
     const tls = [
       `--cert-file=${server.cert}`,
       `--key-file=${server.key}`,
       `--trusted-ca-file=${authority.cert}`,
+      '--client-cert-auth',
+      '--bcrypt-cost=4',
     ];
     const cluster = await startMuster(1, { flags: [`--listen-xds-urls=${url}`, ...tls] });
     t.after(() => cluster.close());
@@ -212,5 +215,10 @@ describe('Envoy', { skip: program === undefined }, () => {
     await until(async () => (await envoy.call()) === '! 503 busy');
     await until(async () => (await envoy.repeat(SAMPLE_CALLS)).every((answer) => answer === 'orders.muster'));
     assert.equal(await countRejections(member), 0);
+
+    // Envoy's own calls must not look forwarded, or its certificate would be no login.
+    await addUsers(member.clientUrl);
+    await using certified = await startEnvoy(url, files);
+    await until(async () => (await certified.call('foreign.muster')) === 'foreign.muster');
   });
 });

@@ -14,6 +14,7 @@ import { freePorts } from '../../support/ports.ts';
 import { AUDIENCE, startIssuer, type TokenIssuer } from '../../support/token-issuer.ts';
 import { until } from '../../support/until.ts';
 import { testGrants } from './grants.ts';
+import { testFalseLogins } from './false-logins.ts';
 import { type ClientTls, overHttp, overSocket } from './scoped-tokens/protocols.ts';
 import { asRoot, call, listProbes, logIn, type Probe, prepare, type Server } from './scoped-tokens/suite.ts';
 import { type HttpRequest, SECRET } from './scoped-tokens/table.ts';
@@ -59,7 +60,7 @@ export function testIdentities(
       nobody: {},
       shop: { calls: ['orders'], config: ['shop'], lanes: ['alice'], checks: true },
     },
-    users: { ann: { role: 'operator' } },
+    users: { ann: { role: 'operator' }, 'dan@example.com': { role: 'viewer' } },
     issuers: [
       {
         url: issuer.url,
@@ -67,6 +68,7 @@ export function testIdentities(
         rules: [
           ...['orders', 'nobody', 'shop'].map((service) => ({ claim: 'sub', value: service, service })),
           ...['viewer', 'operator', 'admin'].map((role) => ({ claim: 'groups', value: role, role })),
+          { claim: 'email', value: 'eve@example.com', role: 'viewer' },
           ...rules,
         ],
       },
@@ -191,6 +193,8 @@ export function testIdentities(
     other.close();
   });
 
+  testFalseLogins(() => ({ server, issuer, operator: certificates.ann }));
+
   test('a certificate that has expired, or is from another authority, reaches no endpoint', async () => {
     for (const tls of [
       issue('ann', authority, new Date(Date.now() - 1000)),
@@ -284,6 +288,7 @@ export function testIdentities(
     const operator = await issuer.sign({
       sub: '7',
       email: 'bob@example.com',
+      email_verified: true,
       groups: ['viewer', 'operator'],
     });
     assert.equal((await ask(operator, ['PUT /v1/kv/config/shop', { on: true }])).status, 200);

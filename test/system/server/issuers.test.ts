@@ -73,17 +73,12 @@ test('keys without ids are all tried', async () => {
   assert.equal(await readStatus(await issuer.sign(SUBJECT, await createKey(null))), 401);
 });
 
-test('an address that the issuer has not verified matches no rule', async () => {
-  for (const [isVerified, status] of [
-    [true, 200],
-    [undefined, 200],
-    [false, 403],
-    ['false', 403],
-  ])
-    assert.equal(
-      await readStatus(await issuers.away.sign({ email: 'ann@example.com', email_verified: isVerified })),
-      status,
-    );
+test('among several issuers, a name says which of them has verified the address', async () => {
+  const token = await issuers.away.sign({ email: 'ann@example.com', email_verified: true });
+  const response = await fetch(`${member.clientUrl}/v1/auth/user`, {
+    headers: { authorization: `Bearer ${token}` },
+  });
+  assert.equal(((await response.json()) as { name: string }).name, `${issuers.away.url}#ann@example.com`);
 });
 
 test('an issuer that was never reached is an outage and no bad login, and the log says why', async () => {

@@ -38,9 +38,10 @@ function initEnvoy(args: readonly string[], listen: string): void {
   const id = JSON.stringify(basename(process.cwd()) || 'envoy');
   const namespace = JSON.stringify(process.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE);
   // Without a timeout, Envoy never reports itself ready while it has nothing. Pings find a member that has fallen silent.
+  // Without `skip_envoy_headers`, Envoy's own calls have `X-Forwarded-For`, with which its certificate is no login.
   const text = `node: { id: ${id}, cluster: envoy, metadata: { listen: "${listen}", namespace: ${namespace} } }
 dynamic_resources:
-  ads_config: { api_type: GRPC, set_node_on_first_message_only: true, grpc_services: [{ envoy_grpc: { cluster_name: xds, authority: "${address}", ${BACKOFF} } }] }
+  ads_config: { api_type: GRPC, set_node_on_first_message_only: true, grpc_services: [{ envoy_grpc: { cluster_name: xds, authority: "${address}", skip_envoy_headers: true, ${BACKOFF} } }] }
   cds_config: { ads: {}, initial_fetch_timeout: 0s }
   lds_config: { ads: {}, initial_fetch_timeout: 0s }
 static_resources:

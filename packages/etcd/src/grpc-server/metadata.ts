@@ -1,6 +1,6 @@
 /** Reads a call's gRPC metadata from its HTTP/2 headers. */
 import { isUtf8 } from 'node:buffer';
-import { ANY_EPOCH, EPOCH_METADATA, GrpcCode } from '@muster/contract';
+import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, isForwarded } from '@muster/contract';
 import type { RequestHeaders } from '@muster/http-server';
 import type { CallOptions } from '@muster/kv';
 import { GrpcStatus, TIMEOUT_UNIT_MS } from '../messages/status.ts';
@@ -29,8 +29,8 @@ export function readCallOptions(
   if (headers['muster-calls'] === 'false') options.calls = false;
   const epoch = headers[EPOCH_METADATA];
   if (epoch !== undefined && epoch !== ANY_EPOCH) options.epoch = epoch;
-  // A browser shows its certificate for any page.
-  if (certificateName !== undefined && headers.origin === undefined)
+  // A browser shows its certificate for any page, and a proxy for any client.
+  if (certificateName !== undefined && headers.origin === undefined && !isForwarded(headers))
     options.certificateName = certificateName;
   if (source !== undefined) options.source = source;
   const version = headers['client-api-version'];

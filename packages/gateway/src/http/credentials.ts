@@ -108,10 +108,3 @@ export function getCommonName(socket: Socket | undefined): string | null {
   }
   return names.get(tls) as string | null;
 }
-
-/** A proxy's own certificate says nothing of the client whose request it forwards. */
-export function isForwarded(headers: IncomingHttpHeaders): boolean {
-  return FORWARDED.some((name) => headers[name] !== undefined);
-}
-
-const FORWARDED = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-port', 'x-real-ip'];

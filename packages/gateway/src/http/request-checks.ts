@@ -5,17 +5,11 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
+import { isForwarded } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { RatePolicy, TightestVerdict } from '../rate/rate-policy.ts';
 import type { RawHeaders } from './cors.ts';
-import {
-  etcdSocketToken,
-  etcdToken,
-  getCommonName,
-  isForwarded,
-  readBearerToken,
-  socketToken,
-} from './credentials.ts';
+import { etcdSocketToken, etcdToken, getCommonName, readBearerToken, socketToken } from './credentials.ts';
 import { RecentAttempts } from './duplicate-attempts.ts';
 import { firstValue } from './node-bindings.ts';
 import type { OriginPolicy } from './origin-policy.ts';

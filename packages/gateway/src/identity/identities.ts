@@ -2,7 +2,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { LIMITS, Limiter } from '@muster/admission';
-import { abridged, orElse, repeat, setRecent } from '@muster/base';
+import { orElse, repeat, setRecent } from '@muster/base';
 import {
   type AccessDocument,
   isScopedToken,
@@ -10,13 +10,13 @@ import {
   matchRule,
   matchUsers,
   type OidcIssuer,
-  readClaim,
   toRuleUser,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, jwtVerify } from 'jose';
 import { queueSignature, withoutCredentials } from '../tokens/token-checker.ts';
 import type { Accounts } from './accounts.ts';
+import { explainNoRule, findOtherPurpose, namePerson, quote } from './claims.ts';
 import { IssuerKeys, identifyKeys, type KeyOptions } from './issuer-keys.ts';
 
 const CERTIFICATE = 'certificate.';
@@ -31,11 +31,9 @@ const ALGORITHMS = [
 const SKEW_SECONDS = 60;
 const TOKEN_CHARS_MAX = 16_384;
 const REMEMBERED_MAX = 32_768;
-const NAME_CHARS_MAX = 256;
 const REVIEW_MS = 1000;
 
 const invalid = (detail: string) => new KvError('INVALID_AUTH_TOKEN', { detail });
-const quote = (claim: unknown) => abridged(JSON.stringify(claim) ?? 'missing', NAME_CHARS_MAX);
 const EXPIRED = invalid("the token has expired, or is older than its issuer's maxAge: get a new one");
 const WITHDRAWN = invalid(
   "the token's key or rule has changed since it was accepted: send it again, or get a new one",
@@ -189,16 +187,15 @@ export class Identities {
     const proof = (await check()) ?? (await keys.fetchForToken()?.then(check));
     if (proof === undefined)
       throw invalid(`the token is not signed by a key that ${issuer.url} has published: get a new one`);
+    const purpose = findOtherPurpose(token, claims);
+    if (purpose) throw invalid(`a token with ${purpose} is no login: send an ID token or a bearer token`);
+    if (Number(claims.iat) > this.#options.clock.wallMs() / 1000 + SKEW_SECONDS)
+      throw invalid("the token's iat lies in the future: check the clocks of its issuer and of this server");
     const rule = this.#findRule(claims);
-    if (rule === undefined) {
-      const line = `- { claim: sub, value: ${quote(claims.sub)}, role: viewer }`;
-      const detail = `no rule of ${issuer.url} matches the token: add one to the access file, such as ${line}`;
-      throw new KvError('PERMISSION_DENIED', { detail });
-    }
-    const [person = ''] = ['email', 'preferred_username', 'sub'].flatMap((claim) => readClaim(claims, claim));
+    if (rule === undefined) throw explainNoRule(issuer, claims);
     const identity = {
       user: toRuleUser(rule),
-      name: rule.service ?? abridged(person, NAME_CHARS_MAX),
+      name: rule.service ?? namePerson(claims, [...this.#keys.keys()], this.accounts),
       proof,
     };
     const refusal = this.#findRefusal(identity);

@@ -99,13 +99,19 @@ export async function overSocket(
   }
 }
 
-export async function overXds(url: string, target: string, token: string, tls?: ClientTls): Promise<string> {
+export async function overXds(
+  url: string,
+  target: string,
+  token: string,
+  tls?: ClientTls,
+  headers = {},
+): Promise<string> {
   const session = connect(url, tls && getTlsOptions(tls)).on('error', () => {});
   try {
     const call = new RawCall(
       session,
       `${ADS}/StreamAggregatedResources`,
-      token ? { authorization: `Bearer ${token}` } : {},
+      token ? { ...headers, authorization: `Bearer ${token}` } : headers,
     );
     call.send(REQUEST, { typeUrl: ASSIGNMENT, resourceNames: [target] });
     const response = await call.next(RESPONSE).catch(() => undefined);
