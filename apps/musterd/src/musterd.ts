@@ -62,7 +62,7 @@ const COMMANDS = groupCommands<Branch>({
     },
     {
       name: 'logout',
-      summary: 'Deletes your login, and has the issuer revoke its refresh token',
+      summary: 'Deletes your login, and asks the issuer to revoke its refresh token',
       load: async () => (await import('./client/login-commands.ts')).LOGOUT,
     },
   ],

@@ -7,6 +7,7 @@ export type Issuer = { readonly url: string; readonly audience: string; readonly
 /** What must be kept, in secret, while the person is at the issuer. */
 export type PendingSignIn = Readonly<Record<'redirectUri' | 'state' | 'nonce' | 'verifier', string>> & {
   readonly issuer: Issuer;
+  readonly scopes: readonly string[];
 };
 
 /** `token` is the ID token. It is valid for `lifetimeMs` from `askedAtMs`, by this machine's clock and whatever the issuer's says. */
@@ -18,7 +19,8 @@ export type SignIn = {
   readonly lifetimeMs: number;
 };
 
-const USUAL_SCOPES = ['profile', 'email', 'groups', 'offline_access'];
+/** With `offline_access`, Keycloak would ask each tab for the password, and at Dex a second sign-in would end the first. */
+const USUAL_SCOPES = ['profile', 'email', 'groups'];
 const REQUEST_TIMEOUT_MS = 10_000;
 
 /** Resolves with the URL to which the person must go. The issuer then sends them to `redirectUri`. */
@@ -48,8 +50,19 @@ export async function beginSignIn(
       ...(scopes.includes('offline_access') && { prompt: 'consent' }),
     };
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
-    return { url: url.href, pending: { issuer, redirectUri, state, nonce, verifier } };
+    return { url: url.href, pending: { issuer, scopes, redirectUri, state, nonce, verifier } };
   });
+}
+
+/**
+ * Returns the issuer with which to begin again if `query` refuses the default scopes, and otherwise `undefined`. Dex tells groups only
+ * with the scope `groups`, whereas Keycloak lists that scope also if only its other clients may ask for it.
+ */
+export function narrowScopes(pending: PendingSignIn, query: URLSearchParams): Issuer | undefined {
+  const { issuer, scopes, state } = pending;
+  const isRefused = query.get('state') === state && query.get('error') === 'invalid_scope';
+  if (!isRefused || issuer.scopes) return undefined;
+  return { ...issuer, scopes: scopes.filter((scope) => scope !== 'groups') };
 }
 
 /** Exchanges the code in `query`, which the issuer has added to the redirect URI. Rejects if it holds a refusal instead. */
@@ -89,14 +102,20 @@ export async function refreshSignIn({ issuer, refreshToken }: SignIn): Promise<S
   });
 }
 
-/** Revokes the refresh token, if there is one and the issuer offers that. The ID token stays valid until it expires. */
-export async function revokeSignIn({ issuer, refreshToken }: SignIn): Promise<void> {
-  if (refreshToken === undefined) return;
-  await ask(issuer, async (server, client, options) => {
-    if (!server.revocation_endpoint) return;
+/** Tries to revoke the refresh token. It never rejects, and resolves with sentences that tell the person what stays valid. */
+export async function revokeSignIn(signIn: SignIn, timeoutMs?: number): Promise<string> {
+  const { issuer, refreshToken, askedAtMs, lifetimeMs } = signIn;
+  const left = `Any copy of the ID token stays valid until ${new Date(askedAtMs + lifetimeMs).toLocaleString()}, and you may still be signed in at the issuer.`;
+  if (refreshToken === undefined) return left;
+  const failed = 'The refresh token is deleted, but not revoked.';
+  const revoke: Exchange<string> = async (server, client, options) => {
+    if (!server.revocation_endpoint) return `${failed} The issuer has no revocation endpoint.`;
     const response = await oauth.revocationRequest(server, client, oauth.None(), refreshToken, options);
     await oauth.processRevocationResponse(response);
-  });
+    return 'The issuer has revoked the refresh token.';
+  };
+  const outcome = await ask(issuer, revoke, timeoutMs).catch((error: Error) => `${failed} ${error.message}`);
+  return `${outcome} ${left}`;
 }
 
 function readTokens(
@@ -109,26 +128,33 @@ function readTokens(
   return { ...known, token, refreshToken, lifetimeMs: (exp - iat - 1) * 1000 };
 }
 
+type Exchange<T> = (
+  server: oauth.AuthorizationServer,
+  client: { client_id: string },
+  options: object,
+) => Promise<T>;
+
 /** Runs `exchange` with the issuer's discovery document, and words its failures. One time limit covers all requests. */
 async function ask<T>(
   { url, audience }: Issuer,
-  exchange: (server: oauth.AuthorizationServer, client: { client_id: string }, options: object) => Promise<T>,
+  exchange: Exchange<T>,
+  timeoutMs = REQUEST_TIMEOUT_MS,
 ): Promise<T> {
-  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+  const signal = AbortSignal.timeout(timeoutMs);
   const options = { signal, [oauth.allowInsecureRequests]: url.startsWith('http:') };
   try {
     const response = await oauth.discoveryRequest(new URL(url), options);
     const server = await oauth.processDiscoveryResponse(new URL(url), response);
     return await exchange(server, { client_id: audience }, options);
   } catch (cause) {
-    throw new Error(`The issuer ${url} ${describeFailure(cause as Error, signal)}.`, { cause });
+    throw new Error(`The issuer ${url} ${describeFailure(cause as Error, signal, timeoutMs)}.`, { cause });
   }
 }
 
-function describeFailure(error: Error, signal: AbortSignal): string {
+function describeFailure(error: Error, signal: AbortSignal, timeoutMs: number): string {
   if (error instanceof oauth.AuthorizationResponseError || error instanceof oauth.ResponseBodyError)
     return `has refused the sign-in: ${error.error_description?.replace(/\.$/, '') ?? 'no reason given'} (${error.error})`;
-  if (signal.aborted) return `has not answered within ${REQUEST_TIMEOUT_MS / 1000} s`;
+  if (signal.aborted) return `has not answered within ${timeoutMs / 1000} s`;
   // `fetch` fails with a TypeError. Only Node gives it a cause.
   if (!(error instanceof TypeError) || 'code' in error) return `cannot be used: ${error.message}`;
   if (!(error.cause instanceof Error))

@@ -92,6 +92,7 @@ describe('single sign-on in the console', NEEDS_CHROMIUM, () => {
     const { revoked } = issuer.counts;
     await button(page, 'Log out').click();
     await button(page, 'Sign in with').waitFor();
+    await page.getByText('has revoked the refresh token').waitFor();
     await checkView(page, 'sign-in');
     assert.equal(await page.evaluate(() => sessionStorage.length), 0);
     assert.equal(issuer.counts.revoked, revoked + 1);
@@ -106,9 +107,12 @@ describe('single sign-on in the console', NEEDS_CHROMIUM, () => {
     await gateway.start();
     await register(gateway.url, 'i1');
     await (await signInAndDrain(gateway.url)).close();
+    const refused = await open(gateway.url);
+    await signIn(refused, 'eve');
+    await refused.getByRole('alert').getByText('email is "eve@example.com"').waitFor();
   });
 
-  test('the request has PKCE and the supported scopes, and a viewer is offered no action', async () => {
+  test('the request has PKCE and the declared scopes, and a viewer is offered no action', async () => {
     const page = await open();
     // The server's root shows the console too, and has the same redirect URI.
     await page.goto(`${member}/${VIEW}`);
@@ -133,7 +137,7 @@ describe('single sign-on in the console', NEEDS_CHROMIUM, () => {
     await signIn(page, 'cancel');
     await alert.getByText('has refused the sign-in: The person said no (access_denied)').waitFor();
     await signIn(page, 'eve');
-    await alert.getByText(/Muster does not accept this sign-in: .*rule/).waitFor();
+    await alert.getByText(/Muster does not accept this sign-in: .*email is "eve@example.com"/).waitFor();
     assert.equal(page.url(), `${member}/ui/${VIEW}`);
     await checkView(page, 'sign-in-refused');
     await page.goto(`${member}/ui/?code=planted&state=planted`);

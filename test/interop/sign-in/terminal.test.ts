@@ -1,6 +1,6 @@
 /** `musterd login` at a real OpenID provider, with Chromium as the person's browser. */
 import assert from 'node:assert/strict';
-import { globSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { type Client, connect } from '@muster/sdk';
@@ -12,7 +12,15 @@ import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUsers } from '../../support/users.ts';
 import { type Console, NEEDS_CHROMIUM, startConsole } from '../browser/console/harness.ts';
-import { applyAsRoot, awaitEnd, describeIssuer, ROOT, runMusterd, startMusterd } from './support.ts';
+import {
+  applyAsRoot,
+  awaitEnd,
+  describeIssuer,
+  ROOT,
+  runMusterd,
+  sleepOverExpiry,
+  startMusterd,
+} from './support.ts';
 
 /** It answers with the token that it has inherited. */
 const PROGRAM = `http.createServer((_, out) => out.end(fs.readFileSync(process.env.MUSTER_TOKEN_FILE))).listen(process.env.PORT)`;
@@ -25,13 +33,6 @@ let env: { XDG_CONFIG_HOME: string } & NodeJS.ProcessEnv;
 
 const musterd = (line: string, more = {}) => runMusterd(line.split(' '), { ...env, ...more });
 const listFiles = () => globSync(join(env.XDG_CONFIG_HOME, 'muster/logins/*/*'));
-
-/** Makes the stored login as old as it would be after the machine has slept. */
-function sleepOverExpiry(): void {
-  const file = listFiles().find((one) => one.endsWith('.json')) as string;
-  writeFileSync(`${file}.new`, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), askedAtMs: 0 }));
-  renameSync(`${file}.new`, file);
-}
 
 /** Resolves with how the command has ended, and with what the browser shows then. */
 async function logIn(account: string): Promise<{ ended: string; shown: string }> {
@@ -89,7 +90,10 @@ describe('musterd login', NEEDS_CHROMIUM, () => {
     assert.match(away, /^1: .*MUSTER_ENDPOINTS/);
     const refused = await logIn('cancel');
     for (const text of [refused.ended, refused.shown]) assert.match(text, /The person said no/);
-    assert.match((await logIn('eve')).ended, /^1: .*does not accept this sign-in: .*rule/s);
+    assert.match(
+      (await logIn('eve')).ended,
+      /^1: .*does not accept this sign-in: .*groups is \[\]; email is "eve@example.com"/s,
+    );
     assert.deepEqual(listFiles(), []);
   });
 
@@ -123,7 +127,10 @@ describe('musterd login', NEEDS_CHROMIUM, () => {
       async () => (await send(root, listEvents({ type: ['override'] }))).body.events[0] ?? false,
     );
     assert.equal(event.user, 'ann@example.com');
-    assert.match(await musterd('logout'), /^0: ann@example.com is logged out/);
+    assert.match(
+      await musterd('logout'),
+      /^0: ann@example.com is logged out.*has revoked the refresh token/s,
+    );
     assert.deepEqual([listFiles(), issuer.counts.revoked], [[], 1]);
     assert.match(await musterd('doctor'), /user name is empty/);
   });
@@ -154,7 +161,7 @@ describe('musterd login', NEEDS_CHROMIUM, () => {
     // No renewal is under way once the long token has been stored.
     await until(() => listFiles().some((file) => /"lifetimeMs":3599000/.test(readFileSync(file, 'utf8'))));
     await issuer.endSignIns();
-    sleepOverExpiry();
+    sleepOverExpiry(env);
     for (const child of [run, proxy]) await awaitOutput(child, /your login has ended: run `musterd login`/);
     for (const output of await Promise.all([musterd('ctl get b'), musterd('url mine')]))
       assert.match(output, /^1: .*your login has ended: run `musterd login`/);
@@ -163,7 +170,7 @@ describe('musterd login', NEEDS_CHROMIUM, () => {
   stressTest('outlasts an outage of the issuer, and an expiry between commands', async () => {
     await logIn('ann');
     issuer.settings.isDown = true;
-    sleepOverExpiry();
+    sleepOverExpiry(env);
     assert.match(
       await musterd('ctl put c 1'),
       /^1: .*cannot be renewed now. The issuer \S+ cannot be reached/,

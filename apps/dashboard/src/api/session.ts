@@ -13,6 +13,7 @@ type Prompt = { readonly done: () => void; readonly isOptional?: true; readonly 
 const REVOKE_WAIT_MS = 3_000;
 const STORED = `muster-session ${baseUrl}`;
 const PENDING = `muster-sign-in ${baseUrl}`;
+const LOGGED_OUT = `muster-logout ${baseUrl}`;
 
 /** This is `undefined` until a server has asked for a login and got one. */
 export const session = signal<Session | undefined>(
@@ -21,6 +22,11 @@ export const session = signal<Session | undefined>(
 
 /** While this is set, the person is asked to log in. Unless that `isOptional`, requests wait for `done`. */
 export const loginPrompt = signal<Prompt | undefined>(undefined);
+
+/** If a logout has reloaded the page, this says what stays valid of the sign-in. */
+export const logoutNotice = sessionStorage.getItem(LOGGED_OUT);
+sessionStorage.removeItem(LOGGED_OUT);
+if (logoutNotice) offerLogin();
 
 /** The name under which the server knows this browser. A client certificate, or a gateway's own user, gives one without a session. */
 export const userName = signal(session.peek()?.name);
@@ -88,7 +94,10 @@ export async function resumeSignIn(): Promise<void> {
   dispatchEvent(new HashChangeEvent('hashchange'));
   try {
     if (!pending) throw new Error('This sign-in is over, or was begun in another tab. Sign in again.');
-    const signIn = await (await loadSignIn()).finishSignIn(pending, query);
+    const { finishSignIn, narrowScopes } = await loadSignIn();
+    const narrowed = narrowScopes(pending, query);
+    if (narrowed) return await signInAt(narrowed);
+    const signIn = await finishSignIn(pending, query);
     const headers = { authorization: `Bearer ${signIn.token}` };
     const { name } = await send<CurrentUser>(anonymousClient.peek(), { path: '/v1/auth/user', headers }).then(
       ({ body }) => body,
@@ -157,8 +166,8 @@ export async function logOut(): Promise<void> {
   session.value = userName.value = credentials = undefined;
   sessionStorage.removeItem(STORED);
   // The refresh token is forgotten either way, so an issuer that fails does not keep the person waiting.
-  const revoking = signIn && loadSignIn().then(({ revokeSignIn }) => revokeSignIn(signIn));
-  await Promise.race([revoking?.catch(() => {}), new Promise((late) => setTimeout(late, REVOKE_WAIT_MS))]);
+  const revoking = signIn && loadSignIn().then(({ revokeSignIn }) => revokeSignIn(signIn, REVOKE_WAIT_MS));
+  await revoking?.then((notice) => sessionStorage.setItem(LOGGED_OUT, notice)).catch(() => {});
   location.reload();
 }
 

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { getErrorMessage } from '../api/errors.ts';
 import { usePolled } from '../api/resource.ts';
-import { listIssuers, logIn, loginPrompt, session, signInAt } from '../api/session.ts';
+import { listIssuers, logIn, loginPrompt, logoutNotice, session, signInAt } from '../api/session.ts';
 import { Dialog, Field } from '../ui/dialog.tsx';
 import { Notice } from '../ui/states.tsx';
 
@@ -20,6 +20,7 @@ export function Login() {
   return (
     <Dialog title="Log in to Muster" onSubmit={submit} {...(isOptional && { onClose: close })}>
       <p class="muted">{session.value ? 'Your session has ended.' : 'This registry has users.'}</p>
+      {logoutNotice && !session.value && <p>You are logged out. {logoutNotice}</p>}
       {error !== undefined && <Notice tone="bad">{getErrorMessage(error)}</Notice>}
       {issuers.map((issuer) => (
         <button

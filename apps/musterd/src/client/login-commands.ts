@@ -8,7 +8,14 @@ import { bool, duration, Failure, type FlagValues, int, string } from '@muster/c
 import type { CurrentUser, IssuerList } from '@muster/contract';
 import { type Client, MusterError } from '@muster/sdk';
 import { send } from '@muster/sdk/admin';
-import { beginSignIn, finishSignIn, type Issuer, revokeSignIn, type SignIn } from '@muster/sign-in';
+import {
+  beginSignIn,
+  finishSignIn,
+  type Issuer,
+  narrowScopes,
+  revokeSignIn,
+  type SignIn,
+} from '@muster/sign-in';
 import type { CommandBody } from '../process/command.ts';
 import { findLogins, findOtherCredentials, removeLogin, saveLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
@@ -104,12 +111,18 @@ async function receiveSignIn(issuer: Issuer, flags: LoginFlags, keep: (signIn: S
   const timer = setTimeout(() => done.reject(new Failure(late)), Math.min(flags.timeout.ms, 2 ** 31 - 1));
   done.promise.catch(() => {});
   try {
-    const { url, pending } = await beginSignIn(issuer, redirectUri);
+    let { url, pending } = await beginSignIn(issuer, redirectUri);
     let outcome: Promise<void> | undefined;
     server.on('request', async (request, response) => {
       const query = orElse(() => new URL(request.url ?? '', redirectUri).searchParams, undefined);
       // Any page or program can reach this port, and must not be able to end the wait.
       if (query?.get('state') !== pending.state) return void response.writeHead(404).end();
+      const narrowed = narrowScopes(pending, query);
+      const again = narrowed && (await beginSignIn(narrowed, redirectUri).catch(() => undefined));
+      if (again) {
+        pending = again.pending;
+        return void response.writeHead(303, { location: again.url }).end();
+      }
       clearTimeout(timer);
       const ended = (outcome ??= finishSignIn(pending, query).then(keep));
       const text = await ended.then(
@@ -154,8 +167,6 @@ async function logOut(): Promise<void> {
     const login = await removeLogin(folder);
     if (!login) continue;
     say(`${login.name} is logged out of ${login.endpoints.join(', ')}.`);
-    await revokeSignIn(login).catch((error: Error) =>
-      say(`The refresh token is deleted, but not revoked. ${error.message}`),
-    );
+    say(await revokeSignIn(login));
   }
 }
