@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { isLoopback } from '@muster/contract';
+import { utf8Text } from '@muster/base';
+import { isLoopback, REVOKED_ROLE } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
 import { createRuntime, openFrontend, type Runtime } from '@muster/daemon/frontend';
@@ -25,6 +26,7 @@ import { withClusterLimits } from './upstream-limits.ts';
 
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
+const REVOKED_POLL_MS = 1000;
 
 /** Starts serving whether or not the cluster is reachable yet. If it throws, the caller must end the process. */
 export async function startGateway(values: FlagValues, log: Logger) {
@@ -37,6 +39,8 @@ export async function startGateway(values: FlagValues, log: Logger) {
   await upstream.poll();
   const { remote } = upstream;
   const { api, ownApi, concurrency, issuers, accounts, identities } = createApis(upstream, runtime);
+  const tls = loadIdentity(values, log);
+  if (tls?.policy.requireCertificate) await followRevokedKeys(tls, upstream, issuers, accounts);
   await loadUsers(values, accounts, log);
   const peerPort = await openGatewayPort(
     findPeerAddress(values),
@@ -45,6 +49,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
   );
   const frontend = await openFrontend(runtime, {
     role: 'gateway',
+    tlsPorts: { client: tls },
     api,
     ownApi,
     entry: peerPort.entry,
@@ -65,7 +70,6 @@ export async function startGateway(values: FlagValues, log: Logger) {
     void loadUsers(values, accounts, log);
     registry.reconnected();
   };
-  const tls = loadIdentity(values, log);
   const port = await ClientPort.open({ urls, http, http1Only: true, tls, limits, connectionLimiter, budget });
   const adapters = await serveAdapters(values, tls);
   metrics.addGauge('muster_gateway_connections', 'Open connections of callers.', () => port.connections);
@@ -137,6 +141,23 @@ async function loadUsers(values: FlagValues, accounts: EtcdAccounts, log: Logger
   await accounts.refresh().catch(({ code, detail }) => {
     if (code === 'NOT_CAPABLE') log.warn({ error: detail }, 'certificates are no logins at this gateway');
   });
+}
+
+async function followRevokedKeys(
+  tls: TlsIdentity,
+  upstream: Upstream,
+  issuers: EtcdIssuers,
+  accounts: EtcdAccounts,
+) {
+  const read = async () =>
+    tls.revokeKeys((await issuers.fetchGrants(REVOKED_ROLE)).map(({ key }) => utf8Text(key)));
+  accounts.onChange = read;
+  // Only a gateway with root follows the roles. Unlike etcd, a member tells any user which keys are revoked.
+  const poll = async () => {
+    if (upstream.isMuster) await read().catch(() => {});
+    setTimeout(poll, REVOKED_POLL_MS).unref();
+  };
+  await poll();
 }
 
 /** Returns the options for a call that passes none of the layers. */

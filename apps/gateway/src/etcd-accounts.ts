@@ -18,6 +18,8 @@ type Session = { readonly token: string; readonly revision: number; readonly per
 
 export class EtcdAccounts implements Accounts {
   access: Accounts['access'];
+  /** This is awaited whenever users or roles have changed, before the change counts. */
+  onChange = async (): Promise<void> => {};
   readonly #issuers: EtcdIssuers;
   readonly #clock: Clock;
   readonly #isMuster: () => boolean;
@@ -117,6 +119,7 @@ export class EtcdAccounts implements Accounts {
     const [{ users }, grants] = await Promise.all([
       reader.userList(OWN),
       this.#issuers.fetchGrants(ACCESS_ROLE),
+      this.onChange(),
     ]);
     [this.access, this.#users, this.#readAt] = [decodeAccess(grants), new Set(users), authRevision];
     this.#revision++;

@@ -99,6 +99,9 @@ export const ACCESS_ROLE = 'muster-access';
 /** A stand-alone gateway calls in a user's name by logging in as a user with this prefix and the same roles. */
 export const GATEWAY_USER_PREFIX = 'muster-gateway/';
 
+/** Nobody holds this role, and every user may read it. The key in each permission is the fingerprint of a revoked public key. */
+export const REVOKED_ROLE = 'muster-revoked';
+
 export const NO_ACCESS: AccessDocument = { version: 0, users: [], issuers: [] };
 
 export const encodeAccess = (document: AccessDocument): Uint8Array => utf8(JSON.stringify(document));

@@ -18,6 +18,7 @@ export {
   NO_SPACE_REMEDY,
   type OidcIssuer,
   permitted,
+  REVOKED_ROLE,
   readClaim,
   SCOPED_TOKEN_HEADER,
   splitServiceName,

@@ -27,6 +27,7 @@ import {
   withAudit,
 } from '@muster/registry';
 import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.ts';
+import { formatExpiries, type TlsPorts } from './certificate-metrics.ts';
 import type { ClientPolicy } from './flags.ts';
 import { createGatewayClient } from './gateway-port.ts';
 import type { Logger } from './logger.ts';
@@ -65,6 +66,7 @@ type FrontendOptions = Omit<
   readonly dashboardDir: string;
   /** The port of a proxy on this machine, for the console's links. */
   readonly proxyPort?: number;
+  readonly tlsPorts?: TlsPorts;
   readonly identify: AuditOptions['identify'];
   /** A member has `isLeader` and `queryPeers`, and a stand-alone gateway has `entry` and `ownApi`. */
   readonly isLeader?: () => boolean;
@@ -127,7 +129,8 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { api, registry, leave } = openRegistry(runtime, options);
   const shared = { ...runtime, ...options, api, registry, rate };
   const v1 = createV1(shared);
-  const gateway = createGateway({ ...shared, originPolicy, v1, staticFiles });
+  const formatMore = formatExpiries.bind(undefined, options.tlsPorts ?? {}, registry);
+  const gateway = createGateway({ ...shared, formatMore, originPolicy, v1, staticFiles });
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
   const { listener: request, fastPath, upgrade, shouldUpgrade } = gateway;
   const http = { request, fastPath, upgrade, shouldUpgrade };

@@ -10,3 +10,4 @@ export { connectionsThatFit, descriptorLimit } from './process/descriptor-limit.
 export { acceptTls } from './tls/acceptor.ts';
 export { tlsReason } from './tls/alerts.ts';
 export { getCommonName, readPem, TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
+export { fingerprintKey } from './tls/revocations.ts';

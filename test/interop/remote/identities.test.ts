@@ -1,11 +1,13 @@
 /** Certificates and OIDC tokens through a gateway in front of etcd, which knows neither. */
 import assert from 'node:assert/strict';
+import { createHash, createPublicKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { after, describe, test } from 'node:test';
 import { testIdentities } from '../../suites/conformance/identities.ts';
 import { overHttp } from '../../suites/conformance/scoped-tokens/protocols.ts';
 import { applyAccess } from '../../support/access.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
+import { runMusterd } from '../../support/doctor.ts';
 import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
@@ -75,4 +77,11 @@ test("a gateway logs in again when etcd's tokens end, follows revoked roles, and
   assert.doesNotMatch(await asRoot(PAYMENTS), /^failed/);
   await apply({});
   await until(async () => assert.match(await asRoot(PAYMENTS), /^failed 40[13]/));
+  const publicKey = createPublicKey(client.key).export({ type: 'spki', format: 'der' });
+  const fingerprint = createHash('sha256').update(publicKey).digest('hex');
+  for (const line of ['add muster-revoked', `grant-permission muster-revoked read ${fingerprint}`])
+    await runMusterd(['ctl', `--user=root:${PASSWORD}`, 'role', ...line.split(' ')], {
+      MUSTER_ENDPOINTS: etcd.url,
+    });
+  await until(() => assert.rejects(asRoot(PAYMENTS)));
 });

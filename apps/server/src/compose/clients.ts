@@ -3,15 +3,16 @@ import type { GrpcSettings } from '@muster/daemon/adapters';
 import { openFrontend } from '@muster/daemon/frontend';
 import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
 import { Identities, withIdentities, withScopedTokens } from '@muster/gateway';
-import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
 import type { LocalApi, Member } from '@muster/member';
 import { createMemberAccounts, openKeyStore } from '../auth/member-accounts.ts';
 import { memberIssuers } from '../auth/member-issuers.ts';
+import { followRevokedKeys } from '../auth/revoked-keys.ts';
 import { type Config, findDashboardDir } from '../config/config.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../config/version.ts';
 import { openClientPorts } from './client-ports.ts';
 import { COUNTS } from './count-limits.ts';
+import type { MemberData } from './data.ts';
 import type { OpenMember } from './member.ts';
 import { ownMetrics } from './member-metrics.ts';
 import { queryPeers, withAskMembers } from './other-gateways.ts';
@@ -20,9 +21,11 @@ import type { Startup } from './startup.ts';
 export type Clients = Readonly<Awaited<ReturnType<typeof serveClients>>>;
 
 /** Serves the member's API over HTTP and gRPC. `failReadiness` fails the health checks of both. */
-export async function serveClients(startup: Startup, opened: OpenMember, tls: TlsIdentity | undefined) {
+export async function serveClients(startup: Startup, opened: OpenMember, ports: MemberData['tls']) {
   const [{ config, runtime, undo }, { member, api: local }] = [startup, opened];
   const { clock, budget, metrics, log } = runtime;
+  const tls = ports.client;
+  void followRevokedKeys(member, local, [tls ?? [], ports.peer ?? []].flat(), config.dataDir);
   const store = withAskMembers(local, member, (question) => frontend.registry.answerMember(question));
   const { api, identities } = withLogins(startup, opened, store);
   // HTTP and gRPC share this, because a client may retry a lock over the other protocol.
@@ -30,6 +33,7 @@ export async function serveClients(startup: Startup, opened: OpenMember, tls: Tl
   const epoch = () => member.machine.epoch;
   const frontend = await openFrontend(runtime, {
     role: 'member',
+    tlsPorts: ports,
     api,
     concurrency,
     limits: config.gateway,

@@ -49,7 +49,7 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   });
   const { member, transport, corruption } = opened;
   addMemberMetrics(startup, data, opened);
-  const clients = await serveClients(startup, opened, data.tls.client);
+  const clients = await serveClients(startup, opened, data.tls);
   served = clients;
   const stopCompaction = startCompaction(startup, opened, clients);
   const stopQuotaWarning = warnBeforeQuota(config, clock, logger, () => member.machine);

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { connectEtcd } from '@muster/etcd-client';
 import type { EtcdApi, MemberInfo } from '@muster/kv';
+import { storeRevokedKeys } from '../auth/revoked-keys.ts';
 
 const TIMEOUT_MS = 5_000;
 
@@ -16,7 +17,7 @@ export interface ClusterAdmin {
 export function clusterAdmin(
   env: Readonly<Record<string, string | undefined>>,
   rootPassword: string | undefined,
-): ClusterAdmin & { addVoter: ClusterAdmin['addLearner'] } {
+): ClusterAdmin & { addVoter: ClusterAdmin['addLearner']; revokeKeys(keys: string[]): Promise<void> } {
   const asked = async <T>(call: (api: EtcdApi) => Promise<T>): Promise<T> => {
     const remote = connectEtcd({
       endpoints: (env.MUSTER_ENDPOINTS || 'http://127.0.0.1:2379').split(','),
@@ -34,6 +35,7 @@ export function clusterAdmin(
   return {
     members: () => asked(async (api) => (await api.memberList({}, options)).members),
     remove: (id) => asked(async (api) => void (await api.memberRemove({ id }, options))),
+    revokeKeys: (keys) => asked((api) => storeRevokedKeys(api, keys, options)),
     addVoter: (peerUrls) => asked(async (api) => (await api.memberAdd({ peerUrls }, options)).members),
     addLearner: (peerUrls) =>
       asked(async (api) => (await api.memberAdd({ peerUrls, isLearner: true }, options)).members),

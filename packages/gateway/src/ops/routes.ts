@@ -4,7 +4,7 @@ import { ServiceCounts } from '@muster/adapters/prometheus';
 import { type Clock, orElse, utf8 } from '@muster/base';
 import { isNamespace, permitted } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import type { Registry } from '@muster/registry';
+import type { Registry, ServiceQuery } from '@muster/registry';
 import { type Context, type Handler, Hono } from 'hono';
 import { staticCredentials } from '../http/credentials.ts';
 import { getRequestHead, nodeEnv } from '../http/node-bindings.ts';
@@ -30,6 +30,8 @@ export type OpsOptions = {
   readonly isEnablingAuth?: () => boolean;
   /** Returns the epoch of a member's store, which its health checks name. */
   readonly epoch?: () => string | undefined;
+  /** Returns more Prometheus text. `reader` is missing if the scrape must name no service. */
+  readonly formatMore?: (reader?: Pick<ServiceQuery, 'credentials' | 'source'>) => Promise<Uint8Array>;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly version: () => VersionInfo;
@@ -107,7 +109,7 @@ function serveMetrics(deps: OpsOptions, checks: RequestChecks, probes: SharedPro
     const named = c.req.queries('ns')?.flatMap((list) => list.split(',').filter((ns) => ns !== ''));
     if (named?.every(isNamespace) === false)
       return respondWithText(400, 'ns: names of namespaces expected, such as ns=default,staging\n');
-    const counted = counts.text({
+    const scrape = {
       namespaces: checks.originPolicy.mayBeForeign(headers, socket) ? [] : named && [...new Set(named)],
       // Without users, made-up credentials would all be accepted, and each would get its own watches.
       credentials:
@@ -115,12 +117,13 @@ function serveMetrics(deps: OpsOptions, checks: RequestChecks, probes: SharedPro
           ? undefined
           : identifyScraper(headers.authorization, checks.findUserCertificate({ headers, socket })),
       source: socket?.remoteAddress,
-    });
+    };
+    const more = deps.formatMore?.(scrape.namespaces?.length === 0 ? undefined : scrape) ?? [];
     const text = metrics.scrape();
     const bytes = encoded.get(text) ?? text.then(utf8);
     encoded.set(text, bytes);
     // Concurrent scrapes share the long parts, so they are not copied into one.
-    const parts = (await probes.queued(c, Promise.all([bytes, counted]))).flat();
+    const parts = (await probes.queued(c, Promise.all([bytes, counts.text(scrape), more]))).flat();
     const body = new ReadableStream({
       start(controller) {
         for (const part of parts) controller.enqueue(part);

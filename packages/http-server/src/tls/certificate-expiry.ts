@@ -37,7 +37,7 @@ const REMEDY = {
 } as const;
 
 export class ExpiryMonitor {
-  readonly #watched: readonly WatchedDates[];
+  readonly dates: readonly WatchedDates[];
   readonly #name: string;
   readonly #log: Log;
 
@@ -48,12 +48,12 @@ export class ExpiryMonitor {
     const own = all.filter(({ kind }) => kind === 'own');
     const authorities = all.filter(({ kind }) => kind === 'authority');
     const dates = [...[...own, ...selectSigners(authorities, own)].map(readDates), ...lists];
-    this.#watched = dates.map((dated) => ({ ...dated, said: 'valid', saidMs: -Infinity }));
+    this.dates = dates.map((dated) => ({ ...dated, said: 'valid', saidMs: -Infinity }));
   }
 
   /** Logs new problems at once and repeats lasting ones daily. It is cheap enough to call on new connections. */
   look(nowMs: number): void {
-    for (const watched of this.#watched) {
+    for (const watched of this.dates) {
       const state = getState(watched, nowMs);
       if (state === watched.said && nowMs - watched.saidMs < DAY_MS) continue;
       watched.said = state;

@@ -20,9 +20,17 @@ import { tlsReason } from './alerts.ts';
 import { type CertificateFile, ExpiryMonitor } from './certificate-expiry.ts';
 import { chainRefusal, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
+import { ClientCertificates } from './client-certificates.ts';
 import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
 import { checkHost } from './host-check.ts';
-import { buildChain, type Issued, Revocations, revocationLists, shownBy } from './revocations.ts';
+import {
+  buildChain,
+  fingerprintKey,
+  type Issued,
+  Revocations,
+  revocationLists,
+  shownBy,
+} from './revocations.ts';
 
 type TlsFiles = {
   /** PEM, the leaf first. */
@@ -68,6 +76,9 @@ export type TlsIdentityOptions = {
 
 type Remote = Partial<Pick<TLSSocket, 'remoteAddress' | 'remotePort'>>;
 
+/** A revocation of the other side's key, or of a certificate in its chain, ends a connection. */
+type Revocable = { readonly key: string; readonly chain: readonly Issued[] };
+
 type Contents = { readonly [Role in keyof TlsFiles]?: Buffer };
 
 /** The files of one group are renewed together. A group that is unusable must not hold back another, such as a revocation. */
@@ -95,6 +106,9 @@ const REFUSALS_WINDOW_MS = 10_000;
 
 export class TlsIdentity {
   readonly policy: TlsPolicy;
+  readonly #clients = new ClientCertificates();
+  /** Only `revokeKeys` may add to these. */
+  readonly revokedKeys = new Set<string>();
   readonly #name: string;
   readonly #files: TlsFiles;
   readonly #log: Log;
@@ -105,8 +119,8 @@ export class TlsIdentity {
   #tried: string;
   readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_WINDOW_MS);
   readonly #addresses = new AddressCheck();
-  /** The open connections that a new revocation list could end. The ports' limits on connections bound them. */
-  readonly #followed = new Map<TLSSocket, readonly Issued[]>();
+  /** The open connections that a revocation could end. The ports' limits on connections bound them. */
+  readonly #followed = new Map<TLSSocket, Revocable>();
   #following: NodeJS.Timeout | undefined;
 
   /** Reads the files. Throws `StartRefused`. */
@@ -178,7 +192,21 @@ export class TlsIdentity {
     if (this.#loaded === former) return;
     this.#edition++;
     this.#log.info({ at: this.#name, certificate: this.#files.cert }, 'renewed TLS files are in use');
-    for (const [socket, chain] of this.#followed) this.#closeIfRevoked(socket, chain);
+    for (const [socket, revocable] of this.#followed) this.#closeIfRevoked(socket, revocable);
+  }
+
+  /** Refuses all certificates with these keys from now on, and closes their connections. `fingerprintKey` names a key. */
+  revokeKeys(keys: Iterable<string>): void {
+    const { size } = this.revokedKeys;
+    for (const key of keys) this.revokedKeys.add(key);
+    if (this.revokedKeys.size === size) return;
+    for (const [socket, revocable] of this.#followed) this.#closeIfRevoked(socket, revocable);
+  }
+
+  /** Returns the dates of this side's certificates, of their authorities and of the revocation lists, and on request those of clients. */
+  listDates(withClients: boolean) {
+    this.refresh();
+    return [...this.#loaded.validity.dates, ...(withClients ? this.#clients.list(this.revokedKeys) : [])];
   }
 
   /** Loads these files beside the others' former contents, if they differ or `always`. Returns why they are unusable. */
@@ -195,28 +223,34 @@ export class TlsIdentity {
 
   /**
    * Closes a verified connection, incoming or outgoing, as soon as the other side's certificate is revoked. `edition` is
-   * the one with which its handshake began.
+   * the one with which its handshake began. Only an incoming connection has `shown`.
    */
   follow(socket: TLSSocket, edition: number, shown?: readonly X509Certificate[]): void {
-    if (this.#files.crl === undefined || socket.destroyed) return;
+    if (socket.destroyed) return;
+    const certificate = socket.getPeerCertificate();
+    if (!hasSubject(certificate)) return;
+    const key = fingerprintKey(certificate.raw);
+    const hasList = this.#files.crl !== undefined;
     const { authorities, revocations } = this.#loaded;
     // An authority may have two certificates. If OpenSSL knew that one is revoked, it has relied on the other.
     const counts = (each: Issued) => edition !== this.#edition || !revocations.has(each);
-    const chain = buildChain(shown ?? shownBy(socket), authorities).filter(counts);
-    if (chain.length === 0) return;
-    this.#followed.set(socket, chain);
-    this.#following ??= setInterval(() => this.refresh(), FOLLOW_MS).unref();
+    const chain = hasList ? buildChain(shown ?? shownBy(socket), authorities).filter(counts) : [];
+    this.#followed.set(socket, { key, chain });
+    if (hasList) this.#following ??= setInterval(() => this.refresh(), FOLLOW_MS).unref();
     socket.once('close', () => {
       this.#followed.delete(socket);
       if (this.#followed.size > 0) return;
       clearInterval(this.#following);
       this.#following = undefined;
     });
-    this.#closeIfRevoked(socket, chain);
+    this.#closeIfRevoked(socket, { key, chain });
+    if (shown && !socket.destroyed)
+      this.#clients.add(socket, getCommonName(certificate) ?? '', key, Date.parse(certificate.valid_to));
   }
 
-  #closeIfRevoked(socket: TLSSocket, chain: readonly Issued[]): void {
-    if (socket.destroyed || !chain.some((each) => this.#loaded.revocations.has(each))) return;
+  #closeIfRevoked(socket: TLSSocket, { key, chain }: Revocable): void {
+    const isRevoked = this.revokedKeys.has(key) || chain.some((each) => this.#loaded.revocations.has(each));
+    if (socket.destroyed || !isRevoked) return;
     const reason = VERIFY_REASONS.CERT_REVOKED;
     this.#refuse({ ...describeRemote(socket), ...describeSubject(socket.getPeerCertificate()), reason });
     socket.destroy();

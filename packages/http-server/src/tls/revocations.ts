@@ -1,5 +1,5 @@
 /** Finds revoked certificates for connections that are already open. OpenSSL consults its lists only in a handshake. */
-import type { X509Certificate } from 'node:crypto';
+import { createHash, type X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { StartRefused } from '../process/start-refused.ts';
 import { parseCertificate } from './chain.ts';
@@ -144,6 +144,14 @@ export function buildChain(
     const [serial, , issuer] = fields.slice(fields[0]?.tag === INTEGER ? 0 : 1);
     return { issuer: toHex(issuer), serial: toHex(serial) };
   });
+}
+
+/** Returns the SHA-256 of a DER certificate's SubjectPublicKeyInfo in hexadecimal. A renewal that keeps the key keeps it too. */
+export function fingerprintKey(der: Buffer): string {
+  const signed = parseElements(parseElements(der)[0]?.body)[0]?.body ?? der;
+  const fields = parseElements(signed);
+  const [subject, key] = fields.slice(fields[0]?.tag === INTEGER ? 4 : 5);
+  return createHash('sha256').update(signed.subarray(subject?.end, key?.end)).digest('hex');
 }
 
 /** Certificates and lists both begin with the sequence that their signature covers. */

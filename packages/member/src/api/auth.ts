@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, utf8, utf8Text } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { KvError, REVOKED_ROLE } from '@muster/contract';
 import {
   type CallOptions,
   type Command,
@@ -136,7 +136,8 @@ function roleCalls(calls: Calls) {
 
     async roleGet({ role: name }, options = {}) {
       const check: Check = (auth, origin) => {
-        if (auth.user(usernameOf(origin) ?? '')?.roles.includes(name)) checkUser(auth, origin);
+        const user = auth.user(usernameOf(origin) ?? '');
+        if (user && (name === REVOKED_ROLE || user.roles.includes(name))) checkUser(auth, origin);
         else checkRoot(auth, origin);
       };
       return calls.permitRead(options, false, check, () => {

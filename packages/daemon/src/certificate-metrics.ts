@@ -1,0 +1,26 @@
+import { utf8, waitAtMost } from '@muster/base';
+import type { TlsIdentity } from '@muster/http-server';
+import type { Registry, ServiceQuery } from '@muster/registry';
+
+export type TlsPorts = { readonly [Port in 'client' | 'peer']?: TlsIdentity | undefined };
+
+const NAME = 'muster_certificate_expiry_timestamp_seconds';
+const HEAD = `# HELP ${NAME} When a certificate or a revocation list expires.\n# TYPE ${NAME} gauge\n`;
+const PATIENCE_MS = 2000;
+
+/** Returns Prometheus text. Clients' certificates name services, so they are only for a `reader` who may read all of those. */
+export async function formatExpiries(ports: TlsPorts, registry: Registry, reader?: Partial<ServiceQuery>) {
+  const isAsked = reader && ports.client?.policy.requireCertificate;
+  // No namespace can have this name, so it is empty, and only a permission for all namespaces covers it.
+  const read = async () => isAsked && registry.cache.read({ ...reader, ns: '-', service: '*' });
+  const mayRead = await waitAtMost(registry.context.clock, PATIENCE_MS, read()).catch(() => false);
+  const samples = new Map<string, number>();
+  for (const [port, identity] of Object.entries(ports)) {
+    const dates = identity?.listDates(port === 'client' && Boolean(mayRead)) ?? [];
+    for (const { kind, subject, toMs } of dates.filter(({ toMs }) => Number.isFinite(toMs))) {
+      const series = `${NAME}{port="${port}",kind="${kind}",subject="${subject.replace(/["\\\n]/g, '?')}"}`;
+      samples.set(series, Math.min(toMs / 1000, samples.get(series) ?? Infinity));
+    }
+  }
+  return utf8(HEAD + [...samples].map(([series, seconds]) => `${series} ${seconds}\n`).join(''));
+}
