@@ -126,3 +126,31 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The store uses {{ $value | humanizePercentage }} of its quota, at which it refuses writes. Compact it, or raise --quota-backend-bytes."
+
+      # A member that has restarted does not know of the backups that clients have saved from it.
+      - alert: MusterBackupIsOld
+        expr: time() - max by (job) (max_over_time(muster_last_backup_timestamp_seconds[26h])) > 26 * 3600
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "No member has saved a backup for over a day. Start the members with --backup-dir, or read their logs."
+
+      # Lower the 28 days of the next two alerts if your certificates are short-lived. Revocation lists usually are.
+      - alert: MusterCertificateExpires
+        expr: |
+          muster_certificate_expiry_timestamp_seconds{kind=~"own|authority"} - time() < 28 * 86400
+          or muster_certificate_expiry_timestamp_seconds{kind="list"} - time() < 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.subject }} ({{ $labels.kind }}) on the {{ $labels.port }} port of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+
+      # A client that has left one server may have shown a renewed certificate to another.
+      - alert: MusterClientCertificateExpires
+        expr: |
+          (
+            min by (job, subject) (muster_certificate_expiry_timestamp_seconds{kind="client"})
+            or max by (job, subject) (muster_certificate_expiry_timestamp_seconds{kind="recent_client"})
+          ) - time() < 28 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of {{ $labels.subject }} expires in {{ $value | humanizeDuration }}. Renew it with `musterd cert renew`, and copy it to all its hosts."

@@ -16,6 +16,10 @@ import { until } from '../../support/until.ts';
 const RULES = fileURLToPath(new URL('../../../apps/musterd/deploy/alerts.yaml', import.meta.url));
 const skip = skipWithout('promtool');
 
+const EXPIRY = 'muster_certificate_expiry_timestamp_seconds';
+const [SOON, LATE] = [7 * 86_400, 300 * 86_400];
+const OWN = 'port="client",kind="own",subject="CN=m"';
+
 /** The series of a member with one healthy instance. A case changes some of them after five minutes. */
 const USUAL = {
   up: ['up', '', 1],
@@ -33,6 +37,10 @@ const USUAL = {
   stale: ['muster_sync_stale_since_seconds', 'ns="default",origin="eu"', 0],
   calls: ['muster_traffic_calls_total', 'ns="default",service="payments",version=""', 0],
   errors: ['muster_traffic_errors_total', 'ns="default",service="payments",version=""', 0],
+  backup: ['muster_last_backup_timestamp_seconds', '', 1],
+  own: [EXPIRY, OWN, LATE],
+  client: [EXPIRY, 'port="client",kind="client",subject="orders"', LATE],
+  recent: [EXPIRY, 'port="client",kind="recent_client",subject="orders"', LATE],
 } as const;
 
 /** A list has the whole series, in promtool's notation. */
@@ -70,6 +78,7 @@ const HALF_CRITICAL = `alertname="MusterServiceIsHalfCritical",${ORDERS}`;
 const CALLS_FAIL = 'alertname="MusterServiceCallsAreFailing",ns="default",service="payments"';
 const NOT_COUNTED = 'alertname="MusterServicesAreNotCounted"';
 const NO_LEADER = 'alertname="MusterHasNoLeader"';
+const CLIENT_EXPIRES = 'alertname="MusterClientCertificateExpires",subject="orders"';
 const down = (i: number) => `alertname="MusterServerIsDown",instance="m${i}"`;
 
 /** Each case has the changes of three members, and all alerts that fire then. */
@@ -125,6 +134,15 @@ const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: st
   ],
   'another importer takes over': [all({ stale: ['0x8', '500', '0x30'] })],
   'the store is nearly full': [all({ used: 90 }), 'alertname="MusterStoreIsNearlyFull"'],
+  'all backups are old': [all({ backup: ['-100000x35'] }), 'alertname="MusterBackupIsOld"'],
+  "one member's backup is old": [[{ backup: ['-100000x35'] }, {}, {}]],
+  "a member's certificate expires": [
+    [{ own: SOON }, {}, {}],
+    `alertname="MusterCertificateExpires",instance="m0",${OWN}`,
+  ],
+  'one instance has an old certificate': [[{ client: SOON }, {}, {}], CLIENT_EXPIRES],
+  'a daily job has an old certificate': [all({ client: 'gone', recent: SOON }), CLIENT_EXPIRES],
+  'a client has moved with its renewed certificate': [[{ client: 'gone', recent: SOON }, {}, {}]],
   'the store has no quota': [all({ quota: 0 })],
 };
 
@@ -190,9 +208,10 @@ test('a member exports every metric that the rules name, with the labels of the 
   const { groups } = parse(readFileSync(RULES, 'utf8')) as { groups: { rules: { expr: string }[] }[] };
   const expressions = groups.flatMap(({ rules }) => rules.map(({ expr }) => expr)).join('\n');
   // Functions are followed by a parenthesis, and the names of recorded series have colons.
-  const named = new Set(expressions.match(/(?<![\w:])[a-z]+_\w+(?![\w:(])/g));
+  const named = new Set(expressions.match(/(?<![\w:"])[a-z]+_\w+(?![\w:(])/g));
   const series = Object.values(USUAL).filter(([metric]) => metric !== 'up');
   assert.deepEqual(named, new Set(series.map(([metric]) => metric)));
-  for (const [metric, labels] of series)
+  // This member has no TLS. test/system/musterd/certificates.test.ts checks the labels of certificates.
+  for (const [metric, labels] of series.filter(([name]) => name !== EXPIRY))
     assert.ok(text.includes(`\n${metric}${labels && `{${labels}}`} `), metric);
 });
