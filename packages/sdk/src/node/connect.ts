@@ -32,6 +32,7 @@ import { createProcessLocks } from './process-locks.ts';
 import { type RegisterOptions, registerInstance } from './registration/register.ts';
 import { withLocation } from './registration/register-options.ts';
 import { intervalMs } from './registration/validation.ts';
+import { monitorCertificate } from './transport/own-certificate.ts';
 
 /** The longest client name that a member accepts, in characters. */
 const CLIENT_NAME_MAX = 200;
@@ -91,7 +92,7 @@ export function connect(given: ConnectOptions = {}): Client {
   const registry = isNamed ? undefined : findRegistry(env);
   if (registry?.notice) logger.warn(`Muster: ${registry.notice}`);
   const auth = options.auth ?? readAuth(env);
-  const tls = options.tls ?? createTlsReader(env);
+  const tls = options.tls ? () => options.tls as Tls : createTlsReader(env);
   const core = createCoreClient(
     { clientName: programName(), ...common, ...(auth && { auth }) },
     tls,
@@ -99,7 +100,7 @@ export function connect(given: ConnectOptions = {}): Client {
   );
   const { restClient, prng } = core;
   const { connection } = SOCKET_CONTEXTS.get(core.client) as SocketContext;
-  return buildClient(core, self, lane, { ...calls, restClient, connection, prng, logger });
+  return buildClient(core, self, lane, tls, { ...calls, restClient, connection, prng, logger });
 }
 
 /** Puts calls that have no lane in that of the client's registrations, from the moment when one begins and unless it fails. */
@@ -124,6 +125,7 @@ function buildClient(
   core: CoreClient,
   self: string,
   lane: string | undefined,
+  readTls: () => Tls,
   options: ViewManagerOptions,
 ): Client {
   const { client: common, watchOnAnySocket: watch } = core;
@@ -144,9 +146,11 @@ function buildClient(
   };
   // Whatever a client keeps running refers to its `restClient`.
   const offEnd = closeAtEnd(restClient, () => client.close());
+  const monitor = monitorCertificate(readTls, restClient.endpoints.urls, logger);
   let closing: Promise<void> | undefined;
   const close = async () => {
     offEnd();
+    clearInterval(monitor);
     await manager.close();
     calls.report();
     await common.close();
