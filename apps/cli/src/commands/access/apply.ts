@@ -48,7 +48,7 @@ export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
     );
 };
 
-async function readState({ api, options }: EtcdClient, signal: AbortSignal): Promise<AuthState> {
+export async function readState({ api, options }: EtcdClient, signal: AbortSignal): Promise<AuthState> {
   const readAll = async <T>(names: readonly string[], read: (name: string) => Promise<T>) => {
     const found = new Map<string, T>();
     const left = names.values();
@@ -59,7 +59,7 @@ async function readState({ api, options }: EtcdClient, signal: AbortSignal): Pro
   };
   const { users } = await api.userList(options(signal)).catch((error) => {
     if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
-    throw new Failure(`${errorText(error)}: applying an access file takes the role admin`);
+    throw new Failure(`${errorText(error)}: comparing or applying an access file takes the role admin`);
   });
   const { roles } = await api.roleList(options(signal));
   return {

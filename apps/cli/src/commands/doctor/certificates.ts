@@ -7,6 +7,7 @@ import type { Check, Endpoint, Remark, Survey } from './survey.ts';
 const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 const DATE_ERRORS = ['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID'];
 const RENEW = 'In a cluster from `musterd init cluster`: musterd cert renew';
+const EXPIRY = /^muster_certificate_expiry_timestamp_seconds.*,kind="(\w*client)",subject="(.*)"/;
 
 type Shown = { readonly url: string; readonly chain: readonly X509Certificate[]; readonly flag: string };
 
@@ -29,6 +30,7 @@ export const checkCertificates: Check = (survey) => {
   const unseen = ports.filter(({ chain }) => chain.length === 0).map(({ url }) => url);
   return [
     ...checkDates(survey, ports),
+    ...checkClients(survey),
     ...ports.flatMap(checkName),
     ...endpoints.flatMap((endpoint) => checkTrust(survey, endpoint)),
     ...(unseen.length > 0 ? [{ reason: `No certificate could be read at ${unseen.join(', ')}.` }] : []),
@@ -82,6 +84,26 @@ function checkDates({ tls, call }: Survey, ports: readonly Shown[]): Remark[] {
       };
     },
   );
+}
+
+/** As in the alert, connected clients count first, because one that has left may have shown a renewed certificate elsewhere. */
+function checkClients({ endpoints, tls, call }: Survey): Remark[] {
+  const samples = endpoints.flatMap(({ metrics }) => [...(metrics ?? [])]);
+  const shown = samples.flatMap(([series, seconds]) => {
+    const [, kind, user] = EXPIRY.exec(series) ?? [];
+    return kind ? { kind, user, toMs: 1000 * seconds } : [];
+  });
+  if (shown.length === 0 && samples.some(([series]) => series.includes('port="client",kind="authority"')))
+    return [{ reason: "The clients' certificates are shown only to a login that may read all services." }];
+  const [own] = parseCertificates(tls?.cert);
+  return [...new Set(shown.map(({ user }) => user))].flatMap((user) => {
+    const all = shown.filter((client) => client.user === user).sort((a, b) => a.toMs - b.toMs);
+    const toMs = (all.find(({ kind }) => kind === 'client') ?? all.at(-1))?.toMs ?? 0;
+    const isOwn = own?.subject.split('\n').includes(`CN=${user}`) && Date.parse(own.validTo) === toMs;
+    if (isOwn || toMs - Date.now() > call.flags['min-validity'].ms) return [];
+    const problem = `The certificate of the client ${user} ${toMs < Date.now() ? 'expired' : 'expires'} at ${new Date(toMs).toISOString()}.`;
+    return { problem, remedy: `Give all its hosts a new one. ${RENEW} ${user}` };
+  });
 }
 
 function isNamed(url: string, [leaf]: readonly X509Certificate[]): boolean {

@@ -2,6 +2,7 @@ import { printable } from '@muster/base';
 import type { Run } from '../../parser/command.ts';
 import type { View } from '../../print/printer.ts';
 import { badArgs, Exit, Failure } from '../../process/failure.ts';
+import { checkAccess } from './access.ts';
 import { checkCertificates } from './certificates.ts';
 import {
   checkAlarms,
@@ -21,7 +22,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   alarms: checkAlarms,
   certificates: checkCertificates,
   'peer-ports': checkPeerPorts,
-  users: checkUsers,
+  users: async (survey) => [...(await checkUsers(survey)), ...(await checkAccess(survey))],
   compaction: checkCompaction,
   backups: checkBackups,
   disks: checkDisks,

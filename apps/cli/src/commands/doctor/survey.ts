@@ -124,8 +124,13 @@ async function visitEndpoint(call: DoctorCall, tls: ClientTls | undefined, url: 
   const probe = await probePort(url, tls, timeoutMs);
   if (probe.outcome === 'unreachable' || (probe.verifyError && !tls?.insecureSkipVerify))
     return { url, probe, client };
+  const login = url.startsWith('https:') && (await call.spec()).credentials;
   const scrape = {
     ...tls,
+    ...(login && 'token' in login && { headers: { authorization: `Bearer ${login.token}` } }),
+    ...(login && 'name' in login && { auth: `${login.name}:${login.password}` }),
+    // A scrape of no namespace lacks the clients' certificates. One that does not exist costs no counting either.
+    path: '/metrics?ns=none',
     rejectUnauthorized: !tls?.insecureSkipVerify,
     signal: AbortSignal.timeout(timeoutMs),
   };

@@ -1,0 +1,32 @@
+import { dirname } from 'node:path';
+import { toRuleUser } from '@muster/contract';
+import { readInput } from '../../process/yaml-file.ts';
+import { parseAccessFile } from '../access/access-file.ts';
+import { readState } from '../access/apply.ts';
+import { planAccess } from '../access/plan.ts';
+import { type Check, findClient } from './survey.ts';
+
+/** An installed cluster has these users before any file is applied. */
+const FOUNDERS = ['root', 'admin'];
+
+/** Compares the store with `--access-file`. A comparison that was asked for and cannot be made is an error. */
+export const checkAccess: Check = async (survey) => {
+  const { flags, io, signal } = survey.call;
+  const [path, client] = [flags['access-file'], findClient(survey)];
+  if (path === '' || !client) return [];
+  const { text, name: source } = await readInput(path, io);
+  const state = await readState(client, signal);
+  const { steps, warnings, document } = planAccess(parseAccessFile(text, source, dirname(path)), state, true);
+  const ruleUsers = document.issuers.flatMap(({ rules }) => rules.map(toRuleUser));
+  const planned = steps.filter(({ kind }) => kind !== 'role').map(({ name }) => name);
+  const known = new Set([...FOUNDERS, ...ruleUsers, ...planned]);
+  const apply = `musterd ctl access apply ${path} --prune`;
+  const remarks = warnings.map((text) => ({ problem: `${text}.`, remedy: 'Revoke that role.' }));
+  for (const { kind, name, result } of steps.filter((step) => step.result !== 'unchanged'))
+    remarks.push({ problem: `The ${kind} ${name} must be ${result} to match ${source}.`, remedy: apply });
+  for (const user of [...state.users.keys()].filter((name) => !known.has(name))) {
+    const remedy = `Declare it there, or run: musterd ctl user delete ${user}`;
+    remarks.push({ problem: `The user ${user} is not in ${source}.`, remedy });
+  }
+  return remarks;
+};
