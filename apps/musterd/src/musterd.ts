@@ -75,7 +75,7 @@ const COMMANDS = groupCommands<Branch>({
     },
     {
       name: 'cert',
-      summary: 'Issues and renews the certificates of a cluster that `init cluster` has written',
+      summary: 'Issues, renews and revokes the certificates of a cluster that `init cluster` has written',
       load: async () => (await import('./installer/cluster/commands.ts')).CERT,
     },
     {

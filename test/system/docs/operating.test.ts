@@ -84,8 +84,8 @@ function toPattern(expected: readonly string[]): RegExp {
 const hosts = new Hosts();
 
 async function check({ host, command, expected }: Omit<Step, 'section'>): Promise<string> {
-  // The one change to a command: on a machine that other tests keep busy, even a disk in memory seems slow.
-  const flags = command === 'musterd doctor' ? ' --max-sync-duration=4s' : '';
+  // On a machine that other tests keep busy, even a disk in memory seems slow.
+  const flags = command.startsWith('musterd doctor') ? ' --max-sync-duration=4s' : '';
   const { output, status } = await hosts.run(host, command + flags);
   const said = output === '' ? '' : `${output}\n`;
   // A refusal that is shown is one; anything else succeeds.
@@ -120,12 +120,12 @@ async function writeAccessFile(): Promise<void> {
   );
 }
 
-/** Gives each service nothing but the variables that were printed for `orders`, with its own name and the copy's path. */
+/** Gives each service nothing but the variables that were printed, with its own name and the copy's path. */
 async function startServices(printed: string): Promise<void> {
   await run('apps', 'sudo npm install --prefix . /mnt/muster-sdk-*.tgz', '...');
   await write('apps', 'service.mjs', SERVICE);
   for (const [i, name] of SERVICES.entries()) {
-    const variables = printed.replaceAll('muster-cluster/clients/orders', `clients/${name}`);
+    const variables = printed.replaceAll('muster-cluster/clients/NAME', name);
     await run(
       'apps',
       `(${variables}\nexec node service.mjs ${name} ${findNext(i)} ${8001 + i} >>log 2>&1) &`,
@@ -153,7 +153,7 @@ async function checkSecured(): Promise<void> {
   await refuse('admin', as('muster-cluster/clients/orders', 'put other x'), /permission denied/);
   await refuse('admin', 'MUSTER_CERT= MUSTER_KEY= musterd ctl get other', /user name is empty/);
   // A service's certificate does not open the peer port.
-  const orders = '--cert clients/orders/client.pem --key clients/orders/client-key.pem';
+  const orders = '--cert orders/client.pem --key orders/client-key.pem';
   await refuse('apps', `curl -ks ${orders} https://10.0.0.11:2380`, /^$/);
   const rejected = `sudo journalctl -u muster | grep -c '"at":"peer port".*"subject":"orders".*unknown authority'`;
   await awaitOutput('member1', rejected, '1');
@@ -254,15 +254,32 @@ async function moveMembers(): Promise<void> {
   await checkServices();
 }
 
-let hasIssued = false;
+/** Each host has the keys of what runs there, and no others. */
+async function checkKeys(): Promise<void> {
+  const list = "grep -rl 'PRIVATE KEY' * | LC_ALL=C sort";
+  await run('apps', list, ...SERVICES.map((name) => `${name}/client-key.pem`).sort());
+  for (const [i, host] of MEMBERS.entries())
+    await run(host, list, `10.0.0.1${i + 1}/member-key.pem`, `10.0.0.1${i + 1}/peer-key.pem`);
+}
+
+/** Before the services exist, this makes the newest backup one in which ann is an administrator. She then leaves. */
+async function removeAnn(): Promise<void> {
+  await run('admin', "echo 'users: { ann: { role: admin } }' | musterd ctl access apply -", '...');
+  await run('admin', 'MUSTER_ENDPOINTS=https://10.0.0.11:2379 musterd ctl snapshot save ann.db', '...');
+  await run('admin', 'musterd cert issue ann && cp -r muster-cluster/clients/ann leaked', '...');
+  await run('admin', 'ssh 10.0.0.11 sudo tee /var/backups/muster/latest.db <ann.db >/dev/null');
+  await run('admin', "musterd cert revoke ann && echo '{}' | musterd ctl access apply - --prune", '...');
+}
+
+async function checkRevoked(): Promise<void> {
+  const ask = (folder: string) =>
+    `curl -s --cacert $MUSTER_CACERT --cert ${folder}/client.pem --key ${folder}/client-key.pem 'https://10.0.0.[11-13]:2379/livez' | grep -c ok`;
+  await awaitOutput('admin', ask('muster-cluster/clients/ann'), '3');
+  await awaitOutput('admin', ask('leaked'), '0');
+}
 
 /** What the test adds to a command of the guide, by the command's beginning. */
 const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
-  'scp -r muster-cluster/clients': async () => {
-    if (hasIssued) return;
-    hasIssued = true;
-    await run('admin', `echo ${SERVICES.slice(2).join(' ')} | xargs -n 1 -P 2 musterd cert issue`, '...');
-  },
   'musterd cluster replace': () => run('member3', 'sudo systemctl stop muster && sudo rm -r /var/lib/muster'),
   // The third host has been set up anew.
   'ssh 10.0.0.13 sudo musterd cluster restore': async () => {
@@ -275,11 +292,14 @@ const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
     run('member1', `sudo grep -c service-${COUNT} /var/backups/muster/latest.db; true`, '0'),
 };
 
-test('the guide needs 12 commands and one for each service, 6 for a restore, and 3 for a new member', () => {
+test('the guide needs 12 commands and one copy for each host, 6 for a restore, and 3 for a new member', () => {
   const install = listCommands('install.md', (section) => section !== 'Next');
-  const forServices = install.filter((command) => command.startsWith('musterd cert issue'));
-  assert.deepEqual(forServices, ['musterd cert issue orders', 'musterd cert issue payments']);
-  assert.ok(install.length - forServices.length <= 12);
+  const copies = install.filter((command) => command.startsWith('scp '));
+  const others = install.filter((command) => !copies.includes(command));
+  assert.equal(new Set(copies.map((command) => command.split(' ').at(-1))).size, copies.length);
+  // No other command names a service, so there are as many for the 40 services with which the stress tier runs them.
+  assert.doesNotMatch(others.join('\n'), /orders|payments/);
+  assert.ok(others.length <= 12);
   assert.ok(listCommands('backup.md', (section) => section === 'Restore').length <= 6);
   assert.ok(listCommands('members.md', (section) => section === 'Replacing a member').length <= 3);
 });
@@ -288,8 +308,9 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
   const printed = new Map<string, string>();
   const AFTER: Readonly<Record<string, Record<string, () => Promise<unknown>>>> = {
     'install.md': {
+      'each host has only its own keys': checkKeys,
       'the services register and call': async () => {
-        await startServices(printed.get('musterd cert issue orders') as string);
+        await startServices(printed.get('musterd cert issue access.yaml') as string);
         await checkServices();
         await run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 9 of 9.');
       },
@@ -297,7 +318,20 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
       'Prometheus reaches all targets': scrapeWithPrometheus,
       'the script can run again': installAgain,
     },
+    'members.md': { 'a new member refuses a revoked key': checkRevoked },
     'tls.md': {
+      'the services go on with their new keys': checkServices,
+      "a host's key is revoked, and its member returns with the new one": async () => {
+        await run('admin', 'musterd cert revoke 10.0.0.12', '...');
+        await awaitOutput(
+          'member1',
+          `sudo journalctl -u muster | grep -cm1 '"peer port".*"10.0.0.12".*revoked'`,
+          '1',
+        );
+        await run('admin', 'scp -r muster-cluster/10.0.0.12 10.0.0.12:');
+        await run('member2', 'sudo sh 10.0.0.12/install.sh', '10.0.0.12 is ...');
+        await awaitOutput('admin', 'musterd ctl endpoint health 2>&1 | grep -c "is healthy"', '3');
+      },
       'the renewed certificate is served': async () => {
         const served = 'openssl s_client -connect 10.0.0.11:2379 2>/dev/null | openssl x509';
         await run('admin', `${served} | diff - muster-cluster/10.0.0.11/member.pem`);
@@ -305,6 +339,8 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
     },
     'backup.md': {
       'the services are back after the restore': checkServices,
+      'a revoked key stays revoked': checkRevoked,
+      'a removed user stays removed': () => refuse('admin', 'musterd ctl user get ann', /not found/),
       'a restore that cannot work loses nothing': refuseRestores,
     },
   };
@@ -331,7 +367,9 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
       for (const one of steps) {
         for (const [start, prepare] of Object.entries(BEFORE))
           if (one.command.startsWith(start)) await prepare();
-        printed.set(one.command, await check(one));
+        if (one.command === 'musterd ctl access apply access.yaml' && page === pages[0]) await removeAnn();
+        const command = one.command.replace('{orders,payments}', `{${SERVICES}}`);
+        printed.set(one.command, await check({ ...one, command }));
       }
     });
     for (const [name, body] of Object.entries(AFTER[page] ?? {})) step(name, body);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { globSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connectEtcd } from '@muster/etcd-client';
@@ -87,6 +87,19 @@ test('a renewal keeps the name and the key, and ends with the authority at the l
   assert.equal(untouched, admin);
 });
 
+test('an access file gives each of 40 services a folder with its own key, and people none', () => {
+  const names = Array.from({ length: 39 }, (_, i) => `service-${i}`);
+  const services = Object.fromEntries([...names, 'staging/orders'].map((name) => [name, {}]));
+  writeFileSync(join(cwd, 'access.json'), JSON.stringify({ services, users: { ann: { role: 'admin' } } }));
+  const former = read('clients/staging+orders/client.pem');
+  assert.match(musterd('cert issue access.json'), /^0 # Written: .* for 40 services/);
+  const keys = globSync('clients/*/*key*', { cwd: folder });
+  assert.deepEqual([keys.length, new Set(keys.map(read)).size], [40, 40]);
+  for (const name of names)
+    assert.equal(new X509Certificate(read(`clients/${name}/client.pem`)).subject, `CN=${name}`);
+  assert.equal(read('clients/staging+orders/client.pem'), former);
+});
+
 test('a mistake is explained, and changes nothing', () => {
   const list = () => globSync('**/{*,.*}', { cwd }).map((path) => [path, statSync(join(cwd, path)).ino]);
   const before = list();
@@ -105,6 +118,8 @@ test('a mistake is explained, and changes nothing', () => {
     'cert issue admin': /^1 nothing was written.*musterd cert renew admin/,
     'cert issue ../../up': /^2 .*expected a name such as orders/,
     'cert issue a --dir new': /^1 .*pass --dir/,
+    'cert issue none.yaml': /^1 nothing was written: the access file/,
+    'cert revoke ordrs': /^2 nothing was revoked/,
     'cert renew admin ordrs': /^2 nothing was renewed: ordrs is none of/,
   }))
     assert.match(musterd(line), expected);

@@ -44,11 +44,14 @@ const ISSUE = defineCommand({
   name: 'issue',
   summary:
     'Issues the certificate with which a service or a person logs in as NAME, and prints the variables for it',
-  usage: 'NAME',
+  usage: 'NAME|FILE',
+  description: 'Given an access file (.yaml, .yml or .json), it issues one for each service that has none.',
   arity: [1, 1],
   flags: FOLDER_FLAGS,
-  async run({ args: [user = ''], flags }) {
-    const { path, variables } = await (await openFolder(flags)).issueClient(user);
+  async run({ args: [name = ''], flags }) {
+    const folder = await openFolder(flags);
+    const isFile = /\.(ya?ml|json)$/.test(name);
+    const { path, variables } = await (isFile ? folder.issueServices(name) : folder.issueClient(name));
     const { formatExports } = await import('./folder.ts');
     process.stdout.write(`# Written: ${path}. Adjust the paths if you copy it.\n${formatExports(variables)}`);
   },
@@ -58,13 +61,21 @@ const RENEW = defineCommand({
   name: 'renew',
   summary: 'Renews the certificates of these hosts and users, or all of them',
   usage: '[HOST|NAME ...]',
-  flags: FOLDER_FLAGS,
-  async run({ args: names, flags }) {
+  flags: { ...FOLDER_FLAGS, 'new-key': bool('Also replaces the keys. The former ones stay valid.') },
+  run: async ({ args: names, flags }) => renew(await openFolder(flags), names, flags['new-key']),
+});
+
+const REVOKE = defineCommand({
+  name: 'revoke',
+  summary: 'Revokes all certificates of a user or a host, and gives its folder a new key',
+  usage: 'NAME|HOST',
+  arity: [1, 1],
+  flags: { ...FOLDER_FLAGS, superseded: bool('Revokes only the keys that `renew --new-key` has replaced.') },
+  async run({ args: [name = ''], flags }) {
     const folder = await openFolder(flags);
-    const paths = await folder.renew(names);
-    say(`Renewed: ${paths.join(', ')}.\nCopy each folder to where it is used. Nothing needs a restart.`);
-    const hosts = folder.hosts.filter((host) => paths.includes(folder.findHost(host)));
-    if (hosts.length > 0) say(describeInstall(folder, hosts));
+    if (!flags.superseded && folder.findFolders(name).length > 0) await renew(folder, [name], true);
+    await (await import('./members.ts')).revokeKeys(folder, name);
+    say(`Revoked: the former keys of ${name}.`);
   },
 });
 
@@ -120,8 +131,8 @@ const INSTALL = defineCommand({
 });
 
 export const CERT = {
-  examples: ['musterd cert issue orders', 'musterd cert renew'],
-  children: [ISSUE, RENEW],
+  examples: ['musterd cert issue access.yaml', 'musterd cert renew', 'musterd cert revoke orders'],
+  children: [ISSUE, RENEW, REVOKE],
 };
 
 export const CLUSTER = {
@@ -149,6 +160,13 @@ async function changeMembers(flags: FolderFlags, host: string, replaced?: string
   if (replaced === undefined) say(`  musterd ctl member promote ${id}`);
   if (replaced !== host)
     say(`Programs should now use MUSTER_ENDPOINTS=${folder.adminVariables.MUSTER_ENDPOINTS}`);
+}
+
+async function renew(folder: ClusterFolder, names: readonly string[], replacesKeys: boolean): Promise<void> {
+  const paths = await folder.renew(names, replacesKeys);
+  say(`Renewed: ${paths.join(', ')}.\nCopy each folder to where it is used. Nothing needs a restart.`);
+  const hosts = folder.hosts.filter((host) => paths.includes(folder.findHost(host)));
+  if (hosts.length > 0) say(describeInstall(folder, hosts));
 }
 
 function describeInstall(folder: ClusterFolder, hosts: readonly string[]): string {

@@ -23,23 +23,23 @@ import {
   type Purpose,
   readCommonName,
 } from '@muster/server/certificates';
+import { fingerprintKey, REVOKED_KEYS, readRevokedKeys } from '@muster/server/revoked-keys';
 import { formatCluster, formatUrl, REMOVED_IDS, readHost, replaceFile, setVariables } from './files.ts';
 import { readUnit, TARBALL } from './templates.ts';
 
 const TEMPLATES = new URL('../../../deploy/host/', import.meta.url);
 const ADMIN = 'admin';
 const CLIENTS = 'clients';
+/** This file in `admin/` has a line for each certificate that was issued: its key's fingerprint, and its host or user. */
+const ISSUED_KEYS = 'issued-keys';
 const USER = /^\w[\w.@-]*(\/\w[\w.-]*)?$/;
 
-/** The files of a key pair are `NAME.pem` and `NAME-key.pem`. */
-const FILES = {
-  client: { name: 'client', authority: 'ca' },
-  member: { name: 'member', authority: 'ca' },
-  peer: { name: 'peer', authority: 'peer-ca' },
-} as const;
+/** The files of a key pair are `PURPOSE.pem` and `PURPOSE-key.pem`. */
+const PURPOSES = ['client', 'member', 'peer'] as const;
 
 const read = (path: string | URL) => readFileSync(path, 'utf8');
 const readPair = (base: string): KeyPair => ({ cert: read(`${base}.pem`), key: read(`${base}-key.pem`) });
+const fingerprint = (cert: string) => fingerprintKey(new X509Certificate(cert).raw);
 
 function writePair(base: string, { cert, key }: KeyPair): void {
   replaceFile(`${base}-key.pem`, key);
@@ -88,9 +88,13 @@ export class ClusterFolder {
 
   /** The hosts of the members, as `admin/env` has them. Throws `Failure` if this is no cluster's folder. */
   get hosts(): string[] {
+    return this.#endpoints.split(',').map(readHost);
+  }
+
+  get #endpoints(): string {
     const env = join(this.path, ADMIN, 'env');
     const urls = existsSync(env) && /MUSTER_ENDPOINTS=['"]?([^'"\s]+)/.exec(read(env))?.[1];
-    if (urls) return urls.split(',').map(readHost);
+    if (urls) return urls;
     throw new Failure(
       `${env} is missing or names no member: pass --dir with the folder of \`musterd init cluster\``,
     );
@@ -98,7 +102,7 @@ export class ClusterFolder {
 
   /** The variables with which the administrator reaches the cluster. */
   get adminVariables(): Record<string, string> {
-    return listVariables(join(this.path, ADMIN), this.hosts);
+    return { ...listVariables(join(this.path, ADMIN), []), MUSTER_ENDPOINTS: this.#endpoints };
   }
 
   /** Records a change of the members, in `admin/env` and in the folder of each host. */
@@ -130,6 +134,7 @@ export class ClusterFolder {
       for (const purpose of ['member', 'peer'] as const) await this.#issue(into, purpose, host);
       replaceFile(join(into, 'muster.service'), readUnit(), 0o644);
       replaceFile(join(into, 'install.sh'), read(new URL('install.sh', TEMPLATES)), 0o755);
+      replaceFile(join(into, REVOKED_KEYS), readRevokedKeys(join(this.path, ADMIN)).join('\n'));
       this.#addProgram(into);
     };
     if (existsSync(path)) await fill(path);
@@ -152,32 +157,54 @@ export class ClusterFolder {
     return { path, variables };
   }
 
-  /**
-   * Renews the certificates of these hosts and users, or of all. The keys stay, so a program that reads its files
-   * meanwhile never sees a pair that does not match. Resolves with the folders.
-   */
-  async renew(names: readonly string[]): Promise<string[]> {
-    const { hosts } = this;
+  /** Issues a certificate for each service of an access file that has none. People get none, so that no host gets theirs. */
+  async issueServices(file: string): ReturnType<ClusterFolder['issueClient']> {
+    if (!existsSync(file)) throw new Failure(`nothing was written: the access file ${file} does not exist`);
+    const { parseAccessFile } = await import('@muster/cli/access-file');
+    const names = [...parseAccessFile(read(file), file, dirname(file)).services.keys()];
+    if (names.includes(ADMIN)) throw new Failure('rename the service admin: that is the administrator');
+    for (const name of names) if (!existsSync(this.#findClient(name))) await this.issueClient(name);
+    const path = this.#findClient('NAME');
+    return { path: `${path} for ${names.length} services`, variables: listVariables(path, this.hosts) };
+  }
+
+  /** Records as revoked each key that a host or user has had, but for those in its folder. Returns all keys that were ever revoked. */
+  revokeFormerKeys(name: string): string[] {
+    const admin = join(this.path, ADMIN);
+    const files = this.findFolders(name).flatMap((path) => PURPOSES.map((file) => join(path, `${file}.pem`)));
+    const present = files.filter(existsSync).map(read).map(fingerprint);
+    const issued = [...read(join(admin, ISSUED_KEYS)).matchAll(/^(\w+) (.+)$/gm)];
+    const keys = issued.flatMap(([, key = '', whose]) =>
+      whose !== name || present.includes(key) ? [] : key,
+    );
+    if (keys.length === 0) throw new Failure(`nothing was revoked: no former key of ${name} is known`, 2);
+    const revoked = [...new Set([...readRevokedKeys(admin), ...keys])];
+    for (const path of [ADMIN, ...this.hosts].flatMap((holder) => this.findFolders(holder)))
+      replaceFile(join(path, REVOKED_KEYS), revoked.join('\n'));
+    return revoked;
+  }
+
+  /** Returns the folders that exist for a host and for a user of this name. */
+  findFolders(name: string): string[] {
+    const ofHost = this.hosts.includes(name) ? [this.findHost(name)] : [];
+    return [...ofHost, ...(USER.test(name) ? [this.#findClient(name)] : [])].filter(existsSync);
+  }
+
+  /** Renews the certificates of these hosts and users, or of all. Resolves with the folders. */
+  async renew(names: readonly string[], replacesKeys: boolean): Promise<string[]> {
     const clients = join(this.path, CLIENTS);
     const users = existsSync(clients) ? readdirSync(clients).map((name) => name.replace('+', '/')) : [];
-    const known = [...hosts, ADMIN, ...users.filter((user) => USER.test(user))];
+    const known = [...this.hosts, ADMIN, ...users.filter((user) => USER.test(user))];
     const unknown = names.find((name) => !known.includes(name));
     if (unknown !== undefined)
       throw new Failure(`nothing was renewed: ${unknown} is none of ${known.join(', ')}`, 2);
-    const chosen = (name: string) => names.length === 0 || names.includes(name);
-    const paths = [
-      ...hosts.filter(chosen).map((host) => this.findHost(host)),
-      ...known
-        .slice(hosts.length)
-        .filter(chosen)
-        .map((user) => this.#findClient(user)),
-    ].filter(existsSync);
+    const paths = [...new Set(names.length > 0 ? names : known)].flatMap((name) => this.findFolders(name));
     for (const path of paths) {
-      for (const purpose of Object.keys(FILES) as Purpose[]) {
-        const base = join(path, FILES[purpose].name);
+      for (const purpose of PURPOSES) {
+        const base = join(path, purpose);
         if (!existsSync(`${base}.pem`)) continue;
         const { cert, key } = readPair(base);
-        await this.#issue(path, purpose, readCommonName(cert), key);
+        await this.#issue(path, purpose, readCommonName(cert), replacesKeys ? undefined : key);
       }
     }
     return paths;
@@ -190,13 +217,15 @@ export class ClusterFolder {
   }
 
   async #issue(into: string, purpose: Purpose, name: string, key?: string): Promise<void> {
-    const files = FILES[purpose];
-    const authority = readPair(join(this.path, ADMIN, files.authority));
+    const signer = purpose === 'peer' ? 'peer-ca' : 'ca';
+    const authority = readPair(join(this.path, ADMIN, signer));
     const { subject, validTo } = new X509Certificate(authority.cert);
     if (Date.parse(validTo) <= Date.now())
       throw new Failure(`the authority ${subject} has expired, and can sign nothing more`);
-    writePair(join(into, files.name), await issueCertificate(authority, purpose, name, this.#days, key));
-    replaceFile(join(into, `${files.authority}.pem`), authority.cert, 0o644);
+    const pair = await issueCertificate(authority, purpose, name, this.#days, key);
+    appendFileSync(join(this.path, ADMIN, ISSUED_KEYS), `${fingerprint(pair.cert)} ${name}\n`);
+    writePair(join(into, purpose), pair);
+    replaceFile(join(into, `${signer}.pem`), authority.cert, 0o644);
   }
 
   /** Packs this very program. A clone of the repository has no package, and then the folder gets none. */

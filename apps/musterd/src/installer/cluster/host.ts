@@ -9,6 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import { Failure } from '@muster/cli/command-line';
+import { REVOKED_KEYS, readRevokedKeys } from '@muster/server/revoked-keys';
 import { readJson } from '../../client/project.ts';
 import { formatCluster, type Owner, REMOVED_IDS, replaceFile, setVariables } from './files.ts';
 
@@ -90,6 +91,7 @@ export async function install(folder: string, start: boolean): Promise<void> {
     moveDataAside(env);
   }
   for (const path of listDataDirectories(env)) ensureDirectory(path, owner);
+  addRevokedKeys(env, readRevokedKeys(folder), owner);
   if (env.MUSTER_BACKUP_DIR && !fs.existsSync(env.MUSTER_BACKUP_DIR))
     ensureDirectory(env.MUSTER_BACKUP_DIR, owner);
   run('systemctl', ['enable', 'muster']);
@@ -136,6 +138,11 @@ function installOnce(from: string, to: string, mode: number, update = (text: str
     setVariables(settings, { ETCD_INITIAL_CLUSTER_TOKEN: '' }),
   );
   if (ours !== theirs) say(`${to} was kept, although it differs from ${from}.`);
+}
+
+function addRevokedKeys({ ETCD_DATA_DIR: data = '' }: Environment, keys: string[], owner: Owner): void {
+  const all = [...new Set([...readRevokedKeys(data), ...keys])];
+  if (keys.length > 0) replaceFile(join(data, REVOKED_KEYS), all.join('\n'), 0o600, owner);
 }
 
 function readMemberId({ ETCD_DATA_DIR = '' }: Environment): string | undefined {
@@ -221,6 +228,7 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
   }
   const wasActive = isActive();
   run('systemctl', ['stop', 'muster']);
+  const revoked = readRevokedKeys(env.ETCD_DATA_DIR ?? '');
   const putBack = moveDataAside(env);
   const names = [
     'name',
@@ -243,6 +251,7 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
       `${(error as Error).message}\nNothing was restored, and the former data is back in its place.`,
     );
   }
+  addRevokedKeys(env, revoked, owner);
 }
 
 /** Starts the unit, and waits until the member serves, or plainly lacks a majority. Throws with its log if it fails. */

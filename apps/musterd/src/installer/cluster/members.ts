@@ -1,4 +1,4 @@
-/** Adds a member to the running cluster or replaces one, and prepares the folder that installs it. */
+/** Changes the running cluster: adds or replaces a member and prepares the folder that installs it, or revokes keys. */
 import { rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
@@ -44,6 +44,11 @@ export async function addMember(folder: ClusterFolder, host: string, replaced?: 
   if (replaced !== undefined && replaced !== host)
     rmSync(folder.findHost(replaced), { recursive: true, force: true });
   return idText(find(host)?.id ?? 0n);
+}
+
+export function revokeKeys(folder: ClusterFolder, name: string): Promise<void> {
+  const [admin, keys] = [clusterAdmin(folder.adminVariables, undefined), folder.revokeFormerKeys(name)];
+  return retry('told of the revocation', () => admin.revokeKeys(keys));
 }
 
 async function retry<T>(what: string, call: () => Promise<T>): Promise<T> {
