@@ -93,10 +93,12 @@ function checkClients({ endpoints, tls, call }: Survey): Remark[] {
     const [, kind, user] = EXPIRY.exec(series) ?? [];
     return kind ? { kind, user, toMs: 1000 * seconds } : [];
   });
-  if (shown.length === 0 && samples.some(([series]) => series.includes('port="client",kind="authority"')))
-    return [{ reason: "The clients' certificates are shown only to a login that may read all services." }];
+  const hidden = endpoints.filter(({ metrics }) => {
+    const series = [...(metrics?.keys() ?? [])].join('\n');
+    return series.includes('port="client",kind="authority"') && !series.includes('client",subject=');
+  });
   const [own] = parseCertificates(tls?.cert);
-  return [...new Set(shown.map(({ user }) => user))].flatMap((user) => {
+  const remarks = [...new Set(shown.map(({ user }) => user))].flatMap((user) => {
     const all = shown.filter((client) => client.user === user).sort((a, b) => a.toMs - b.toMs);
     const toMs = (all.find(({ kind }) => kind === 'client') ?? all.at(-1))?.toMs ?? 0;
     const isOwn = own?.subject.split('\n').includes(`CN=${user}`) && Date.parse(own.validTo) === toMs;
@@ -104,6 +106,7 @@ function checkClients({ endpoints, tls, call }: Survey): Remark[] {
     const problem = `The certificate of the client ${user} ${toMs < Date.now() ? 'expired' : 'expires'} at ${new Date(toMs).toISOString()}.`;
     return { problem, remedy: `Give all its hosts a new one. ${RENEW} ${user}` };
   });
+  return [...remarks, ...hidden.map(({ url }) => ({ reason: `${url} names no client to this login.` }))];
 }
 
 function isNamed(url: string, [leaf]: readonly X509Certificate[]): boolean {
