@@ -134,7 +134,7 @@ test('the SDK warns of its own certificate', async () => {
   assert.match(warnings.join('\n'), /^Muster: the certificate CN=in-20 expires at .*$/);
 });
 
-test('doctor compares the users with the access file', async () => {
+stressTest('doctor compares the users with the access file', async () => {
   writeFileSync(join(cwd, 'access.yaml'), 'services: { orders: { keys: [a] }, added: {} }');
   assert.match(
     await findProblems('users', `--access-file=${join(cwd, 'access.yaml')}`),
@@ -180,7 +180,7 @@ test('a revocation ends all connections of a key for good, and the service goes 
     'ready',
   );
   // The leaked certificate is no longer the one in the folder.
-  await musterd('cert renew orders');
+  if (IS_STRESS) await musterd('cert renew orders');
   assert.equal(open.size, 7);
   await musterd('cert revoke orders');
   await until(() => open.size === 0);
