@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { utf8Text } from '@muster/base';
-import { isLoopback, REVOKED_ROLE } from '@muster/contract';
+import { isLoopback, isRefusal, KvError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
 import { createRuntime, openFrontend, type Runtime } from '@muster/daemon/frontend';
@@ -26,7 +25,8 @@ import { withClusterLimits } from './upstream-limits.ts';
 
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
-const REVOKED_POLL_MS = 1000;
+/** etcd logs each refusal. */
+const REVOKED_POLL_MS = { usual: 1000, refused: 10_000 };
 
 /** Starts serving whether or not the cluster is reachable yet. If it throws, the caller must end the process. */
 export async function startGateway(values: FlagValues, log: Logger) {
@@ -40,12 +40,15 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const { remote } = upstream;
   const { api, ownApi, concurrency, issuers, accounts, identities } = createApis(upstream, runtime);
   const tls = loadIdentity(values, log);
-  if (tls?.policy.requireCertificate) await followRevokedKeys(tls, upstream, issuers, accounts);
+  if (tls?.policy.requireCertificate) await followRevokedKeys(tls, accounts, log);
   await loadUsers(values, accounts, log);
   const peerPort = await openGatewayPort(
     findPeerAddress(values),
     values['advertise-peer-address'],
-    (question) => registry.answerMember(question),
+    async (question, askedBy): Promise<Uint8Array | undefined> => {
+      if (!(await frontend.gateways.isServer(askedBy))) throw new KvError('PERMISSION_DENIED');
+      return registry.answerMember(question);
+    },
   );
   const frontend = await openFrontend(runtime, {
     role: 'gateway',
@@ -111,11 +114,16 @@ function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
   const { remote, tokenRemote, user } = upstream;
   const clients = withClusterLimits(remote.api, clock);
   const own = tokenRemote === remote ? clients : withClusterLimits(tokenRemote.api, clock);
-  const issuers = new EtcdIssuers(own, clients, user, clock);
+  const issuers = new EtcdIssuers(own, clients, user, policy.tokenSecret, clock);
   const accounts = new EtcdAccounts(issuers, clock, () => upstream.isMuster);
   const identities = new Identities(accounts, { clock, log, tokenFiles: policy.tokenFiles });
-  const scoped = withScopedTokens({ ...clients, authenticate: issuers.authenticate }, issuers, clock);
-  const api = withIdentities(scoped, identities, clock);
+  const scoped = withScopedTokens(
+    { ...clients, authenticate: issuers.authenticate },
+    issuers,
+    accounts,
+    clock,
+  );
+  const api = withIdentities(scoped, identities, clock, own);
   const recipes = createConcurrency(api, clock);
   // Observing through ranges and watches lets the gateway charge and pace it like those.
   const observe: typeof recipes.observe = (request, options) => recipes.observe(request, options);
@@ -133,7 +141,7 @@ function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
 
 /** Calling in a certificate's name takes root, which the gateway has only if it was given a user for its own work. */
 const takesCertificates = (values: FlagValues): boolean =>
-  values['client-cert-auth'] && values['token-user'] !== '';
+  values['client-cert-auth'] && (values['token-user'] || values['token-cert']) !== '';
 
 /** Adapters cannot wait to learn whether a certificate names a user. */
 async function loadUsers(values: FlagValues, accounts: EtcdAccounts, log: Logger): Promise<void> {
@@ -143,21 +151,16 @@ async function loadUsers(values: FlagValues, accounts: EtcdAccounts, log: Logger
   });
 }
 
-async function followRevokedKeys(
-  tls: TlsIdentity,
-  upstream: Upstream,
-  issuers: EtcdIssuers,
-  accounts: EtcdAccounts,
-) {
-  const read = async () =>
-    tls.revokeKeys((await issuers.fetchGrants(REVOKED_ROLE)).map(({ key }) => utf8Text(key)));
-  accounts.onChange = read;
-  // Only a gateway with root follows the roles. Unlike etcd, a member tells any user which keys are revoked.
-  const poll = async () => {
-    if (upstream.isMuster) await read().catch(() => {});
-    setTimeout(poll, REVOKED_POLL_MS).unref();
+/** This polls by itself, because only a gateway with root follows the roles, and a member tells any user which keys are revoked. */
+async function followRevokedKeys(tls: TlsIdentity, accounts: EtcdAccounts, log: Logger): Promise<void> {
+  accounts.onRevoked = (keys) => tls.revokeKeys(keys);
+  const poll = async (wasRefused: boolean) => {
+    const isRefused = await accounts.readRevokedKeys().then(() => false, isRefusal);
+    if (isRefused && !wasRefused)
+      log.warn({}, 'this gateway cannot learn of revoked keys: give it --token-cert or --token-user');
+    setTimeout(poll, REVOKED_POLL_MS[isRefused ? 'refused' : 'usual'], isRefused).unref();
   };
-  await poll();
+  await poll(false);
 }
 
 /** Returns the options for a call that passes none of the layers. */

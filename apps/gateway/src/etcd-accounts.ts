@@ -1,10 +1,20 @@
 /**
- * The users behind certificates and OIDC tokens at a stand-alone gateway. etcd lets nobody call in another's name, so the gateway,
- * as root, keeps a second user with the same roles and a password that only root can derive. The store then makes all the checks.
+ * The users behind certificates and OIDC tokens at a stand-alone gateway, whose own user has the role root. Muster's members let
+ * that user impersonate others. etcd does not, so there the gateway keeps a second user with the same roles, and derives its password
+ * from `--token-secret-file`. Either way the store makes all the checks.
  */
 import { createHmac } from 'node:crypto';
-import type { Clock, Timer } from '@muster/base';
-import { ACCESS_ROLE, decodeAccess, GATEWAY_USER_PREFIX, KvError, NO_ACCESS, unless } from '@muster/contract';
+import { type Clock, type Timer, utf8Text } from '@muster/base';
+import {
+  ACCESS_ROLE,
+  decodeAccess,
+  GATEWAY_USER_PREFIX,
+  KvError,
+  NO_ACCESS,
+  REVOKED_ROLE,
+  toClientUser,
+  unless,
+} from '@muster/contract';
 import type { Accounts } from '@muster/gateway';
 import type { CallOptions, KeyPermissions } from '@muster/kv';
 import { type EtcdIssuers, isIssuerRole, OWN, withSetupAdvice } from './etcd-issuers.ts';
@@ -13,13 +23,14 @@ const POLL_MS = 1000;
 /** etcd logs each refusal. */
 const REFUSED_POLL_MS = 10_000;
 
-/** `revision` is the auth revision at which the roles were copied. */
-type Session = { readonly token: string; readonly revision: number; readonly permissions: KeyPermissions };
+/** `revision` is the auth revision at which the roles were read. A user who is impersonated has no `token`. */
+type Session = { readonly token?: string; readonly revision: number; readonly permissions: KeyPermissions };
 
 export class EtcdAccounts implements Accounts {
   access: Accounts['access'];
-  /** This is awaited whenever users or roles have changed, before the change counts. */
-  onChange = async (): Promise<void> => {};
+  /** Called with the fingerprints of all revoked keys, whenever they have been read. */
+  onRevoked = (_: ReadonlySet<string>): void => {};
+  readonly #revoked = new Set<string>();
   readonly #issuers: EtcdIssuers;
   readonly #clock: Clock;
   readonly #isMuster: () => boolean;
@@ -53,7 +64,6 @@ export class EtcdAccounts implements Accounts {
       this.#reading = read.catch(() => {});
       await read.catch(withSetupAdvice);
       this.#isRefused = false;
-      if (this.takesTokens) this.#updateSessions();
     } catch (error) {
       this.#isRefused = KvError.from(error).code === 'NOT_CAPABLE';
       // Calls with a certificate then go on as if they had none, without asking again.
@@ -76,20 +86,30 @@ export class EtcdAccounts implements Accounts {
     return this.#users.has(user);
   }
 
+  isRevoked(fingerprint: string): boolean {
+    return this.#revoked.has(fingerprint);
+  }
+
+  async readRevokedKeys(): Promise<void> {
+    for (const { key } of await this.#issuers.fetchGrants(REVOKED_ROLE)) this.#revoked.add(utf8Text(key));
+    this.onRevoked(this.#revoked);
+  }
+
   findPermissions(user: string): KeyPermissions | undefined {
     return this.#sessions.get(user)?.permissions;
   }
 
   toStoreName(user: string): string {
-    return GATEWAY_USER_PREFIX + user;
+    return this.takesTokens ? user : GATEWAY_USER_PREFIX + user;
   }
 
   /** A certificate that names no user counts for nothing, so its client is served as one without a login. */
   actAs(user: string, options: CallOptions): CallOptions | Promise<CallOptions> {
     const session = this.#sessions.get(user);
-    if (session?.revision === this.#revision) return { ...options, token: session.token };
+    const toCall = ({ token }: Session) => ({ ...options, ...(token ? { token } : { impersonate: user }) });
+    if (session?.revision === this.#revision) return toCall(session);
     if (this.access === 'off') return options;
-    if (this.has(user)) return this.#open(user).then(({ token }) => ({ ...options, token }));
+    if (this.has(user)) return this.#open(user).then(toCall);
     const recheck = () => (this.has(user) ? this.actAs(user, options) : options);
     // Until the next poll, a new user's certificate counts for nothing.
     return this.access ? options : unless('NOT_CAPABLE', this.refresh()).then(recheck);
@@ -119,63 +139,58 @@ export class EtcdAccounts implements Accounts {
     const [{ users }, grants] = await Promise.all([
       reader.userList(OWN),
       this.#issuers.fetchGrants(ACCESS_ROLE),
-      this.onChange(),
+      this.readRevokedKeys(),
     ]);
     [this.access, this.#users, this.#readAt] = [decodeAccess(grants), new Set(users), authRevision];
     this.#revision++;
     for (const user of this.#sessions.keys()) if (!this.has(user)) this.#sessions.delete(user);
     for (const name of users)
-      if (name.startsWith(GATEWAY_USER_PREFIX) && !this.has(name.slice(GATEWAY_USER_PREFIX.length)))
-        await unless('USER_NOT_FOUND', reader.userDelete({ name }, OWN));
-  }
-
-  /** A member ends a watch when its user loses the permission, so the roles are copied also for users who make no more calls. */
-  #updateSessions(): void {
-    for (const [user, { revision }] of this.#sessions)
-      if (revision !== this.#revision && this.has(user)) this.#open(user).catch(() => {});
+      if (!this.has(toClientUser(name))) await unless('USER_NOT_FOUND', reader.userDelete({ name }, OWN));
   }
 
   /** Concurrent calls of one user share a login. */
   #open(user: string): Promise<Session> {
     const opening =
       this.#opening.get(user) ??
-      this.#logIn(user)
+      this.#startSession(user)
         .catch(withSetupAdvice)
         .finally(() => this.#opening.delete(user));
     this.#opening.set(user, opening);
     return opening;
   }
 
-  async #logIn(user: string): Promise<Session> {
+  async #startSession(user: string): Promise<Session> {
+    const revision = this.#revision;
+    const roles = (await this.#issuers.fetchRoles(user)).filter((role) => !isIssuerRole(role));
+    const login = this.takesTokens ? {} : { token: await this.#logIn(user, roles) };
+    const session = { ...login, revision, permissions: await this.#issuers.fetchPermissions(roles) };
+    this.#sessions.set(user, session);
+    return session;
+  }
+
+  /** Gives the second user these roles, and resolves with its token. */
+  async #logIn(user: string, roles: readonly string[]): Promise<string> {
     const issuers = this.#issuers;
     const { reader } = issuers;
-    const [name, revision] = [this.toStoreName(user), this.#revision];
-    const fetchRoles = async (whose: string) =>
-      (await issuers.fetchRoles(whose)).filter((role) => !isIssuerRole(role));
-    const [roles, held] = await Promise.all([fetchRoles(user), fetchRoles(name)]);
-    let token = this.#sessions.get(user)?.token;
-    const password = token
-      ? ''
-      : createHmac('sha256', await issuers.ensureKey())
-          .update(name)
-          .digest('base64url');
+    const name = this.toStoreName(user);
+    const password = createHmac('sha256', issuers.requireSecret()).update(name).digest('base64url');
+    const held = await issuers.fetchRoles(name);
+    const token = this.#sessions.get(user)?.token;
     if (!token && held.length === 0) await unless('USER_EXISTS', reader.userAdd({ name, password }, OWN));
     for (const role of held)
       if (!roles.includes(role)) await unless('ROLE_NOT_GRANTED', reader.userRevokeRole({ name, role }, OWN));
     for (const role of roles)
       if (!held.includes(role))
         await unless('USER_NOT_FOUND', reader.userGrantRole({ user: name, role }, OWN));
-    token ??= await issuers.authenticate({ name, password }, OWN).then(
+    if (token) return token;
+    return issuers.authenticate({ name, password }, OWN).then(
       (login) => login.token,
       async (error) => {
-        // The key has been replaced since the password was set.
+        // The secret has been replaced since the password was set.
         if (KvError.from(error).code !== 'AUTH_FAILED') throw error;
         await reader.userChangePassword({ name, password }, OWN);
         return (await issuers.authenticate({ name, password }, OWN)).token;
       },
     );
-    const session = { token, revision, permissions: await issuers.fetchPermissions(roles) };
-    this.#sessions.set(user, session);
-    return session;
   }
 }

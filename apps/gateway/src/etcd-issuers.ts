@@ -1,11 +1,11 @@
 /**
  * The issuers of scoped tokens in front of etcd, which knows no such tokens. The gateway checks them itself, as a user
- * with the role root. What it must remember is kept in etcd's roles, which only root can list and change.
+ * with the role root. It signs with `--token-secret-file`, and marks each issuer with a role, which only root can change.
  */
 
 import { randomBytes } from 'node:crypto';
-import { type Clock, hex, setRecent, sleep, utf8 } from '@muster/base';
-import { isRefusal, KvError, permitted, unless } from '@muster/contract';
+import { type Clock, setRecent, sleep } from '@muster/base';
+import { isRefusal, KvError, permitted, toClientUser, unless } from '@muster/contract';
 import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
 import {
   ALL_PERMISSIONS,
@@ -17,8 +17,6 @@ import {
   ROOT,
 } from '@muster/kv';
 
-/** Nobody holds this role. The name of the key in its permission is the secret that all gateways sign with. */
-const KEY_ROLE = 'muster-token-key';
 /** Each issuer gets an empty role with this prefix and a random suffix. A new user of the same name lacks it. */
 const ISSUER_ROLE = 'muster-token-issuer-';
 export const isIssuerRole = (role: string): boolean => role.startsWith(ISSUER_ROLE);
@@ -29,7 +27,9 @@ export const OWN: CallOptions = { timeoutMs: 5000, requireLeader: 'lasting' };
 const LOGINS_MAX = 16_384;
 
 const NEEDS_ROOT =
-  'the gateway needs root to check this kind of login: start it with --token-user NAME:PASSWORD, for a user who has the role root';
+  'the gateway needs root to check this kind of login: start it with --token-user NAME:PASSWORD or --token-cert, for a user who has the role root';
+const NEEDS_SECRET =
+  'in front of etcd this kind of login needs a secret that all gateways share: write one with `openssl rand -hex 32`, and start each gateway with --token-secret-file';
 const LOGIN_PROBE_EVERY_MS = 10_000;
 const NEEDS_LOGIN =
   'etcd does not tell whose token this is: log in at this gateway, or create tokens as a user without the role root';
@@ -38,7 +38,6 @@ const NEEDS_LOGIN =
 type Users = {
   readonly revision: number;
   readonly names: ReadonlySet<string>;
-  readonly key: string;
   readonly issuers: Map<string, Issuer | undefined>;
 };
 
@@ -48,6 +47,7 @@ export class EtcdIssuers implements Issuers {
   version = 0;
   readonly #clients: EtcdApi;
   readonly #defaultUser: string | undefined;
+  readonly #secret: string | undefined;
   readonly #clock: Clock;
   /** Maps the tokens of logins to their users. */
   readonly #logins = new Map<string, string>();
@@ -60,11 +60,17 @@ export class EtcdIssuers implements Issuers {
   /** The look that has not begun yet, and the names that it must load. */
   #next: { readonly names: Set<string>; readonly done: Promise<void> } | undefined;
   #idle: Promise<unknown> = Promise.resolve();
-  #ensuring: Promise<string> | undefined;
   #enrolling: Promise<unknown> = Promise.resolve();
 
   /** `own` calls as root. `clients` makes the calls of clients, as `defaultUser` if they have no token. */
-  constructor(own: EtcdApi, clients: EtcdApi, defaultUser: string | undefined, clock: Clock) {
+  constructor(
+    own: EtcdApi,
+    clients: EtcdApi,
+    defaultUser: string | undefined,
+    secret: string | undefined,
+    clock: Clock,
+  ) {
+    this.#secret = secret;
     this.reader = own;
     this.#clients = clients;
     this.#defaultUser = defaultUser;
@@ -125,6 +131,8 @@ export class EtcdIssuers implements Issuers {
       name = await this.#whose(users.names, options);
       if (token) setRecent(this.#logins, token, name, LOGINS_MAX);
     }
+    // The tokens end with the client's own user, whether or not a gateway is there to delete the second user.
+    name = toClientUser(name);
     if (typeof this.find(name) !== 'object') await this.#enrol(name);
     const issuer = this.find(name);
     if (typeof issuer === 'object') return { name, secret: issuer.secret };
@@ -153,7 +161,7 @@ export class EtcdIssuers implements Issuers {
     } else if (header.epoch !== undefined) {
       // Muster's members check their own tokens, so none of the gateway's kind is valid.
       if (before === undefined) this.version++;
-      this.#users = { revision, names: new Set(), key: '', issuers: new Map() };
+      this.#users = { revision, names: new Set(), issuers: new Map() };
     } else if (before?.revision === revision && !this.#mayBeReplaced) {
       await this.#load(before, wanted);
       for (const name of wanted) if (before.issuers.has(name)) this.#asked.add(name);
@@ -182,25 +190,23 @@ export class EtcdIssuers implements Issuers {
   }
 
   async #read(revision: number, wanted: readonly string[]): Promise<Users> {
-    const [{ users: names }, key] = await Promise.all([this.reader.userList(OWN), this.#key()]);
-    const users = { revision, names: new Set(names), key, issuers: new Map() };
+    const { users: names } = await this.reader.userList(OWN);
+    const users = { revision, names: new Set(names), issuers: new Map() };
     await this.#load(users, new Set(wanted));
     return users;
   }
 
   async #load(users: Users, wanted: ReadonlySet<string>): Promise<void> {
     const missing = [...wanted].filter((name) => users.names.has(name) && !users.issuers.has(name));
-    await Promise.all(
-      missing.map(async (name) => users.issuers.set(name, await this.#issuer(name, users.key))),
-    );
+    await Promise.all(missing.map(async (name) => users.issuers.set(name, await this.#issuer(name))));
   }
 
-  async #issuer(name: string, key: string): Promise<Issuer | undefined> {
+  async #issuer(name: string): Promise<Issuer | undefined> {
     const roles = await this.fetchRoles(name);
     const marks = roles.filter(isIssuerRole);
-    if (key === '' || marks.length === 0) return undefined;
+    if (this.#secret === undefined || marks.length === 0) return undefined;
     return {
-      secret: JSON.stringify([key, name, marks.sort()]),
+      secret: JSON.stringify([this.#secret, name, marks.sort()]),
       permissions: await this.fetchPermissions(roles),
     };
   }
@@ -210,22 +216,10 @@ export class EtcdIssuers implements Issuers {
     return new GrantedPermissions(await Promise.all(roles.map((role) => this.fetchGrants(role))));
   }
 
-  /** Resolves with the secret that all gateways share, and adds it if there is none. */
-  ensureKey(): Promise<string> {
-    const ensure = async () => {
-      const key = await this.#key();
-      if (key !== '') return key;
-      await unless('ROLE_EXISTS', this.reader.roleAdd({ name: KEY_ROLE }, OWN));
-      const permission = { type: 'read', key: utf8(randomBytes(32).toString('base64url')) } as const;
-      await this.reader.roleGrantPermission({ name: KEY_ROLE, permission }, OWN);
-      return this.#key();
-    };
-    this.#ensuring ??= ensure().finally(() => (this.#ensuring = undefined));
-    return this.#ensuring;
-  }
-
-  async #key(): Promise<string> {
-    return (await this.fetchGrants(KEY_ROLE)).map(({ key }) => hex(key)).join();
+  /** Returns the secret that all gateways share. Throws NOT_CAPABLE if this gateway has none. */
+  requireSecret(): string {
+    if (this.#secret === undefined) throw new KvError('NOT_CAPABLE', { detail: NEEDS_SECRET });
+    return this.#secret;
   }
 
   async fetchRoles(name: string): Promise<readonly string[]> {
@@ -250,11 +244,11 @@ export class EtcdIssuers implements Issuers {
     throw new KvError('INVALID_AUTH_TOKEN', { detail: NEEDS_LOGIN });
   }
 
-  /** Adds the key and the user's role if they are missing, for one user at a time. */
+  /** Adds the user's role if it is missing, for one user at a time. */
   #enrol(name: string): Promise<void> {
     const enrol = async () => {
       if (typeof this.find(name) === 'object') return;
-      await this.ensureKey();
+      this.requireSecret();
       if (!(await this.fetchRoles(name)).some(isIssuerRole)) {
         const role = `${ISSUER_ROLE}${randomBytes(8).toString('hex')}`;
         await this.reader.roleAdd({ name: role }, OWN);

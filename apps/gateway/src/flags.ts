@@ -73,6 +73,12 @@ const UPSTREAM = {
     '',
     "name:password for the gateway's own work: events, rules and finding other gateways. Certificates as logins need the role root, and so do scoped and OIDC tokens in front of etcd. Default: --user.",
   ),
+  'token-cert': flag(
+    parseText,
+    '',
+    'PEM file of a certificate that takes the place of --token-user. Unlike --cert, it is never lent to clients.',
+  ),
+  'token-key': flag(parseText, '', 'PEM file of its key.'),
   cacert: flag(parseText, '', 'PEM file of the authorities that sign the members.'),
   cert: flag(parseText, '', 'PEM file of the certificate shown to the members.'),
   key: flag(parseText, '', 'PEM file of its key.'),

@@ -66,7 +66,7 @@ export function withClusterLimits(api: EtcdApi, clock: Clock): EtcdApi {
   const ofToken = limited(LIMITS.upstreamTokenRanges, clock);
   const ofAddress = limited(LIMITS.upstreamRanges, clock);
   const asRange = <T>(options: CallOptions, call: Call<T>): Promise<T> =>
-    ofToken(options, (left) => ofAddress(left, call), options.token ?? '');
+    ofToken(options, (left) => ofAddress(left, call), options.token ?? options.impersonate ?? '');
   const read = <T>(values: number, options: CallOptions, call: Call<T>): Promise<T> =>
     values > NARROW_VALUES_MAX ? asRange(options, call) : call(options);
   return {
@@ -207,7 +207,7 @@ function limitedRenewals(api: EtcdApi, clock: Clock): EtcdApi['leaseKeepAlive'] 
         .leaseKeepAlive(request, { ...left, timeoutMs: ABANDONED_RENEWAL_MS })
         .finally(() => clock.cancel(timer));
     };
-    ofToken(options, (left) => ofAddress(left, renew), options.token ?? '').then(
+    ofToken(options, (left) => ofAddress(left, renew), options.token ?? options.impersonate ?? '').then(
       outcome.resolve,
       outcome.reject,
     );

@@ -37,7 +37,7 @@ const COUNTS = countsFor(heapMib());
 
 export class Upstream {
   readonly remote: RemoteEtcd;
-  /** Calls as `--token-user`. Without that flag it is `remote`. */
+  /** Calls as `--token-user` or with `--token-cert`. Without those flags it is `remote`. */
   readonly tokenRemote: RemoteEtcd;
   /** The name in `--user`. */
   readonly user: string | undefined;
@@ -49,6 +49,8 @@ export class Upstream {
   readonly #log: Logger;
   readonly #values: FlagValues;
   #pems: Pems;
+  /** What `tokenRemote` uses in place of `#pems`. */
+  #tokenPems: Pems;
   #brokenPems = '';
   #version: VersionInfo = { server: UNKNOWN, cluster: 'not_decided', storage: UNKNOWN };
   #reachable: boolean | undefined;
@@ -64,10 +66,13 @@ export class Upstream {
     this.#pems = readPems(values);
     if ((values.cert === '') !== (values.key === ''))
       throw misused('--cert and --key must be given together');
+    if ((values['token-cert'] === '') !== (values['token-key'] === ''))
+      throw misused('--token-cert and --token-key must be given together');
+    this.#tokenPems = readTokenPems(values);
     const credentials = readCredentials(values);
     const tokenCredentials = readTokenCredentials(values);
     this.user = credentials?.name;
-    const connect = (credentials: Login | undefined) =>
+    const connect = (credentials: Login | undefined, pems?: Pems) =>
       connectEtcd({
         endpoints: values.endpoints,
         balance: values.balance,
@@ -75,7 +80,7 @@ export class Upstream {
         keepaliveTimeMs: values['keepalive-time'],
         keepaliveTimeoutMs: values['keepalive-timeout'],
         autoSyncMs: values['auto-sync-interval'],
-        tls: this.#tls,
+        tls: { ...this.#tls, ...pems },
         credentials,
         clock,
         log,
@@ -89,7 +94,8 @@ export class Upstream {
       });
     try {
       this.remote = connect(credentials);
-      this.tokenRemote = tokenCredentials ? connect(tokenCredentials) : this.remote;
+      this.tokenRemote =
+        tokenCredentials || this.#tokenPems.cert ? connect(tokenCredentials, this.#tokenPems) : this.remote;
     } catch (error) {
       throw new StartRefused((error as Error).message, { exitCode: error instanceof TypeError ? 2 : 1 });
     }
@@ -126,7 +132,7 @@ export class Upstream {
     const { serverName, insecureSkipVerify, ...pems } = this.#tls;
     const tls = { ...pems, servername: serverName, rejectUnauthorized: !insecureSkipVerify };
     const [status, metrics] = await Promise.all([
-      this.remote.direct(url).status(call),
+      (call.impersonate ? this.tokenRemote : this.remote).direct(url).status(call),
       scrapeMember(url, { ...tls, signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).catch(() => undefined),
     ]);
     return { status, metrics };
@@ -186,12 +192,18 @@ export class Upstream {
   #renewTls(): void {
     const former = this.#pems;
     let broken = '';
-    for (const others of [{ cert: '', key: '' }, { cacert: '' }]) {
+    for (const files of ['cacert', 'cert', 'token-cert']) {
       try {
+        const others = {
+          ...(files !== 'cacert' && { cacert: '' }),
+          ...(files !== 'cert' && { cert: '', key: '' }),
+        };
         const pems = { ...this.#pems, ...readPems({ ...this.#values, ...others }) };
-        if (fingerprintPems(pems) === fingerprintPems(this.#pems)) continue;
-        for (const remote of new Set([this.remote, this.tokenRemote])) remote.renewTls(pems);
-        this.#pems = pems;
+        const tokenPems = files === 'token-cert' ? readTokenPems(this.#values) : this.#tokenPems;
+        if (fingerprintPems(pems, tokenPems) === fingerprintPems(this.#pems, this.#tokenPems)) continue;
+        this.remote.renewTls(pems);
+        if (this.tokenRemote !== this.remote) this.tokenRemote.renewTls({ ...pems, ...tokenPems });
+        [this.#pems, this.#tokenPems] = [pems, tokenPems];
       } catch (error) {
         broken = tlsReason(error as Error);
       }
@@ -205,7 +217,10 @@ export class Upstream {
 
 type Pems = Pick<ClientTls, 'ca' | 'cert' | 'key'>;
 
-const fingerprintPems = (pems: Pems): string => [pems.ca, pems.cert, pems.key].map(String).join();
+const fingerprintPems = (...all: Pems[]): string => all.map(({ ca, cert, key }) => [ca, cert, key]).join();
+
+const readTokenPems = (values: FlagValues): Pems =>
+  readPems({ ...values, cacert: '', cert: values['token-cert'], key: values['token-key'] });
 
 function readPems({ cacert, cert, key }: FlagValues): Pems {
   return {

@@ -96,8 +96,18 @@ export type AccessDocument = {
 /** Nobody holds this role. The key in its permission is the `AccessDocument`, since only root can change a role. */
 export const ACCESS_ROLE = 'muster-access';
 
-/** A stand-alone gateway calls in a user's name by logging in as a user with this prefix and the same roles. */
+/**
+ * The gRPC metadata that names an impersonated user, in percent-encoding. The token of such a call begins with the same text, so that a
+ * server or a proxy that ignores the metadata refuses the call, and does not run it with the impersonator's permissions.
+ */
+export const IMPERSONATE_METADATA = 'muster-impersonate';
+
+/** In front of etcd, a stand-alone gateway calls in a user's name by logging in as a user with this prefix and the same roles. */
 export const GATEWAY_USER_PREFIX = 'muster-gateway/';
+
+/** Returns the user for whom a gateway's second user stands. Any other name stays as it is. */
+export const toClientUser = (user: string): string =>
+  user.startsWith(GATEWAY_USER_PREFIX) ? user.slice(GATEWAY_USER_PREFIX.length) : user;
 
 /** Nobody holds this role, and every user may read it. The key in each permission is the fingerprint of a revoked public key. */
 export const REVOKED_ROLE = 'muster-revoked';

@@ -8,6 +8,7 @@ export {
   encodeAccess,
   GATEWAY_USER_PREFIX,
   type Grant,
+  IMPERSONATE_METADATA,
   isAuthError,
   isForwarded,
   isRefusal,
@@ -25,6 +26,7 @@ export {
   suggestAccessLine,
   suggestGrantLine,
   suggestUserLine,
+  toClientUser,
   toRuleUser,
   unless,
 } from './auth.ts';

@@ -1,5 +1,7 @@
 /** The flags that both programs have. */
 
+import { readFileSync } from 'node:fs';
+import { orElse } from '@muster/base';
 import {
   DEFAULT_LIMITS,
   defaultClientBytes,
@@ -63,6 +65,15 @@ function parseTokenFiles(text: string): ReadonlyMap<string, string> {
   );
 }
 
+function readSecretFile(file: string): string | undefined {
+  if (file === '') return undefined;
+  const bytes = orElse(() => readFileSync(file), undefined);
+  if (bytes === undefined) throw new BadValue('the file is missing, or this user may not read it');
+  const secret = bytes.toString('latin1').trim();
+  if (secret.length >= 32) return secret;
+  throw new BadValue('expected at least 32 random characters in the file, as from `openssl rand -hex 32`');
+}
+
 export const CLIENT_FLAGS = {
   'client-cert-optional': flag(
     parseBoolean,
@@ -73,6 +84,11 @@ export const CLIENT_FLAGS = {
     parseTokenFiles,
     '',
     'URL=FILE, comma-separated: the bearer token with which the keys of that OIDC issuer are fetched, as Kubernetes requires.',
+  ),
+  'token-secret-file': flag(
+    readSecretFile,
+    '',
+    'File with the random secret that signs scoped tokens. Give the same to all members. Gateways need it only in front of etcd, where certificates and OIDC tokens depend on it too.',
   ),
   cors: flag(
     parseOrigins,
@@ -139,6 +155,7 @@ export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, liste
     rate: { perSecond: values['rate-limit'], redisUrl: values['redis-url'] },
     clientBytes: values['max-client-bytes'] || defaultClientBytes(),
     allowsLanes: values['allow-lanes'],
+    tokenSecret: values['token-secret-file'],
     tokenFiles: values['issuer-token-file'],
     history: {
       eventLimit: values['event-limit'],

@@ -29,7 +29,7 @@ import {
 import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.ts';
 import { formatExpiries, type TlsPorts } from './certificate-metrics.ts';
 import type { ClientPolicy } from './flags.ts';
-import { createGatewayClient } from './gateway-port.ts';
+import { createGatewayClient, PUBLIC_KEY } from './gateway-port.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
 import { SecurePrng } from './secure-prng.ts';
@@ -94,6 +94,7 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
     api: entry ? gateways.serve(entry, api) : api,
     allowsLanes: runtime.policy.allowsLanes,
     isMember: isLeader !== undefined,
+    publicKey: PUBLIC_KEY,
     catchUp: (question) => gateways.catchUp(question, registry.routing.watch),
     async queryPeers(question) {
       const [members, others] = await Promise.all([askMembers?.(question), gateways.ask(question)]);
@@ -113,7 +114,7 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
     options.identities?.close();
     return Promise.all([registry.events.close(), gateways.close()]);
   };
-  return { api, registry, leave };
+  return { api, registry, gateways, leave };
 }
 
 /**
@@ -126,7 +127,7 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const staticFiles = await openStaticFiles(options.dashboardDir, options.proxyPort);
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls }, refusals);
   const rate = await openRatePolicy({ ...runtime, ...options, ...policy.rate });
-  const { api, registry, leave } = openRegistry(runtime, options);
+  const { api, registry, gateways, leave } = openRegistry(runtime, options);
   const shared = { ...runtime, ...options, api, registry, rate };
   const v1 = createV1(shared);
   const formatMore = formatExpiries.bind(undefined, options.tlsPorts ?? {}, registry);
@@ -140,5 +141,5 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const connectionLimiter = new ConnectionLimiter(connections, refusals);
   const serveAdapters = (values: AdapterValues, tls: TlsIdentity | undefined, grpc?: GrpcSettings) =>
     openAdapters(values, { ...shared, connectionLimiter, gateway, v1, tls, grpc });
-  return { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters, leave };
+  return { registry, gateways, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters, leave };
 }

@@ -1,15 +1,16 @@
 /**
  * The port at which other servers ask a stand-alone gateway about its callers. It speaks HTTP over TLS with a pre-shared key
- * (RFC 7905), which the gateway publishes in the store. So both sides are authenticated without any certificate.
+ * (RFC 7905), which two servers derive from their key pairs by Diffie-Hellman. So both sides are authenticated without any
+ * certificate, and the store, with its backups, holds only public keys.
  */
 
-import { randomBytes } from 'node:crypto';
+import { createECDH } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, createServer, request } from 'node:https';
 import { type AddressInfo, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { LIMITS } from '@muster/admission';
-import { readAtMost, setRecent } from '@muster/base';
+import { orElse, readAtMost, setRecent } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { GatewayEntry } from '@muster/registry';
@@ -23,15 +24,26 @@ const BYTES_MAX = { question: 64 * 1024, answer: 32 * 1024 * 1024 };
 const IDLE_MS = { client: 30_000, server: 60_000 };
 const GATEWAYS_MAX = 1000;
 
-type Answer = (question: Uint8Array) => Promise<Uint8Array | undefined>;
+/** The key pair lasts as long as the process. */
+const KEY_PAIR = createECDH('prime256v1');
+export const PUBLIC_KEY: string = KEY_PAIR.generateKeys('hex', 'compressed');
+
+/** Rejects unless the server with the public key `askedBy` may ask. */
+type Answer = (question: Uint8Array, askedBy: string) => Promise<Uint8Array | undefined>;
 
 /** Listens at `host:port`. `advertised` replaces the address that is published. Throws `StartRefused`. */
 export async function openGatewayPort(address: string, advertised: string | undefined, answer: Answer) {
-  const secret = randomBytes(32);
-  const options = { ...TLS, pskCallback: () => secret, handshakeTimeout: 2 * ANSWER_MS };
+  const publicKeys = new WeakMap<object, string>();
+  const pskCallback = (socket: object, publicKey: string) => {
+    // The public key of a later handshake would be noted before its owner has proved anything.
+    if (publicKeys.has(socket)) return null;
+    publicKeys.set(socket, publicKey);
+    return orElse(() => KEY_PAIR.computeSecret(publicKey, 'hex'), null);
+  };
+  const options = { ...TLS, pskCallback, handshakeTimeout: 2 * ANSWER_MS };
   const server = createServer({ ...options, keepAliveTimeout: IDLE_MS.server }, (req, res) => {
     readAtMost(req, BYTES_MAX.question)
-      .then(answer)
+      .then((question) => answer(question, publicKeys.get(req.socket) ?? ''))
       .then(
         (body) => res.end(body),
         () => res.destroy(),
@@ -48,17 +60,18 @@ export async function openGatewayPort(address: string, advertised: string | unde
     server.close();
     server.closeAllConnections();
   };
-  return { entry: { address: advertised ?? own, secret: secret.toString('hex') }, close };
+  return { entry: { address: advertised ?? own, publicKey: PUBLIC_KEY }, close };
 }
 
 /** Returns what asks gateways. It keeps its connections without keeping the process alive. */
 export function createGatewayClient() {
   const agents = new Map<string, Agent>();
-  return async ({ address, secret }: GatewayEntry, question: Uint8Array): Promise<Uint8Array | undefined> => {
-    const pskCallback = () => ({ psk: Buffer.from(secret, 'hex'), identity: 'muster' });
-    const options = { ...TLS, pskCallback, checkServerIdentity: () => undefined, maxCachedSessions: 0 };
-    const agent = agents.get(secret) ?? new Agent({ ...options, keepAlive: true, timeout: IDLE_MS.client });
-    setRecent(agents, secret, agent, GATEWAYS_MAX);
+  return async (
+    { address, publicKey }: GatewayEntry,
+    question: Uint8Array,
+  ): Promise<Uint8Array | undefined> => {
+    const agent = agents.get(publicKey) ?? createAgent(publicKey);
+    setRecent(agents, publicKey, agent, GATEWAYS_MAX);
     const sent = request({
       ...splitAddress(address),
       method: 'POST',
@@ -70,6 +83,13 @@ export function createGatewayClient() {
     const body = await readAtMost(response, BYTES_MAX.answer);
     return body.length > 0 ? body : undefined;
   };
+}
+
+function createAgent(publicKey: string): Agent {
+  const psk = KEY_PAIR.computeSecret(publicKey, 'hex');
+  const pskCallback = () => ({ psk, identity: PUBLIC_KEY });
+  const options = { ...TLS, pskCallback, checkServerIdentity: () => undefined, maxCachedSessions: 0 };
+  return new Agent({ ...options, keepAlive: true, timeout: IDLE_MS.client });
 }
 
 function splitAddress(address: string): { readonly host: string; readonly port: number } {

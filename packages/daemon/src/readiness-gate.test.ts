@@ -16,6 +16,7 @@ const POLICY = {
   clientBytes: 2 ** 20,
   allowsLanes: false,
   tokenFiles: new Map(),
+  tokenSecret: undefined,
   history: { ...HISTORY_LIMITS, eventLimit: 0 },
 };
 

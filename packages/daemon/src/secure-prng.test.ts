@@ -24,6 +24,7 @@ test("a server's ids of leases do not come from a generator that its ids of requ
     clientBytes: 2 ** 20,
     allowsLanes: false,
     tokenFiles: new Map(),
+    tokenSecret: undefined,
     history: { ...HISTORY_LIMITS, eventLimit: 0 },
   };
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });

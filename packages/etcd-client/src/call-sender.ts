@@ -64,6 +64,7 @@ export class CallSender {
         if (tries > 1 && options?.caller?.aborted) throw canceled(true);
         const sending = {
           token,
+          impersonate: options?.impersonate,
           // `lasting` is not passed on, because etcd would refuse the call during a mere election.
           requireLeader: options?.requireLeader === true,
           epoch: options?.epoch,

@@ -11,7 +11,7 @@ import {
 } from '@grpc/grpc-js';
 import { getScheduler, whileWanted } from '@muster/admission';
 import { type Clock, deferred, type Steps, type Timer } from '@muster/base';
-import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, KvError } from '@muster/contract';
+import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, IMPERSONATE_METADATA, KvError } from '@muster/contract';
 import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
 import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
 import { CallFailure, canceled, classifyFailure } from './call-failure.ts';
@@ -31,6 +31,7 @@ export const PROBE = { key: Uint8Array.of(0), countOnly: true } as const;
 /** The metadata, deadline and signal of one attempt at a call. */
 export type Sending = {
   readonly token?: string | undefined;
+  readonly impersonate?: string | undefined;
   readonly requireLeader?: boolean | undefined;
   readonly calls?: false | undefined;
   /** If set, only the store with this epoch accepts the call. */
@@ -429,11 +430,20 @@ class ResponseDecoder<A> {
 /** Byte fields are slices of the input, and callers expect plain Uint8Arrays, not Buffers. */
 const plain = (bytes: Buffer) => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
-function buildMetadata({ token, requireLeader, calls, epoch = ANY_EPOCH }: Sending): Metadata {
+function buildMetadata({
+  token = '',
+  impersonate,
+  requireLeader,
+  calls,
+  epoch = ANY_EPOCH,
+}: Sending): Metadata {
   const metadata = new Metadata();
   metadata.set('client-api-version', CLIENT_API_VERSION);
   metadata.set(EPOCH_METADATA, epoch);
-  if (token !== undefined && token !== '') metadata.set('token', token);
+  if (impersonate !== undefined) {
+    metadata.set(IMPERSONATE_METADATA, encodeURIComponent(impersonate));
+    metadata.set('token', IMPERSONATE_METADATA + token);
+  } else if (token !== '') metadata.set('token', token);
   if (requireLeader) metadata.set('hasleader', 'true');
   if (calls === false) metadata.set('muster-calls', 'false');
   return metadata;

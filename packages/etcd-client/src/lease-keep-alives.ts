@@ -58,12 +58,13 @@ export class KeepAlives {
   }
 
   /** Returns `undefined` if too many other credentials have streams. */
-  #stream(channel: EndpointChannel, { token, requireLeader }: Sending): KeepAliveStream | undefined {
-    const key = `${channel.endpoint.url} ${requireLeader} ${token ?? ''}`;
+  #stream(channel: EndpointChannel, sending: Sending): KeepAliveStream | undefined {
+    const { token, impersonate, requireLeader } = sending;
+    const key = `${channel.endpoint.url} ${requireLeader} ${JSON.stringify(impersonate)} ${token ?? ''}`;
     const open = this.#streams.get(key);
     if (open) return open;
     if (this.#streams.size >= this.#streamsMax) return undefined;
-    const call = channel.duplex(METHODS.leaseKeepAlive, { token, requireLeader });
+    const call = channel.duplex(METHODS.leaseKeepAlive, { token, impersonate, requireLeader });
     const stream = new KeepAliveStream(call, this.#sender.clock, () => this.#streams.delete(key));
     this.#streams.set(key, stream);
     return stream;

@@ -72,7 +72,8 @@ export class WatchClient {
     const bytes = key.length + (rangeEnd?.length ?? 0);
     if (bytes > CLIENT_LIMITS.sharedWatchRangeBytes) return `unshared ${this.#unshared++}`;
     const owner = keyCharge(bytes) > 0 ? (options?.caller?.address ?? '') : '*';
-    return `${owner} ${options?.requireLeader ?? false} ${options?.calls} ${options?.token ?? ''}`;
+    const { requireLeader = false, calls, impersonate, token = '' } = options ?? {};
+    return JSON.stringify([owner, requireLeader, calls, impersonate, token]);
   }
 
   #refuse(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
@@ -119,14 +120,15 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.#client = client;
     this.#sender = client.sender;
     this.budget = client.budget;
-    const { token, requireLeader, calls, caller } = options ?? {};
-    if (token && caller)
+    const { token, impersonate, requireLeader, calls, caller } = options ?? {};
+    if ((token || impersonate) && caller)
       this.#opener = abortedWhen(
         { address: caller.address, connection: this },
         () => this.#abort.signal.aborted,
       );
     this.#options = {
       ...(token === undefined ? {} : { token }),
+      ...(impersonate === undefined ? {} : { impersonate }),
       ...(requireLeader === undefined ? {} : { requireLeader }),
       ...(calls === undefined ? {} : { calls }),
     };
@@ -246,6 +248,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
       token = await this.#sender.tokens.get(this.#options);
       const sending = {
         token,
+        impersonate: this.#options.impersonate,
         requireLeader: Boolean(this.#options.requireLeader),
         calls: this.#options.calls,
       };

@@ -204,7 +204,8 @@ const countWatches = ({ separate, broadcast }: EqualWatches) =>
 function toKey({ request, options }: RemoteWatch, header: ResponseHeader, token: string | undefined): string {
   const { key, rangeEnd = EMPTY_BYTES, filters = [], prevKv = false, progressNotify = false } = request;
   const server = `${header.clusterId} ${header.memberId} ${header.epoch}`;
-  const access = [options?.requireLeader, options?.calls, header.epoch === undefined ? undefined : token];
+  const login = header.epoch === undefined ? undefined : [token, options?.impersonate];
+  const access = [options?.requireLeader, options?.calls, login];
   const text = JSON.stringify([server, access, filters.toSorted(), prevKv, progressNotify, key.length]);
   return createHash('sha256').update(text).update(key).update(rangeEnd).digest('base64');
 }

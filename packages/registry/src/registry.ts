@@ -68,6 +68,8 @@ export type RegistryOptions = StoreOptions &
     readonly ownApi?: EtcdApi;
     /** Whether the store is in this process, so that a serializable read costs no round trip. */
     readonly isMember?: boolean;
+    /** Gateways ask a member for this key, by which they recognise it at their peer ports. */
+    readonly publicKey?: string;
     /** The most rows of traffic for each ten seconds. With 0, callers send no reports. */
     readonly trafficRows?: number;
     /** Whether lanes are allowed in the namespaces that have no setting of their own. */
@@ -135,6 +137,10 @@ export class Registry {
     this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);
     this.#isMember = options.isMember ?? false;
     this.#peerQueries = new PeerQueries(context.scheduler, options.queryPeers);
+    this.#peerQueries.addSingle('publicKey', function* () {
+      yield;
+      return options.publicKey;
+    });
     const { catalog, rules, traffic } = this;
     this.rollouts = new Rollouts({
       context,

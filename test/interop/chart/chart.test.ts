@@ -24,7 +24,8 @@ type Variable = {
 };
 type Resource = { readonly kind: string; readonly metadata: { readonly name: string } };
 
-const isPassword = ({ kind, metadata }: Resource) => kind === 'Secret' && !metadata.name.endsWith('-tls');
+const isPassword = ({ kind, metadata }: Resource) =>
+  kind === 'Secret' && !/-(tls|token)$/.test(metadata.name);
 
 function rendered(...set: readonly string[]) {
   const flags = set.map((one) => `--set=${one}`);
@@ -67,6 +68,7 @@ describe('the chart', { skip: !HELM }, () => {
       'PodDisruptionBudget',
       'Role',
       'RoleBinding',
+      'Secret',
       'Secret',
       'Secret',
       'Service',

@@ -6,6 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import type { LoginResult, ObserverList } from '@muster/contract';
 import { connect } from '@muster/sdk';
+import { createGatewayClient } from '../../../packages/daemon/src/gateway-port.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
@@ -35,7 +36,7 @@ async function callEtcd<T>(path: string, body: object): Promise<T> {
 }
 
 /** Lists what the gateways have published, beginning with the elected one. */
-async function listEntries(): Promise<{ address: string; secret: string }[]> {
+async function listEntries(): Promise<{ address: string; publicKey: string }[]> {
   const request = { ...ELECTION, sort_target: 'CREATE', sort_order: 'ASCEND' };
   const { kvs = [] } = await callEtcd<{ kvs?: { value: string }[] }>('kv/range', request);
   return kvs.map(({ value }) => JSON.parse(atob(value)));
@@ -106,9 +107,12 @@ async function callThrough(running: readonly Gateway[], service: string): Promis
 }
 
 async function askWithKeys(): Promise<void> {
-  const [{ address, secret } = assert.fail(), other] = await listEntries();
+  const [entry = assert.fail(), other = assert.fail()] = await listEntries();
+  const { address } = entry;
+  // This process knows all that the store and its backups hold, but has no listed key.
+  await assert.rejects(createGatewayClient()(entry, Buffer.from('{}')), /socket hang up/);
   const shakeHands = async (key?: string) => {
-    const pskCallback = () => ({ psk: Buffer.from(key ?? '', 'hex'), identity: 'muster' });
+    const pskCallback = () => ({ psk: Buffer.from(key ?? '', 'hex'), identity: other.publicKey });
     const options = { host: '127.0.0.1', port: Number(address.split(':')[1]), rejectUnauthorized: false };
     const socket = connectTls({
       ...options,
@@ -116,8 +120,7 @@ async function askWithKeys(): Promise<void> {
     });
     await once(socket, 'secureConnect').finally(() => socket.destroy());
   };
-  await shakeHands(secret);
-  for (const key of [undefined, other?.secret, '00'.repeat(32)]) await assert.rejects(shakeHands(key));
+  for (const key of [undefined, entry.publicKey, other.publicKey]) await assert.rejects(shakeHands(key));
   await assert.rejects(fetch(`http://${address}/`, { method: 'POST', body: '{}' }));
   const keys = `${gateways[0].url}/v1/kv?prefix=/muster-secrets/`;
   await assert.rejects(callRest(keys, shop), /: 403 /);

@@ -12,6 +12,7 @@ import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
 import { freePorts } from '../../support/ports.ts';
+import { createTokenSecretFlag } from '../../support/token-secret.ts';
 import { until } from '../../support/until.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
 
@@ -24,7 +25,11 @@ describe('identities in front of etcd 3.7.5', { skip: program === undefined }, (
     etcd = await startEtcd(program as string, ['--bcrypt-cost=4']);
     const [port] = (await freePorts(1)) as [number];
     const urls = `--listen-urls=http://127.0.0.1:${port},${url}`;
-    gateway = makeGateway(port, [etcd.url], ['--token-user=root:pw', urls, ...flags]);
+    gateway = makeGateway(
+      port,
+      [etcd.url],
+      ['--token-user=root:pw', createTokenSecretFlag(), urls, ...flags],
+    );
     await gateway.start();
     return { store: etcd.url, hasGrpc: false };
   });
@@ -61,7 +66,7 @@ test("a gateway logs in again when etcd's tokens end, follows revoked roles, and
     const gateway = makeGateway(
       plain,
       [etcd.url],
-      [`--listen-urls=http://127.0.0.1:${plain},${url}`, ...users, ...tls],
+      [`--listen-urls=http://127.0.0.1:${plain},${url}`, createTokenSecretFlag(), ...users, ...tls],
     );
     t.after(() => gateway.stop('SIGKILL'));
     await gateway.start();

@@ -20,9 +20,11 @@ import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
 import { freePorts } from '../../support/ports.ts';
+import { createTokenSecretFlag } from '../../support/token-secret.ts';
 
 const program = goProgram('etcd-3.7.5');
 const READ = 'GET /v1/entry?key=flags/a';
+const SECRET_FLAG = createTokenSecretFlag();
 const MINT = ['POST /v1/auth/tokens', SCOPE] as const;
 
 describe('scoped tokens in front of etcd 3.7.5', { skip: program === undefined }, () => {
@@ -47,7 +49,7 @@ describe('scoped tokens in front of etcd 3.7.5', { skip: program === undefined }
       ['--token-user=root:pw', `--listen-consul-urls=${consul}`, `--listen-xds-urls=${xds}`],
       ['--user=root:pw'],
       [],
-    ].map((flags, i) => makeGateway(ports[i] as number, [etcd.url], flags));
+    ].map((flags, i) => makeGateway(ports[i] as number, [etcd.url], [SECRET_FLAG, ...flags]));
     await Promise.all(gateways.map((gateway) => gateway.start()));
     [asUser, bare] = [second, third];
     server = { url, consul, xds, hasGrpc: false, store: etcd.url };
@@ -93,15 +95,18 @@ describe('scoped tokens in front of etcd 3.7.5', { skip: program === undefined }
     }
   });
 
-  test('only root can read the key, and deleting it ends all tokens', async () => {
-    const { token } = await mint(server.url, 'backend');
-    const role = { role: 'muster-token-key' };
-    const asked = await call(etcd.url, await logIn(etcd.url, 'backend'), ['POST /v3/auth/role/get', role]);
-    assert.match(asked.message, /permission denied/);
-    await asRoot(etcd.url, 'auth/role/delete', role);
-    const next = await mint(asUser, 'backend');
-    assert.equal((await call(server.url, token, READ)).status, 401);
-    assert.equal((await call(server.url, next.token, READ)).value, 'on');
+  test('whoever can read all of etcd, as from a backup, but lacks the secret, can make no token', async (t) => {
+    const ports = await freePorts(2);
+    const [forged, refused] = await Promise.all(
+      [[createTokenSecretFlag()], []].map(async (flags, i) => {
+        const gateway = makeGateway(ports[i] as number, [etcd.url], ['--token-user=root:pw', ...flags]);
+        t.after(() => gateway.stop('SIGKILL'));
+        await gateway.start();
+        return call(gateway.url, await logIn(gateway.url, 'backend'), MINT);
+      }),
+    );
+    assert.match((await call(server.url, forged.token, READ)).detail, /the same --token-secret-file/);
+    assert.match(refused.detail, /start each gateway with --token-secret-file/);
   });
 });
 
@@ -113,7 +118,7 @@ test("in front of Debian's etcd, before and after users are enabled", {
 }, async (t) => {
   const etcd = await startEtcd(old as string, ['--bcrypt-cost=4']);
   const [port] = (await freePorts(1)) as [number];
-  const gateway = makeGateway(port, [etcd.url], ['--token-user=root:pw']);
+  const gateway = makeGateway(port, [etcd.url], ['--token-user=root:pw', SECRET_FLAG]);
   t.after(() => Promise.all([gateway.stop('SIGKILL'), etcd.stop()]));
   await gateway.start();
   const { url } = gateway;

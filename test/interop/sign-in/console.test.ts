@@ -13,6 +13,7 @@ import { startMuster } from '../../support/muster.ts';
 import { type OidcIssuer, startOidcProvider } from '../../support/oidc-provider.ts';
 import { freePorts } from '../../support/ports.ts';
 import { stressTest } from '../../support/stress.ts';
+import { createTokenSecretFlag } from '../../support/token-secret.ts';
 import { until } from '../../support/until.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
 import {
@@ -100,7 +101,11 @@ describe('single sign-on in the console', NEEDS_CHROMIUM, () => {
 
   test('she does the same through a gateway in front of etcd', { skip: !ETCD }, async (t) => {
     const etcd = await startEtcd(ETCD as string, ['--bcrypt-cost=4']);
-    const gateway = makeGateway(gatewayPort, [etcd.url], [`--token-user=root:${PASSWORD}`]);
+    const gateway = makeGateway(
+      gatewayPort,
+      [etcd.url],
+      [`--token-user=root:${PASSWORD}`, createTokenSecretFlag()],
+    );
     t.after(() => Promise.all([gateway.stop('SIGKILL'), etcd.stop()]));
     await addUsers(etcd.url);
     await applyAsRoot(etcd.url, { issuers: [describeIssuer(issuer)] });

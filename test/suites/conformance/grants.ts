@@ -15,11 +15,11 @@ import { asRoot, logIn, type Server } from './scoped-tokens/suite.ts';
 import type { HttpRequest } from './scoped-tokens/table.ts';
 
 type Login = ClientTls | string;
-type Setup = {
+export type Setup = {
   readonly server: Server;
   readonly issuer: TokenIssuer;
   readonly caFile: string;
-  issue(name: string): ClientTls;
+  issue(name: string, by?: undefined, validTo?: Date): ClientTls;
   ask(
     login: Login,
     asked: HttpRequest,

@@ -13,11 +13,13 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { freePorts } from '../../support/ports.ts';
 import { AUDIENCE, startIssuer, type TokenIssuer } from '../../support/token-issuer.ts';
 import { until } from '../../support/until.ts';
-import { testGrants } from './grants.ts';
+import { testAccessTable } from './access-table.ts';
 import { testFalseLogins } from './false-logins.ts';
+import { testGrants } from './grants.ts';
 import { type ClientTls, overHttp, overSocket } from './scoped-tokens/protocols.ts';
 import { asRoot, call, listProbes, logIn, type Probe, prepare, type Server } from './scoped-tokens/suite.ts';
 import { type HttpRequest, SECRET } from './scoped-tokens/table.ts';
+import { testTokenLifetimes } from './token-lifetimes.ts';
 
 /** The URLs at which the server under test is to serve TLS, and the flags for that. */
 export type Listeners = { readonly url: string; readonly flags: readonly string[] };
@@ -447,5 +449,6 @@ export function testIdentities(
     });
 
   // These tests replace the access file.
-  testGrants(() => ({ server, issuer, issue, ask, caFile: authority.cert }));
+  for (const addTests of [testGrants, testTokenLifetimes, testAccessTable])
+    addTests(() => ({ server, issuer, issue, ask, caFile: authority.cert }));
 }

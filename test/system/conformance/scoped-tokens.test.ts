@@ -23,6 +23,7 @@ import { makeGateway } from '../../support/gateway.ts';
 import { type MusterCluster, makeMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { IS_STRESS } from '../../support/stress.ts';
+import { createTokenSecretFlag } from '../../support/token-secret.ts';
 
 const READ = 'GET /v1/entry?key=flags/a';
 const urls = async (count: number) => (await freePorts(count)).map((port) => `http://127.0.0.1:${port}`);
@@ -85,7 +86,11 @@ describe('scoped tokens', { concurrency: true }, () => {
     const dir = temporaryDirectory('scoped-tokens');
     const key = join(dir, 'key.pem');
     writeFileSync(key, generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    const flags = ['--bcrypt-cost=4', `--auth-token=jwt,priv-key=${key},sign-method=EdDSA`];
+    const flags = [
+      '--bcrypt-cost=4',
+      `--auth-token=jwt,priv-key=${key},sign-method=EdDSA`,
+      createTokenSecretFlag(),
+    ];
     const muster = await startMuster(1, { flags });
     t.after(() => muster.close());
     const [first] = muster.members as [MusterCluster['members'][0]];
@@ -101,7 +106,8 @@ describe('scoped tokens', { concurrency: true }, () => {
     };
     await setUp();
     assert.match((await call(url, early.token, READ)).detail, /made while authentication was off/);
-    const { token } = await mint(url, 'issuer');
+    const { token, ttl } = await mint(url, 'issuer', { ...SCOPE, ttl: '1h' });
+    assert.ok(ttl <= 300, 'the token ends with the JWT of its login');
     await addUser(url, 'unrelated');
 
     const [clientUrl, peerUrl] = (await urls(2)) as [string, string];

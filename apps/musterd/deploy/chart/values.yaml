@@ -18,6 +18,9 @@ image:
 replicaCount: 3
 
 auth:
+  # Not Bitnami's. Its key `secret` has at least 32 random characters, which sign scoped tokens. Default: a secret that the chart
+  # makes, kept from one upgrade to the next.
+  existingTokenSecret: ""
   rbac:
     # Calls need a user. The first one is root, with the password below or the one in the secret.
     create: true

@@ -1,5 +1,6 @@
 /** `musterd` without a subcommand: runs a project's members on this machine until Ctrl-C. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { Failure } from '@muster/cli/command-line';
@@ -77,7 +78,7 @@ async function serveProject(options: ServeOptions): Promise<void> {
     const running = { pid: process.pid, urls: plans.map(({ url }) => url), proxyPort };
     // Write the note early, so that programs starting now wait for this registry instead of trying port 2379.
     project.write(running);
-    const members = start(plans, ephemeral ? directory : undefined, proxyPort);
+    const members = start(plans, directory, ephemeral, proxyPort);
     process.exitCode = await runUntilSignal(members, () => {
       // Write it again: a second `musterd` may have overwritten it meanwhile.
       project.write(running);
@@ -99,13 +100,23 @@ async function serveProject(options: ServeOptions): Promise<void> {
   }
 }
 
-function start(plans: readonly MemberPlan[], passing: string | undefined, proxyPort = 0): Member[] {
+function start(
+  plans: readonly MemberPlan[],
+  directory: string,
+  isEphemeral: boolean,
+  proxyPort = 0,
+): Member[] {
   // If this process is killed, the members remove the temporary directory.
-  const removed = passing === undefined ? {} : { MUSTERD_REMOVE: passing };
+  const removed = isEphemeral ? { MUSTERD_REMOVE: directory } : {};
+  const secretFile = join(directory, 'token-secret');
+  if (!existsSync(secretFile)) writeFileSync(secretFile, randomBytes(32).toString('hex'), { mode: 0o600 });
+  const own = [
+    '--allow-lanes',
+    ...(process.env.MUSTER_TOKEN_SECRET_FILE ? [] : [`--token-secret-file=${secretFile}`]),
+  ];
   const env = { ...process.env, NODE_COMPILE_CACHE: codeCache(), ...removed };
   return plans.map(
-    (plan) =>
-      new Member({ ...plan, flags: ['--allow-lanes', ...plan.flags, `--local-proxy=${proxyPort}`] }, env),
+    (plan) => new Member({ ...plan, flags: [...own, ...plan.flags, `--local-proxy=${proxyPort}`] }, env),
   );
 }
 

@@ -1,7 +1,7 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Log, orElse } from '@muster/base';
-import { ACCESS_ROLE, decodeAccess, NO_ACCESS } from '@muster/contract';
+import { type Log, orElse, utf8Text } from '@muster/base';
+import { ACCESS_ROLE, decodeAccess, NO_ACCESS, REVOKED_ROLE } from '@muster/contract';
 import type { Accounts, KeyOptions } from '@muster/gateway';
 import type { AuthStore } from '@muster/kv';
 import type { LocalApi, Member } from '@muster/member';
@@ -12,6 +12,7 @@ export function createMemberAccounts(member: Member, api: LocalApi): Accounts {
     role: undefined,
     access: NO_ACCESS,
   };
+  let revoked: { readonly role: unknown; readonly keys: ReadonlySet<string> } | undefined;
   return {
     takesTokens: false,
     get access() {
@@ -23,6 +24,12 @@ export function createMemberAccounts(member: Member, api: LocalApi): Accounts {
     },
     refresh: (options) => api.authStatus(options),
     has: (user) => member.machine.auth.enabled && member.machine.auth.user(user) !== undefined,
+    isRevoked(fingerprint) {
+      const role = member.machine.auth.role(REVOKED_ROLE);
+      if (role !== revoked?.role)
+        revoked = { role, keys: new Set(role?.permissions.map(({ key }) => utf8Text(key))) };
+      return revoked?.keys.has(fingerprint) ?? false;
+    },
     findPermissions: (user) => member.machine.auth.permissionsOf(user),
     actAs: (certificateName, options) => Object.assign({}, options, { certificateName }),
     toStoreName: (user) => user,

@@ -1,14 +1,16 @@
+import { randomBytes } from 'node:crypto';
 import { formatEpoch, KvError } from '@muster/contract';
 import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
-import { type AuthStore, ROOT } from '@muster/kv';
+import type { AuthStore } from '@muster/kv';
 import type { LocalApi, Member } from '@muster/member';
 
 /**
- * The issuers of scoped tokens at a member. A user's secret is the hash of the password, whose random salt no call
- * reveals, and which all members have already. The store's epoch and the revision that added the user are part of it, in
- * case the same hash is set again. A user without a password borrows the hash of root.
+ * The issuers of scoped tokens at a member. A user's key needs `tokenSecret`, which no backup contains. The hash of the password, the
+ * store's epoch and the revision that added the user are part of the key too, so that a change of any of them ends the user's tokens.
+ * Without `tokenSecret` only a single member issues tokens, which last until it restarts.
  */
-export function memberIssuers(member: Member, api: LocalApi): Issuers {
+export function memberIssuers(member: Member, api: LocalApi, tokenSecret: string | undefined): Issuers {
+  const key = tokenSecret ?? randomBytes(32).toString('hex');
   const issuers = new Map<string, Issuer>();
   let known: {
     readonly auth?: AuthStore;
@@ -32,9 +34,9 @@ export function memberIssuers(member: Member, api: LocalApi): Issuers {
     if (!auth.enabled) return 'off';
     if (issuers.has(name)) return issuers.get(name);
     const [user, permissions] = [auth.user(name), auth.permissionsOf(name)];
-    const hash = (user?.noPassword ? auth.user(ROOT) : user)?.hashedPassword;
-    if (!user || !permissions || !hash) return undefined;
-    const secret = JSON.stringify([hash, formatEpoch(member.header(undefined)), user.addedAt, name]);
+    if (!user || !permissions) return undefined;
+    const epoch = formatEpoch(member.header(undefined));
+    const secret = JSON.stringify([key, user.hashedPassword, epoch, user.addedAt, name]);
     return issuers.set(name, { secret, permissions }).get(name);
   }
 
@@ -52,11 +54,11 @@ export function memberIssuers(member: Member, api: LocalApi): Issuers {
     identify: (options) =>
       api.asUser(options, (name) => {
         if (name === undefined) return undefined;
+        if (tokenSecret === undefined && member.machine.members().length > 1)
+          throw new KvError('NOT_CAPABLE');
         const issuer = find(name);
         if (typeof issuer === 'object') return { name, secret: issuer.secret };
-        const detail =
-          'scoped tokens are signed with the hash of a password: create them as a user who has one';
-        throw new KvError('PERMISSION_DENIED', { detail });
+        throw new KvError('PERMISSION_DENIED');
       }),
     header: () => member.header(member.machine.currentRevision),
   };

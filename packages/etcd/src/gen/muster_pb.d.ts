@@ -84,6 +84,16 @@ export declare type CreateTokenRequest = Message<"muster.CreateTokenRequest"> & 
    * @generated from field: int64 TTL = 2;
    */
   TTL: bigint;
+
+  /**
+   * @generated from field: int64 not_after_seconds = 3;
+   */
+  notAfterSeconds: bigint;
+
+  /**
+   * @generated from field: repeated string login = 4;
+   */
+  login: string[];
 };
 
 /**

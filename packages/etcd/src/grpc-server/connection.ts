@@ -17,6 +17,7 @@ export class GrpcConnection {
   readonly clientId: ClientId;
   /** The common name of the client's certificate, if the certificate was verified. */
   readonly certificateName: string | undefined;
+  readonly certificate: Uint8Array | undefined;
   readonly #http2: Http2Connection;
   readonly #clock: Clock;
   readonly #limits: GrpcLimits;
@@ -33,10 +34,10 @@ export class GrpcConnection {
     this.clientId = http2.clientId;
     const socket = http2.socket as TLSSocket;
     this.source = socket.remoteAddress;
+    const certificate = socket.authorized ? (socket.getPeerCertificate() ?? {}) : undefined;
     // A certificate without a common name gives '', which matches no user, as in etcd.
-    this.certificateName = socket.authorized
-      ? (getCommonName(socket.getPeerCertificate() ?? {}) ?? '')
-      : undefined;
+    this.certificateName = certificate && (getCommonName(certificate) ?? '');
+    this.certificate = certificate?.raw;
     this.#clock = clock;
     this.#limits = limits;
     this.#lastHeardMs = clock.nowMs();

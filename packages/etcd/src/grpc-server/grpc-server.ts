@@ -120,6 +120,7 @@ export class GrpcServer implements GrpcHandler {
       if (refusal !== undefined) throw new GrpcStatus(GrpcCode.PERMISSION_DENIED, refusal);
       const named = this.#findRoute(headers[':path'] ?? '');
       const options = readCallOptions(headers, connection.certificateName, connection.source);
+      if (options.certificateName) options.certificate = connection.certificate;
       const route = this.#admitted(named, options);
       const clientVersion = headers['client-api-version'];
       const wantsEpoch = headers[EPOCH_METADATA] !== undefined;

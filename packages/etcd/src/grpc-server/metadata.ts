@@ -1,6 +1,7 @@
 /** Reads a call's gRPC metadata from its HTTP/2 headers. */
 import { isUtf8 } from 'node:buffer';
-import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, isForwarded } from '@muster/contract';
+import { orElse } from '@muster/base';
+import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, IMPERSONATE_METADATA, isForwarded } from '@muster/contract';
 import type { RequestHeaders } from '@muster/http-server';
 import type { CallOptions } from '@muster/kv';
 import { GrpcStatus, TIMEOUT_UNIT_MS } from '../messages/status.ts';
@@ -23,7 +24,12 @@ export function readCallOptions(
   const options: { -readonly [K in keyof CallOptions]: CallOptions[K] } = {};
   const timeout = headers['grpc-timeout'];
   if (timeout !== undefined) options.timeoutMs = parseTimeoutMs(timeout);
-  const token = readToken(headers);
+  let token = readToken(headers);
+  const impersonated = headers[IMPERSONATE_METADATA];
+  if (impersonated !== undefined) {
+    options.impersonate = orElse(() => decodeURIComponent(impersonated), '');
+    token = token?.replace(IMPERSONATE_METADATA, '') || undefined;
+  }
   if (token !== undefined) options.token = token;
   if (headers.hasleader === 'true') options.requireLeader = true;
   if (headers['muster-calls'] === 'false') options.calls = false;

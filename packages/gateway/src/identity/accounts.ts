@@ -14,6 +14,8 @@ export interface Accounts {
   refresh(options: CallOptions): Promise<unknown>;
   /** It is false for all while authentication is off. */
   has(user: string): boolean;
+  /** Whether the public key with this fingerprint has been revoked. It must be quick. */
+  isRevoked(fingerprint: string): boolean;
   /** Returns the present permissions of a user whom `actAs` has served. */
   findPermissions(user: string): Pick<KeyPermissions, 'mayRead' | 'mayWrite'> | undefined;
   /** Returns the options of a call in this user's name. `options` has no credentials. It waits only if it has to log in. */

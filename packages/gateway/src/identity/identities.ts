@@ -1,5 +1,5 @@
 /** Finds out whom a client certificate or an OIDC token stands for (docs/internals/decisions/0062-identities.md). */
-import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import { createHmac, randomBytes, timingSafeEqual, X509Certificate } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { LIMITS, Limiter } from '@muster/admission';
 import { orElse, repeat, setRecent } from '@muster/base';
@@ -15,9 +15,11 @@ import {
 import type { CallOptions } from '@muster/kv';
 import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, jwtVerify } from 'jose';
 import { queueSignature, withoutCredentials } from '../tokens/token-checker.ts';
+import { SKEW_SECONDS } from '../tokens/token-format.ts';
 import type { Accounts } from './accounts.ts';
 import { explainNoRule, findOtherPurpose, namePerson, quote } from './claims.ts';
 import { IssuerKeys, identifyKeys, type KeyOptions } from './issuer-keys.ts';
+import { toKeyId, toRuleId } from './login-ids.ts';
 
 const CERTIFICATE = 'certificate.';
 const MAC_CHARS = 43;
@@ -27,8 +29,6 @@ const ALGORITHMS = [
   'EdDSA',
   'Ed25519',
 ];
-/** An issuer's clock may be ahead by this much. */
-const SKEW_SECONDS = 60;
 const TOKEN_CHARS_MAX = 16_384;
 const REMEMBERED_MAX = 32_768;
 const REVIEW_MS = 1000;
@@ -152,6 +152,29 @@ export class Identities {
   listOtherUsers(token = ''): string[] {
     const users = this.recall(token)?.proof?.users?.slice(1) ?? [];
     return users.map((user) => (this.covers(token) ? this.accounts.toStoreName(user) : user));
+  }
+
+  /** Resolves with when the login of a call expires, and with the ids of its key or rules. Rejects as `identify` does. */
+  async findLifetime(
+    call: CallOptions,
+  ): Promise<{ readonly endsAtMs: number; readonly ids: readonly string[] }> {
+    const { token, certificate } = call;
+    if (token === undefined ? call.certificateName : token.startsWith(CERTIFICATE)) {
+      if (certificate === undefined) throw new KvError('INVALID_AUTH_TOKEN');
+      const parsed = new X509Certificate(certificate);
+      return { endsAtMs: Date.parse(parsed.validTo), ids: [toKeyId(parsed)] };
+    }
+    const identity = this.covers(token)
+      ? await this.identify(token as string, withoutCredentials(call))
+      : undefined;
+    // The store checks the token of a password. Unless that is a JWT, its holder can keep it alive for any time.
+    if (!identity?.proof)
+      return { endsAtMs: (Number(decodeClaims(token ?? '')?.exp) || Infinity) * 1000, ids: [] };
+    const { claims, endsAtMs } = identity.proof;
+    const issuer = this.#findIssuer(claims);
+    if (issuer === undefined) throw WITHDRAWN;
+    const rules = issuer.rules.filter((rule) => matchRule([rule], claims));
+    return { endsAtMs, ids: rules.map((rule) => toRuleId(issuer, rule)) };
   }
 
   /** Returns a signal that fires with a `KvError` within a second after the identity's token has ended. */

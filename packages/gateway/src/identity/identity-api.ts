@@ -23,13 +23,23 @@ type Acting = { readonly identity: Identity | undefined; readonly call: CallOpti
 const PROBE_TIMEOUT_MS = 5000;
 const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
 
-/** Returns `api` with calls that accept what `identities` covers. Other credentials pass through untouched. */
-export function withIdentities<Api extends EtcdApi>(api: Api, identities: Identities, clock: Clock): Api {
+/**
+ * Returns `api` with calls that accept what `identities` covers. Other credentials pass through untouched. Calls that impersonate a
+ * user go to `ownApi`, which has a stand-alone gateway's own login.
+ */
+export function withIdentities<Api extends EtcdApi>(
+  api: Api,
+  identities: Identities,
+  clock: Clock,
+  ownApi: EtcdApi = api,
+): Api {
+  const layer: Layer = { chooseApi: (call) => (call.impersonate ? ownApi : api), identities, clock };
   const calls: Record<string, unknown> = {};
   for (const [name, { servedBy, takesRequest }] of METHOD_ROWS) {
     if (servedBy !== 'api' || !(name in api) || name === 'authenticate') continue;
     // Calls are looked up when they are made, because the test kit replaces one.
-    const call: Call = (...args) => (api[name as keyof EtcdApi] as Call)(...args);
+    const call: Call = (...args) =>
+      (layer.chooseApi(args.at(-1) ?? {})[name as keyof EtcdApi] as Call)(...args);
     calls[name] = takesRequest
       ? (request: unknown, options?: CallOptions) =>
           options && identities.covers(options.token)
@@ -43,12 +53,21 @@ export function withIdentities<Api extends EtcdApi>(api: Api, identities: Identi
   const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
     watch: (request, sink, options) =>
       options && identities.covers(options.token)
-        ? watchAs({ api, identities, clock }, request, sink, options)
+        ? watchAs(layer, request, sink, options)
         : api.watch(request, sink, options),
     snapshot: (options) =>
-      options && identities.covers(options.token) ? saveAs(api, identities, options) : api.snapshot(options),
+      options && identities.covers(options.token) ? saveAs(layer, options) : api.snapshot(options),
   };
-  return Object.create(api, Object.getOwnPropertyDescriptors({ ...calls, ...streams }));
+  const createToken: EtcdApi['createToken'] = async (request, options = {}) => {
+    const { endsAtMs, ids } = await identities.findLifetime(options);
+    const notAfterSeconds = Math.min(
+      request.notAfterSeconds || Number.MAX_SAFE_INTEGER,
+      Math.floor(endsAtMs / 1000),
+    );
+    const login = [...(request.login ?? []), ...ids];
+    return (calls.createToken as EtcdApi['createToken'])({ ...request, notAfterSeconds, login }, options);
+  };
+  return Object.create(api, Object.getOwnPropertyDescriptors({ ...calls, ...streams, createToken }));
 }
 
 /** Returns the options with which the store is called for a covered token, as its `nth` user. It waits only if it must, to keep calls in order. */
@@ -97,11 +116,11 @@ async function callAs(
 }
 
 async function* saveAs(
-  api: EtcdApi,
-  identities: Identities,
+  { chooseApi, identities }: Layer,
   options: CallOptions,
 ): ReturnType<EtcdApi['snapshot']> {
-  yield* api.snapshot((await actAs(identities, options)).call);
+  const { call } = await actAs(identities, options);
+  yield* chooseApi(call).snapshot(call);
 }
 
 /** Returns whether the store has refused a login that this server made for the client, and then drops that. */
@@ -111,12 +130,17 @@ function forgetIfEnded({ accounts }: Identities, user = '', { token }: CallOptio
   return true;
 }
 
-type Layer = { readonly api: EtcdApi; readonly identities: Identities; readonly clock: Clock };
+type Layer = {
+  readonly chooseApi: (call: CallOptions) => EtcdApi;
+  readonly identities: Identities;
+  readonly clock: Clock;
+};
 
 /** The watch ends when its token does. */
 function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
-  const { api, identities, clock } = layer;
+  const { chooseApi, identities, clock } = layer;
   const open = ({ identity, user, call }: Acting): WatchHandle => {
+    const api = chooseApi(call);
     if (identity === undefined) return api.watch(request, sink, call);
     let header = NO_HEADER;
     let listeners: readonly (() => void)[] = [];
@@ -151,10 +175,10 @@ function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: 
   };
   const begin = async () => {
     // A gateway's login may have ended unnoticed, and only a call can be repeated with a new one.
-    if (identities.accounts.forget) {
+    if (identities.accounts.forget && !identities.accounts.takesTokens) {
       const probe = { key: request.key, countOnly: true, serializable: true };
       const read: Call = (call) =>
-        api.range(probe, { ...(call as CallOptions), timeoutMs: PROBE_TIMEOUT_MS });
+        chooseApi({}).range(probe, { ...(call as CallOptions), timeoutMs: PROBE_TIMEOUT_MS });
       await callAs(identities, options, 'range', probe, read).catch(() => {});
     }
     for (let nth = 0; ; nth++) {

@@ -12,7 +12,10 @@ const denied = (detail: string) => new KvError('PERMISSION_DENIED', { detail });
 /** These are built once, because thousands of watches can end with one at the same time. */
 export const EXPIRED = invalid('the scoped token has expired');
 export const REVOKED = invalid(
-  'the issuer of the scoped token has been deleted or has another password, or the token is not from this cluster',
+  'the issuer of the scoped token has been deleted or has another password, or the token is not from a server with the same --token-secret-file',
+);
+export const LOGIN_ENDED = invalid(
+  'the certificate or the rule by which the issuer of the scoped token logged in has been withdrawn',
 );
 export const MALFORMED = invalid('the scoped token is malformed');
 export const NO_LONGER_PERMITTED = denied(
@@ -25,6 +28,16 @@ export const WITHOUT_ISSUER = invalid('the scoped token was made while authentic
 const BEYOND = denied(
   'a scoped token can only read and watch its services and prefixes, while its issuer may',
 );
+
+/** Explains why a member cannot issue tokens, also at a gateway, which gets no details over gRPC. */
+export function explainMissingSecret(thrown: unknown): never {
+  const { code, detail } = KvError.from(thrown);
+  if (code !== 'NOT_CAPABLE' || detail !== undefined) throw thrown;
+  throw new KvError(code, {
+    detail:
+      'scoped tokens need a secret that all members share: write one with `openssl rand -hex 32`, and start each member with --token-secret-file',
+  });
+}
 
 /** Names the keys from `key` on as a user would. */
 export function described(key: string): string {

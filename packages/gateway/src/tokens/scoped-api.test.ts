@@ -3,8 +3,11 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ManualClock, utf8 } from '@muster/base';
 import { ALL_PERMISSIONS, type CallOptions, type EtcdApi, type WatchResponse } from '@muster/kv';
+import type { Accounts } from '../identity/accounts.ts';
 import type { FoundIssuer } from './issuers.ts';
 import { withScopedTokens } from './scoped-api.ts';
+
+import { signToken } from './token-format.ts';
 
 const header = { clusterId: 1n, memberId: 1n, raftTerm: 1 };
 const ISSUER = { secret: 's'.repeat(32), permissions: ALL_PERMISSIONS };
@@ -32,6 +35,7 @@ function laggingMember() {
       identify: async () => ({ name: 'backend', secret: ISSUER.secret }),
       header: () => header,
     },
+    {} as Accounts,
     clock,
   );
   const mint = async (ttlSeconds = 60) => (await api.createToken({ prefixes: ['flags/'], ttlSeconds })).token;
@@ -53,6 +57,18 @@ test('a read is refused if the member learns on the way that the issuer was repl
   const token = await mint();
   state.current = { ...ISSUER, secret: 't'.repeat(32) };
   await assert.rejects(api.range(request, { token }), { code: 'INVALID_AUTH_TOKEN' });
+});
+
+test('a token that lasts longer than any server grants is refused, although its signature is right', async () => {
+  const { api, clock } = laggingMember();
+  const now = Math.floor(clock.wallMs() / 1000);
+  const read = async (iat: number, exp: number) => {
+    const claims = { iss: 'member', sub: 'backend', prefixes: ['flags/'], iat, exp };
+    return api.range(request, { token: await signToken(claims, ISSUER.secret) });
+  };
+  await read(now, now + 86_400);
+  for (const iat of [now, now + 89_000])
+    await assert.rejects(read(iat, now + 90_000), { code: 'INVALID_AUTH_TOKEN' });
 });
 
 test('one timer ends all watches, each when its own token expires', async (t) => {

@@ -4,8 +4,9 @@ import { isScopedToken, KvError } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnRequest } from '@muster/kv';
 import { badRequest } from '../http/problem-details.ts';
+import type { Accounts } from '../identity/accounts.ts';
 import type { Issuers } from './issuers.ts';
-import { described, explained, ONLY_READS } from './refusals.ts';
+import { described, explained, explainMissingSecret, ONLY_READS } from './refusals.ts';
 import { ScopedWatches } from './scoped-watches.ts';
 import { IGNORED, type Span, TokenChecker, toSpan, withoutCredentials } from './token-checker.ts';
 import { signToken, TOKEN_LIMITS } from './token-format.ts';
@@ -29,8 +30,13 @@ const READS: Readonly<Record<string, (request: never) => readonly Span[] | undef
  * Returns `api` with `createToken`, and with calls that accept its tokens. Other credentials pass through untouched.
  * Properties of `api` that are no calls stay as they are.
  */
-export function withScopedTokens<Api extends EtcdApi>(api: Api, issuers: Issuers, clock: Clock): Api {
-  const layer = { api, issuers, checker: new TokenChecker(issuers, clock) };
+export function withScopedTokens<Api extends EtcdApi>(
+  api: Api,
+  issuers: Issuers,
+  accounts: Accounts,
+  clock: Clock,
+): Api {
+  const layer = { api, issuers, checker: new TokenChecker(issuers, accounts, clock) };
   const watches = new ScopedWatches(api, issuers, layer.checker, clock);
   // Calls are looked up when they are made, because the test kit replaces one.
   const inner: Record<string, Call> = Object.create(api, {
@@ -123,15 +129,17 @@ function makeCreateToken({ api, issuers, checker }: Layer, clock: Clock): EtcdAp
     const header = await requireReadable(api, prefixes, options);
     // Only Muster's members send an epoch. They make their tokens themselves, so that those are valid everywhere.
     if (issuers.kind === 'gateway' && header.epoch !== undefined)
-      return api.createToken({ prefixes, ttlSeconds }, options);
-    const issuer = await issuers.identify(options);
-    const iat = Math.round(clock.wallMs() / 1000);
+      return api.createToken(request, options).catch(explainMissingSecret);
+    const issuer = await issuers.identify(options).catch(explainMissingSecret);
+    const nowSeconds = Math.round(clock.wallMs() / 1000);
+    const exp = Math.min(nowSeconds + ttlSeconds, (issuer && request.notAfterSeconds) || Infinity);
     const claims = {
       iss: issuers.kind,
       ...(issuer && { sub: issuer.name }),
       prefixes,
-      iat,
-      exp: iat + ttlSeconds,
+      ...(request.login?.length && { login: request.login }),
+      iat: Math.min(nowSeconds, exp - 1),
+      exp,
     };
     const token = await checker.queued(options, () => signToken(claims, issuer?.secret));
     return { header, token, expiresAtSeconds: claims.exp };

@@ -18,7 +18,7 @@ import type { Claims } from './token-format.ts';
 
 /**
  * Opens the watches of scoped tokens, and ends them when their token expires or its issuer changes. One timer serves
- * them all. It runs at each full second while there are any, and visits only those watches that are concerned.
+ * them all. It runs at each full second while there are any.
  */
 export class ScopedWatches {
   readonly api: EtcdApi;
@@ -28,8 +28,6 @@ export class ScopedWatches {
   readonly #byExpiry = new Map<number, Set<ScopedWatch>>();
   /** The watches whose tokens are checked here, and not by the store. */
   readonly #verified = new Set<ScopedWatch>();
-  /** The version of the users that the watches were last checked against. */
-  #checkedVersion = -1;
   #isReviewing = false;
   #timer: Timer | undefined;
 
@@ -85,8 +83,6 @@ export class ScopedWatches {
     this.#isReviewing = true;
     try {
       await this.issuers.refresh?.([]);
-      if (this.issuers.version === this.#checkedVersion) return;
-      this.#checkedVersion = this.issuers.version;
       for (const watch of this.#verified) watch.check();
     } catch {
       // The store cannot be asked, and the next review tries again.
@@ -151,7 +147,8 @@ class ScopedWatch implements WatchHandle {
   /** Ends the watch if its issuer's state forbids it. */
   check(): void {
     const { issuers, checker } = this.#all;
-    if (this.verified === undefined || this.#checkedVersion === issuers.version) return;
+    if (this.verified === undefined) return;
+    if (this.#checkedVersion === issuers.version && !checker.hasLoginEnded(this.verified.claims)) return;
     this.#checkedVersion = issuers.version;
     const refusal = checker.findRefusal(this.verified, [this.#request]);
     if (refusal) this.end(refusal);

@@ -2,8 +2,17 @@ import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admissio
 import { type Clock, prefixEnd, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, GrantedPermissions, type KeyPermissions } from '@muster/kv';
+import type { Accounts } from '../identity/accounts.ts';
+import { hasLoginEnded } from '../identity/login-ids.ts';
 import type { Issuer, Issuers } from './issuers.ts';
-import { EXPIRED, NO_LONGER_PERMITTED, outsideScope, REVOKED, WITHOUT_ISSUER } from './refusals.ts';
+import {
+  EXPIRED,
+  LOGIN_ENDED,
+  NO_LONGER_PERMITTED,
+  outsideScope,
+  REVOKED,
+  WITHOUT_ISSUER,
+} from './refusals.ts';
 import { type Claims, readClaims, verifyToken } from './token-format.ts';
 
 /** The verified tokens that are remembered have this many characters together. A usual one has 300. */
@@ -42,13 +51,15 @@ export const toSpan = (prefix: string): Required<Span> => {
 /** Checks scoped tokens. Each signature is verified once, with a permit, since forging is cheaper than verifying. */
 export class TokenChecker {
   readonly #issuers: Issuers;
+  readonly #accounts: Accounts;
   readonly #clock: Clock;
   readonly #signatures: Limiter;
   /** The oldest comes first. */
   readonly #verified = new Map<string, Verified>();
   #chars = 0;
 
-  constructor(issuers: Issuers, clock: Clock) {
+  constructor(issuers: Issuers, accounts: Accounts, clock: Clock) {
+    this.#accounts = accounts;
     this.#issuers = issuers;
     this.#clock = clock;
     this.#signatures = new Limiter(LIMITS.tokenChecks, clock);
@@ -64,11 +75,16 @@ export class TokenChecker {
     return claims?.sub !== undefined && claims.exp * 1000 <= this.#clock.wallMs();
   }
 
+  hasLoginEnded({ login }: Claims): boolean {
+    return login !== undefined && hasLoginEnded(this.#accounts, login);
+  }
+
   /** Returns why a verified token may not read all of `spans`, by the last known state of its issuer. */
   findRefusal(token: Verified, spans: readonly Span[]): KvError | undefined {
     const issuer = this.#issuers.find(token.name);
     if (issuer === 'off') return undefined;
     if (issuer?.secret !== token.secret) return token === IGNORED ? WITHOUT_ISSUER : REVOKED;
+    if (this.hasLoginEnded(token.claims)) return LOGIN_ENDED;
     for (const { key, rangeEnd } of spans) {
       if (!token.scope.mayRead(key, rangeEnd)) return outsideScope(key);
       if (!issuer.permissions.mayRead(key, rangeEnd)) return NO_LONGER_PERMITTED;
@@ -92,6 +108,8 @@ export class TokenChecker {
     if (issuers.refresh) {
       await issuers.refresh(claims.sub === undefined ? [] : [claims.sub]);
       if (issuers.find('') === 'off') return IGNORED;
+      // This gateway may not know the login's rule yet.
+      if (this.hasLoginEnded(claims)) await this.#accounts.refresh(withoutCredentials(options));
     }
     if (claims.sub === undefined) return undefined;
     // A member that lags may not know yet of the issuer, of a permission, or that authentication is on.
@@ -152,12 +170,12 @@ export function queueSignature<T>(limiter: Limiter, options: CallOptions, job: (
   return limiter.run(client, job, { timeoutMs, timeoutError });
 }
 
+const CREDENTIALS = new Set(['token', 'login', 'certificateName', 'impersonate', 'internal']);
+
 /** Returns the options without anything that names a user or skips the checks. */
 export function withoutCredentials(options: CallOptions): CallOptions {
   // Every call with a certificate or an issuer's token comes here, and a rest pattern is slow.
   const rest: Record<string, unknown> = {};
-  for (const name in options)
-    if (name !== 'token' && name !== 'login' && name !== 'certificateName' && name !== 'internal')
-      rest[name] = options[name as keyof CallOptions];
+  for (const name in options) if (!CREDENTIALS.has(name)) rest[name] = options[name as keyof CallOptions];
   return rest;
 }

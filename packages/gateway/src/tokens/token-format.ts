@@ -13,12 +13,17 @@ export const TOKEN_LIMITS = {
   chars: 4096,
 } as const;
 
+/** The clock of a token's signer may be ahead by this much. */
+export const SKEW_SECONDS = 60;
+
 export type Claims = {
   /** The kind of server that can check the token. */
   readonly iss: string;
   /** The issuing user. A token that was made while authentication was off has none. */
   readonly sub?: string;
   readonly prefixes: readonly string[];
+  /** See `CreateTokenRequest.login`. */
+  readonly login?: readonly string[];
   /** Seconds since 1970. */
   readonly iat: number;
   readonly exp: number;
@@ -43,18 +48,24 @@ export async function signToken(claims: Claims, secret: string | undefined): Pro
 export function readClaims(token: string): Claims | undefined {
   if (token.length > TOKEN_LIMITS.chars || !COMPACT_FORM.test(token)) return undefined;
   const claims = orElse<JWTPayload>(() => decodeJwt(token), {});
-  const { iss, sub = '', prefixes, iat, exp } = claims;
+  const { iss, sub = '', prefixes, login = [], iat, exp } = claims;
   const hasTexts =
-    Array.isArray(prefixes) && [iss, sub, ...prefixes].every((field) => typeof field === 'string');
+    Array.isArray(prefixes) &&
+    Array.isArray(login) &&
+    [iss, sub, ...prefixes, ...login].every((field) => typeof field === 'string');
   return hasTexts && Number.isSafeInteger(iat) && Number.isSafeInteger(exp) ? (claims as Claims) : undefined;
 }
 
-/** Whether the token was signed with `secret` and is valid at the time `nowMs`. */
+/** Whether the token was signed with `secret` and is valid at the time `nowMs`, for no longer than a server would grant. */
 export async function verifyToken(token: string, secret: string, nowMs: number): Promise<boolean> {
   try {
     const { alg, typ } = SCOPED_TOKEN_HEADER;
-    await jwtVerify(token, utf8(secret), { algorithms: [alg], typ, currentDate: new Date(nowMs) });
-    return true;
+    const { payload } = await jwtVerify(token, utf8(secret), {
+      algorithms: [alg],
+      typ,
+      currentDate: new Date(nowMs),
+    });
+    return Number(payload.exp) <= nowMs / 1000 + TOKEN_LIMITS.ttlMaxSeconds + SKEW_SECONDS;
   } catch (error) {
     if (error instanceof errors.JOSEError) return false;
     throw error;

@@ -56,7 +56,14 @@ export interface AuthApi {
   }>;
 }
 
-export type CreateTokenRequest = { readonly prefixes: readonly string[]; readonly ttlSeconds: number };
+export type CreateTokenRequest = {
+  readonly prefixes: readonly string[];
+  readonly ttlSeconds: number;
+  /** When the caller's login expires, in seconds since 1970. The token does not outlast it. 0 is no limit. */
+  readonly notAfterSeconds?: number;
+  /** The ids of the keys and rules by which the caller has logged in. The token ends when any of them is withdrawn. */
+  readonly login?: readonly string[];
+};
 
 export type UserAddRequest = {
   readonly name: string;

@@ -145,6 +145,13 @@ export type CallOptions = {
   readonly login?: { user?: Exclude<Origin, string>; isProven: boolean; ended?: AbortSignal | undefined };
   /** The common name of the verified client certificate. As in etcd, it is the user of calls without a token. */
   readonly certificateName?: string;
+  /** That certificate in DER. Only `createToken` needs it. */
+  readonly certificate?: Uint8Array | undefined;
+  /**
+   * The call runs as this user, provided that its own login has the role root. This is Muster's extension, by which a stand-alone
+   * gateway serves the certificates of its clients. etcd refuses such a call while authentication is on.
+   */
+  readonly impersonate?: string;
   /** The client's address, if known. It is used to limit password guesses and to log changes to users. */
   readonly source?: string;
   /**

@@ -43,7 +43,8 @@ export class Authenticator {
 
   /**
    * A token takes precedence over a certificate, and both are ignored while authentication is off. Throws or rejects
-   * with `USER_EMPTY`, `INVALID_AUTH_TOKEN` or `AUTH_OLD_REVISION`. It returns a promise only if it has to wait, so
+   * with `USER_EMPTY`, `INVALID_AUTH_TOKEN` or `AUTH_OLD_REVISION`, and with `PERMISSION_DENIED` if a user without the
+   * role root impersonates another. It returns a promise only if it has to wait, so
    * that the requests of one client keep their order. A member that has just joined or restarted may have to catch up first.
    */
   identify(options: CallOptions): Origin | Promise<Origin> {
@@ -67,6 +68,17 @@ export class Authenticator {
 
   #ofCredentials(options: CallOptions): Origin | Promise<Origin> {
     if (!this.enabled) return this.#anonymous();
+    const [own, { impersonate }] = [this.#ofOwnLogin(options), options];
+    if (impersonate === undefined) return own;
+    const actAs = (origin: Origin): Origin => {
+      if (typeof origin === 'object' && this.#member.machine.auth.isRoot(origin.username))
+        return this.#user(impersonate);
+      throw new KvError('PERMISSION_DENIED');
+    };
+    return own instanceof Promise ? own.then(actAs) : actAs(own);
+  }
+
+  #ofOwnLogin(options: CallOptions): Origin | Promise<Origin> {
     if (options.token !== undefined) return this.#proven(options) ?? this.#ofToken(options.token, options);
     if (options.certificateName !== undefined) return this.#user(options.certificateName);
     throw new KvError('USER_EMPTY');

@@ -78,10 +78,11 @@ function start(
   options: CallOptions,
   origin: Origin,
 ): WatchHandle {
-  const { certificateName, token } = options;
+  const { certificateName, token, impersonate } = options;
   // If authentication is enabled while the watch lasts, it belongs to the user that the certificate names.
   // A token takes precedence over the certificate, so a watch that came with one ends instead.
-  const isNamed = origin === 'anonymous' && token === undefined && certificateName !== undefined;
+  const isNamed =
+    origin === 'anonymous' && (token ?? impersonate) === undefined && certificateName !== undefined;
   const holder: Origin = isNamed ? { username: certificateName, authRevision: ANY_USER_OF_THE_NAME } : origin;
   const client = { address: getClientAddress(options), connection: options.caller?.connection ?? member };
   const watch = (into: WatchSink) => member.hub.watch(request, into, holder, client);

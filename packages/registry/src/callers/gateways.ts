@@ -1,5 +1,5 @@
 /** Stand-alone gateways find each other, and are found by the members, through keys in the store. */
-import { deferred, onAbort, orElse, sleep, utf8Text, waitAtMost } from '@muster/base';
+import { deferred, onAbort, orElse, sleep, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { isRefusal, serviceOfPrefix } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, WatchHandle } from '@muster/kv';
 import { campaign } from '../election/election.ts';
@@ -9,7 +9,7 @@ import type { RegistryContext } from '../store/context.ts';
 import type { QueryPeers, ServerAnswer } from '../store/peer-queries.ts';
 import type { ObserverQuestion } from './observers.ts';
 
-/** The gateways are the candidates of this election. A client that may read their keys can query them, so the keys lie among the secrets. */
+/** The gateways are the candidates of this election. Access to its keys permits queries about all callers, so they lie among the secrets. */
 const ELECTION = '/muster-secrets/gateways';
 export const GATEWAYS_SPAN = toSpan(`${ELECTION}/`);
 
@@ -19,10 +19,12 @@ const LIST_MS = 1000;
 const RECENT_MS = 10_000;
 /** A gateway delays its first subscription by at most this time to write its key, and its shutdown to remove the key. */
 const PATIENCE_MS = 1000;
+/** `Registry` answers this question with its server's public key. */
+const PUBLIC_KEY_QUESTION = utf8(JSON.stringify({ publicKey: [true] }));
 const PROGRESS_PAUSES_MS = [1, 2, 4, 8, 16, 32, 64];
 
-/** How a gateway is reached: at `host:port`, with a pre-shared key in hexadecimal. */
-export type GatewayEntry = { readonly address: string; readonly secret: string };
+/** How a gateway is reached: at `host:port`, where it proves to own this public key, which is in hexadecimal. */
+export type GatewayEntry = { readonly address: string; readonly publicKey: string };
 
 type GatewayOptions = {
   /** Sends a question to a gateway, and rejects if no answer comes soon. */
@@ -38,7 +40,8 @@ export class Gateways {
   readonly #closed = new AbortController();
   /** The watches of services, by `<ns>/<service>`. */
   readonly #watches = new Map<string, Set<WatchHandle>>();
-  #listed: { readonly secrets: readonly string[]; readonly atMs: number } | undefined;
+  #listed: { readonly publicKeys: readonly string[]; readonly atMs: number } | undefined;
+  #memberKeys: readonly string[] = [];
   #own: GatewayEntry | undefined;
   #entered: Promise<unknown> | undefined;
   #left: Promise<void> | undefined;
@@ -68,7 +71,7 @@ export class Gateways {
     const request = { ...GATEWAYS_SPAN, serializable: !this.#own };
     const listed = await this.#session.range(request, LIST_MS).catch(() => undefined);
     if (!listed) return undefined;
-    const others = this.#note(listed.kvs).filter(({ secret }) => secret !== this.#own?.secret);
+    const others = this.#note(listed.kvs).filter(({ publicKey }) => publicKey !== this.#own?.publicKey);
     const asked = others.map(async (to): Promise<ServerAnswer[]> => {
       const answer = await this.#options.send(to, question).catch((error) => {
         const remedy = 'if it runs, open its peer port to all servers, or set its --advertise-peer-address';
@@ -83,6 +86,16 @@ export class Gateways {
     if (this.#own && listed.header.epoch !== undefined) asked.push(this.#askMembers(question));
     return (await Promise.all(asked)).flat();
   };
+
+  /** Resolves with whether a public key belongs to a listed gateway or to a member. It rejects if the store cannot be asked. */
+  async isServer(publicKey: string): Promise<boolean> {
+    if (this.#listed?.publicKeys.includes(publicKey) || this.#memberKeys.includes(publicKey)) return true;
+    const { kvs, header } = await this.#session.range(GATEWAYS_SPAN, LIST_MS);
+    if (this.#note(kvs).some((entry) => entry.publicKey === publicKey)) return true;
+    const answers = header.epoch === undefined ? [] : await this.#askMembers(PUBLIC_KEY_QUESTION);
+    this.#memberKeys = answers.flatMap(({ answer }) => (answer ? JSON.parse(utf8Text(answer)) : []));
+    return this.#memberKeys.includes(publicKey);
+  }
 
   /**
    * Makes this server a gateway, and returns the API for its `Registry`. The gateway writes its key only at the first read of a
@@ -197,11 +210,14 @@ export class Gateways {
     const entries = kvs
       .filter(({ lease }) => lease !== 0n)
       .map(({ value }): GatewayEntry => Object(orElse(() => JSON.parse(utf8Text(value)), {})))
-      .filter(({ address, secret }) => typeof address === 'string' && typeof secret === 'string');
-    const [secrets, atMs] = [entries.map(({ secret }) => secret), this.#session.context.clock.nowMs()];
-    const before = this.#listed && atMs - this.#listed.atMs < RECENT_MS ? this.#listed.secrets : [];
-    if (before.some((secret) => !secrets.includes(secret))) this.#options.expectCallers();
-    this.#listed = { secrets, atMs };
+      .filter(({ address, publicKey }) => typeof address === 'string' && typeof publicKey === 'string');
+    const [publicKeys, atMs] = [
+      entries.map(({ publicKey }) => publicKey),
+      this.#session.context.clock.nowMs(),
+    ];
+    const before = this.#listed && atMs - this.#listed.atMs < RECENT_MS ? this.#listed.publicKeys : [];
+    if (before.some((publicKey) => !publicKeys.includes(publicKey))) this.#options.expectCallers();
+    this.#listed = { publicKeys, atMs };
     return entries;
   }
 }

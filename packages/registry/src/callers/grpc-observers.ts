@@ -16,8 +16,13 @@ export function withObservedWatches(api: EtcdApi, observers: Observers): EtcdApi
     const { key, rangeEnd } = request;
     const service = rangeEnd?.length && key.length <= PREFIX_BYTES_MAX && serviceOfPrefix(binaryString(key));
     if (!service || options?.calls === false) return api.watch(request, sink, options);
-    const user = options?.certificateName;
-    const followed = { ...service, token: options?.token, credentials: user ? { user } : undefined };
+    const { impersonate, certificateName, token } = options ?? {};
+    const user = impersonate ?? certificateName;
+    const followed = {
+      ...service,
+      token: impersonate ? undefined : token,
+      credentials: user ? { user } : undefined,
+    };
     let leave: ((isLost: boolean) => void) | undefined;
     const observed: WatchSink = (response) => {
       if (response.type === 'created') leave = observers.add(followed, { client: '', address: '' });

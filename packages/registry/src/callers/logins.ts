@@ -1,5 +1,5 @@
 /** Tells who a caller is, and which calls it has declared (docs/reference/access.md#declared-callers). */
-import { type AccessDocument, GATEWAY_USER_PREFIX, isRefusal } from '@muster/contract';
+import { type AccessDocument, isRefusal, toClientUser } from '@muster/contract';
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import type { Credentials } from '../store/login.ts';
 
@@ -66,6 +66,6 @@ export class CallerLogin {
     const name = given ?? (await identify(call)).user ?? '';
     if (token && name && !accounts.access?.calls)
       this.#hasOnlyLimitedRoles = (await api.userGet({ name }, call)).roles.every(isLimitedRole);
-    this.user = name.replace(GATEWAY_USER_PREFIX, '');
+    this.user = toClientUser(name);
   }
 }

@@ -126,6 +126,7 @@ class Reader {
       isNamespace(ns) && isServiceName(name) && !user.startsWith('default/'),
       'a name such as orders, or staging/orders outside the default namespace',
     );
+    this.#expect(at, ns !== 'muster-gateway', 'another namespace, because gateways name their users so');
     this.#expect(at, user !== ROOT, 'another name, because the user root may do everything');
     const fields = this.readFields(at, line, ['calls', 'config', 'keys', 'lanes', 'checks', 'sync']);
     const readTexts = (field: string, isValid: (text: string) => boolean, expected: string) =>

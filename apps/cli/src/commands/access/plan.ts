@@ -243,7 +243,9 @@ class Planner {
   deleteUser(name: string, isGiven = isUserRole): string[] {
     const held = this.#users.get(name);
     if (name === ROOT || !held) return [];
-    if (!held.every(isGiven)) return this.#revoke(name, isGiven);
+    // A gateway in front of etcd marks the issuers of scoped tokens with an empty role.
+    if (!held.every((role) => isGiven(role) || role.startsWith('muster-token-')))
+      return this.#revoke(name, isGiven);
     if (held.includes(ROOT)) this.demoted.add(name);
     this.#removals.push((api, options) => api.userDelete({ name }, options));
     return [`-user ${name}`];

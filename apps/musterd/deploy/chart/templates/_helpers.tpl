@@ -167,3 +167,7 @@ and with it the pods that run.
 {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{- define "muster.tokenSecret" -}}
+{{- default (printf "%s-token" (include "muster.fullname" .)) .Values.auth.existingTokenSecret -}}
+{{- end }}

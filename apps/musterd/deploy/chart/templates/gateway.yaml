@@ -92,6 +92,10 @@ spec:
             - name: MUSTER_GATEWAY_KEY
               value: /etc/muster/cluster/{{ $cluster.tls.certKeyFilename }}
             {{- end }}
+            {{- if $cluster.endpoints }}
+            - name: MUSTER_GATEWAY_TOKEN_SECRET_FILE
+              value: /etc/muster/token/secret
+            {{- end }}
             {{- if $cluster.user }}
             - name: MUSTER_GATEWAY_USER
               value: {{ $cluster.user | quote }}
@@ -143,7 +147,7 @@ spec:
             {{- toYaml . | nindent 12 }}
           {{- end }}
       {{- $secrets := dict }}
-      {{- range $volume, $secret := dict "gateway" $tls.existingSecret "cluster" $cluster.tls.existingSecret }}
+      {{- range $volume, $secret := dict "gateway" $tls.existingSecret "cluster" $cluster.tls.existingSecret "token" (and $cluster.endpoints (include "muster.tokenSecret" .)) }}
       {{- if $secret }}{{ $_ := set $secrets $volume (dict "secretName" $secret) }}{{ end }}
       {{- end }}
       {{- if $trustsMembers }}
@@ -154,13 +158,13 @@ spec:
       {{- if $secrets }}
           volumeMounts:
             {{- range $volume, $_ := $secrets }}
-            - name: {{ $volume }}-tls
+            - name: {{ $volume }}-secret
               mountPath: /etc/muster/{{ $volume }}
               readOnly: true
             {{- end }}
       volumes:
         {{- range $volume, $secret := $secrets }}
-        - name: {{ $volume }}-tls
+        - name: {{ $volume }}-secret
           secret:
             {{- toYaml $secret | nindent 12 }}
             defaultMode: 0440

@@ -3,7 +3,7 @@
 {{- $global := default dict .Values.global -}}
 {{- $auth := .Values.auth -}}
 {{- $backupClaim := and .Values.backup.enabled .Values.backup.existingClaim -}}
-{{- $secrets := dict "client" (ternary $auth.client.existingSecret "" $auth.client.secureTransport) "peer" (include "muster.peerSecret" .) -}}
+{{- $secrets := dict "client" (ternary $auth.client.existingSecret "" $auth.client.secureTransport) "peer" (include "muster.peerSecret" .) "token" (include "muster.tokenSecret" .) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -115,6 +115,8 @@ spec:
             - name: ETCD_AUTO_COMPACTION_RETENTION
               value: {{ .Values.autoCompactionRetention | quote }}
             {{- end }}
+            - name: MUSTER_TOKEN_SECRET_FILE
+              value: /etc/muster/token/secret
             - name: ETCD_LOG_LEVEL
               value: {{ .Values.logLevel }}
             {{- if $auth.client.secureTransport }}
@@ -236,12 +238,11 @@ spec:
             {{- end }}
             {{- range $name, $secret := $secrets }}
             {{- if $secret }}
-            - name: {{ $name }}-tls
+            - name: {{ $name }}-secret
               mountPath: /etc/muster/{{ $name }}
               readOnly: true
             {{- end }}
             {{- end }}
-      {{- if or (not .Values.persistence.enabled) $secrets.client $secrets.peer $backupClaim }}
       volumes:
         {{- with $backupClaim }}
         - name: backups
@@ -250,7 +251,7 @@ spec:
         {{- end }}
         {{- range $name, $secret := $secrets }}
         {{- if $secret }}
-        - name: {{ $name }}-tls
+        - name: {{ $name }}-secret
           secret:
             secretName: {{ $secret }}
             defaultMode: 0440
@@ -260,7 +261,6 @@ spec:
         - name: data
           emptyDir: {}
         {{- end }}
-      {{- end }}
   {{- if .Values.persistence.enabled }}
   {{- if .Values.persistentVolumeClaimRetentionPolicy.enabled }}
   persistentVolumeClaimRetentionPolicy:

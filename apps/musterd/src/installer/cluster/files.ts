@@ -8,6 +8,9 @@ export type Owner = { readonly uid: number; readonly gid: number };
 /** The ids of members that `musterd cluster replace` has removed, one a line, in `admin/` and in each host's folder. */
 export const REMOVED_IDS = 'removed-members';
 
+/** The file of `--token-secret-file`, in `admin/` and in each host's folder. */
+export const TOKEN_SECRET = 'token-secret';
+
 const DNS_NAME = /^(?=.{1,253}$)([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*(?!\d+$)[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/;
 
 /** Parses addresses and DNS names, separated by commas, and returns them in their canonical form. Throws `Failure`. */

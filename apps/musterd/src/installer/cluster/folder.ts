@@ -24,7 +24,15 @@ import {
   readCommonName,
 } from '@muster/server/certificates';
 import { fingerprintKey, REVOKED_KEYS, readRevokedKeys } from '@muster/server/revoked-keys';
-import { formatCluster, formatUrl, REMOVED_IDS, readHost, replaceFile, setVariables } from './files.ts';
+import {
+  formatCluster,
+  formatUrl,
+  REMOVED_IDS,
+  readHost,
+  replaceFile,
+  setVariables,
+  TOKEN_SECRET,
+} from './files.ts';
 import { readUnit, TARBALL } from './templates.ts';
 
 const TEMPLATES = new URL('../../../deploy/host/', import.meta.url);
@@ -79,6 +87,7 @@ export class ClusterFolder {
       mkdirSync(admin, { mode: 0o700 });
       for (const name of ['ca', 'peer-ca'])
         writePair(join(admin, name), await createAuthority(`${token} ${name}`));
+      replaceFile(join(admin, TOKEN_SECRET), `${randomBytes(32).toString('hex')}\n`);
       await staged.#issue(admin, 'client', ADMIN);
       replaceFile(join(admin, 'env'), formatExports(listVariables(join(this.path, ADMIN), hosts)));
       const founding = { ETCD_INITIAL_CLUSTER: formatCluster(hosts), ETCD_INITIAL_CLUSTER_TOKEN: token };
@@ -132,6 +141,7 @@ export class ClusterFolder {
     const path = this.findHost(host);
     const fill = async (into: string) => {
       for (const purpose of ['member', 'peer'] as const) await this.#issue(into, purpose, host);
+      replaceFile(join(into, TOKEN_SECRET), read(join(this.path, ADMIN, TOKEN_SECRET)));
       replaceFile(join(into, 'muster.service'), readUnit(), 0o644);
       replaceFile(join(into, 'install.sh'), read(new URL('install.sh', TEMPLATES)), 0o755);
       replaceFile(join(into, REVOKED_KEYS), readRevokedKeys(join(this.path, ADMIN)).join('\n'));

@@ -11,7 +11,7 @@ import { parseEnv } from 'node:util';
 import { Failure } from '@muster/cli/command-line';
 import { REVOKED_KEYS, readRevokedKeys } from '@muster/server/revoked-keys';
 import { readJson } from '../../client/project.ts';
-import { formatCluster, type Owner, REMOVED_IDS, replaceFile, setVariables } from './files.ts';
+import { formatCluster, type Owner, REMOVED_IDS, replaceFile, setVariables, TOKEN_SECRET } from './files.ts';
 
 const USER = 'muster';
 const ENV_FILE = '/etc/etcd.env';
@@ -72,9 +72,9 @@ export async function install(folder: string, start: boolean): Promise<void> {
   }
   const owner = findOwner(USER);
   fs.mkdirSync(CERTIFICATES, { recursive: true });
-  for (const name of PEM_FILES) {
+  for (const name of [...PEM_FILES, TOKEN_SECRET]) {
     const [pem, path] = [fs.readFileSync(join(folder, name), 'utf8'), join(CERTIFICATES, name)];
-    if (name.endsWith('-key.pem')) replaceFile(path, pem, 0o600, owner);
+    if (name.endsWith('-key.pem') || name === TOKEN_SECRET) replaceFile(path, pem, 0o600, owner);
     else replaceFile(path, pem, 0o644);
   }
   // The two variables count only while a member has no data, and change when one is replaced.

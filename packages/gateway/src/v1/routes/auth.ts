@@ -1,17 +1,19 @@
+import type { TLSSocket } from 'node:tls';
 import {
   type CurrentUser,
-  GATEWAY_USER_PREFIX,
   type IssuerList,
   KvError,
   type LoginResult,
   parseSeconds,
   type ScopedToken,
+  toClientUser,
   unless,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
+import { nodeEnv } from '../../http/node-bindings.ts';
 import { headerMap, type Reply } from '../../http/reply.ts';
 import { withoutCredentials } from '../../tokens/token-checker.ts';
-import { TOKEN_LIMITS } from '../../tokens/token-format.ts';
+import { type Claims, readClaims, TOKEN_LIMITS } from '../../tokens/token-format.ts';
 import type { V1Context, V1Deps } from '../context/context.ts';
 import { json } from '../responses/json-response.ts';
 import { ANONYMOUS_BYTES, type V1Request } from '../routing/router.ts';
@@ -30,14 +32,16 @@ export async function createToken(context: V1Context, request: V1Request<'create
   const { services = [], prefixes = [], ttl = TOKEN_LIMITS.ttlDefaultSeconds } = asked;
   const ofServices = services.map((name) => context.registry.getPrefix(request.ns, name));
   const ttlSeconds = parseSeconds(ttl) as number;
+  const socket = nodeEnv(request.hono).incoming?.socket as Partial<TLSSocket> | undefined;
   const { token, expiresAtSeconds } = await context.api.createToken(
     { prefixes: [...ofServices, ...prefixes], ttlSeconds },
-    request.call,
+    { ...request.call, certificate: socket?.getPeerCertificate?.()?.raw },
   );
+  const { iat, exp } = readClaims(token) as Claims;
   const body: ScopedToken = {
     token,
     expiresAt: new Date(expiresAtSeconds * 1000).toISOString(),
-    ttl: ttlSeconds,
+    ttl: exp - iat,
   };
   return json(body, 200, headerMap({ 'cache-control': 'no-store' }));
 }
@@ -87,7 +91,7 @@ export async function findCurrentUser(
   const found = await identities?.describe(call);
   if (found) return found;
   const user = await identify?.(identities?.covers(call.token) ? withoutCredentials(call) : call);
-  return user === undefined ? {} : { name: user.replace(GATEWAY_USER_PREFIX, ''), user };
+  return user === undefined ? {} : { name: toClientUser(user), user };
 }
 
 export async function listIssuers(
