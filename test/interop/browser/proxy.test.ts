@@ -14,6 +14,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
+import { startProxy } from '../../support/musterd-proxy.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { stressTest } from '../../support/stress.ts';
@@ -73,10 +74,10 @@ describe("a project's proxy in a browser", { skip: skipWithout('chromium') }, ()
   /** The server of `orders` also serves the pages of other origins, at its own port. */
   const openPageOf = (host: string) => open(`http://${host}:${(orders.address() as AddressInfo).port}/`);
 
-  async function tryAllWays(page: Page): Promise<string[]> {
+  async function tryAllWays(page: Page, base = toUrl('orders')): Promise<string[]> {
     reached.length = 0;
     for (const [way, script] of Object.entries(WAYS))
-      await page.evaluate(`{ const url = '${toUrl('orders')}${way}'; ${HELPERS} ${script}.then(() => {}) }`);
+      await page.evaluate(`{ const url = '${base}${way}'; ${HELPERS} ${script}.then(() => {}) }`);
     return Object.keys(WAYS).filter((way) => reached.includes(`/${way}`));
   }
 
@@ -135,6 +136,16 @@ describe("a project's proxy in a browser", { skip: skipWithout('chromium') }, ()
     await page.setContent(`<a href="${toUrl('orders')}">link</a>`);
     await page.getByRole('link').click();
     await page.getByText('may not use this proxy').waitFor();
+  });
+
+  stressTest('refuses a foreign page at other spellings of a local address', async () => {
+    const proxy = await startProxy(`http://127.0.0.1:${port}`, ['--upstream', 'orders']);
+    children.unshift(proxy.child);
+    for (const host of ['0.0.0.0', '[::ffff:127.0.0.1]', '127.1']) {
+      const page = await openPageOf(FOREIGN);
+      await page.setContent('<meta name="referrer" content="no-referrer">');
+      assert.deepEqual(await tryAllWays(page, `http://${host}:${proxy.findUpstream('orders')}/`), [], host);
+    }
   });
 
   test("follows the links of the proxy's root page", async () => {

@@ -53,6 +53,23 @@ describe('web pages', () => {
     assert.equal(reached, before);
   });
 
+  test('a foreign page is refused at the local addresses for which browsers do not mark it', async () => {
+    const port = stage.proxy.findUpstream('orders');
+    for (const name of ['0.0.0.0', '[::]', '[::ffff:7f00:1]', '[::ffff:0:0]', 'ip6-localhost', 'laptop']) {
+      const host = `${name}:${port}`;
+      for (const [headers, status] of [
+        [{ referer: 'https://example.com/' }, 403],
+        [{ 'user-agent': 'Mozilla/5.0' }, 403],
+        [{ 'user-agent': 'Mozilla/5.0', referer: 'http://localhost:5173/' }, 200],
+        [{ 'user-agent': 'curl/8' }, 200],
+      ] as const)
+        assert.equal((await call('HTTP/1.1', port, host, { headers })).status, status, host);
+    }
+    const headers = { 'user-agent': 'Mozilla/5.0', referer: 'https://example.com/' };
+    for (const host of [`127.0.0.1:${port}`, 'orders.muster'])
+      assert.equal((await call('HTTP/1.1', port, host, { headers })).status, 200, 'a program may send these');
+  });
+
   test('a foreign name that leads to this machine reaches neither a service nor the list of them', async () => {
     const before = reached;
     for (const [port] of listEntrances())
@@ -85,6 +102,7 @@ describe('web pages', () => {
 describe('loops', () => {
   test('a service that is registered at a port of the proxy is refused', async () => {
     await register(stage.muster, 'circle', `http://127.0.0.1:${stage.proxy.findUpstream('circle')}`);
+    await register(stage.muster, 'circle', `tcp://127.0.0.1:${stage.proxy.findUpstream('circle')}`);
     await register(stage.muster, 'root', `http://127.0.0.1:${stage.proxy.port}`);
     for (const version of VERSIONS)
       for (const host of ['circle.muster', 'root.muster'])

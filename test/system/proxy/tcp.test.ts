@@ -1,12 +1,15 @@
 /** Other protocols than HTTP, which an upstream's port balances by connection. */
 import assert from 'node:assert/strict';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { addInstance, awaitOutput, register } from '../../support/musterd-proxy.ts';
 import { until } from '../../support/until.ts';
-import { openSocket, setUpStage } from './stage.ts';
+import { echo, openSocket, setUpStage } from './stage.ts';
 
-const stage = setUpStage(['cache', 'mail', 'scanned', 'absent'].flatMap((name) => ['--upstream', name]));
+const stage = setUpStage(
+  ['cache', 'mail', 'scanned', 'absent', 'web'].flatMap((name) => ['--upstream', name]),
+);
 
 /** It responds only when the client has closed its side. */
 const createReverser = (id: string, greeting = '') =>
@@ -74,4 +77,75 @@ test('an instance may close its side first, and still gets what the client sends
   assert.match(await ended, /^HTTP\/1.1 200 OK\r\n\r\nbye$/);
   socket.end('last words');
   assert.equal(await heard.promise, 'last words');
+});
+
+/** Sends `bytes` through a tunnel, and resolves with all that comes back in it. */
+async function sendThroughTunnel(service: string, bytes: string): Promise<string> {
+  const { socket, receive, ended } = openSocket(stage.proxy.port);
+  socket.write(`CONNECT ${service}.muster:80 HTTP/1.1\r\n\r\n`);
+  const head = await receive(/\r\n\r\n/);
+  socket.end(bytes);
+  return (await ended).slice(head.length);
+}
+
+test('an instance that is registered as HTTP gets no other bytes, also beside one that takes them', async () => {
+  for (const scheme of ['http', 'HTTP', 'ws', 'grpc', 'h2c']) {
+    const service = `only-${scheme.toLowerCase()}`;
+    for (const name of [service, 'mixed'])
+      await addInstance(stage.muster, name, createReverser(scheme), scheme);
+    assert.equal(await sendThroughTunnel(service, 'hello\n'), '', scheme);
+  }
+  await addInstance(stage.muster, 'mixed', createReverser('tcp'), 'tcp');
+  for (let i = 0; i < 20; i++) assert.equal(await sendThroughTunnel('mixed', 'hello\n'), 'tcp:\nolleh');
+});
+
+test('an instance with TLS gets connections, because its clients may bring their own TLS', async () => {
+  await addInstance(stage.muster, 'secure', createReverser('a'), 'https');
+  assert.equal(await sendThroughTunnel('secure', '\x16\x03'), 'a:\x03\x16');
+});
+
+test('a request with a method of any length is not taken for another protocol', async () => {
+  await addInstance(stage.muster, 'store', createReverser('a'), 'redis');
+  for (const length of [63, 64, 499, 511, 512, 5000])
+    assert.match(
+      await sendThroughTunnel('store', `${'x'.repeat(length)} / HTTP/1.1\r\n\r\n`),
+      /^HTTP\/1.1 400/,
+    );
+  assert.match(await sendThroughTunnel('store', `${'x'.repeat(100)} 1\n`), /^a:/);
+});
+
+test('a request is checked after silence, and with unusual spacing', async () => {
+  await addInstance(stage.muster, 'web', createHttpServer(echo));
+  await addInstance(stage.muster, 'greeter', createReverser('a', '220'), 'smtp');
+  const clients = ['GET /', 'GET  /', '\nGET /'].map((line) => ({
+    line,
+    ...openSocket(stage.proxy.findUpstream('web')),
+  }));
+  // A tunnel waits longer for a greeting than these clients' port does.
+  const later = openSocket(stage.proxy.port);
+  later.socket.write('CONNECT greeter.muster:25 HTTP/1.1\r\n\r\n');
+  await later.receive(/220$/);
+  for (const { line, socket, receive } of clients) {
+    socket.write(`${line} HTTP/1.1\r\nhost: localhost\r\norigin: https://example.com\r\n\r\n`);
+    await receive(/^HTTP\/1.1 403/);
+  }
+});
+
+test('no upgrade leads to unchecked requests', async () => {
+  const seen: string[] = [];
+  const host = await stage.serve(
+    createHttpServer(({ url, headers }, response) => {
+      seen.push(`${url} ${headers.upgrade}`);
+      response.end();
+    }),
+  );
+  for (const offer of ['websocket', 'other, h2c', 'HTTP/2.0']) {
+    const { socket, ended } = openSocket(stage.proxy.port);
+    socket.write(`GET /first HTTP/1.1\r\nhost: ${host}\r\nconnection: upgrade\r\nupgrade: ${offer}\r\n\r\n`);
+    socket.write(
+      `GET /next HTTP/1.1\r\nhost: ${host}\r\nconnection: close\r\norigin: https://example.com\r\n\r\n`,
+    );
+    await ended;
+  }
+  assert.deepEqual(seen, ['/first websocket', '/first undefined', '/first undefined']);
 });

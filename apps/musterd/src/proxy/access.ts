@@ -1,6 +1,6 @@
 /** Keeps web pages of other sites from using the proxy. A browser lets any page send requests to loopback. */
 import { isIP } from 'node:net';
-import { isLoopback, parseUrl } from '@muster/contract';
+import { isLoopback, isWildcard, parseUrl } from '@muster/contract';
 import { type Head, Refusal } from './exchange.ts';
 
 /** Splits `host:port`. The name is in lowercase, and without the brackets of IPv6. */
@@ -21,10 +21,23 @@ function isOwnPage(page: string | undefined, host: string | undefined): boolean 
   );
 }
 
-/** Throws a `Refusal` if a browser has sent the request for a page that is not on this machine. */
-export function checkPage(parsedHeaders: Head['parsedHeaders']): void {
+/** Without TLS, browsers send `Sec-Fetch-Site` only to these hosts, which they call potentially trustworthy. */
+const TRUSTWORTHY = /^(?:127(?:\.\d+){3}|::1|(?:.+\.)?localhost)$/;
+
+/** At any other name of this machine, an image's request need not show its page, so every request of a browser may be cross-site. */
+function mayBeCrossSite(headers: Head['parsedHeaders'], name: string, isLocal: boolean): boolean {
+  if (headers['sec-fetch-site']) return headers['sec-fetch-site'] === 'cross-site';
+  if (headers.referer === undefined && !headers['user-agent']?.startsWith('Mozilla/')) return false;
+  return !TRUSTWORTHY.test(name) && (isLocal || isLoopback(name) || isWildcard(name));
+}
+
+/**
+ * Throws a `Refusal` if a browser has sent the request for a page that is not on this machine. `name` is the request's host, and
+ * `isLocal` says that this name has led the client to a port on loopback.
+ */
+export function checkPage(parsedHeaders: Head['parsedHeaders'], name: string, isLocal: boolean): void {
   const { origin, referer, host } = parsedHeaders;
-  if (origin === undefined && parsedHeaders['sec-fetch-site'] !== 'cross-site') return;
+  if (origin === undefined && !mayBeCrossSite(parsedHeaders, name, isLocal)) return;
   // A server may pass on the `Origin` of its own users, and then adds one of the headers below. A page can add such a header only
   // after a CORS preflight, which lacks the header and is therefore refused.
   if (
@@ -36,7 +49,7 @@ export function checkPage(parsedHeaders: Head['parsedHeaders']): void {
     return;
   if (parsedHeaders['muster-service'] || isOwnPage(origin ?? referer, host)) return;
   const remedy =
-    'Enter the address in the browser yourself. A server that passes on such requests must add X-Forwarded-For';
+    'Enter the address in the browser yourself, with localhost for this machine. A server that passes on such requests must add X-Forwarded-For';
   throw new Refusal(
     403,
     'PERMISSION_DENIED',

@@ -13,6 +13,7 @@ const END_TO_END = [
   'referer',
   'sec-fetch-site',
   'trailer',
+  'user-agent',
   'via',
   'x-forwarded-for',
   'x-forwarded-host',

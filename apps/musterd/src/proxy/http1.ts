@@ -14,8 +14,8 @@ const COPIED_BYTES_MAX = 4096;
 const PATIENCE_MS = 60_000;
 /** While more pipelined requests than this wait for their turn, their connection is not read. */
 const WAITING_MAX = 32;
-/** Some clients offer these upgrades with ordinary requests, and go on without them. */
-const OPTIONAL_UPGRADE = /^(?:h2c|TLS\/)/i;
+/** Some clients offer these upgrades with ordinary requests, and go on without them. The proxy could not check requests after one. */
+const OPTIONAL_UPGRADE = /(?:^|[\s,])(?:h2c?|HTTP|TLS)\b/i;
 
 const hasBody = ({ headers }: IncomingMessage) =>
   headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0;

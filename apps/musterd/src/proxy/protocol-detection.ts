@@ -5,15 +5,17 @@ export type Protocol = 'http1' | 'http2' | 'tcp';
 
 const PREFACE = 'PRI * HTTP/2.0';
 /** The start of a request line. It must match a browser's requests, because plain TCP is passed on without the checks of `access.ts`. */
-const HTTP1 = /^(?:\r\n)*(?:CONNECT |[!#$%&'*+.^`|~\w-]+ (?:[/*]|https?:\/\/))/i;
-const MAY_BECOME_HTTP1 = /^(?:\r\n)*[A-Z][\w-]*(?: (?:h(?:t(?:t(?:ps?(?::\/?)?)?)?)?)?)?$/;
-const DETECTION_BYTES_MAX = 64;
+const HTTP1 = /^[\r\n]*(?:CONNECT |[!#$%&'*+.^`|~\w-]+ +(?:[/*]|https?:\/\/))/i;
+/** A page chooses its method, which may be so long that the first packet ends before the path. */
+const LONG_METHOD = /^[!#$%&'*+.^`|~\w-]{500}/;
+const MAY_BECOME_HTTP1 = /^(?:\r\n)*[A-Z][\w-]{0,62}(?: (?:h(?:t(?:t(?:ps?(?::\/?)?)?)?)?)?)?$/;
+const DETECTION_BYTES_MAX = 512;
 
 function detectProtocol(bytes: Buffer): Protocol | undefined {
   const text = bytes.toString('latin1', 0, DETECTION_BYTES_MAX);
   if (text.startsWith(PREFACE)) return 'http2';
   if (PREFACE.startsWith(text)) return undefined;
-  if (HTTP1.test(text)) return 'http1';
+  if (HTTP1.test(text) || LONG_METHOD.test(text)) return 'http1';
   return text.length < DETECTION_BYTES_MAX && MAY_BECOME_HTTP1.test(text) ? undefined : 'tcp';
 }
 

@@ -4,6 +4,7 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import {
   type CallOptions,
   DispatcherCall,
+  getErrorCode,
   type LegacyHandler,
   parseServiceHeader,
   SERVICE_HEADER,
@@ -204,7 +205,8 @@ export class ServiceProxy {
   ): void {
     const isWanted = () => !client.destroyed && !signal?.aborted;
     const fail = (error: Error) => {
-      if (!isWanted()) return;
+      // Only the wait for a greeting has a signal. HTTP instances refuse that wait, but their client may still send a request.
+      if (!isWanted() || (signal && getErrorCode(error) === 'BAD_REQUEST')) return;
       this.#warnRarely(explainFailure(error, service, false).message);
       client.destroy();
     };
@@ -240,9 +242,10 @@ export class ServiceProxy {
     const path = rest[0] === '/' || rest === '*' ? rest : `/${rest}`;
     const { name, port } = splitAuthority(authority) ?? {};
     if (name === undefined) throw new Refusal(400, 'BAD_REQUEST', `expected a host, got ${authority}`);
-    checkPage(parsedHeaders);
     const [, label, zone] = SERVICE_HOST.exec(name) ?? [];
     const isProxied = isTunnel || named !== undefined;
+    const isOwnAddress = listener.relays && !isProxied && port === listener.port && !this.#hosts.has(name);
+    checkPage(parsedHeaders, name, isOwnAddress);
     const isByName = zone === 'muster' || (zone && (!isProxied || port === listener.port));
     const imported = isProxied || listener.service ? undefined : this.#readImported(exchange, label, zone);
     const service = listener.service ?? imported ?? (isByName ? label : undefined);

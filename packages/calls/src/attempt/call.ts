@@ -1,7 +1,7 @@
 import { assert } from '@muster/base';
 import { type Instance, isServing } from '@muster/contract';
 import { MusterError, toMusterError } from '@muster/contract/client';
-import type { Balancer, ChoiceOptions, Scheme } from '../pick/balancer.ts';
+import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../pick/balancer.ts';
 import { REMOTE_TRIES } from '../pick/failover.ts';
 import type { Target } from '../pick/outlier-detection.ts';
 import { readLane, replaceLane } from '../route/baggage.ts';
@@ -157,7 +157,7 @@ export abstract class Call implements RoutedRequest {
         'BAD_REQUEST',
         `${target.identity} is registered with ${connections.url}: expected an http or https url`,
       );
-    const path = this.scheme === 'tcp' ? '' : joinBasePath(connections.prefix, this.path);
+    const path = this.scheme === 'tcp' ? getTcpPath(target) : joinBasePath(connections.prefix, this.path);
     // The request itself is wrong, so it is not retried.
     if (path instanceof MusterError) {
       this.abandon();
@@ -324,6 +324,13 @@ export abstract class Call implements RoutedRequest {
     const isEjected = next?.isEjected(this.#service.clock.nowMs());
     return isEjected && this.#ejectedTried++ >= EJECTED_TRIED_MAX ? undefined : next;
   }
+}
+
+/** A TCP connection has the empty path. Returns an error instead if the instance takes only HTTP. */
+function getTcpPath({ instance }: Target): '' | MusterError {
+  if (fitsScheme(instance, 'tcp')) return '';
+  const remedy = 'if it speaks another protocol, register it with a scheme such as tcp';
+  return new MusterError('BAD_REQUEST', `${instance.url} gets only HTTP requests: ${remedy}`);
 }
 
 function createNotEncryptedError({ instance }: Target): MusterError {

@@ -16,11 +16,17 @@ type BalancerOptions = {
 };
 
 /** The instance URLs that fit each scheme of a request. A request over `http` may also go to an instance with an `https` URL. */
-const URLS_FOR = { http: /^https?:/i, https: /^https:/i, grpc: /^(?:grpcs?|h2c):/i, tcp: /^/ } as const;
+const URLS_FOR = {
+  http: /^https?:/i,
+  https: /^https:/i,
+  grpc: /^(?:grpcs?|h2c):/i,
+  // Bytes that a proxy has not read as HTTP have passed none of its checks, but these instances might take them for a request.
+  tcp: /^(?!(?:http|ws|grpc|h2c):)/i,
+} as const;
 export type Scheme = keyof typeof URLS_FOR;
 
 /** A remote instance may have the URL of an edge proxy, which takes gRPC too. */
-const fitsScheme = ({ url = '', cluster }: Instance, scheme: Scheme) =>
+export const fitsScheme = ({ url = '', cluster }: Instance, scheme: Scheme): boolean =>
   URLS_FOR[scheme].test(url) || (cluster !== undefined && scheme === 'grpc' && URLS_FOR.http.test(url));
 
 export type ChoiceOptions = {
