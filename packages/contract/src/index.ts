@@ -69,6 +69,7 @@ export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './health-
 export {
   hostAndPort,
   isInstanceUrl,
+  isLocal,
   isLoopback,
   isWildcard,
   parseUrlPort,

@@ -95,3 +95,7 @@ export function isWildcard(location: string): boolean {
 export function isLoopback(location: string): boolean {
   return /^127\.[\d.]+$|^\[::(1|ffff:7f\w\w:\w+)\]$|(^|\.)localhost\.?$/.test(canonicalHost(location));
 }
+
+/** Whether a connection to a URL or a host stays on the machine of whoever opens it. */
+export const isLocal = (location: string): boolean =>
+  /^unixs?:/i.test(location) || isLoopback(location) || isWildcard(location);

@@ -23,12 +23,13 @@ const SLICES = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
 const [A, B] = ['192.0.2.1', '192.0.2.2'];
 let kube: Workloads;
 
-function follow(t: TestContext, options: KubernetesOptions = {}) {
+function follow(t: TestContext, options: Partial<KubernetesOptions> = {}) {
   const [sink, stop] = [new RecordingSink(), new AbortController()];
-  const running = createKubernetesSource({ kubeconfig: kube.server.writeKubeconfig(), ...options }).run(
-    sink,
-    stop.signal,
-  );
+  const running = createKubernetesSource({
+    kubeconfig: kube.server.writeKubeconfig(),
+    namespaces: ['default'],
+    ...options,
+  }).run(sink, stop.signal);
   t.after(() => {
     stop.abort();
     return running;
@@ -351,7 +352,9 @@ describe('the Kubernetes source', { skip: skipWithoutKubernetes }, () => {
         token: await kube.server.createToken('default', account),
       });
       await follow(t, { kubeconfig, namespaces }).expectCalls(/^replace [1-9]/m);
-      await follow(t, { kubeconfig }).expectCalls(/^refused: .*--kube-namespace/m);
+      await follow(t, { kubeconfig, namespaces: ['kube-system'] }).expectCalls(
+        /^refused: .*--kube-namespace/m,
+      );
     });
   });
 

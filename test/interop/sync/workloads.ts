@@ -60,7 +60,12 @@ export async function startWorkloads() {
     /** Creates the chart's service account and roles for the importer. Resolves with that account and the importer's arguments. */
     async installRole(release: string, values: object = {}): Promise<{ account: string; args: string[] }> {
       const file = join(temporaryDirectory('values'), 'values.yaml');
-      writeFileSync(file, JSON.stringify({ sync: { kubernetes: { enabled: true, ...values } } }));
+      writeFileSync(
+        file,
+        JSON.stringify({
+          sync: { kubernetes: { enabled: true, namespaces: ['default'], services: ['*'], ...values } },
+        }),
+      );
       const text = renderChart(['-f', file], { release });
       const objects = parseAllDocuments(text)
         .map((one) => one.toJS())

@@ -69,7 +69,7 @@ describe('the chart as a registry', { skip: !apiServer }, () => {
     await eu.install({
       auth: { rbac, client: { secureTransport: true, enableAuthentication: true, ...files } },
       sync: {
-        kubernetes: { enabled: true, all: true },
+        kubernetes: { enabled: true, all: true, namespaces: ['shop'], services: ['plain'] },
         namespace: 'pods',
         tls: { existingSecret: 'importers' },
       },
@@ -195,7 +195,7 @@ describe('the chart as a registry', { skip: !apiServer }, () => {
       await pod.until(async () => existsSync(`${pod.env.MUSTER_BACKUP_DIR}/latest.db`));
   });
 
-  it('imports pods, with Roles and with a ClusterRole', async () => {
+  it('imports pods, of annotated Services or of all', async () => {
     for (const [name, annotations] of Object.entries({ plain: {}, orders: { 'muster/sync': 'true' } })) {
       const metadata = {
         name,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
+import { servicesPrefix } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import { getSyncStatus, listEvents, send } from '@muster/sdk/admin';
 import { syncSuite } from '../../suites/sync-suite.ts';
@@ -11,7 +12,8 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { post } from '../../support/etcd-json.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
-import { stressTest } from '../../support/stress.ts';
+import { OTHER_HOST_ENV, toOtherHost } from '../../support/other-host.ts';
+import { IS_STRESS, stressTest } from '../../support/stress.ts';
 import { awaitIds, awaitState, declare, listIds, QUIET, runSync, startSync } from '../../support/sync.ts';
 
 const started: MusterCluster[] = [];
@@ -25,7 +27,7 @@ async function startBoth(...flags: string[]) {
   };
 }
 
-const registries = await startBoth();
+const registries = await startBoth('--host-whitelist=*');
 after(() => Promise.all(started.map((one) => one.close())));
 syncSuite(() => registries);
 
@@ -107,17 +109,28 @@ describe('with registries of their own', { concurrency: true }, () => {
       connect({ endpoints, auth: { name, password: name }, ...QUIET });
     await using eu = open(urls.eu, 'root');
     await using us = open(urls.us, 'root');
-    await declare(eu, 'orders', 'a');
+    for (const service of ['ledger', 'orders', 'orders-2']) await declare(eu, service, 'a');
     const file = join(temporaryDirectory('sync'), 'password');
     writeFileSync(file, 'wrong');
     const flags = [`--from=${urls.eu}`, '--name=eu', '--from-user=reader', `--from-password-file=${file}`];
     const importer = startSync(urls.us, ['cluster', ...flags], { MUSTER_USER: 'importer:importer' });
     t.after(() => importer.stop('SIGKILL'));
-    await awaitOutput(importer, /`sync: true` in the access file/);
-    await applyAccess(`${urls.us}`, { services: { importer: { sync: true } } }, '--user=root:root');
+    await awaitOutput(importer, /`sync` in the access file/);
+    const permit = (sync: unknown) =>
+      applyAccess(`${urls.us}`, { services: { importer: { sync } } }, '--user=root:root');
+    await assert.rejects(permit(true), /importer.sync: expected a list/);
+    await permit(['orders']);
     assert.match(`${(await awaitState(us, 'refused')).reason}`, /password.*--from-user/);
     writeFileSync(file, 'reader');
     await awaitState(us, 'synced');
+    for (const service of ['ledger', 'orders-2']) {
+      await awaitOutput(importer, new RegExp(`${service} is skipped.* access file`));
+      assert.deepEqual(await listIds(us, service), []);
+    }
+    if (IS_STRESS) {
+      await permit(['orders', 'ledger']);
+      await awaitIds(us, 'ledger', ['a@eu']);
+    }
     await applyAccess(`${urls.eu}`, { services: { reader: {} } }, '--user=root:root');
     await awaitState(us, 'refused');
     assert.deepEqual(await listIds(us, 'orders'), ['a@eu']);
@@ -127,6 +140,30 @@ describe('with registries of their own', { concurrency: true }, () => {
     assert.deepEqual((await send(orders, listEvents({ type: ['sync'] }))).body.events, []);
   });
 
+  test("another host's local addresses are imported only behind --via", async (t) => {
+    await using eu = connect({ endpoints: registries.eu, namespace: 'far', ...QUIET });
+    await using us = connect({ endpoints: registries.us, namespace: 'far', ...QUIET });
+    const url = 'http://192.0.2.1:1';
+    const hosts = ['127.0.0.1', '0x7f.1', '[::1]', '[::ffff:127.0.0.1]', 'A.localhost.', '0', '[::]'];
+    const places = [
+      ...hosts.map((host) => ({ url: `tcp://${host}:1` })),
+      { url: 'unix:///run/orders.sock' },
+      { url, address: '::1', port: 1 },
+    ];
+    for (const [i, place] of places.entries())
+      await eu.kv.put(`${servicesPrefix('far', 'orders')}i${i}`, JSON.stringify(place));
+    await declare(eu, 'orders', 'routed', { url });
+    await declare(eu, 'payments', 'a');
+    for (const flags of [['--name=eu'], ['--name=edge', `--via=${url}`, '--service=payments']]) {
+      const args = ['cluster', `--from=${toOtherHost(registries.eu)}`, '--namespace=far', ...flags];
+      const importer = startSync(registries.us, args, OTHER_HOST_ENV);
+      t.after(() => importer.stop('SIGKILL'));
+      await awaitOutput(importer, /is in sync/);
+    }
+    assert.deepEqual(await listIds(us, 'orders'), ['routed@eu']);
+    assert.deepEqual(await listIds(us, 'payments'), ['a@edge']);
+  });
+
   test('a mistake ends the command with what mends it', async () => {
     const mistakes = {
       'cluster --name=eu': /2: expected musterd sync cluster --from URL --name NAME/,
@@ -134,6 +171,7 @@ describe('with registries of their own', { concurrency: true }, () => {
       'cluster --from=ftp://x --name=eu': /2: --from: expected http/,
       'cluster --from=x --name=eu --from-user=ann': /2: .*set MUSTER_FROM_PASSWORD/,
       [`cluster --from=${registries.us} --name=us`]: /1: .*--from names the local registry/s,
+      kubernetes: /2: expected musterd sync kubernetes --kube-namespace/,
       'remove nowhere': /1: .* has no origin nowhere/,
     };
     for (const [line, said] of Object.entries(mistakes))

@@ -214,8 +214,10 @@ sync:
     enabled: false
     # Imports Services without the annotation too.
     all: false
-    # The importer may read only these namespaces, which must exist. Default: all.
+    # The importer may read only these namespaces, which must exist. Name at least one.
     namespaces: []
+    # The services that it may register, or "*" for all. Required with auth.rbac.create.
+    services: []
     # The origin of the instances. Each Kubernetes cluster of one registry needs its own.
     name: kubernetes
   # Other Muster clusters by name, such as eu: { from: [https://eu.example.com:2379] }. The README has the fields.

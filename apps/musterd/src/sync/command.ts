@@ -74,7 +74,10 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
 const say = (text: string) => void process.stderr.write(`musterd: ${printable(text)}\n`);
 
 export const SYNC = {
-  examples: ['musterd sync kubernetes', 'musterd sync cluster --from https://eu.example:2379 --name eu'],
+  examples: [
+    'musterd sync kubernetes --kube-namespace shop',
+    'musterd sync cluster --from https://eu.example:2379 --name eu',
+  ],
   children: Object.entries(SUBCOMMANDS).map(([word, subcommand]): Command => {
     const fields = { ...subcommand.fields, namespace: NAME_FIELDS.namespace };
     return {
@@ -111,7 +114,7 @@ async function runSubcommand(
 
 async function explain(error: MusterError): Promise<string> {
   if (error.code !== 'PERMISSION_DENIED') return (await describeRefusal(error, '', 'read')) ?? error.message;
-  return 'the local registry denies the permission: the status needs the role viewer, and the rest operator or a service with `sync: true` in the access file';
+  return 'the local registry denies the permission: the status needs the role viewer, and the rest operator or a service with `sync` in the access file';
 }
 
 /** Stands for election until the process is told to stop. */

@@ -23,6 +23,8 @@ import type { Sink, Source, SourceInstance } from './sources/source.ts';
 /** A shorter outage of the source, such as the restart of one of its servers, is not reported. */
 const QUIET_MS = 2000;
 const RETRY_MS = 500;
+/** A service that the importer may not write is tried again after this time, because the access file may have changed. */
+const DENIED_MS = 5000;
 const WARNINGS_MAX = 100_000;
 
 type ImporterOptions = OriginId & {
@@ -50,6 +52,8 @@ export async function importWhileLeading(options: ImporterOptions, lock: Lock): 
   await new Importer(options, holder.leaseId, last).run(lock.signal);
 }
 
+const isDenied = (error: unknown) => error instanceof MusterError && error.code === 'PERMISSION_DENIED';
+
 class Importer implements Sink {
   readonly #options: ImporterOptions;
   readonly #lease: string;
@@ -60,6 +64,8 @@ class Importer implements Sink {
   /** The keys that may need a write, and those of them that the source has declared gone. */
   #dirty = new Set<string>();
   readonly #gone = new Set<string>();
+  /** The keys that wait for a permission, by their service. */
+  readonly #denied = new Map<string | undefined, Set<string>>();
   readonly #warnings = new Set<string>();
   /** The store that the source showed last, and the one whose word counts that an instance does not exist. */
   #store: string | undefined;
@@ -219,6 +225,8 @@ class Importer implements Sink {
   }
 
   #plan(key: string): Write | undefined {
+    const waiting = this.#denied.get(instanceOfKey(key)?.service);
+    if (waiting) return void waiting.add(key);
     const wanted = this.#wanted.get(key);
     if (!wanted)
       return this.#trustedStore !== undefined || this.#gone.has(key)
@@ -246,11 +254,31 @@ class Importer implements Sink {
         if (!(await waitAtMost(nodeClock, 20 * RETRY_MS, this.#news.promise))) break;
       return at;
     } catch (error) {
+      if (isDenied(error)) return this.#skipDenied(writes).then(() => from);
       if (!(error instanceof MusterError && /TOO_MANY_OPS|TOO_LARGE/.test(error.code))) throw error;
       if (writes.length === 1) this.warn(`${Object(writes[0]?.if[0]).key} is skipped: ${error.message}`);
       else this.#writesMax = writes.length >> 1;
       return writes.length === 1 ? at : from;
     }
+  }
+
+  /** A refused transaction does not say which key was refused, so this tries one write of each service alone. */
+  async #skipDenied(writes: readonly Write[]): Promise<void> {
+    const samples = new Map(writes.map((write) => [instanceOfKey(Object(write.if[0]).key)?.service, write]));
+    const tries = [...samples].map(([service, write]) =>
+      this.#commit([write]).catch((error) => {
+        if (!isDenied(error)) throw error;
+        this.warn(
+          `${service} is skipped, because the importer's \`sync\` in the access file does not list it`,
+        );
+        this.#denied.set(service, new Set());
+        setTimeout(() => {
+          for (const key of this.#denied.get(service) ?? []) this.#touch(key);
+          this.#denied.delete(service);
+        }, DENIED_MS).unref();
+      }),
+    );
+    await Promise.all(tries);
   }
 
   /** Resolves with the new revision, or with `undefined` when it is time to plan again. */

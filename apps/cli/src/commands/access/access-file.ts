@@ -140,9 +140,10 @@ class Reader {
     const calls = readTexts('calls', isCallable, 'names of services, as NAME, NAMESPACE/NAME or "*"');
     this.calls[user] = calls.map((called) => (called.includes('/') ? called : `${ns}/${called}`)).sort();
     const isOutside = (prefix: string) => !prefix.startsWith('/muster') && !'/muster'.startsWith(prefix);
-    for (const field of ['checks', 'sync'])
-      this.#expect(`${at}.${field}`, typeof (fields[field] ?? false) === 'boolean', 'true or false');
+    this.#expect(`${at}.checks`, typeof (fields.checks ?? false) === 'boolean', 'true or false');
+    const imported = readTexts('sync', (text) => text === '*' || isServiceName(text), 'services, or "*"');
     return [
+      ...(fields.sync ? [permit('read', servicesPrefix(ns)), permit('readwrite', toOriginKey(ns, ''))] : []),
       ...this.calls[user].map(permitCall),
       ...readTexts('config', isConfigName, 'names of configurations').flatMap((config): Permission[] => [
         { type: 'read', key: utf8(configKey(config)) },
@@ -155,9 +156,7 @@ class Reader {
       ...readTexts('keys', isOutside, 'prefixes of keys outside /muster').map((prefix) =>
         permit('readwrite', prefix),
       ),
-      ...(fields.sync ? [servicesPrefix(ns), toOriginKey(ns, '')] : []).map((prefix) =>
-        permit('readwrite', prefix),
-      ),
+      ...imported.map((service) => permit('readwrite', servicesPrefix(ns, service === '*' ? '' : service))),
       ...(fields.checks ? [CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX] : []).map((prefix) =>
         permit('readwrite', `${prefix}${ns}/${name}/`),
       ),

@@ -52,9 +52,12 @@
 {{- range $name, $adapter := .Values.adapters -}}
 {{- if and $adapter.enabled $adapter.calls }}{{ $_ := set $file.services (print "muster-" $name) (pick $adapter "calls") }}{{ end -}}
 {{- end -}}
-{{- $importer := printf "%s/muster-sync" .Values.sync.namespace | trimPrefix "default/" -}}
-{{- range $name, $_ := include "muster.importers" . | fromYaml -}}
-{{- $_ := set $file.services $importer (dict "sync" true) -}}
+{{- range $name, $values := include "muster.importers" . | fromYaml -}}
+{{- if and $.Values.auth.rbac.create (not $values.services) -}}
+{{- fail (printf "list the services that the importer may register in sync.%s.services, or \"*\" for all" (empty $values.from | ternary "kubernetes" (print "clusters." $name))) -}}
+{{- end -}}
+{{- $importer := printf "%s/muster-sync-%s" $.Values.sync.namespace $name | trimPrefix "default/" -}}
+{{- $_ := set $file.services $importer (dict "sync" $values.services) -}}
 {{- $_ := set $access.serviceAccounts (printf "%s/%s-sync-%s" $.Release.Namespace (include "muster.fullname" $) $name) (dict "service" $importer) -}}
 {{- end -}}
 {{- $rules := list -}}

@@ -3,13 +3,16 @@
 {{- $account := printf "%s-sync-%s" (include "muster.fullname" .) $kubernetes.name }}
 {{- /* These objects lie outside the release's namespace, where another release may have the same name. */}}
 {{- $name := printf "%s:%s" .Release.Namespace $account }}
-{{- range $namespace := default (list "") $kubernetes.namespaces }}
-{{- $kind := ternary "ClusterRole" "Role" (empty $namespace) }}
-{{- $metadata := merge (dict "name" $name) (omit (include "muster.metadata" $ | fromYaml) "namespace") }}
-{{- with $namespace }}{{ $_ := set $metadata "namespace" . }}{{ end }}
+{{- if not $kubernetes.namespaces }}
+{{- fail "sync.kubernetes.enabled needs sync.kubernetes.namespaces: list those whose Services may register instances" }}
+{{- else if and $kubernetes.services (not .Values.auth.rbac.create) }}
+{{- fail "sync.kubernetes.services needs auth.rbac.create, because the importer's permissions enforce it" }}
+{{- end }}
+{{- range $namespace := $kubernetes.namespaces }}
+{{- $metadata := merge (dict "name" $name "namespace" $namespace) (include "muster.metadata" $ | fromYaml) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ $kind }}
+kind: Role
 metadata:
   {{- toYaml $metadata | nindent 2 }}
 rules:
@@ -21,12 +24,12 @@ rules:
     verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ $kind }}Binding
+kind: RoleBinding
 metadata:
   {{- toYaml $metadata | nindent 2 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
-  kind: {{ $kind }}
+  kind: Role
   name: {{ $name }}
 subjects:
   - kind: ServiceAccount

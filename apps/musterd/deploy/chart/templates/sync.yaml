@@ -57,8 +57,10 @@ spec:
             {{- range $importer.namespaces }}
             - --kube-namespace={{ . }}
             {{- end }}
+            {{- if and $importer.from (not (has "*" $importer.services)) }}
             {{- range $importer.services }}
             - --service={{ . }}
+            {{- end }}
             {{- end }}
             {{- with $importer.via }}
             - --via={{ . }}

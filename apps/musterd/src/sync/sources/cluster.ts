@@ -5,6 +5,7 @@ import {
   INSTANCE_FIELDS,
   type Instance,
   instanceIdentity,
+  isLocal,
   isServing,
   LOCAL_CLUSTER,
   NAME_FIELDS,
@@ -52,6 +53,8 @@ type ClusterOptions = {
   readonly services?: readonly string[] | undefined;
   /** The URL at which all instances are called, in which `{service}` stands for their name. Default: their own. */
   readonly via?: string | undefined;
+  /** Whether the other cluster is on this machine, so that its loopback addresses mean the same here. */
+  readonly isSameHost: boolean;
 };
 
 /** Each of these fields is a flag such as --from-user, and a variable such as MUSTER_FROM_USER. */
@@ -98,6 +101,9 @@ function openCluster({ muster, ns, values }: Invocation): Source {
     service: services,
     via,
   } = values as { from: string; service?: string[]; via?: string };
+  const isSameHost = endpoints
+    .split(',')
+    .every((url) => isLocal(url.includes('://') ? url : `http://${url}`));
   const options = {
     endpoints,
     namespace: ns,
@@ -112,7 +118,12 @@ function openCluster({ muster, ns, values }: Invocation): Source {
     return {
       async run(sink, signal) {
         const { body } = await send<StatusResource>(muster, { path: '/v1/status' }, { signal });
-        await new Follower({ muster, connect: open, ns, services, via }, body, sink, signal).run();
+        await new Follower(
+          { muster, connect: open, ns, services, via, isSameHost },
+          body,
+          sink,
+          signal,
+        ).run();
       },
     };
   } catch (error) {
@@ -274,7 +285,7 @@ class Follower {
   }
 
   #translate(instance: Instance): SourceInstance | undefined {
-    const { services, via } = this.#options;
+    const { services, via, isSameHost } = this.#options;
     const { service, id, url = '', malformed } = instance;
     if (services && !services.includes(service)) return undefined;
     const skip = (why: string) => void this.#sink.warn(`${service}/${id} is skipped: ${why}`);
@@ -282,6 +293,9 @@ class Follower {
     const copy = Object.fromEntries(
       IMPORTED_FIELDS.flatMap((name) => (name in instance ? [[name, instance[name]]] : [])),
     ) as SourceInstance;
+    const local = via === undefined && !isSameHost && [url, instance.address ?? ''].find(isLocal);
+    if (local)
+      return skip(`${local} would lead callers to their own machine: give it another address, or use --via`);
     if (via === undefined) return copy;
     const { address, port, ...description } = copy;
     const edge = via.replaceAll('{service}', service);

@@ -15,7 +15,7 @@ const SILENCE_MS = 15_000;
 const EVENT_CHARS_MAX = 2 ** 25;
 const REMEDIES: Readonly<Record<number, string>> = {
   401: 'Kubernetes does not accept the login, so renew the token or the certificate',
-  403: 'bind the importer to a role with list and watch on services, endpointslices and pods, or name the permitted namespaces with --kube-namespace',
+  403: 'bind the importer to a role with list and watch on services, endpointslices and pods in each --kube-namespace',
 };
 
 type Body = Dispatcher.ResponseData['body'];
@@ -23,7 +23,6 @@ type Page = { metadata: { resourceVersion: string; continue?: string }; items: K
 type CollectionOptions = {
   readonly config: Kubeconfig;
   readonly kind: Kind;
-  /** The empty name stands for all namespaces. */
   readonly namespace: string;
   readonly watchSeconds: number;
   readonly signal: AbortSignal;
@@ -106,9 +105,7 @@ export class Collection {
     const { config, kind, namespace, watchSeconds, signal } = this.#options;
     const { server, tls, token } = await config.load(signal);
     const group = kind === 'endpointslices' ? 'apis/discovery.k8s.io' : 'api';
-    const { origin, pathname: path } = new URL(
-      `${server}/${group}/v1/${namespace && `namespaces/${namespace}/`}${kind}`,
-    );
+    const { origin, pathname: path } = new URL(`${server}/${group}/v1/namespaces/${namespace}/${kind}`);
     const timeoutMs = watchSeconds * 1000 + SILENCE_MS;
     const client = new Client(origin, {
       connect: { ...tls, timeout: CONNECT_TIMEOUT_MS, keepAliveInitialDelay: KEEP_ALIVE_MS },

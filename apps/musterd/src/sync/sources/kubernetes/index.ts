@@ -17,13 +17,14 @@ const STABLE_MS = 10_000;
 export type KubernetesOptions = KubeconfigOptions & {
   /** Also imports the Services without the annotation `muster/sync`. */
   readonly all?: boolean | undefined;
-  /** The namespaces of Kubernetes to read. Default: all. */
-  readonly namespaces?: readonly string[] | undefined;
+  /** The namespaces of Kubernetes to read. Whoever can create a Service in one of them can register instances. */
+  readonly namespaces: readonly string[];
   /** How long one watch request lasts. Default: 30. */
   readonly watchSeconds?: number;
 };
 
 export const KUBERNETES: SourceCommand = {
+  usage: '--kube-namespace NAME',
   summary: 'Imports the pods of the Services that have the annotation muster/sync: "true"',
   fields: {
     kubeconfig: describeText("The default is KUBECONFIG, ~/.kube/config, or else the pod's service account."),
@@ -34,12 +35,13 @@ export const KUBERNETES: SourceCommand = {
       flag: 'kube-namespace',
       expected: 'names of namespaces in Kubernetes, such as shop',
       accepts: (names) => (names as string[]).every((name) => /^[a-z\d][a-z\d-]{0,62}$/.test(name)),
-      help: 'Reads only this namespace of Kubernetes. Repeat the flag for more.',
+      help: 'Imports from this namespace of Kubernetes. Repeat the flag for more.',
     },
   },
+  required: ['namespaces'],
   open({ values }) {
     try {
-      return createKubernetesSource(values);
+      return createKubernetesSource(values as KubernetesOptions);
     } catch (error) {
       throw error instanceof LoginError ? new Failure(error.message) : error;
     }
@@ -89,7 +91,7 @@ async function follow(
     });
   };
   const timer = setInterval(publishSoon, 1000);
-  const collections = [...new Set(namespaces?.length ? namespaces : [''])].flatMap((namespace) =>
+  const collections = [...new Set(namespaces)].flatMap((namespace) =>
     KINDS.map(
       (kind) =>
         new Collection({
