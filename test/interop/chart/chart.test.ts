@@ -18,6 +18,9 @@ const unchecked: Manifest[] = [];
 /** What the operator's guide says to those who write programs. */
 const PROGRAMS = fileURLToPath(new URL('../../../docs/operating/programs.md', import.meta.url));
 
+const IMPORTER =
+  'sync.kubernetes.enabled=true,sync.kubernetes.namespaces={default},sync.kubernetes.services={orders}';
+
 type Variable = {
   readonly name: string;
   readonly value?: string;
@@ -105,6 +108,7 @@ describe('the chart', { skip: !HELM }, () => {
       'persistence.labels.a=b',
       'persistentVolumeClaimRetentionPolicy.enabled=true',
       'service.type=LoadBalancer',
+      'allowCleartext=true',
       'service.nodePorts.client=30379',
       'service.loadBalancerSourceRanges={10.0.0.0/8}',
       'service.annotations.a=b',
@@ -217,11 +221,14 @@ describe('the chart', { skip: !HELM }, () => {
       ['adapters.xds.enabled=true,adapters.xds.port=2380', /2380, which is taken/],
       ['access.serviceAccounts.shop/a.service=a', /add it to access\.services/],
       ['access.users.ann.role=admin,auth.rbac.create=false', /access\.users needs/],
-      ['sync.kubernetes.enabled=true,sync.clusters.kubernetes.from={a}', /rename one/],
-      [
-        'sync.kubernetes.enabled=true,serviceAccount.automountServiceAccountToken=false',
-        /to check the logins/,
-      ],
+      [`${IMPORTER},sync.clusters.kubernetes.from={a}`, /rename one/],
+      [`${IMPORTER},serviceAccount.automountServiceAccountToken=false`, /to check the logins/],
+      ['sync.kubernetes.enabled=true,sync.kubernetes.services={a}', /sync\.kubernetes\.namespaces/],
+      ['sync.clusters.eu.from={a}', /sync\.clusters\.eu\.services/],
+      [`${IMPORTER},auth.rbac.create=false`, /services needs auth\.rbac\.create/],
+      ['service.type=LoadBalancer', /allowCleartext/],
+      ['gateway.enabled=true,gateway.service.type=NodePort', /allowCleartext/],
+      ['ingress.enabled=true,ingress.hostname=a.example', /allowCleartext/],
       ['ingress.enabled=true', /needs ingress\.hostname/],
       ['backup.enabled=true,persistence.enabled=false', /backup\.existingClaim/],
     ] as const;
@@ -243,7 +250,8 @@ describe('the chart', { skip: !HELM }, () => {
 
   it('leads importers and the ingress to the gateways if there are no members', () => {
     const { resources, notes } = rendered(
-      'gateway.enabled=true,gateway.cluster.endpoints={a:1},sync.kubernetes.enabled=true',
+      'gateway.enabled=true,gateway.cluster.endpoints={a:1},allowCleartext=true',
+      IMPORTER,
       'ingress.enabled=true,ingress.hostname=a.example',
     );
     const print = (wanted: string) => JSON.stringify(resources.filter(({ kind }) => kind === wanted));

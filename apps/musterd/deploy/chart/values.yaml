@@ -57,6 +57,9 @@ auth:
 # services and pods, by localhost, by ingress.hostname, and by these names or addresses. "*" allows all.
 hostWhitelist: []
 
+# Not Bitnami's. Permits a LoadBalancer, a NodePort or an ingress without TLS, and passwords for gateway.cluster.endpoints without it.
+allowCleartext: false
+
 autoCompactionMode: periodic
 # How much history is kept.
 autoCompactionRetention: 8h

@@ -126,6 +126,8 @@ and with it the pods that run.
 - name: MUSTER_KEY
   value: /etc/muster/client/{{ $auth.client.certKeyFilename }}
 {{- end }}
+{{- else if $auth.rbac.create }}
+- { name: MUSTER_ALLOW_CLEARTEXT_PASSWORD, value: "true" }
 {{- end }}
 {{- end -}}
 

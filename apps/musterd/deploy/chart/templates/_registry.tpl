@@ -77,6 +77,16 @@
 {{- define "muster.registry.check" -}}
 {{- $hasMembers := not .Values.gateway.cluster.endpoints -}}
 {{- $hasUsers := and $hasMembers .Values.auth.rbac.create -}}
+{{- if not .Values.allowCleartext -}}
+{{- $text := "%s exposes the registry without TLS: set %s, or permit that with allowCleartext=true" -}}
+{{- if and $hasMembers (ne .Values.service.type "ClusterIP") (not .Values.auth.client.secureTransport) -}}
+{{- fail (printf $text "service.type" "auth.client.secureTransport") -}}
+{{- else if and .Values.gateway.enabled (ne .Values.gateway.service.type "ClusterIP") (not .Values.gateway.tls.existingSecret) -}}
+{{- fail (printf $text "gateway.service.type" "gateway.tls.existingSecret") -}}
+{{- else if and .Values.ingress.enabled .Values.ingress.hostname (not .Values.ingress.existingSecret) -}}
+{{- fail (printf $text "ingress.enabled" "ingress.existingSecret") -}}
+{{- end -}}
+{{- end -}}
 {{- $ports := list 2379 2380 2381 2390 2391 (int .Values.service.ports.client) (int .Values.gateway.service.port) -}}
 {{- range $name, $adapter := .Values.adapters -}}
 {{- if $adapter.enabled -}}

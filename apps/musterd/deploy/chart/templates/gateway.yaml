@@ -96,6 +96,9 @@ spec:
             - name: MUSTER_GATEWAY_TOKEN_SECRET_FILE
               value: /etc/muster/token/secret
             {{- end }}
+            {{- if or .Values.allowCleartext (not (or $cluster.endpoints .Values.auth.client.secureTransport)) }}
+            - { name: MUSTER_GATEWAY_ALLOW_CLEARTEXT_PASSWORD, value: "true" }
+            {{- end }}
             {{- if $cluster.user }}
             - name: MUSTER_GATEWAY_USER
               value: {{ $cluster.user | quote }}
