@@ -1,15 +1,23 @@
 /** Connects to the cluster behind the gateway, and tracks its version and reachability. */
 
 import type { Clock, Timer } from '@muster/base';
-import { isAuthError } from '@muster/contract';
+import { describeCleartext, isAuthError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import type { Logger } from '@muster/daemon/logger';
-import { CLIENT_LIMITS, type ClientTls, connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
+import {
+  CLIENT_LIMITS,
+  type ClientTls,
+  connectEtcd,
+  isExposed,
+  parseEndpoint,
+  type RemoteEtcd,
+} from '@muster/etcd-client';
 import type { VersionInfo } from '@muster/gateway';
 import { readPem, tlsReason } from '@muster/http-server';
 import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { CallOptions } from '@muster/kv';
+import { createAdminCheck } from './anonymous-admin.ts';
 import type { FlagValues } from './flags.ts';
 import { scrapeMember } from './member-metrics.ts';
 import { memberLimits } from './upstream-limits.ts';
@@ -72,7 +80,9 @@ export class Upstream {
     const credentials = readCredentials(values);
     const tokenCredentials = readTokenCredentials(values);
     this.user = credentials?.name;
-    const connect = (credentials: Login | undefined, pems?: Pems) =>
+    const needsCheck = (values.user !== '' || values.cert !== '') && !values['allow-anonymous-admin'];
+    const adminCheck = needsCheck ? createAdminCheck(() => this.remote.api, clock) : undefined;
+    const connect = (credentials: Login | undefined, pems: Pems, checkOwnLogin?: typeof adminCheck) =>
       connectEtcd({
         endpoints: values.endpoints,
         balance: values.balance,
@@ -82,6 +92,8 @@ export class Upstream {
         autoSyncMs: values['auto-sync-interval'],
         tls: { ...this.#tls, ...pems },
         credentials,
+        checkOwnLogin,
+        allowCleartextPassword: values['allow-cleartext-password'],
         clock,
         log,
         createLimiter: () => memberLimits(clock),
@@ -93,7 +105,8 @@ export class Upstream {
         watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
       });
     try {
-      this.remote = connect(credentials);
+      refuseCleartext(values);
+      this.remote = connect(credentials, {}, adminCheck);
       this.tokenRemote =
         tokenCredentials || this.#tokenPems.cert ? connect(tokenCredentials, this.#tokenPems) : this.remote;
     } catch (error) {
@@ -231,6 +244,13 @@ function readPems({ cacert, cert, key }: FlagValues): Pems {
 }
 
 type Login = { readonly name: string; readonly password: string };
+
+/** Each flag whose name ends in `user` comes with a password. The client would refuse those passwords only at their first use. */
+function refuseCleartext(values: FlagValues): void {
+  const hasPassword = Object.entries(values).some(([name, value]) => name.endsWith('user') && value);
+  const exposed = hasPassword && values.endpoints.map(parseEndpoint).find(isExposed);
+  if (exposed && !values['allow-cleartext-password']) throw new TypeError(describeCleartext(exposed.url));
+}
 
 function readTokenCredentials({ 'token-user': user }: FlagValues): Login | undefined {
   if (user !== '' && !user.includes(':')) throw misused('--token-user: expected name:password');

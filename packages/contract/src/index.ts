@@ -67,7 +67,9 @@ export { parseAnyNames } from './exact-json.ts';
 export { INSTANCE_FIELD_NAMES, INSTANCE_HEALTHS, INSTANCE_STATUSES, ORIGIN_SOURCES } from './gen/names.ts';
 export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
 export {
+  describeCleartext,
   hostAndPort,
+  isCleartext,
   isInstanceUrl,
   isLocal,
   isLoopback,

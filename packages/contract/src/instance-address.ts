@@ -99,3 +99,11 @@ export function isLoopback(location: string): boolean {
 /** Whether a connection to a URL or a host stays on the machine of whoever opens it. */
 export const isLocal = (location: string): boolean =>
   /^unixs?:/i.test(location) || isLoopback(location) || isWildcard(location);
+
+/** Whether what is sent to a URL crosses the network without TLS. Pages load this, so it does without the larger `isLocal`. */
+export const isCleartext = (url: string): boolean =>
+  /^http:\/\/(?!(127\.[\d.]+|0\.0\.0\.0|\[::1?\]|(.+\.)?localhost)(:|$))/.test(new URL(url).origin);
+
+/** Words the refusal to send a password to `url`. `setting` is what would permit it. */
+export const describeCleartext = (url: string, setting = '--allow-cleartext-password'): string =>
+  `${url} would get a password without TLS: use https, or permit that with ${setting}`;

@@ -11,12 +11,19 @@ import {
 } from '@grpc/grpc-js';
 import { getScheduler, whileWanted } from '@muster/admission';
 import { type Clock, deferred, type Steps, type Timer } from '@muster/base';
-import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, IMPERSONATE_METADATA, KvError } from '@muster/contract';
+import {
+  ANY_EPOCH,
+  describeCleartext,
+  EPOCH_METADATA,
+  GrpcCode,
+  IMPERSONATE_METADATA,
+  KvError,
+} from '@muster/contract';
 import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
 import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
 import { CallFailure, canceled, classifyFailure } from './call-failure.ts';
 import type { CertificateProvider } from './certificate-provider.ts';
-import type { Endpoint } from './endpoint.ts';
+import { type Endpoint, isExposed } from './endpoint.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ConnectOptions } from './options.ts';
 
@@ -86,6 +93,7 @@ const LONG_RESPONSE_BYTES = 16 * 1024;
 export class EndpointChannel {
   readonly endpoint: Endpoint;
   readonly #client: Client;
+  readonly #refusesPasswords: boolean;
   readonly #clock: Clock;
   readonly #onChange: ChangeListener;
   readonly #onConnection: ChannelSettings['onConnection'];
@@ -108,6 +116,7 @@ export class EndpointChannel {
 
   constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: ChangeListener) {
     this.endpoint = endpoint;
+    this.#refusesPasswords = isExposed(endpoint) && !settings.allowCleartextPassword;
     this.#clock = settings.clock;
     this.#onChange = onChange;
     this.#onConnection = settings.onConnection;
@@ -249,6 +258,10 @@ export class EndpointChannel {
 
   /** Rejects with a `CallFailure`. Once `isUnwanted` is true, the call is not sent, or is canceled soon. */
   unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
+    if (this.#refusesPasswords && (request as { password?: string }).password)
+      return Promise.reject(
+        new CallFailure(GrpcCode.INVALID_ARGUMENT, describeCleartext(this.endpoint.url), true),
+      );
     return this.withPermit(method, request, sending, (left) => this.#send(method, request, left, isUnwanted));
   }
 

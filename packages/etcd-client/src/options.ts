@@ -1,4 +1,5 @@
 import type { Clock, Log, Prng } from '@muster/base';
+import type { CallOptions } from '@muster/kv';
 import type { CallLimiter } from './channel.ts';
 import type { ClientCounts } from './limits.ts';
 
@@ -27,6 +28,10 @@ export type ConnectOptions = {
   readonly tls?: ClientTls;
   /** The identity for calls that have no token of their own. */
   readonly credentials?: ClientCredentials | undefined;
+  /** Without this, a call fails with `BAD_REQUEST` if it would send a password to another host without TLS. */
+  readonly allowCleartextPassword?: boolean;
+  /** Each call without a token of its own waits for this, and fails if it rejects with a `KvError`. */
+  readonly checkOwnLogin?: ((options: CallOptions | undefined) => Promise<void>) | undefined;
   /**
    * `round-robin`, the default, spreads calls over all members, as etcd's own clients do. `sticky` keeps one member
    * while it is healthy, so that new watches and serializable reads see the client's earlier writes.

@@ -1,5 +1,5 @@
 import type { Clock } from '@muster/base';
-import { ERRORS } from '@muster/contract';
+import { ERRORS, type KvError } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Balancer } from './balancer.ts';
@@ -44,12 +44,14 @@ export class TokenProvider {
   readonly #credentials: ClientCredentials | undefined;
   readonly #clock: Clock;
   readonly #hasCertificate: boolean;
+  readonly #checkOwnLogin: ConnectOptions['checkOwnLogin'];
   #token: string | undefined;
   /** The last refused login. Until `untilMs` its error is rethrown instead of trying again. */
   #refusal: { readonly failure: CallFailure; readonly untilMs: number } | undefined;
   #getting: Promise<string> | undefined;
 
-  constructor(balancer: Balancer, { credentials, tls }: ConnectOptions, clock: Clock) {
+  constructor(balancer: Balancer, { credentials, tls, checkOwnLogin }: ConnectOptions, clock: Clock) {
+    this.#checkOwnLogin = checkOwnLogin;
     this.#hasCertificate = tls?.cert !== undefined;
     this.#clock = clock;
     this.#balancer = balancer;
@@ -59,6 +61,9 @@ export class TokenProvider {
   /** Returns the token to send, if any. Rejects with a `CallFailure`. */
   async get(options: CallOptions | undefined): Promise<string | undefined> {
     if (options?.token !== undefined && options.token !== '') return sendable(options.token);
+    await this.#checkOwnLogin?.(options).catch(({ row, message }: KvError) => {
+      throw new CallFailure(row.grpc, message, true);
+    });
     if (this.#credentials === undefined) return undefined;
     if ('token' in this.#credentials) return sendable(this.#credentials.token);
     if (this.#token !== undefined) return this.#token;

@@ -21,7 +21,7 @@ function setup(
   const transport = new FakeTransport();
   let ids = 0n;
   const { client } = createClient(
-    { endpoints: ENDPOINTS, ...options },
+    { endpoints: ENDPOINTS, allowCleartextPassword: true, ...options },
     {
       clock,
       transport,

@@ -1,7 +1,8 @@
 import { type Chance, type Clock, type Deferred, deferred, withDefaultHost } from '@muster/base';
+import { describeCleartext, isCleartext } from '@muster/contract';
 import { type AuthApi, createAuth } from './auth.ts';
 import type { Duration } from './core/duration.ts';
-import { closedError } from './core/errors.ts';
+import { closedError, MusterError } from './core/errors.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './core/events.ts';
 import { FirstReads } from './core/first-reads.ts';
 import { SOCKET_SHARE_MAX } from './core/limits.ts';
@@ -39,6 +40,8 @@ export type ConnectOptions = {
    * `MUSTER_USER` and `MUSTER_PASSWORD`.
    */
   readonly auth?: Auth;
+  /** Permits a password for `http` endpoints on other hosts, for which `connect` otherwise throws `BAD_REQUEST`. */
+  readonly allowCleartextPassword?: boolean;
   /**
    * Receives the client's log. Without it, only important warnings, such as a wait of more than three seconds, go to
    * `console.warn`.
@@ -56,7 +59,7 @@ export type ConnectOptions = {
 /** `own` lists the platform's extra options. Browsers accept and ignore `tls`, so that a page can share code with Node. */
 export function checkConnectOptions(options: ConnectOptions, own: Readonly<Record<string, 1>> = {}): void {
   const names = { endpoints: 1, namespace: 1, auth: 1, tls: 1, logger: 1, clientName: 1, timeout: 1, ...own };
-  checkOptions<object>('connect', options, names);
+  checkOptions<object>('connect', options, { ...names, allowCleartextPassword: 1 });
   if (options.auth) checkOptions<object>('auth', options.auth, { name: 1, password: 1, token: 1 });
 }
 
@@ -177,6 +180,8 @@ export function createClient(options: ConnectOptions, platform: Platform) {
   return { client, restClient, watchOnAnySocket };
 }
 
+const CLEARTEXT_SETTINGS = 'allowCleartextPassword (in a command, --allow-cleartext-password)';
+
 /** Creates the ways to reach the registry: HTTP calls, logins and the shared socket, with warnings if they stall. */
 function createChannels(options: ConnectOptions, platform: Platform) {
   const { clock, prng, transport } = platform;
@@ -190,6 +195,9 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const urls = platform.shuffle?.([...found()]) ?? found();
   const Chosen = (named === undefined && platform.dynamicEndpoints) || Endpoints;
   const endpoints: Endpoints = new Chosen(urls, clock, prng, found);
+  const exposed = auth && !('token' in auth) && endpoints.urls.find(isCleartext);
+  if (exposed && options.allowCleartextPassword !== true)
+    throw new MusterError('BAD_REQUEST', describeCleartext(exposed, CLEARTEXT_SETTINGS));
   const restOptions = { endpoints, transport, clock, prng, headers };
   const loginClient = new RestClient(restOptions);
   const login: Tokens | undefined =

@@ -17,6 +17,7 @@ import { makeGateway } from '../../support/gateway.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 
 const program = debianProgram('etcd');
 const options = {
@@ -26,12 +27,13 @@ const options = {
 
 test('with users: its own for who brings no token, the caller otherwise', options, async () => {
   const etcd = await startEtcd(program as string, ['--bcrypt-cost=4']);
-  const [portOwn, portOpen] = await freePorts(2);
-  const own = makeGateway(portOwn as number, [etcd.url], ['--user=root:r']);
+  const [portOwn, portOpen, portUnsafe] = await freePorts(3);
+  const own = makeGateway(portOwn as number, [etcd.url], ['--user=root:r', '--allow-anonymous-admin']);
+  const unsafe = makeGateway(portUnsafe as number, [etcd.url], ['--user=root:r']);
   const open = makeGateway(portOpen as number, [etcd.url]);
   const setup = connectEtcd({ endpoints: [etcd.url] });
   try {
-    await Promise.all([own.start(), open.start()]);
+    await Promise.all([own.start(), open.start(), unsafe.start()]);
     await setup.api.userAdd({ name: 'root', password: 'r' });
     await setup.api.roleAdd({ name: 'root' });
     await setup.api.userGrantRole({ user: 'root', role: 'root' });
@@ -50,9 +52,11 @@ test('with users: its own for who brings no token, the caller otherwise', option
     const { token } = (await authenticate.json()) as { token: string };
     assert.equal((await put(open.url, { authorization: token })).status, 200);
     assert.equal((await put(own.url, { authorization: 'nonsense' })).status, 401);
+    await until(() => assert.rejects(put(unsafe.url)));
+    await until(() => assert.match(unsafe.log(), /--allow-anonymous-admin/));
   } finally {
     setup.close();
-    await Promise.all([own.stop(), open.stop()]);
+    await Promise.all([own.stop(), open.stop(), unsafe.stop()]);
     await etcd.stop();
   }
 });

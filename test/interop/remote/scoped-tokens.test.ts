@@ -47,7 +47,7 @@ describe('scoped tokens in front of etcd 3.7.5', { skip: program === undefined }
     ];
     gateways = [
       ['--token-user=root:pw', `--listen-consul-urls=${consul}`, `--listen-xds-urls=${xds}`],
-      ['--user=root:pw'],
+      ['--user=root:pw', '--allow-anonymous-admin'],
       [],
     ].map((flags, i) => makeGateway(ports[i] as number, [etcd.url], [SECRET_FLAG, ...flags]));
     await Promise.all(gateways.map((gateway) => gateway.start()));

@@ -48,7 +48,7 @@ describe('scoped tokens', { concurrency: true }, () => {
       gateway = makeGateway(
         Number(new URL(url).port),
         [store],
-        ['--user=root:pw', ...adapters(consul2, xds2)],
+        ['--user=root:pw', '--allow-anonymous-admin', ...adapters(consul2, xds2)],
       );
       await gateway.start();
       servers.member = { url: store, consul, xds, hasGrpc: true, store };

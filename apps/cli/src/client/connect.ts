@@ -63,6 +63,7 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
       ...(tls && { tls }),
       ...(spec.credentials && { credentials: spec.credentials }),
       ...(spec.refusal && { refusal: spec.refusal }),
+      allowCleartextPassword: globals['allow-cleartext-password'],
       dialTimeoutMs: callTimeoutMs(globals['dial-timeout']),
       keepaliveTimeMs: Math.max(KEEPALIVE_MIN_MS, globals['keepalive-time'].ms),
       keepaliveTimeoutMs: globals['keepalive-timeout'].ms,

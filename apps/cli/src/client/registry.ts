@@ -60,6 +60,7 @@ export async function connectRegistry(
     {
       endpoints,
       timeout: timeoutMs,
+      allowCleartextPassword: call.globals['allow-cleartext-password'],
       logger: { info() {}, warn },
       ...(namespace && { namespace }),
       ...(spec.credentials && { auth: spec.credentials }),

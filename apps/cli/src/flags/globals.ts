@@ -9,6 +9,7 @@ export const FORMATS = ['simple', 'fields', 'json', 'protobuf', 'table'] as cons
 export type Format = (typeof FORMATS)[number];
 
 const FLAGS = {
+  'allow-cleartext-password': bool('send a password to another host even without TLS'),
   cacert: string('verify certificates of TLS-enabled secure servers using this CA bundle', '', {
     file: true,
   }),
@@ -43,7 +44,7 @@ const FLAGS = {
 /** Flags of every command, with etcdctl's names and defaults. */
 export const GLOBAL_FLAGS = groupFlags(FLAGS, {
   Output: ['write-out', 'hex'],
-  'Cluster and login': ['endpoints', 'user', 'password', 'token'],
+  'Cluster and login': ['endpoints', 'user', 'password', 'token', 'allow-cleartext-password'],
   TLS: ['cacert', 'cert', 'key', 'insecure-skip-tls-verify', 'insecure-transport'],
   Timeouts: ['command-timeout', 'dial-timeout', 'keepalive-time', 'keepalive-timeout'],
 });

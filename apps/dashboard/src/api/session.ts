@@ -1,5 +1,6 @@
 /** The login, and requests on its behalf. Tokens are stored for the tab, so that they survive a reload. The password stays in memory. */
 import type { CurrentUser, IssuerList, LoginRequest, LoginResult } from '@muster/contract';
+import { isCleartext } from '@muster/contract';
 import { type ApiRequest, type ApiResponse, send } from '@muster/sdk/admin';
 import { connect } from '@muster/sdk/browser';
 import type { Issuer, PendingSignIn, SignIn } from '@muster/sign-in';
@@ -192,7 +193,9 @@ async function logInAgain(): Promise<void> {
     if (getErrorStatus(error) !== 401) return;
   }
   try {
-    if (credentials) return await logIn(credentials);
+    // The page may have moved to a member without TLS since the person agreed.
+    if (credentials && (isCleartext(baseUrl) || !isCleartext(endpoint.peek())))
+      return await logIn(credentials);
   } catch (thrown) {
     if (getErrorStatus(thrown) !== 401) throw thrown;
     credentials = undefined;

@@ -1,4 +1,6 @@
+import { isCleartext } from '@muster/contract';
 import { useState } from 'preact/hooks';
+import { endpoint } from '../api/endpoint.ts';
 import { getErrorMessage } from '../api/errors.ts';
 import { usePolled } from '../api/resource.ts';
 import { listIssuers, logIn, loginPrompt, logoutNotice, session, signInAt } from '../api/session.ts';
@@ -42,6 +44,11 @@ export function Login() {
         required
       />
       <Field label="Password" name="password" type="password" autocomplete="current-password" required />
+      {isCleartext(endpoint.value) && (
+        <label>
+          <input type="checkbox" required /> Send it without TLS, although others on the network can read it
+        </label>
+      )}
       <footer>
         <button type="submit" class={issuers.length > 0 ? undefined : 'primary'}>
           Log in

@@ -9,7 +9,9 @@ import { describeForeign, endpoints } from './project.ts';
 
 const LOGIN = ['user', 'password', 'token'] as const;
 /** Settings that belong together. If a flag or a variable of `ctl` sets one, `MUSTER_*` is ignored for its group. */
-const GROUPS = [['endpoints'], LOGIN, ['cacert'], ['cert', 'key']] as const;
+const GROUPS = [['endpoints'], LOGIN, ['cacert'], ['cert', 'key'], ['allow-cleartext-password']] as const;
+
+const toVariable = (flag: string) => flag.toUpperCase().replaceAll('-', '_');
 
 /** Runs `musterd ctl`, with defaults from the project's registry and the `MUSTER_*` variables. */
 export async function ctl(args: readonly string[]): Promise<void> {
@@ -25,7 +27,7 @@ export async function ctl(args: readonly string[]): Promise<void> {
   };
   for (const group of GROUPS) {
     if (group.some((name) => isNamed(name, args, env))) continue;
-    for (const name of group) env[`MUSTERCTL_${name.toUpperCase()}`] = own[`MUSTER_${name.toUpperCase()}`];
+    for (const name of group) env[`MUSTERCTL_${toVariable(name)}`] = own[`MUSTER_${toVariable(name)}`];
   }
   // Shell completion needs a one-word command: `alias musterctl='musterd ctl'`.
   env.MUSTERCTL_NAME = args[0] === 'completion' ? 'musterctl' : 'musterd ctl';
@@ -64,7 +66,7 @@ function checkOwner(registry: Registry): void {
 }
 
 function isNamed(name: string, args: readonly string[], env: NodeJS.ProcessEnv): boolean {
-  const variable = name.toUpperCase();
+  const variable = toVariable(name);
   if (env[`ETCDCTL_${variable}`] || env[`MUSTERCTL_${variable}`]) return true;
   return args.some((arg) => arg === `--${name}` || arg.startsWith(`--${name}=`));
 }

@@ -1,7 +1,7 @@
 /** Selects the registry and the credentials for `run`, `proxy` and `url` from flags, environment and project. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { Failure, groupFlags, string } from '@muster/cli/command-line';
+import { bool, Failure, groupFlags, string } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, servicesPrefix, toLaneNamespace } from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
 import { findRegistry, type Registry } from '@muster/sdk/project';
@@ -9,6 +9,7 @@ import { dropInheritedLogin, findOtherCredentials, useLogin } from './login-stor
 import { describeForeign, endpoints } from './project.ts';
 
 const FILE = { file: true };
+const LOGIN_FLAGS = ['user', 'password-file', 'allow-cleartext-password'] as const;
 
 /** Each stands for the variable of its name, such as MUSTER_CACERT. */
 export const REGISTRY_FLAGS = groupFlags(
@@ -17,11 +18,12 @@ export const REGISTRY_FLAGS = groupFlags(
       'The user. Its password is in MUSTER_PASSWORD. Without credentials, `musterd login` counts.',
     ),
     'password-file': string('The password is in this file instead.'),
+    'allow-cleartext-password': bool('Sends a password to another host even without TLS.'),
     cacert: string("The file of the authority that signed the registry's certificate.", '', FILE),
     cert: string('The file of the certificate that the registry asks for.', '', FILE),
     key: string("The file of that certificate's key.", '', FILE),
   },
-  { 'Logging in to the registry of MUSTER_ENDPOINTS': ['user', 'password-file', 'cacert', 'cert', 'key'] },
+  { 'Logging in to the registry of MUSTER_ENDPOINTS': [...LOGIN_FLAGS, 'cacert', 'cert', 'key'] },
 );
 
 /** Names a client after the service for which it works. The map leaves out what follows that name. */
@@ -35,6 +37,7 @@ export async function openRegistry(given: object, options: ConnectOptions = {}):
   const { env } = process;
   const flags = given as Record<keyof typeof REGISTRY_FLAGS, string>;
   if (options.namespace) env.MUSTER_NAMESPACE = options.namespace;
+  if (flags['allow-cleartext-password']) env.MUSTER_ALLOW_CLEARTEXT_PASSWORD = 'true';
   if (flags.user) {
     delete env.MUSTER_TOKEN;
     delete env.MUSTER_TOKEN_FILE;

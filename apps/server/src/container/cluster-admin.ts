@@ -23,6 +23,7 @@ export function clusterAdmin(
       endpoints: (env.MUSTER_ENDPOINTS || 'http://127.0.0.1:2379').split(','),
       tls: { ca: read(env.MUSTER_CACERT), cert: read(env.MUSTER_CERT), key: read(env.MUSTER_KEY) },
       credentials: rootPassword === undefined ? undefined : { name: 'root', password: rootPassword },
+      allowCleartextPassword: env.MUSTER_ALLOW_CLEARTEXT_PASSWORD === 'true',
       dialTimeoutMs: TIMEOUT_MS,
     });
     try {

@@ -24,7 +24,12 @@ async function setup(limits: { leases?: number } = { leases: 64 }, ttl = 15) {
     return server.isHttpSilent ? new Promise(() => {}) : { status: 200, body: RENEWED };
   };
   const { client } = createClient(
-    { endpoints: 'a:1,b:1', logger: SILENT_LOGGER, auth: { name: 'n', password: 'p' } },
+    {
+      endpoints: 'a:1,b:1',
+      logger: SILENT_LOGGER,
+      allowCleartextPassword: true,
+      auth: { name: 'n', password: 'p' },
+    },
     {
       clock,
       transport,

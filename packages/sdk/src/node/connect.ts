@@ -70,7 +70,8 @@ export type ConnectOptions = CommonOptions & {
 /**
  * Creates a client for Node. It returns at once and connects on first use. Without `endpoints`, it finds the registry
  * through the environment or the project's `musterd`, and takes credentials from the environment. With `endpoints` it
- * reads only MUSTER_NAMESPACE, MUSTER_ZONE, MUSTER_LANE and MUSTER_REPORT_TRAFFIC, so that a password never goes to an unintended server.
+ * reads only MUSTER_NAMESPACE, MUSTER_ZONE, MUSTER_LANE, MUSTER_REPORT_TRAFFIC and MUSTER_ALLOW_CLEARTEXT_PASSWORD,
+ * so that a password never goes to an unintended server.
  *
  * @example
  * await using muster = connect({ endpoints: 'http://127.0.0.1:2379', zone: 'eu-1' });

@@ -116,6 +116,18 @@ describe('the console', NEEDS_CHROMIUM, () => {
     await page.close();
   });
 
+  test('sends a password to another host without TLS only if the person agrees', async () => {
+    const page = await world.open('', { server: world.admin.endpoint.replace('127.0.0.1', ALIAS) });
+    let logins = 0;
+    page.on('request', (request) => request.url().endsWith('/auth/login') && logins++);
+    await logIn(page, 'reader');
+    await page.getByLabel('without TLS').check();
+    await logIn(page, 'reader');
+    await page.getByRole('button', { name: 'Log out reader' }).waitFor();
+    assert.equal(logins, 1);
+    await page.close();
+  });
+
   test('shows a user the services of its permissions, with the actions that it may take', async () => {
     const root = servicesPrefix('default');
     await register('secret', 'i1');

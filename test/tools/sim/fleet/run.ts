@@ -170,7 +170,7 @@ function startClient(
     `s${(Math.floor(index / INSTANCES_OF_SERVICE) + offset) % (clients / INSTANCES_OF_SERVICE)}`;
   network.time.schedule((index / clients) * START_MS, async () => {
     const { services } = createClient(
-      { endpoints: ENDPOINTS, logger: SILENT, ...(hasUsers && { auth: USER }) },
+      { endpoints: ENDPOINTS, logger: SILENT, ...(hasUsers && { auth: USER, allowCleartextPassword: true }) },
       {
         clock: network.time,
         prng,

@@ -1,6 +1,6 @@
 /** The checks of members and their settings. */
 import { idText } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { isLocal, KvError } from '@muster/contract';
 import { errorText } from '../../process/failure.ts';
 import { isCertificateAtFault, parseCertificates } from './certificates.ts';
 import {
@@ -9,7 +9,6 @@ import {
   type Endpoint,
   findClient,
   isGateway,
-  isLocal,
   isOutage,
   type Member,
   type Remark,

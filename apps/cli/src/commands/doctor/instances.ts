@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { connect, isIP } from 'node:net';
 import { groupBy, Prng, utf8TextOrUndefined } from '@muster/base';
-import { hostAndPort, instanceOfKey, isServing, KvError } from '@muster/contract';
+import { hostAndPort, instanceOfKey, isLocal, isServing, KvError } from '@muster/contract';
 import { SCAN_LIMITS, scan } from '@muster/etcd';
 import { decodeInstance, Origins } from '@muster/registry';
 import { prefixRange } from '../../client/key-range.ts';
 import { callTimeoutMs } from '../../flags/globals.ts';
 import { errorText } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
-import { ask, type Check, findClient, isLocal, type Remark, type Survey } from './survey.ts';
+import { ask, type Check, findClient, type Remark, type Survey } from './survey.ts';
 
 const ADDRESSES_MAX = 1000;
 const CONCURRENCY = 64;

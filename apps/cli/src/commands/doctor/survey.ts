@@ -1,7 +1,7 @@
 /** Collects what the checks need from all members at once. Each step takes at most --command-timeout. */
 import { setTimeout } from 'node:timers/promises';
 import { idText, withDefaultHost } from '@muster/base';
-import { isLoopback, isWildcard, KvError } from '@muster/contract';
+import { isLocal, KvError } from '@muster/contract';
 import { fetchMetrics } from '@muster/daemon/http-client';
 import type { ClientTls } from '@muster/etcd-client';
 import type { CallOptions, EtcdApi, MemberInfo } from '@muster/kv';
@@ -57,7 +57,6 @@ export type Survey = {
   readonly failure: string | undefined;
 };
 
-export const isLocal = (url: string) => /^unixs?:/.test(url) || isLoopback(url) || isWildcard(url);
 export const isGateway = ({ metrics }: Endpoint) => metrics?.has('muster_gateway_connections') === true;
 export const isOutage = ({ code }: KvError) => code === 'UNAVAILABLE' || code === 'DEADLINE';
 

@@ -27,6 +27,7 @@ export function withLocation<T extends Record<string, unknown>>(options: T): T {
     zone: FIELDS.zone,
     lane: FIELDS.lane,
     reportTraffic: { ...FIELDS.permanent, flag: 'report-traffic' },
+    allowCleartextPassword: { ...FIELDS.permanent, flag: 'allow-cleartext-password' },
   };
   validate(() => checkValues(fields, options));
   return { ...options, ...validate(() => readVariables(fields, process.env, options)) };
