@@ -1,17 +1,10 @@
 /** Connects to the cluster behind the gateway, and tracks its version and reachability. */
 
 import type { Clock, Timer } from '@muster/base';
-import { describeCleartext, isAuthError } from '@muster/contract';
+import { isAuthError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import type { Logger } from '@muster/daemon/logger';
-import {
-  CLIENT_LIMITS,
-  type ClientTls,
-  connectEtcd,
-  isExposed,
-  parseEndpoint,
-  type RemoteEtcd,
-} from '@muster/etcd-client';
+import { CLIENT_LIMITS, type ClientTls, connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { VersionInfo } from '@muster/gateway';
 import { readPem, tlsReason } from '@muster/http-server';
 import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
@@ -105,7 +98,6 @@ export class Upstream {
         watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
       });
     try {
-      refuseCleartext(values);
       this.remote = connect(credentials, {}, adminCheck);
       this.tokenRemote =
         tokenCredentials || this.#tokenPems.cert ? connect(tokenCredentials, this.#tokenPems) : this.remote;
@@ -244,13 +236,6 @@ function readPems({ cacert, cert, key }: FlagValues): Pems {
 }
 
 type Login = { readonly name: string; readonly password: string };
-
-/** Each flag whose name ends in `user` comes with a password. The client would refuse those passwords only at their first use. */
-function refuseCleartext(values: FlagValues): void {
-  const hasPassword = Object.entries(values).some(([name, value]) => name.endsWith('user') && value);
-  const exposed = hasPassword && values.endpoints.map(parseEndpoint).find(isExposed);
-  if (exposed && !values['allow-cleartext-password']) throw new TypeError(describeCleartext(exposed.url));
-}
 
 function readTokenCredentials({ 'token-user': user }: FlagValues): Login | undefined {
   if (user !== '' && !user.includes(':')) throw misused('--token-user: expected name:password');

@@ -1,6 +1,6 @@
 export { type Attempt, getErrorCode, mayBeIdleClose } from './attempt/attempt.ts';
 export { Call, type CallSpan } from './attempt/call.ts';
-export { type Connections, INSTANCE_IDLE_MS, startsWithSettings } from './attempt/connections.ts';
+export { type Connections, INSTANCE_IDLE_MS } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
 export type { LegacyHandler } from './attempt/forwarding-handler.ts';

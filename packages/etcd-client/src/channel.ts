@@ -17,13 +17,14 @@ import {
   EPOCH_METADATA,
   GrpcCode,
   IMPERSONATE_METADATA,
+  isLocal,
   KvError,
 } from '@muster/contract';
 import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
 import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
 import { CallFailure, canceled, classifyFailure } from './call-failure.ts';
 import type { CertificateProvider } from './certificate-provider.ts';
-import { type Endpoint, isExposed } from './endpoint.ts';
+import type { Endpoint } from './endpoint.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ConnectOptions } from './options.ts';
 
@@ -93,7 +94,7 @@ const LONG_RESPONSE_BYTES = 16 * 1024;
 export class EndpointChannel {
   readonly endpoint: Endpoint;
   readonly #client: Client;
-  readonly #refusesPasswords: boolean;
+  readonly #passwordRefusal: string | undefined;
   readonly #clock: Clock;
   readonly #onChange: ChangeListener;
   readonly #onConnection: ChannelSettings['onConnection'];
@@ -116,7 +117,11 @@ export class EndpointChannel {
 
   constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: ChangeListener) {
     this.endpoint = endpoint;
-    this.#refusesPasswords = isExposed(endpoint) && !settings.allowCleartextPassword;
+    const isExposed = !endpoint.secure && endpoint.host !== undefined && !isLocal(endpoint.host);
+    if (isExposed && !settings.allowCleartextPassword)
+      this.#passwordRefusal = describeCleartext(endpoint.url);
+    if (this.#passwordRefusal && 'name' in (settings.credentials ?? {}))
+      throw new TypeError(this.#passwordRefusal);
     this.#clock = settings.clock;
     this.#onChange = onChange;
     this.#onConnection = settings.onConnection;
@@ -258,10 +263,8 @@ export class EndpointChannel {
 
   /** Rejects with a `CallFailure`. Once `isUnwanted` is true, the call is not sent, or is canceled soon. */
   unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
-    if (this.#refusesPasswords && (request as { password?: string }).password)
-      return Promise.reject(
-        new CallFailure(GrpcCode.INVALID_ARGUMENT, describeCleartext(this.endpoint.url), true),
-      );
+    if (this.#passwordRefusal && (request as { password?: string }).password)
+      return Promise.reject(new CallFailure(GrpcCode.INVALID_ARGUMENT, this.#passwordRefusal, true));
     return this.withPermit(method, request, sending, (left) => this.#send(method, request, left, isUnwanted));
   }
 

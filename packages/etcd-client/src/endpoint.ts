@@ -1,5 +1,4 @@
 import { withDefaultHost } from '@muster/base';
-import { isLocal } from '@muster/contract';
 
 /** The address of a member. */
 export type Endpoint = {
@@ -16,9 +15,6 @@ const DEFAULT_PORT = '2379';
 
 /** Returns whether the URL asks for TLS. Unlike `parseEndpoint`, it takes any text. */
 export const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
-
-/** Whether calls to an endpoint cross the network without TLS. */
-export const isExposed = ({ secure, host }: Endpoint): boolean => !secure && !!host && !isLocal(host);
 
 /**
  * Parses `http://host:port` or `host:port` (plain), `https://host:port` (TLS), and `unix:path` or `unixs:path` (Unix

@@ -70,7 +70,7 @@ stressTest('so do the other commands, which also take the variable', async (t) =
     `run orders --user=${ROOT} -- true`,
     `sync cluster --name=eu --from=${far} --from-user=${ROOT}`,
     `gateway --endpoints=${far} --token-user=${ROOT}`,
-    `gateway --endpoints=${far} --dns-user=${ROOT}`,
+    `gateway --endpoints=${far} --user=${ROOT}`,
   ])
     assert.match(await run(t, line), RegExp(`^exit code [1-9].*${FLAG}`, 's'), line);
   for (const line of logins) {

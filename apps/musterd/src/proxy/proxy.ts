@@ -4,12 +4,10 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import {
   type CallOptions,
   DispatcherCall,
-  getErrorCode,
   type LegacyHandler,
   parseServiceHeader,
   SERVICE_HEADER,
   splitClusterName,
-  startsWithSettings,
 } from '@muster/calls';
 import { DEFAULT_NAMESPACE, isLoopback, isServiceName, LOCAL_CLUSTER, parseUrl } from '@muster/contract';
 import type { Client } from '@muster/sdk';
@@ -181,8 +179,6 @@ export class ServiceProxy {
         .once('end', () => client.destroy())
         .once('data', (greeting) => {
           wanted.signal.removeEventListener('abort', hangUp);
-          // An HTTP/2 server also speaks first. Its connection is not joined to the client's, because each request is balanced separately.
-          if (startsWithSettings(greeting.toString('latin1'))) return hangUp();
           instance.pause().removeAllListeners('end').unshift(greeting);
           done(instance);
         });
@@ -205,9 +201,10 @@ export class ServiceProxy {
   ): void {
     const isWanted = () => !client.destroyed && !signal?.aborted;
     const fail = (error: Error) => {
+      const { code, message } = explainFailure(error, service, false);
       // Only the wait for a greeting has a signal. HTTP instances refuse that wait, but their client may still send a request.
-      if (!isWanted() || (signal && getErrorCode(error) === 'BAD_REQUEST')) return;
-      this.#warnRarely(explainFailure(error, service, false).message);
+      if (!isWanted() || (signal && code === 'BAD_REQUEST')) return;
+      this.#warnRarely(message);
       client.destroy();
     };
     const onUpgrade = (_status: number, _headers: unknown, instance: Socket) => {

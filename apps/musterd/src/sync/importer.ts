@@ -268,9 +268,7 @@ class Importer implements Sink {
     const tries = [...samples].map(([service, write]) =>
       this.#commit([write]).catch((error) => {
         if (!isDenied(error)) throw error;
-        this.warn(
-          `${service} is skipped, because the importer's \`sync\` in the access file does not list it`,
-        );
+        this.warn(`${service} is skipped: add it to the importer's \`sync\` in the access file`);
         this.#denied.set(service, new Set());
         setTimeout(() => {
           for (const key of this.#denied.get(service) ?? []) this.#touch(key);

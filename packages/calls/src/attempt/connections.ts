@@ -28,7 +28,7 @@ type HttpPool = Pick<Dispatcher, 'dispatch'> & { close(): unknown };
 const HTTP2_URL = /^(?:grpc(s?)|h2c):/i;
 
 /** Whether a server has begun with a SETTINGS frame, as an HTTP/2 server does. `bytes` has a character for each byte. */
-export const startsWithSettings = (bytes: string): boolean =>
+const startsWithSettings = (bytes: string): boolean =>
   bytes.startsWith('\x04\0\0\0\0\0', 3) && bytes[0] === '\0';
 
 /** The connections to one instance at one URL. */

@@ -101,9 +101,7 @@ function openCluster({ muster, ns, values }: Invocation): Source {
     service: services,
     via,
   } = values as { from: string; service?: string[]; via?: string };
-  const isSameHost = endpoints
-    .split(',')
-    .every((url) => isLocal(url.includes('://') ? url : `http://${url}`));
+  const urls = endpoints.split(',').map((url) => (url.includes('://') ? url : `http://${url}`));
   const options = {
     endpoints,
     namespace: ns,
@@ -118,12 +116,8 @@ function openCluster({ muster, ns, values }: Invocation): Source {
     return {
       async run(sink, signal) {
         const { body } = await send<StatusResource>(muster, { path: '/v1/status' }, { signal });
-        await new Follower(
-          { muster, connect: open, ns, services, via, isSameHost },
-          body,
-          sink,
-          signal,
-        ).run();
+        const following = { muster, connect: open, ns, services, via, isSameHost: urls.every(isLocal) };
+        await new Follower(following, body, sink, signal).run();
       },
     };
   } catch (error) {
@@ -294,8 +288,7 @@ class Follower {
       IMPORTED_FIELDS.flatMap((name) => (name in instance ? [[name, instance[name]]] : [])),
     ) as SourceInstance;
     const local = via === undefined && !isSameHost && [url, instance.address ?? ''].find(isLocal);
-    if (local)
-      return skip(`${local} would lead callers to their own machine: give it another address, or use --via`);
+    if (local) return skip(`${local} is local to its host: give it another address, or use --via`);
     if (via === undefined) return copy;
     const { address, port, ...description } = copy;
     const edge = via.replaceAll('{service}', service);
