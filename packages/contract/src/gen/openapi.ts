@@ -990,7 +990,7 @@ export interface components {
             token: string;
             /** @description When the token ends, in ISO 8601 and UTC. */
             expiresAt: string;
-            /** @description The token's lifetime in seconds. */
+            /** @description The token's lifetime in seconds. It is shorter than was asked if the caller's login expires sooner. */
             ttl: number;
         };
         /** @description A key with its value. `key` or `keyBase64`; at most one of `value`, `valueBase64`, `json`. */
