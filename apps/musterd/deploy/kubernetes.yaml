@@ -290,18 +290,18 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /var/lib/muster
-            - name: client-tls
+            - name: client-secret
               mountPath: /etc/muster/client
               readOnly: true
-            - name: peer-tls
+            - name: peer-secret
               mountPath: /etc/muster/peer
               readOnly: true
       volumes:
-        - name: client-tls
+        - name: client-secret
           secret:
             secretName: muster-client-tls
             defaultMode: 0440
-        - name: peer-tls
+        - name: peer-secret
           secret:
             secretName: muster-peer-tls
             defaultMode: 0440

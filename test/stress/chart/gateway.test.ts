@@ -33,6 +33,8 @@ const TLS_SECRET: Readonly<Record<string, string>> = {
   'ca.crt': authority.cert,
   'tls.crt': cert,
   'tls.key': key,
+  // Any long random text serves as the secret of scoped tokens.
+  secret: key,
 };
 
 const allRendered: Manifest[] = [];
@@ -134,6 +136,7 @@ describe("the chart's gateways", { skip: !HELM || !etcd }, () => {
       assert.deepEqual(resources.map(({ kind }) => kind).sort(), [
         'Deployment',
         'PodDisruptionBudget',
+        'Secret',
         'Service',
       ]);
       const { url, statusOf } = await startPod(t, pod, store.url);

@@ -195,6 +195,9 @@ export function testAccessTable(getSetup: () => Setup): void {
         if (leasedKey) await call(store, root, ['POST /v3/lease/revoke', { ID: lease }]);
         const { rpc } = METHODS[grpc[0]] as unknown as { readonly rpc: DescMethod };
         for (const login of logins) {
+          // Rules that equal the stored ones are not written, and so need no permission.
+          if (leasedKey?.includes('~rules'))
+            await call(store, root, ['POST /v3/kv/deleterange', { key: btoa(leasedKey) }]);
           if (login.kind !== 'certificate' || !`${rest}`.includes(' /v3/'))
             check('REST', login, await overHttp(url, rest, toHeaders(login), login.tls));
           if (!hasGrpc) continue;

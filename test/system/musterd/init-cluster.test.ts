@@ -29,7 +29,11 @@ test('hosts may be addresses and names, and each gets settings that a member tak
   assert.match(musterd('init cluster --hosts 10.0.0.11,B.example.com,[fd00:0::3]'), /^0 Written/);
   assert.deepEqual(readdirSync(folder).sort(), [...HOSTS, 'admin'].sort());
   for (const host of HOSTS) {
-    const config = startOf([], readEnvFile(join(folder, host, 'etcd.env')));
+    const env = readEnvFile(join(folder, host, 'etcd.env'));
+    const secretFile = String(env.MUSTER_TOKEN_SECRET_FILE).replace('/etc/muster', join(folder, host));
+    const config = startOf([], { ...env, MUSTER_TOKEN_SECRET_FILE: secretFile });
+    assert.equal(config.tokenSecret, read('admin/token-secret').trim());
+    assert.equal(statSync(secretFile).mode & 0o777, 0o600);
     assert.deepEqual([...config.initialCluster.keys()], HOSTS);
     assert.deepEqual(config.initialCluster.get(host), config.advertisePeerUrls);
     assert.deepEqual([config.adminUser, config.autoCompaction.mode], ['admin', 'periodic']);

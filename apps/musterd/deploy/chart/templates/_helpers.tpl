@@ -170,6 +170,9 @@ and with it the pods that run.
 {{- end -}}
 {{- end -}}
 
+{{/* The name of the secret that signs scoped tokens. Empty for members without users. */}}
 {{- define "muster.tokenSecret" -}}
+{{- if or .Values.auth.existingTokenSecret .Values.auth.rbac.create .Values.gateway.cluster.endpoints -}}
 {{- default (printf "%s-token" (include "muster.fullname" .)) .Values.auth.existingTokenSecret -}}
+{{- end -}}
 {{- end }}

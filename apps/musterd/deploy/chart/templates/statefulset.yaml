@@ -115,8 +115,10 @@ spec:
             - name: ETCD_AUTO_COMPACTION_RETENTION
               value: {{ .Values.autoCompactionRetention | quote }}
             {{- end }}
+            {{- if $secrets.token }}
             - name: MUSTER_TOKEN_SECRET_FILE
               value: /etc/muster/token/secret
+            {{- end }}
             - name: ETCD_LOG_LEVEL
               value: {{ .Values.logLevel }}
             {{- if $auth.client.secureTransport }}
@@ -243,6 +245,7 @@ spec:
               readOnly: true
             {{- end }}
             {{- end }}
+      {{- if or (not .Values.persistence.enabled) $secrets.client $secrets.peer $secrets.token $backupClaim }}
       volumes:
         {{- with $backupClaim }}
         - name: backups
@@ -261,6 +264,7 @@ spec:
         - name: data
           emptyDir: {}
         {{- end }}
+      {{- end }}
   {{- if .Values.persistence.enabled }}
   {{- if .Values.persistentVolumeClaimRetentionPolicy.enabled }}
   persistentVolumeClaimRetentionPolicy:

@@ -1,5 +1,5 @@
-{{- if not .Values.auth.existingTokenSecret }}
 {{- $name := include "muster.tokenSecret" . }}
+{{- if and $name (not .Values.auth.existingTokenSecret) }}
 {{- $known := dig "data" "secret" "" (lookup "v1" "Secret" .Release.Namespace $name) }}
 apiVersion: v1
 kind: Secret
