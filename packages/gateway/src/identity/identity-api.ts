@@ -1,7 +1,7 @@
 /** Certificates and OIDC tokens, as a layer around `EtcdApi` that turns them into calls of a user of the store. */
 import { type Clock, onAbort, utf8Text } from '@muster/base';
 import { ERRORS, KvError, suggestAccessLine, suggestUserLine } from '@muster/contract';
-import { METHOD_ROWS } from '@muster/etcd';
+import { NO_HEADER } from '@muster/etcd';
 import {
   type CallOptions,
   type EtcdApi,
@@ -11,17 +11,16 @@ import {
   type WatchHandle,
   type WatchRequest,
   type WatchSink,
-  watchReason,
 } from '@muster/kv';
+import { type Call, interceptCalls } from '../tokens/scoped-api.ts';
+import { toCanceled } from '../tokens/scoped-watches.ts';
 import { withoutCredentials } from '../tokens/token-checker.ts';
 import type { Identities, Identity } from './identities.ts';
 
-type Call = (...args: unknown[]) => Promise<unknown>;
 /** `identity` is absent while authentication is off. */
 type Acting = { readonly identity: Identity | undefined; readonly call: CallOptions; readonly user?: string };
 
 const PROBE_TIMEOUT_MS = 5000;
-const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
 
 /**
  * Returns `api` with calls that accept what `identities` covers. Other credentials pass through untouched. Calls that impersonate a
@@ -34,22 +33,10 @@ export function withIdentities<Api extends EtcdApi>(
   ownApi: EtcdApi = api,
 ): Api {
   const layer: Layer = { chooseApi: (call) => (call.impersonate ? ownApi : api), identities, clock };
-  const calls: Record<string, unknown> = {};
-  for (const [name, { servedBy, takesRequest }] of METHOD_ROWS) {
-    if (servedBy !== 'api' || !(name in api) || name === 'authenticate') continue;
-    // Calls are looked up when they are made, because the test kit replaces one.
-    const call: Call = (...args) =>
-      (layer.chooseApi(args.at(-1) ?? {})[name as keyof EtcdApi] as Call)(...args);
-    calls[name] = takesRequest
-      ? (request: unknown, options?: CallOptions) =>
-          options && identities.covers(options.token)
-            ? callAs(identities, options, name, request, (acting) => call(request, acting))
-            : call(request, options)
-      : (options?: CallOptions) =>
-          options && identities.covers(options.token)
-            ? callAs(identities, options, name, undefined, call)
-            : call(options);
-  }
+  const covers = (token: string | undefined) => identities.covers(token);
+  const calls = interceptCalls(layer.chooseApi, covers, (name, request, options, call) =>
+    callAs(identities, options, name, request[0], (acting) => call(...request, acting)),
+  );
   const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
     watch: (request, sink, options) =>
       options && identities.covers(options.token)
@@ -209,17 +196,6 @@ const wrapHandle = (handle: WatchHandle | undefined, cancel: () => void): WatchH
     return handle?.nextRevision ?? 0;
   },
 });
-
-function toCanceled(error: unknown, header: typeof NO_HEADER) {
-  const { detail } = KvError.from(error);
-  return {
-    type: 'canceled',
-    header,
-    compactRevision: 0,
-    reason: watchReason(error),
-    ...(detail && { detail }),
-  } as const;
-}
 
 /** Adds to a refusal the line of the access file that would permit the request. */
 function explain(

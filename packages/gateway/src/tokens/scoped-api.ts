@@ -11,7 +11,7 @@ import { ScopedWatches } from './scoped-watches.ts';
 import { IGNORED, type Span, TokenChecker, toSpan, withoutCredentials } from './token-checker.ts';
 import { signToken, TOKEN_LIMITS } from './token-format.ts';
 
-type Call = (...args: unknown[]) => Promise<unknown>;
+export type Call = (...args: unknown[]) => Promise<unknown>;
 type Layer = { readonly api: EtcdApi; readonly issuers: Issuers; readonly checker: TokenChecker };
 
 /**
@@ -38,23 +38,8 @@ export function withScopedTokens<Api extends EtcdApi>(
 ): Api {
   const layer = { api, issuers, checker: new TokenChecker(issuers, accounts, clock) };
   const watches = new ScopedWatches(api, issuers, layer.checker, clock);
-  // Calls are looked up when they are made, because the test kit replaces one.
-  const inner: Record<string, Call> = Object.create(api, {
-    createToken: { value: makeCreateToken(layer, clock) },
-  });
-  const calls: Record<string, unknown> = {};
-  for (const [name, { servedBy, takesRequest }] of METHOD_ROWS) {
-    // A login is decided by its password, and clients send their old token with it.
-    if (servedBy !== 'api' || !(name in inner) || name === 'authenticate') continue;
-    const call: Call = (...args) => (inner[name] as Call)(...args);
-    calls[name] = takesRequest
-      ? (request: unknown, options?: CallOptions) =>
-          isScopedToken(options?.token)
-            ? callScoped(layer, name, [request], options, call)
-            : call(request, options)
-      : (options?: CallOptions) =>
-          isScopedToken(options?.token) ? callScoped(layer, name, [], options, call) : call(options);
-  }
+  const inner: EtcdApi = Object.create(api, { createToken: { value: makeCreateToken(layer, clock) } });
+  const calls = interceptCalls(() => inner, isScopedToken, callScoped.bind(undefined, layer));
   const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
     watch: (request, sink, options) =>
       isScopedToken(options?.token)
@@ -64,6 +49,29 @@ export function withScopedTokens<Api extends EtcdApi>(
       isScopedToken(options?.token) ? scopedSnapshot(layer, options) : api.snapshot(options),
   };
   return Object.create(api, Object.getOwnPropertyDescriptors({ ...calls, ...streams }));
+}
+
+/** Returns the unary calls of the API that `chooseApi` returns. A call whose token is covered goes to `intercept` instead. */
+export function interceptCalls(
+  chooseApi: (options: CallOptions) => EtcdApi,
+  covers: (token: string | undefined) => boolean,
+  intercept: (name: string, request: [unknown?], options: CallOptions, passOn: Call) => Promise<unknown>,
+) {
+  const calls: Record<string, unknown> = {};
+  for (const [name, { servedBy, takesRequest }] of METHOD_ROWS) {
+    // A login is decided by its password, and clients send their old token with it.
+    if (servedBy !== 'api' || !(name in chooseApi({})) || name === 'authenticate') continue;
+    // Calls are looked up when they are made, because the test kit replaces one.
+    const call: Call = (...args) => (chooseApi(args.at(-1) ?? {})[name as keyof EtcdApi] as Call)(...args);
+    calls[name] = takesRequest
+      ? (request: unknown, options?: CallOptions) =>
+          options && covers(options.token)
+            ? intercept(name, [request], options, call)
+            : call(request, options)
+      : (options?: CallOptions) =>
+          options && covers(options.token) ? intercept(name, [], options, call) : call(options);
+  }
+  return calls;
 }
 
 /**

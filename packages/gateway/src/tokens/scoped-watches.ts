@@ -157,10 +157,7 @@ class ScopedWatch implements WatchHandle {
   end(error: KvError): void {
     if (this.#isOver) return;
     this.cancel();
-    const { detail } = error;
-    const header = this.#all.issuers.header();
-    const reason = watchReason(error);
-    this.#sink({ type: 'canceled', header, compactRevision: 0, reason, ...(detail && { detail }) });
+    this.#sink(toCanceled(error, this.#all.issuers.header()));
   }
 
   cancel(): void {
@@ -210,4 +207,11 @@ class ScopedWatch implements WatchHandle {
       return explained(KvError.fromText(reason), this.claims) as KvError | undefined;
     return checker.findRefusal(this.verified, [this.#request]);
   }
+}
+
+/** Returns the response that ends a watch because of `error`. */
+export function toCanceled(error: unknown, header: WatchResponse['header']): WatchResponse {
+  const { detail } = KvError.from(error);
+  const reason = watchReason(error);
+  return { type: 'canceled', header, compactRevision: 0, reason, ...(detail && { detail }) };
 }
