@@ -161,13 +161,7 @@ export const wantsTls = (values: FlagValues): boolean =>
 /** An operator who gives these flags expects TLS, so the gateway must not start without it. */
 function refuseUnusedTlsFlags(values: FlagValues): void {
   if (wantsTls(values)) return;
-  for (const name of [
-    'cert-file',
-    'key-file',
-    'trusted-ca-file',
-    'client-cert-auth',
-    'client-crl-file',
-  ] as const) {
+  for (const name of Object.keys(TLS) as (keyof typeof TLS)[]) {
     if (values[name]) throw misused(`--${name} has no effect without an https URL in --listen-urls`);
   }
 }

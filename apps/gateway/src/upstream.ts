@@ -1,5 +1,6 @@
 /** Connects to the cluster behind the gateway, and tracks its version and reachability. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '@muster/base';
 import { isAuthError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
@@ -197,15 +198,12 @@ export class Upstream {
   #renewTls(): void {
     const former = this.#pems;
     let broken = '';
-    for (const files of ['cacert', 'cert', 'token-cert']) {
+    const { cacert, cert, key } = this.#values;
+    for (const files of [{ cacert }, { cert, key }, 'token'] as const) {
       try {
-        const others = {
-          ...(files !== 'cacert' && { cacert: '' }),
-          ...(files !== 'cert' && { cert: '', key: '' }),
-        };
-        const pems = { ...this.#pems, ...readPems({ ...this.#values, ...others }) };
-        const tokenPems = files === 'token-cert' ? readTokenPems(this.#values) : this.#tokenPems;
-        if (fingerprintPems(pems, tokenPems) === fingerprintPems(this.#pems, this.#tokenPems)) continue;
+        const pems = { ...this.#pems, ...(files !== 'token' && readPems(files)) };
+        const tokenPems = files === 'token' ? readTokenPems(this.#values) : this.#tokenPems;
+        if (isDeepStrictEqual([pems, tokenPems], [this.#pems, this.#tokenPems])) continue;
         this.remote.renewTls(pems);
         if (this.tokenRemote !== this.remote) this.tokenRemote.renewTls({ ...pems, ...tokenPems });
         [this.#pems, this.#tokenPems] = [pems, tokenPems];
@@ -222,12 +220,10 @@ export class Upstream {
 
 type Pems = Pick<ClientTls, 'ca' | 'cert' | 'key'>;
 
-const fingerprintPems = (...all: Pems[]): string => all.map(({ ca, cert, key }) => [ca, cert, key]).join();
-
 const readTokenPems = (values: FlagValues): Pems =>
-  readPems({ ...values, cacert: '', cert: values['token-cert'], key: values['token-key'] });
+  readPems({ cert: values['token-cert'], key: values['token-key'] });
 
-function readPems({ cacert, cert, key }: FlagValues): Pems {
+function readPems({ cacert = '', cert = '', key = '' }): Pems {
   return {
     ...(cacert === '' ? {} : { ca: readPem(cacert) }),
     ...(cert === '' ? {} : { cert: readPem(cert) }),
