@@ -1,3 +1,4 @@
+import { deferred } from '@muster/base';
 import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 
 /** The most messages buffered for a slow consumer before the watch is paused. */
@@ -12,11 +13,8 @@ export async function* watchMessages(
   started?: (handle: WatchHandle) => void,
 ): AsyncGenerator<WatchResponse> {
   const queue: WatchResponse[] = [];
-  let wake: (() => void) | undefined;
-  const arrived = () => {
-    wake?.();
-    wake = undefined;
-  };
+  let arrival = deferred<void>();
+  const arrived = () => arrival.resolve();
   const sink = (response: WatchResponse) => {
     queue.push(response);
     arrived();
@@ -34,9 +32,8 @@ export async function* watchMessages(
         if (next.type === 'canceled') return;
       } else {
         handle.resume();
-        await new Promise<void>((resolve) => {
-          wake = resolve;
-        });
+        arrival = deferred();
+        await arrival.promise;
       }
     }
   } finally {

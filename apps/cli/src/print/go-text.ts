@@ -74,9 +74,7 @@ function quotedLetter(letter: string): string {
 
 /** `\x61\x62`, as --hex prints keys and values. */
 export function hexEscaped(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += `\\x${hex(byte, 2)}`;
-  return text;
+  return Buffer.from(bytes).toString('hex').replace(/../g, '\\x$&');
 }
 
 function hex(value: number, digits: number): string {

@@ -14,9 +14,7 @@ export function grantView(result: WithHeader<LeaseGrantResult>): View {
   };
 }
 
-export function keepAliveView(
-  result: WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>,
-): View {
+export function keepAliveView(result: WithHeader<LeaseGrantResult>): View {
   const { header, id, ttlSeconds } = result;
   return {
     simple: () => [`lease ${idToHex(id)} keepalived with TTL(${ttlSeconds})\n`],

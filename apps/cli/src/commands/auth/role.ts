@@ -1,7 +1,7 @@
 import { rawBytes } from '@muster/base';
 import type { PermissionType } from '@muster/kv';
 import { type KeyRange, parseKeyRange } from '../../client/key-range.ts';
-import { bool } from '../../flags/flag.ts';
+import { bool, type FlagValues } from '../../flags/flag.ts';
 import { verb } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
 import type { Text } from '../../print/printer.ts';
@@ -107,10 +107,7 @@ function isPermissionType(text: string): text is PermissionType {
 }
 
 /** etcdctl words these errors differently here than for `get` and `del`. */
-function permissionRange(
-  args: readonly string[],
-  flags: { readonly prefix: boolean; readonly 'from-key': boolean },
-): KeyRange {
+function permissionRange(args: readonly string[], flags: FlagValues<typeof PERMISSION_FLAGS>): KeyRange {
   const [, end] = args;
   if (flags.prefix && flags['from-key'])
     throw badArgs('--from-key and --prefix flags are mutually exclusive');

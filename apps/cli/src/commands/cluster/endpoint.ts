@@ -14,9 +14,7 @@ import {
 import { Exit, errorText, Failure } from '../../process/failure.ts';
 
 /** Returns --endpoints, or with --cluster the client URLs of all members. */
-async function listEndpoints(
-  call: Pick<Call, 'connect' | 'signal' | 'globals'> & { readonly flags: { readonly cluster: boolean } },
-): Promise<readonly string[]> {
+async function listEndpoints(call: Call<typeof CLUSTER_FLAGS>): Promise<readonly string[]> {
   if (!call.flags.cluster) return call.globals.endpoints;
   const { api, options, mayUse } = await call.connect();
   const { members } = await api
@@ -113,6 +111,7 @@ function healthLine({ endpoint, health, took, error }: EndpointHealth): string {
     : `${endpoint} is unhealthy: failed to commit proposal: ${error}\n`;
 }
 
+export const ALL_ALARMS = { action: 'get', memberId: 0n, alarm: 'none' } as const;
 const HEALTH_KEY = rawBytes('health');
 
 async function checkEndpointHealth(
@@ -140,8 +139,7 @@ async function checkEndpointHealth(
 /** Returns none if the call fails, for example for lack of permission. */
 async function activeAlarms(client: EtcdClient, signal: AbortSignal): Promise<readonly string[]> {
   try {
-    const request = { action: 'get', memberId: 0n, alarm: 'none' } as const;
-    const { alarms } = await client.api.alarm(request, client.options(signal));
+    const { alarms } = await client.api.alarm(ALL_ALARMS, client.options(signal));
     return alarms.map((raised) => raised.alarm.toUpperCase());
   } catch {
     return [];

@@ -6,9 +6,7 @@ import { verb } from '../../parser/command.ts';
 import { alarmView } from '../../print/cluster-views.ts';
 import { doneView } from '../../print/header.ts';
 import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
-import { CLUSTER_FLAGS, eachEndpoint } from './endpoint.ts';
-
-const ALL_ALARMS = { action: 'get', memberId: 0n, alarm: 'none' } as const;
+import { ALL_ALARMS, CLUSTER_FLAGS, eachEndpoint } from './endpoint.ts';
 
 export const ALARM_VERBS = [
   verb({

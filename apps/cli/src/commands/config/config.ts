@@ -17,7 +17,6 @@ import { listView } from '../../print/printer.ts';
 import { badArgs, Exit, Failure } from '../../process/failure.ts';
 import { loadConfig, writeConfig } from './versions.ts';
 
-type None = Record<never, never>;
 type WriteCall = Call<typeof WRITE_CONFIG_FLAGS>;
 
 const FORMATS = ['simple', 'json'] as const;
@@ -167,7 +166,7 @@ export const CONFIG_VERBS = [
 ];
 
 /** Returns the version before the last change, or the last version if the key was deleted. */
-async function findFormerVersion(call: Call<None>, { name, text, versions }: Config): Promise<ConfigVersion> {
+async function findFormerVersion(call: Call, { name, text, versions }: Config): Promise<ConfigVersion> {
   const former = versions.at(text === undefined ? -1 : -2);
   if (former) return former;
   if (versions.length === 0) throw await missing(call, name);
@@ -176,7 +175,7 @@ async function findFormerVersion(call: Call<None>, { name, text, versions }: Con
 
 /** Finds the target of a `rollback` that names no version. */
 async function earlierThan(
-  call: Call<None>,
+  call: Call,
   config: Config,
 ): Promise<{ readonly version: ConfigVersion; readonly passedOver: readonly number[] }> {
   const { name, versions } = config;
@@ -187,11 +186,7 @@ async function earlierThan(
   throw new Failure(`${name} has no version before ${current} that can be restored: see config history`);
 }
 
-async function findVersion(
-  call: Call<None>,
-  { name, versions }: Config,
-  wanted: string,
-): Promise<ConfigVersion> {
+async function findVersion(call: Call, { name, versions }: Config, wanted: string): Promise<ConfigVersion> {
   const found = versions.find(({ number }) => String(number) === wanted);
   if (found) return found;
   const [oldest, newest] = [versions[0], versions.at(-1)];
@@ -201,7 +196,7 @@ async function findVersion(
   );
 }
 
-async function missing(call: Call<None>, name: string): Promise<Failure> {
+async function missing(call: Call, name: string): Promise<Failure> {
   const { api, options } = await call.connect();
   const key = rawBytes(configKey(''));
   const range = { key, rangeEnd: prefixEnd(key), keysOnly: true, limit: 1000 };
@@ -211,11 +206,7 @@ async function missing(call: Call<None>, name: string): Promise<Failure> {
   return new Failure(`${configKey(name)} does not exist${there === '' ? '' : `; found ${there}`}`);
 }
 
-function atMost(
-  call: Call<None>,
-  most: number,
-  action: string,
-): [name: string, ...rest: (string | undefined)[]] {
+function atMost(call: Call, most: number, action: string): [name: string, ...rest: (string | undefined)[]] {
   const [name, ...others] = call.args;
   if (others.length >= most)
     throw badArgs(`config ${action} takes ${most} arguments at most, got ${call.args.length}`);
