@@ -102,15 +102,7 @@ class KeepAliveStream {
     else this.#pending.set(id, [answer]);
     this.#size++;
     this.#stream.write({ id });
-    return this.#within(answer, timeoutMs, signal);
-  }
-
-  close(): void {
-    this.#end(canceled());
-  }
-
-  /** An abandoned request stays in the queue, so that its response is not mistaken for that of a later request. */
-  #within(answer: Deferred<Renewal>, timeoutMs: number | undefined, signal: AbortSignal | undefined) {
+    // An abandoned request stays in the queue, so that its response is not mistaken for that of a later request.
     const late = () => answer.reject(deadlineExceeded());
     const abort = () => answer.reject(canceled());
     const timer = timeoutMs === undefined ? undefined : this.#clock.schedule(timeoutMs, late);
@@ -119,6 +111,10 @@ class KeepAliveStream {
       if (timer) this.#clock.cancel(timer);
       signal?.removeEventListener('abort', abort);
     });
+  }
+
+  close(): void {
+    this.#end(canceled());
   }
 
   #take(answer: Renewal): void {

@@ -69,7 +69,7 @@ complete -o default -F ${own} ${name}
 }
 
 function valueCases(nodes: readonly Node[]): string {
-  const flags = Object.entries(allFlags(nodes));
+  const flags = Object.entries<Flag>(Object.assign({}, ...nodes.map((node) => node.flags)));
   const lines = flags.flatMap(([flag, { short, choices, file }]) => {
     const names = short ? `--${flag}|-${short}` : `--${flag}`;
     if (choices)
@@ -77,10 +77,6 @@ function valueCases(nodes: readonly Node[]): string {
     return file ? [`    ${names}) COMPREPLY=($(compgen -f -- "$cur")); return ;;\n`] : [];
   });
   return lines.join('');
-}
-
-function allFlags(nodes: readonly Node[]): Record<string, Flag> {
-  return Object.assign({}, ...nodes.map(({ flags }) => flags)) as Record<string, Flag>;
 }
 
 function flagWords(flags: Flags): string[] {

@@ -50,7 +50,14 @@ export async function openMember(startup: Startup, data: MemberData, hooks: Hook
     compactionMs: config.compactHashCheckMs,
     log: memberLog(logger),
   });
-  if (config.initialCorruptCheck) await checkCorruption(member, corruption, undo);
+  if (config.initialCorruptCheck) {
+    // Hashes are compared before clients are accepted. The member starts first, because that needs the peer connections.
+    undo.push(() => new Promise((resolve) => member.stop(resolve)));
+    member.start();
+    await corruption.checkInitial().catch((error) => {
+      throw new StartRefused(error instanceof KvError ? (error.detail ?? error.message) : String(error));
+    });
+  }
   return { member, transport, api, corruption, lastBackup: backups.last };
 }
 
@@ -164,21 +171,6 @@ async function openTransport(
       host: address ?? listen[0]?.host ?? '',
       port: port ?? listen[0]?.port ?? 0,
     });
-  }
-}
-
-/** Compares hashes before clients are accepted. It starts the member, because it needs the peer connections. */
-async function checkCorruption(
-  member: Member,
-  corruption: CorruptionMonitor,
-  undo: (() => Promise<void>)[],
-): Promise<void> {
-  undo.push(() => new Promise((resolve) => member.stop(resolve)));
-  member.start();
-  try {
-    await corruption.checkInitial();
-  } catch (error) {
-    throw new StartRefused(error instanceof KvError ? (error.detail ?? error.message) : String(error));
   }
 }
 

@@ -96,7 +96,10 @@ export const openStorage: OpenStorage = async (paths, logger, hooks) => {
     });
     closers.push(() => new Promise((done) => wal.close(done)));
     closers.push(reportLossOfLog(directory, logger));
-    await renewPair(directory);
+    // A full disk must not prevent the start.
+    await directory.renewPair().catch((error) => {
+      if (!isFull(error)) throw error;
+    });
     // The two still match if this fails, so it must not fail the stop.
     closers.push(() => directory.renewPair().catch(() => {}));
     const snapshots = await openSnapshotStore(directory.snapPath, engine, {
@@ -158,15 +161,6 @@ function keepRenewed(copyDetection: CopyDetection): () => Promise<void> {
     clearInterval(timer);
     return copyDetection.renew();
   };
-}
-
-/** A full disk must not prevent the start. */
-async function renewPair(directory: DataDir): Promise<void> {
-  try {
-    await directory.renewPair();
-  } catch (error) {
-    if (!isFull(error)) throw error;
-  }
 }
 
 /** Turns errors of the disk package into refusals for the operator. Programming errors pass through. */
