@@ -1,6 +1,5 @@
 export type { GrpcMethod } from '@muster/etcd';
 export { createGateway, type Gateway, type GatewayOptions } from './gateway.ts';
-export type { FastPathResponder, RequestHead, Responder } from './http/exchange.ts';
 export { listensOnLoopback, normalOrigin, OriginPolicy } from './http/origin-policy.ts';
 export type { Accounts } from './identity/accounts.ts';
 export { Identities } from './identity/identities.ts';
@@ -12,7 +11,6 @@ export type { HistogramName } from './ops/metric-names.ts';
 export { Metrics, type MetricsIdentity, type MetricsSource } from './ops/metrics.ts';
 export type { VersionInfo } from './ops/routes.ts';
 export type { StaticFile } from './ops/static-file.ts';
-export type { RatePolicy } from './rate/rate-policy.ts';
 export { openRatePolicy } from './rate/rate-policy.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
 export type { FoundIssuer, Issuer, Issuers } from './tokens/issuers.ts';

@@ -40,13 +40,9 @@ const ofService = new WeakMap<ServiceState, readonly string[]>();
  * Returns the parts of the text, of which the long ones are shared and must not be changed. `isAll` says that there is no
  * other namespace.
  */
-export function formatCounts(
-  namespaces: readonly NamespaceState[],
-  isAll: boolean,
-  servicesMax = SERVICES_MAX,
-): Uint8Array[] {
+export function formatCounts(namespaces: readonly NamespaceState[], isAll: boolean): Uint8Array[] {
   const countServices = ({ known }: NamespaceState) => known.registered.services.entries.length;
-  let left = servicesMax;
+  let left = SERVICES_MAX;
   // The small namespaces choose first, so that a large one displaces only its own services.
   const shown = namespaces
     .toSorted((a, b) => countServices(a) - countServices(b))
@@ -55,7 +51,7 @@ export function formatCounts(
       left -= room;
       return {
         ...counts,
-        ...formatLines(counts, room, Math.ceil(servicesMax / length)),
+        ...formatLines(counts, room, Math.ceil(SERVICES_MAX / length)),
         omitted: countServices(counts) - room,
       };
     });
