@@ -33,7 +33,13 @@ export { nearest } from './did-you-mean.ts';
 export { goDurationMs } from './go-duration.ts';
 export { type Log, LogThrottle, throttleWarnings } from './log.ts';
 export { orElse } from './or-else.ts';
-export { credentialsFrom, PASSWORD_BYTES_MAX, readPassword, reloading } from './password.ts';
+export {
+  credentialsFrom,
+  type Environment,
+  PASSWORD_BYTES_MAX,
+  readPassword,
+  reloading,
+} from './password.ts';
 export { notedPayloadBytes, notePayloadBytes } from './payload-sizes.ts';
 export { abridged, goString, printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';

@@ -1,4 +1,4 @@
-type Environment = Readonly<Record<string, string | undefined>>;
+export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
  * Reads a password or token from the variable `name`, or from the file named by `<name>_FILE`. Trailing newlines, which editors

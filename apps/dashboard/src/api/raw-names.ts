@@ -4,6 +4,7 @@
  */
 import { BYTES_FROM, rawBytes, rawText } from '@muster/base';
 import { type EntryResource, fromBase64, toBase64, toBase64Url } from '@muster/contract';
+import type { Entry } from '@muster/sdk';
 
 /** A query parameter as the API and the console's URLs spell it: `key=…` for text, and otherwise `keyB64=…`. */
 export function rawParam(name: string, raw: string): Record<string, string> {
@@ -26,13 +27,8 @@ export function rawOfBase64(base64: string): string | undefined {
   return bytes && rawText(bytes);
 }
 
-export type KeyEntry = {
-  readonly key: string;
-  /** Empty if only the keys were read. */
-  readonly value: string;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
+/** Its value is empty if only the keys were read. */
+export type KeyEntry = Omit<Entry<string>, 'keyBytes' | 'epoch' | 'leaseId'> & {
   readonly leaseId?: string | undefined;
 };
 

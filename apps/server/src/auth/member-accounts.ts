@@ -3,15 +3,11 @@ import { join } from 'node:path';
 import { type Log, orElse, utf8Text } from '@muster/base';
 import { ACCESS_ROLE, decodeAccess, NO_ACCESS, REVOKED_ROLE } from '@muster/contract';
 import type { Accounts, KeyOptions } from '@muster/gateway';
-import type { AuthStore } from '@muster/kv';
 import type { LocalApi, Member } from '@muster/member';
 
 /** A member calls in a user's name as it does for a certificate over gRPC, so the store makes all the checks. */
 export function createMemberAccounts(member: Member, api: LocalApi): Accounts {
-  let known: { readonly role: ReturnType<AuthStore['role']>; readonly access: typeof NO_ACCESS } = {
-    role: undefined,
-    access: NO_ACCESS,
-  };
+  let known: { readonly role?: unknown; readonly access: typeof NO_ACCESS } = { access: NO_ACCESS };
   let revoked: { readonly role: unknown; readonly keys: ReadonlySet<string> } | undefined;
   return {
     takesTokens: false,

@@ -1,6 +1,6 @@
 /** Parses arguments by the rules of Go's flag package, and environment variables by etcd's. */
 
-import { nearest } from '@muster/base';
+import { type Environment, nearest } from '@muster/base';
 import { formatVariable, REGISTRATION_FIELDS } from '@muster/contract';
 import { misused, parseValue, scanArguments } from '@muster/daemon/command-line';
 import { BadBoolean, parseBoolean } from '@muster/daemon/flag-values';
@@ -27,8 +27,6 @@ export type CommandLine = {
   /** The caller logs these once it has a logger. */
   readonly warnings: readonly string[];
 };
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /** The unparsed value of each flag that was given. */
 type Source = ReadonlyMap<FlagName, string>;

@@ -3,8 +3,6 @@ import { readFileSync } from 'node:fs';
 import { PASSWORD_BYTES_MAX, readPassword } from '@muster/base';
 import { StartRefused } from '@muster/http-server/start-refused';
 
-type Environment = Record<string, string | undefined>;
-
 /** Bitnami's scripts implemented these. They are refused, because an operator would otherwise rely on them. */
 const REFUSED: Readonly<Record<string, string>> = {
   ETCD_START_FROM_SNAPSHOT:
@@ -17,11 +15,11 @@ const REFUSED: Readonly<Record<string, string>> = {
 const isYes = (text: string | undefined) => /^(yes|true|1)$/i.test(text ?? '');
 
 /** Whether the operator has ruled out serving clients without authentication. */
-export const needsLogin = ({ ALLOW_NONE_AUTHENTICATION: isOpen }: Environment): boolean =>
+export const needsLogin = ({ ALLOW_NONE_AUTHENTICATION: isOpen }: NodeJS.ProcessEnv): boolean =>
   Boolean(isOpen) && !isYes(isOpen);
 
 /** Removes Bitnami's own variables from `env` and returns the password for root. Throws `StartRefused`. */
-export function takeBitnamiVariables(env: Environment): string | undefined {
+export function takeBitnamiVariables(env: NodeJS.ProcessEnv): string | undefined {
   for (const [name, instead] of Object.entries(REFUSED)) {
     if (isYes(env[name])) throw new StartRefused(`environment variable ${name} is not supported: ${instead}`);
     delete env[name];

@@ -1,6 +1,6 @@
 /** Serves the read side of Consul's HTTP API. */
 
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { type BudgetShare, getScheduler, identifyClient } from '@muster/admission';
 import { drainedOrClosed, LogThrottle } from '@muster/base';
 import { isRefusal, KvError, LOCAL_CLUSTER, servicesPrefix } from '@muster/contract';
@@ -23,7 +23,6 @@ import { DATACENTER } from './views.ts';
 
 type Request = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'socket'>;
 type Response = ServerResponse | Parameters<NonNullable<HttpHandler['fastPath']>>[2];
-type RequestListener = (req: IncomingMessage, res: ServerResponse) => void;
 type Refusal = { readonly status: number; readonly text: string; readonly retryAfter?: string };
 
 type ConsulOptions = AdapterContext & {

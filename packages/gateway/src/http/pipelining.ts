@@ -1,11 +1,9 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type BudgetShare, headerCharge, type MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { getClientId } from './request-body.ts';
 import { coalesceUnread } from './unread-body.ts';
-
-type Listener = (req: IncomingMessage, res: ServerResponse) => void;
 
 /** The estimated memory of one queued request. */
 const WAITING_BYTES = 8 * 1024;
@@ -34,7 +32,7 @@ type PipelineOptions = {
  * that reads nothing could make the server buffer hundreds of large responses per connection. It also
  * charges large headers to their client, and keeps bodies compact while they wait.
  */
-export function serializePipelined(listener: Listener, options: PipelineOptions): Listener {
+export function serializePipelined(listener: RequestListener, options: PipelineOptions): RequestListener {
   const { budget } = options;
   const pipelines = new WeakMap<Socket, Pipeline>();
   const account = (pipeline: Pipeline, req: IncomingMessage): boolean => {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import { credentialsFrom, readPassword, reloading } from '@muster/base';
+import { credentialsFrom, type Environment, readPassword, reloading } from '@muster/base';
 import { MusterError } from '../../core/errors.ts';
 import type { Auth } from '../../transport/login.ts';
 
@@ -15,8 +15,6 @@ export type Tls = {
   readonly cert?: string | Uint8Array;
   readonly key?: string | Uint8Array;
 };
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 const FILES = ['MUSTER_PASSWORD_FILE', 'MUSTER_TOKEN_FILE', 'MUSTER_CACERT', 'MUSTER_CERT', 'MUSTER_KEY'];
 
