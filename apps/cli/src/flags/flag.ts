@@ -49,6 +49,8 @@ export function string(help: string, fallback = '', extra: Extra = {}): Flag<str
   return { kind: 'string', fallback, help, ...extra, parse: (text) => text };
 }
 
+export const filePath = (help: string): Flag<string> => string(help, '', { file: true });
+
 /** A decimal number that is a safe integer. */
 export function int(help: string, fallback = 0): Flag<number> {
   return {

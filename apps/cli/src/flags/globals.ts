@@ -3,17 +3,15 @@ import { orElse } from '@muster/base';
 import { BadValue } from '@muster/daemon/flag-values';
 import { Failure } from '../process/failure.ts';
 import type { Duration } from './duration.ts';
-import { bool, duration, type FlagValues, groupFlags, string, strings } from './flag.ts';
+import { bool, duration, type FlagValues, filePath, groupFlags, string, strings } from './flag.ts';
 
 export const FORMATS = ['simple', 'fields', 'json', 'protobuf', 'table'] as const;
 export type Format = (typeof FORMATS)[number];
 
 const FLAGS = {
   'allow-cleartext-password': bool('send a password to another host even without TLS'),
-  cacert: string('verify certificates of TLS-enabled secure servers using this CA bundle', '', {
-    file: true,
-  }),
-  cert: string('identify secure client using this TLS certificate file', '', { file: true }),
+  cacert: filePath('verify certificates of TLS-enabled secure servers using this CA bundle'),
+  cert: filePath('identify secure client using this TLS certificate file'),
   'command-timeout': duration('timeout for short running command (excluding dial timeout)', '5s'),
   debug: bool('enable client-side debug logging'),
   'dial-timeout': duration('dial timeout for client connections', '2s'),
@@ -28,7 +26,7 @@ const FLAGS = {
   'insecure-transport': bool('disable transport security for client connections', true),
   'keepalive-time': duration('keepalive time for client connections', '2s'),
   'keepalive-timeout': duration('keepalive timeout for client connections', '6s'),
-  key: string('identify secure client using this TLS key file', '', { file: true }),
+  key: filePath('identify secure client using this TLS key file'),
   password: string(
     "password for authentication (if this option is used, --user option shouldn't include password)",
   ),

@@ -1,18 +1,10 @@
-import { bool, int, string } from '../../flags/flag.ts';
+import { bool, filePath, int, string } from '../../flags/flag.ts';
 
 export const MIRROR_FLAGS = {
-  'dest-cacert': string('Verify certificates of TLS enabled secure servers using this CA bundle', '', {
-    file: true,
-  }),
-  'dest-cert': string(
-    'Identify secure client using this TLS certificate file for the destination cluster',
-    '',
-    {
-      file: true,
-    },
-  ),
+  'dest-cacert': filePath('Verify certificates of TLS enabled secure servers using this CA bundle'),
+  'dest-cert': filePath('Identify secure client using this TLS certificate file for the destination cluster'),
   'dest-insecure-transport': bool('Disable transport security for client connections', true),
-  'dest-key': string('Identify secure client using this TLS key file', '', { file: true }),
+  'dest-key': filePath('Identify secure client using this TLS key file'),
   'dest-password': string('Destination password for authentication'),
   'dest-user': string('Destination username[:password] for authentication'),
   'dest-prefix': string(

@@ -3,7 +3,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { SnapshotChunk } from '@muster/kv';
 import { fileErrorText } from '../../client/connect.ts';
-import { bool, int, string } from '../../flags/flag.ts';
+import { bool, filePath, int, string } from '../../flags/flag.ts';
 import { FORMATS } from '../../flags/globals.ts';
 import { verb } from '../../parser/command.ts';
 import { humanBytes } from '../../print/go-text.ts';
@@ -70,7 +70,7 @@ export const SNAPSHOT_VERBS = [
     usage: 'FILE',
     flags: {
       'bump-revision': int('How much to increase the latest revision after restore'),
-      'data-dir': string('Path to the output data directory', '', { file: true }),
+      'data-dir': filePath('Path to the output data directory'),
       'initial-advertise-peer-urls': string(
         "List of this member's peer URLs to advertise to the rest of the cluster",
         'http://localhost:2380',
@@ -88,9 +88,7 @@ export const SNAPSHOT_VERBS = [
       'skip-hash-check': bool(
         'Ignore snapshot integrity hash value (required if copied from data directory)',
       ),
-      'wal-dir': string('Path to the WAL directory (use --data-dir if none given)', '', {
-        file: true,
-      }),
+      'wal-dir': filePath('Path to the WAL directory (use --data-dir if none given)'),
     },
     formats: FORMATS,
     async run(call) {
