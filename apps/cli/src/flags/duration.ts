@@ -24,6 +24,5 @@ export function formatDuration(nanoseconds: number): string {
 }
 
 function trimmed(value: number, digits: number): string {
-  const text = value.toFixed(digits);
-  return text.includes('.') ? text.replace(/\.?0+$/, '') : text;
+  return value.toFixed(digits).replace(/\.?0+$/, '');
 }

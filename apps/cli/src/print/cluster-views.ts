@@ -213,13 +213,7 @@ export function healthView(list: readonly EndpointHealth[]): View {
           `"Endpoint" : ${goQuote(report.endpoint)}\n"Health" : ${report.health}\n"Took" : ${report.took}\n` +
           `"Error" : ${report.error}\n\n`,
       ),
-    json: () =>
-      list.map(({ endpoint, health, took, error }) => ({
-        endpoint,
-        health,
-        took,
-        ...(error === '' ? {} : { error }),
-      })),
+    json: () => list.map((report) => ({ ...report, error: report.error || undefined })),
     table: () => ({
       head: ['ENDPOINT', 'HEALTH', 'TOOK', 'ERROR'],
       rows: list.map((report) => [report.endpoint, String(report.health), report.took, report.error]),

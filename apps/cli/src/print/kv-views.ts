@@ -1,3 +1,4 @@
+import { ERRORS } from '@muster/contract';
 import type {
   DeleteRangeResult,
   Event,
@@ -115,9 +116,7 @@ export function watchView(header: ResponseHeader, events: readonly Event[]): Vie
 }
 
 export function canceledWatchText(response: Extract<WatchResponse, { type: 'canceled' }>): string {
-  return response.compactRevision > 0
-    ? 'etcdserver: mvcc: required revision has been compacted'
-    : response.reason;
+  return response.compactRevision > 0 ? ERRORS.COMPACTED.text : response.reason;
 }
 
 function pairLines(kv: KeyValue, style: SimpleStyle): Text {

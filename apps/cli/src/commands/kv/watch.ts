@@ -115,22 +115,14 @@ async function interactive(call: WatchCall): Promise<void> {
 }
 
 function parseWatchLine(call: WatchCall, words: readonly string[]): WatchArguments | undefined {
-  const shown = words.join(' ');
-  if (words[0] !== 'watch') {
-    call.io.err(
-      `Invalid command ${shown} (${words.length === 0 ? 'watch and progress supported' : 'only support watch'})\n`,
-    );
-    return undefined;
-  }
-  if (words.length < 2) {
-    call.io.err(`Invalid command ${shown} (command type or key is not provided)\n`);
-    return undefined;
-  }
   try {
+    if (words.length === 0) throw badArgs('watch and progress supported');
+    if (words[0] !== 'watch') throw badArgs('only support watch');
+    if (words.length < 2) throw badArgs('command type or key is not provided');
     const { args, dashAt, values } = parseLine({ name: 'watch', summary: '' }, WATCH_FLAGS, words.slice(1));
     return parseWatchArguments(args, dashAt, values as WatchFlags, call.io.env);
   } catch (error) {
-    call.io.err(`Invalid command ${shown} (${errorText(error).split('\n')[0] as string})\n`);
+    call.io.err(`Invalid command ${words.join(' ')} (${errorText(error).split('\n')[0] as string})\n`);
     return undefined;
   }
 }
