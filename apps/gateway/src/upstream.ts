@@ -71,8 +71,10 @@ export class Upstream {
     if ((values['token-cert'] === '') !== (values['token-key'] === ''))
       throw misused('--token-cert and --token-key must be given together');
     this.#tokenPems = readTokenPems(values);
-    const credentials = readCredentials(values);
-    const tokenCredentials = readTokenCredentials(values);
+    const credentials = readCredentials(values.user, values.password);
+    const tokenUser = values['token-user'];
+    if (tokenUser !== '' && !tokenUser.includes(':')) throw misused('--token-user: expected name:password');
+    const tokenCredentials = readCredentials(tokenUser);
     this.user = credentials?.name;
     const needsCheck = (values.user !== '' || values.cert !== '') && !values['allow-anonymous-admin'];
     const adminCheck = needsCheck ? createAdminCheck(() => this.remote.api, clock) : undefined;
@@ -233,12 +235,7 @@ function readPems({ cacert = '', cert = '', key = '' }): Pems {
 
 type Login = { readonly name: string; readonly password: string };
 
-function readTokenCredentials({ 'token-user': user }: FlagValues): Login | undefined {
-  if (user !== '' && !user.includes(':')) throw misused('--token-user: expected name:password');
-  return readCredentials({ user, password: '' });
-}
-
-function readCredentials({ user, password }: Pick<FlagValues, 'user' | 'password'>): Login | undefined {
+function readCredentials(user: string, password = ''): Login | undefined {
   if (user === '') {
     if (password !== '') throw misused('--password requires --user');
     return undefined;

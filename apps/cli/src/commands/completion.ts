@@ -41,7 +41,8 @@ function bash(name: string, nodes: readonly Node[]): string {
   const own = `_${identifier(name)}_complete`;
   const cases = nodes.map(({ path, words, flags }) => {
     const names = words.map(([word]) => word).join(' ');
-    return `    '${path.join(' ')}') words='${names}'; flags='${flagWords(flags).join(' ')}' ;;`;
+    const options = ['help', ...Object.keys(flags)].map((flag) => `--${flag}`).join(' ');
+    return `    '${path.join(' ')}') words='${names}'; flags='${options}' ;;`;
   });
   return `${HEAD('bash', name)}source <(${name} completion bash)
 ${own}() {
@@ -77,10 +78,6 @@ function valueCases(nodes: readonly Node[]): string {
     return file ? [`    ${names}) COMPREPLY=($(compgen -f -- "$cur")); return ;;\n`] : [];
   });
   return lines.join('');
-}
-
-function flagWords(flags: Flags): string[] {
-  return ['--help', ...Object.keys(flags).map((flag) => `--${flag}`)];
 }
 
 function fish(name: string, nodes: readonly Node[], describe: boolean): string {

@@ -19,7 +19,14 @@ export class Program {
 
   constructor([file = '', ...args]: readonly string[], env: NodeJS.ProcessEnv) {
     this.#process = spawn(file, args, { stdio: 'inherit', env, detached: true });
-    this.ended = waitForEnd(this.#process);
+    this.ended = new Promise((resolve) => {
+      this.#process.once('exit', (code, signal) => resolve(signal ?? code ?? 1));
+      this.#process.once('error', (error: NodeJS.ErrnoException) => {
+        const isMissing = error.code === 'ENOENT';
+        const why = isMissing ? 'there is no such program' : error.message;
+        resolve(new Failure(`cannot run ${this.#process.spawnfile}: ${why}`, isMissing ? 127 : 126));
+      });
+    });
   }
 
   /** Signals only the program, as `kill` does. The program is responsible for its children until it exits. */
@@ -65,15 +72,4 @@ export class Program {
     const { pid } = this.#process;
     return pid !== undefined && orElse(() => process.kill(-pid, signal), false);
   }
-}
-
-function waitForEnd(program: ChildProcess): Promise<number | NodeJS.Signals | Failure> {
-  return new Promise((resolve) => {
-    program.once('exit', (code, signal) => resolve(signal ?? code ?? 1));
-    program.once('error', (error: NodeJS.ErrnoException) => {
-      const isMissing = error.code === 'ENOENT';
-      const why = isMissing ? 'there is no such program' : error.message;
-      resolve(new Failure(`cannot run ${program.spawnfile}: ${why}`, isMissing ? 127 : 126));
-    });
-  });
 }

@@ -36,16 +36,14 @@ export async function serve(argv: readonly string[]): Promise<void> {
     await serveProject(parseServeOptions(argv));
   } catch (error) {
     if (!(error instanceof StartRefused)) throw error;
+    const { message, hint, usage, exitCode } = error;
+    if (!usage) throw new Failure(refusalText(error, 'musterd server').trimEnd(), exitCode);
+    // A usage error goes without the member's long list of flags.
     throw new Failure(
-      error.usage ? describeMisuse(error) : refusalText(error, 'musterd server').trimEnd(),
-      error.exitCode,
+      `${message}. ${hint && `${hint} `}See musterd --help, and musterd server --help`,
+      exitCode,
     );
   }
-}
-
-/** Builds a short usage error, without the member's long list of flags. */
-function describeMisuse({ message, hint }: StartRefused): string {
-  return `${message}. ${hint && `${hint} `}See musterd --help, and musterd server --help`;
 }
 
 async function serveProject(options: ServeOptions): Promise<void> {

@@ -122,7 +122,8 @@ function readAuth({ values }: CommandLine) {
     /** The unparsed value of `--auth-token`. */
     token: values['auth-token'],
     tokenTtlSeconds: values['auth-token-ttl'],
-    bcryptCost: checkBcryptCost(values['bcrypt-cost']),
+    /** An invalid cost falls back to the default, as in etcd. */
+    bcryptCost: values['bcrypt-cost'] >= 4 && values['bcrypt-cost'] <= 31 ? values['bcrypt-cost'] : 10,
     legacy: values['legacy-auth'],
   };
 }
@@ -276,11 +277,6 @@ function checkSizes({ values }: CommandLine, warnings: string[]): void {
       `--name must be a text without "=", "," and "/" (set to ${JSON.stringify(values.name)})`,
     );
   }
-}
-
-/** An invalid cost falls back to the default, as in etcd. */
-function checkBcryptCost(cost: number): number {
-  return cost >= 4 && cost <= 31 ? cost : 10;
 }
 
 function checkQuota(bytes: number, warnings: string[]): number {
