@@ -1,3 +1,4 @@
+import { orElse } from '@muster/base';
 import { MusterError, type ProblemLike } from '@muster/contract/client';
 
 export {
@@ -12,11 +13,7 @@ export {
 
 /** Parses a body that should be a JSON object, such as a problem document. Any other body has no members. */
 export function parseProblem(body: string): ProblemLike {
-  try {
-    return Object(JSON.parse(body));
-  } catch {
-    return {};
-  }
+  return orElse(() => Object(JSON.parse(body)), {});
 }
 
 export function abortedError(signal: AbortSignal): MusterError {

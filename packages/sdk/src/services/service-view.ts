@@ -11,8 +11,8 @@ import { abortable } from '../core/abort.ts';
 import { closedError, MusterError } from '../core/errors.ts';
 import { Listeners, type Off } from '../core/events.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
-import type { Connection } from '../transport/connection.ts';
 import { SERVICE_SHAPE } from '../watch/item-shapes.ts';
+import type { SocketContext } from '../watch/socket-context.ts';
 import { Subscription } from '../watch/subscription.ts';
 import type { SessionBatch, SessionStatus } from '../watch/watch-session.ts';
 
@@ -86,11 +86,7 @@ export type InternalView = ServiceView & {
   readonly routingChanged: Listeners<void>;
 };
 
-type ServiceViewOptions = {
-  readonly connection: Connection;
-  readonly clock: Clock;
-  readonly namespace: string | undefined;
-};
+type ServiceViewOptions = Pick<SocketContext, 'connection' | 'clock' | 'namespace'>;
 
 /** Resolves when the first snapshot is complete. */
 export async function discover(
