@@ -62,16 +62,12 @@ export function int(help: string, fallback = 0): Flag<number> {
 }
 
 export function duration(help: string, fallback: string): Flag<Duration> {
-  return {
-    kind: 'duration',
-    fallback: parseDuration(fallback) as Duration,
-    help,
-    parse: (text) => {
-      const value = parseDuration(text);
-      if (value === undefined) throw new BadValue(`time: invalid duration ${JSON.stringify(text)}`);
-      return value;
-    },
+  const parse = (text: string) => {
+    const value = parseDuration(text);
+    if (value === undefined) throw new BadValue(`time: invalid duration ${JSON.stringify(text)}`);
+    return value;
   };
+  return { kind: 'duration', fallback: parse(fallback), help, parse };
 }
 
 /** A comma-separated list. Empty items are ignored. */
