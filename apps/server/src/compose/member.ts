@@ -1,7 +1,6 @@
 import { idText } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
-import type { SplitPeersFile } from '@muster/disk';
 import { computeMemberId } from '@muster/disk/member-ids';
 import { bindRefusal, tcpAddress } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
@@ -74,14 +73,6 @@ function trackBackups(storage: StorageMaintenance) {
   return { maintenance, last };
 }
 
-function saveSplitPeers(file: SplitPeersFile, ids: readonly bigint[], logger: Logger): void {
-  file.save(ids).catch(({ message }: Error) => {
-    const text =
-      'the file STRAYS cannot be written: stop the member that has --force-new-cluster before this one restarts';
-    logger.warn({ error: message }, text);
-  });
-}
-
 function createMember(
   { config, logger, runtime: { clock, metrics, prng }, onFatal, onRemoved }: Startup,
   { identity, start, parts }: MemberData,
@@ -99,7 +90,12 @@ function createMember(
     isCopy: parts.copyDetection.isCopy,
     onCopySettled: () => void parts.copyDetection.settle(),
     splitPeers: parts.splitPeers.ids,
-    onSplitPeers: (ids) => saveSplitPeers(parts.splitPeers, ids, logger),
+    onSplitPeers: (ids) =>
+      void parts.splitPeers.save(ids).catch(({ message }: Error) => {
+        const text =
+          'the file STRAYS cannot be written: stop the member that has --force-new-cluster before this one restarts';
+        logger.warn({ error: message }, text);
+      }),
     membership: {
       strictReconfigCheck: config.membership.strictReconfig,
       learnersMax: config.membership.maxLearners,

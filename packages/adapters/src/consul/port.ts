@@ -113,7 +113,9 @@ class Handler {
     try {
       question = this.#admit(req, res);
       if (question === undefined) return;
-      if (this.#lacksDatacenter(question)) return refuse(res, 500, NO_DATACENTER, []);
+      const { ns, cluster = LOCAL_CLUSTER } = question;
+      if (cluster !== LOCAL_CLUSTER && !this.#listDatacenters(ns).includes(cluster))
+        return refuse(res, 500, NO_DATACENTER, []);
       const client = identifyClient(req.socket);
       const answer =
         question.index > 0
@@ -163,10 +165,6 @@ class Handler {
       .list(ns)
       .filter(({ source }) => source === 'cluster');
     return [...new Set([DATACENTER, ...clusters.map(({ name }) => name)])];
-  }
-
-  #lacksDatacenter({ ns, cluster = LOCAL_CLUSTER }: Question): boolean {
-    return cluster !== LOCAL_CLUSTER && !this.#listDatacenters(ns).includes(cluster);
   }
 
   /** Responds if the request fails the checks of host, origin and rate. */
