@@ -52,8 +52,7 @@ export async function run(options: RunOptions): Promise<number> {
   };
   let command = '';
   try {
-    const root = rootCommand(name);
-    const parsed = parseLine<Verb>(root, GLOBAL_FLAGS, argv);
+    const parsed = parseLine<Verb>(rootCommand(name), GLOBAL_FLAGS, argv);
     command = parsed.path[0] ?? '';
     if (parsed.help || isGroup(parsed.command)) {
       const { describeCommand } = await import('./parser/help.ts');
