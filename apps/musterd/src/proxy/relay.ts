@@ -12,10 +12,8 @@ import { isLoopback, parseUrl } from '@muster/contract';
 import { Agent, type Dispatcher } from 'undici/index.js';
 import { splitAuthority } from './access.ts';
 
-type Env = Readonly<Record<string, string | undefined>>;
-
 /** Returns the value of a proxy variable, whose name may be in lowercase or in uppercase. */
-export const readVariable = (env: Env, name: string): string | undefined =>
+export const readVariable = (env: NodeJS.ProcessEnv, name: string): string | undefined =>
   env[name] || env[name.toUpperCase()] || undefined;
 
 /** Whether an entry of `no_proxy` covers a host. The entry may be a domain, an address or a network, with a port. */
@@ -35,14 +33,14 @@ export function isExempt(entry: string, name: string, port: number): boolean {
 
 export class Relay {
   readonly #agent = new Agent({ keepAliveTimeout: INSTANCE_IDLE_MS });
-  readonly #env: Env;
+  readonly #env: NodeJS.ProcessEnv;
   readonly #isOwn: (url: URL) => boolean;
 
   /**
    * `env` may name an earlier proxy, such as a company's, in `http_proxy` and its relatives. Requests are then relayed through that
    * proxy, unless `isOwn` says that its URL leads back to this process.
    */
-  constructor(env: Env, isOwn: (url: URL) => boolean) {
+  constructor(env: NodeJS.ProcessEnv, isOwn: (url: URL) => boolean) {
     this.#env = { ...env };
     this.#isOwn = isOwn;
   }

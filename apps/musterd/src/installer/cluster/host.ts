@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
+import type { Environment } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { REVOKED_KEYS, readRevokedKeys } from '@muster/server/revoked-keys';
 import { readJson } from '../../client/project.ts';
@@ -25,8 +26,6 @@ const POLL_MS = 200;
 /** A member that has met no majority after this many polls is taken to be one of the first. */
 const POLLS_ALONE = 15;
 const POLLS_MAX = 300;
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 const say = (text: string) => process.stdout.write(`${text}\n`);
 const readIfThere = (path: string) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : undefined);
