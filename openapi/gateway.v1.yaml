@@ -2467,7 +2467,9 @@ components:
         token:
           { type: string, description: A JWT with the claims `iat` and `exp`., pattern: "^[A-Za-z0-9._-]+$" }
         expiresAt: { type: string, description: "When the token ends, in ISO 8601 and UTC." }
-        ttl: { type: integer, description: The token's lifetime in seconds. It is shorter than was asked if the caller's login expires sooner. }
+        ttl:
+          type: integer
+          description: The token's lifetime in seconds. It is shorter than was asked if the caller's login expires sooner.
 
     Entry:
       type: object

@@ -120,7 +120,7 @@ function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
   const scoped = withScopedTokens(
     { ...clients, authenticate: issuers.authenticate },
     issuers,
-    accounts,
+    identities,
     clock,
   );
   const api = withIdentities(scoped, identities, clock, own);

@@ -92,12 +92,7 @@ function withLogins({ config, runtime, undo }: Startup, { member, api: local }: 
   const options = { clock, log, tokenFiles: config.tokenFiles, keyStore: openKeyStore(config.dataDir, log) };
   const identities = new Identities(createMemberAccounts(member, local), options);
   undo.push(async () => identities.close());
-  const scoped = withScopedTokens(
-    store,
-    memberIssuers(member, local, config.tokenSecret),
-    identities.accounts,
-    clock,
-  );
+  const scoped = withScopedTokens(store, memberIssuers(member, local, config.tokenSecret), identities, clock);
   return { api: withIdentities(scoped, identities, clock), identities };
 }
 

@@ -19,7 +19,7 @@ import { SKEW_SECONDS } from '../tokens/token-format.ts';
 import type { Accounts } from './accounts.ts';
 import { explainNoRule, findOtherPurpose, namePerson, quote } from './claims.ts';
 import { IssuerKeys, identifyKeys, type KeyOptions } from './issuer-keys.ts';
-import { toKeyId, toRuleId } from './login-ids.ts';
+import { hasLoginEnded, toKeyId, toRuleId } from './login-ids.ts';
 
 const CERTIFICATE = 'certificate.';
 const MAC_CHARS = 43;
@@ -175,6 +175,10 @@ export class Identities {
     if (issuer === undefined) throw WITHDRAWN;
     const rules = issuer.rules.filter((rule) => matchRule([rule], claims));
     return { endsAtMs, ids: rules.map((rule) => toRuleId(issuer, rule)) };
+  }
+
+  hasEnded(ids: readonly string[]): boolean {
+    return hasLoginEnded(this.accounts, ids);
   }
 
   /** Returns a signal that fires with a `KvError` within a second after the identity's token has ended. */

@@ -18,10 +18,7 @@ export function toRuleId({ url, audience, maxAgeSeconds }: OidcIssuer, rule: Cla
 }
 
 /** Whether a key among `ids` has been revoked or a rule has changed. It is also true until the accounts are known. */
-export function hasLoginEnded(
-  accounts: Pick<Accounts, 'access' | 'isRevoked'>,
-  ids: readonly string[],
-): boolean {
+export function hasLoginEnded(accounts: Accounts, ids: readonly string[]): boolean {
   const { access } = accounts;
   if (typeof access !== 'object') return true;
   const declared =

@@ -31,3 +31,9 @@ export interface Issuers {
   /** The header for responses that do not come from the store. */
   header(): ResponseHeader;
 }
+
+/** Tells whether the login that issued a token has ended, by the ids in its claim `login`. */
+export type Logins = {
+  hasEnded(ids: readonly string[]): boolean;
+  readonly accounts: { refresh(options: CallOptions): Promise<unknown> };
+};

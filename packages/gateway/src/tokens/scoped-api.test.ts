@@ -3,8 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ManualClock, utf8 } from '@muster/base';
 import { ALL_PERMISSIONS, type CallOptions, type EtcdApi, type WatchResponse } from '@muster/kv';
-import type { Accounts } from '../identity/accounts.ts';
-import type { FoundIssuer } from './issuers.ts';
+import type { FoundIssuer, Logins } from './issuers.ts';
 import { withScopedTokens } from './scoped-api.ts';
 
 import { signToken } from './token-format.ts';
@@ -35,7 +34,7 @@ function laggingMember() {
       identify: async () => ({ name: 'backend', secret: ISSUER.secret }),
       header: () => header,
     },
-    {} as Accounts,
+    {} as Logins,
     clock,
   );
   const mint = async (ttlSeconds = 60) => (await api.createToken({ prefixes: ['flags/'], ttlSeconds })).token;

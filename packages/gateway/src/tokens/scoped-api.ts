@@ -4,8 +4,7 @@ import { isScopedToken, KvError } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnRequest } from '@muster/kv';
 import { badRequest } from '../http/problem-details.ts';
-import type { Accounts } from '../identity/accounts.ts';
-import type { Issuers } from './issuers.ts';
+import type { Issuers, Logins } from './issuers.ts';
 import { described, explained, explainMissingSecret, ONLY_READS } from './refusals.ts';
 import { ScopedWatches } from './scoped-watches.ts';
 import { IGNORED, type Span, TokenChecker, toSpan, withoutCredentials } from './token-checker.ts';
@@ -33,10 +32,10 @@ const READS: Readonly<Record<string, (request: never) => readonly Span[] | undef
 export function withScopedTokens<Api extends EtcdApi>(
   api: Api,
   issuers: Issuers,
-  accounts: Accounts,
+  logins: Logins,
   clock: Clock,
 ): Api {
-  const layer = { api, issuers, checker: new TokenChecker(issuers, accounts, clock) };
+  const layer = { api, issuers, checker: new TokenChecker(issuers, logins, clock) };
   const watches = new ScopedWatches(api, issuers, layer.checker, clock);
   const inner: EtcdApi = Object.create(api, { createToken: { value: makeCreateToken(layer, clock) } });
   const calls = interceptCalls(() => inner, isScopedToken, callScoped.bind(undefined, layer));

@@ -2,9 +2,7 @@ import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admissio
 import { type Clock, prefixEnd, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, GrantedPermissions, type KeyPermissions } from '@muster/kv';
-import type { Accounts } from '../identity/accounts.ts';
-import { hasLoginEnded } from '../identity/login-ids.ts';
-import type { Issuer, Issuers } from './issuers.ts';
+import type { Issuer, Issuers, Logins } from './issuers.ts';
 import {
   EXPIRED,
   LOGIN_ENDED,
@@ -51,15 +49,15 @@ export const toSpan = (prefix: string): Required<Span> => {
 /** Checks scoped tokens. Each signature is verified once, with a permit, since forging is cheaper than verifying. */
 export class TokenChecker {
   readonly #issuers: Issuers;
-  readonly #accounts: Accounts;
+  readonly #logins: Logins;
   readonly #clock: Clock;
   readonly #signatures: Limiter;
   /** The oldest comes first. */
   readonly #verified = new Map<string, Verified>();
   #chars = 0;
 
-  constructor(issuers: Issuers, accounts: Accounts, clock: Clock) {
-    this.#accounts = accounts;
+  constructor(issuers: Issuers, logins: Logins, clock: Clock) {
+    this.#logins = logins;
     this.#issuers = issuers;
     this.#clock = clock;
     this.#signatures = new Limiter(LIMITS.tokenChecks, clock);
@@ -76,7 +74,7 @@ export class TokenChecker {
   }
 
   hasLoginEnded({ login }: Claims): boolean {
-    return login !== undefined && hasLoginEnded(this.#accounts, login);
+    return login !== undefined && this.#logins.hasEnded(login);
   }
 
   /** Returns why a verified token may not read all of `spans`, by the last known state of its issuer. */
@@ -109,7 +107,7 @@ export class TokenChecker {
       await issuers.refresh(claims.sub === undefined ? [] : [claims.sub]);
       if (issuers.find('') === 'off') return IGNORED;
       // This gateway may not know the login's rule yet.
-      if (this.hasLoginEnded(claims)) await this.#accounts.refresh(withoutCredentials(options));
+      if (this.hasLoginEnded(claims)) await this.#logins.accounts.refresh(withoutCredentials(options));
     }
     if (claims.sub === undefined) return undefined;
     // A member that lags may not know yet of the issuer, of a permission, or that authentication is on.
