@@ -33,7 +33,8 @@ export function createAdminCheck(getApi: () => EtcdApi, clock: Clock) {
 /** Only root may list the users while authentication is on. They are listed twice, because it may be turned on in between. */
 async function isAdmin(api: EtcdApi): Promise<boolean> {
   const refused = (error: unknown) => (isRefusal(error) ? false : Promise.reject(error));
-  const mayList = () => api.userList(PROBE).then(() => true, refused);
+  // etcd answers USER_NOT_FOUND to a certificate that names no user.
+  const mayList = () => unless('USER_NOT_FOUND', api.userList(PROBE)).then(Boolean, refused);
   // etcd 3.4 has no `authStatus`, but its answer to a login tells the same.
   const logIn = () => unless('AUTH_NOT_ENABLED', api.authenticate({ name: '', password: '' }, PROBE));
   const isEnabled = async () =>

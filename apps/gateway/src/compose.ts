@@ -25,8 +25,6 @@ import { withClusterLimits } from './upstream-limits.ts';
 
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
-/** etcd logs each refusal. */
-const REVOKED_POLL_MS = { usual: 1000, refused: 10_000 };
 
 /** Starts serving whether or not the cluster is reachable yet. If it throws, the caller must end the process. */
 export async function startGateway(values: FlagValues, log: Logger) {
@@ -40,16 +38,9 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const { remote } = upstream;
   const { api, ownApi, concurrency, issuers, accounts, identities } = createApis(upstream, runtime);
   const tls = loadIdentity(values, log);
-  if (tls?.policy.requireCertificate) await followRevokedKeys(tls, accounts, log);
+  accounts.onRevoked = (keys) => tls?.revokeKeys(keys);
   await loadUsers(values, accounts, log);
-  const peerPort = await openGatewayPort(
-    findPeerAddress(values),
-    values['advertise-peer-address'],
-    async (question, askedBy): Promise<Uint8Array | undefined> => {
-      if (!(await frontend.gateways.isServer(askedBy))) throw new KvError('PERMISSION_DENIED');
-      return registry.answerMember(question);
-    },
-  );
+  const peerPort = await openPeerPort(values, (): Frontend => frontend);
   const frontend = await openFrontend(runtime, {
     role: 'gateway',
     tlsPorts: { client: tls },
@@ -102,6 +93,19 @@ export async function startGateway(values: FlagValues, log: Logger) {
   };
 }
 
+type Frontend = Awaited<ReturnType<typeof openFrontend>>;
+
+function openPeerPort(values: FlagValues, getFrontend: () => Frontend) {
+  return openGatewayPort(
+    findPeerAddress(values),
+    values['advertise-peer-address'],
+    async (question, askedBy) => {
+      if (!(await getFrontend().gateways.isServer(askedBy))) throw new KvError('PERMISSION_DENIED');
+      return getFrontend().registry.answerMember(question);
+    },
+  );
+}
+
 /** Others reach a gateway where its clients do. One that serves a Unix socket has only neighbours on its host. */
 function findPeerAddress(values: FlagValues): string {
   const hosts = values['listen-urls'].filter((url) => /^http/.test(url)).map((url) => new URL(url).hostname);
@@ -143,24 +147,15 @@ function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
 const takesCertificates = (values: FlagValues): boolean =>
   values['client-cert-auth'] && (values['token-user'] || values['token-cert']) !== '';
 
-/** Adapters cannot wait to learn whether a certificate names a user. */
+/** Handshakes cannot wait to learn whether a key is revoked, nor adapters whether a certificate names a user. */
 async function loadUsers(values: FlagValues, accounts: EtcdAccounts, log: Logger): Promise<void> {
-  if (!takesCertificates(values)) return;
-  await accounts.refresh().catch(({ code, detail }) => {
-    if (code === 'NOT_CAPABLE') log.warn({ error: detail }, 'certificates are no logins at this gateway');
-  });
-}
-
-/** This polls by itself, because only a gateway with root follows the roles, and a member tells any user which keys are revoked. */
-async function followRevokedKeys(tls: TlsIdentity, accounts: EtcdAccounts, log: Logger): Promise<void> {
-  accounts.onRevoked = (keys) => tls.revokeKeys(keys);
-  const poll = async (wasRefused: boolean) => {
-    const isRefused = await accounts.readRevokedKeys().then(() => false, isRefusal);
-    if (isRefused && !wasRefused)
+  if (values['trusted-ca-file'] === '') return;
+  await accounts.refresh().catch(async ({ code, detail }) => {
+    if (code !== 'NOT_CAPABLE') return;
+    if (takesCertificates(values)) log.warn({ error: detail }, 'certificates are no logins at this gateway');
+    if (await accounts.readRevokedKeys().catch(isRefusal))
       log.warn({}, 'this gateway cannot learn of revoked keys: give it --token-cert or --token-user');
-    setTimeout(poll, REVOKED_POLL_MS[isRefused ? 'refused' : 'usual'], isRefused).unref();
-  };
-  await poll(false);
+  });
 }
 
 /** Returns the options for a call that passes none of the layers. */

@@ -121,7 +121,8 @@ export class EtcdAccounts implements Accounts {
 
   #poll(): void {
     if (this.#isClosed) return;
-    this.#timer = this.#clock.schedule(this.#isRefused ? REFUSED_POLL_MS : POLL_MS, () => {
+    const pauseMs = this.#isRefused && !this.takesTokens ? REFUSED_POLL_MS : POLL_MS;
+    this.#timer = this.#clock.schedule(pauseMs, () => {
       // The last known state stays while the cluster is away.
       void this.refresh()
         .catch(() => {})
@@ -136,10 +137,11 @@ export class EtcdAccounts implements Accounts {
       return this.#sessions.clear();
     }
     if (authRevision === this.#readAt) return;
+    // A member tells this also to a gateway without the role root.
+    await this.readRevokedKeys();
     const [{ users }, grants] = await Promise.all([
       reader.userList(OWN),
       this.#issuers.fetchGrants(ACCESS_ROLE),
-      this.readRevokedKeys(),
     ]);
     [this.access, this.#users, this.#readAt] = [decodeAccess(grants), new Set(users), authRevision];
     this.#revision++;

@@ -187,7 +187,18 @@ export class Upstream {
       this.#reachable = isAuthError(error);
     }
     if (this.#closed) return;
+    if (this.#reachable && this.#tokenPems.cert) void this.#checkTokenCertificate(call);
     this.#timer = this.#clock.schedule(LOOK_MS, () => void this.poll());
+  }
+
+  /** A member closes the connections of a certificate that it refuses, so nothing else would name the cause. */
+  async #checkTokenCertificate(call: CallOptions): Promise<void> {
+    const isAdmitted = await this.tokenRemote.api.status(call).then(() => true, isAuthError);
+    if (!isAdmitted && !this.#closed)
+      this.#log.warn(
+        {},
+        'the cluster does not answer to --token-cert: renew it if it has expired or is revoked',
+      );
   }
 
   /** The version is absent if the cluster requires a login for it. */

@@ -6,7 +6,9 @@ import { after, describe, test } from 'node:test';
 import { testIdentities } from '../../suites/conformance/identities.ts';
 import { overHttp } from '../../suites/conformance/scoped-tokens/protocols.ts';
 import { applyAccess } from '../../support/access.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
+import { Child } from '../../support/child.ts';
 import { runMusterd } from '../../support/doctor.ts';
 import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
@@ -34,6 +36,54 @@ describe('identities in front of etcd 3.7.5', { skip: program === undefined }, (
     return { store: etcd.url, hasGrpc: false };
   });
   after(() => Promise.all([gateway?.stop('SIGKILL'), etcd?.stop()]));
+});
+
+test('a gateway serves with a --cert that names no user, and a --token-cert that does', {
+  skip: program === undefined,
+}, async (t) => {
+  const authority = new CertificateAuthority();
+  const [server, root] = [authority.issue({ name: 'server' }), authority.issue({ name: 'root' })];
+  const tls = [
+    `--cert-file=${server.cert}`,
+    `--key-file=${server.key}`,
+    `--trusted-ca-file=${authority.cert}`,
+    '--client-cert-auth',
+  ];
+  const [store, secureStore, port = 0, securePort] = await freePorts(4);
+  const [plain, secure, url] = [
+    `http://127.0.0.1:${store}`,
+    `https://127.0.0.1:${secureStore}`,
+    `https://127.0.0.1:${securePort}`,
+  ];
+  const etcd = new Child(program as string, [
+    `--data-dir=${temporaryDirectory('etcd')}`,
+    `--listen-client-urls=${plain},${secure}`,
+    `--advertise-client-urls=${plain}`,
+    '--listen-peer-urls=http://127.0.0.1:0',
+    '--bcrypt-cost=4',
+    ...tls,
+  ]);
+  t.after(() => etcd.stop('SIGKILL'));
+  await until(async () => (await fetch(`${plain}/health`)).ok);
+  await addUsers(plain);
+  const gateway = makeGateway(
+    port,
+    [secure],
+    [
+      `--listen-urls=http://127.0.0.1:${port},${url}`,
+      ...[`--cacert=${authority.cert}`, `--cert=${server.cert}`, `--key=${server.key}`],
+      ...[`--token-cert=${root.cert}`, `--token-key=${root.key}`, createTokenSecretFlag(), ...tls],
+    ],
+  );
+  t.after(() => gateway.stop('SIGKILL'));
+  await gateway.start();
+  const client = {
+    ca: readFileSync(authority.cert),
+    cert: readFileSync(root.cert),
+    key: readFileSync(root.key),
+  };
+  assert.doesNotMatch(await overHttp(url, 'GET /v1/services', {}, client), /^failed/);
+  assert.match(await overHttp(gateway.url, 'GET /v1/services', {}), /^failed 403/);
 });
 
 test("a gateway logs in again when etcd's tokens end, follows revoked roles, and without root serves certificates as before", {

@@ -213,9 +213,19 @@ stressTest('the SDK shows a renewed certificate although its connection stays', 
   await until(async () => assert.equal(await findProblems('certificates'), ''));
 });
 
-stressTest("the administrator's own key can be revoked", async () => {
+stressTest("the administrator's own key can be revoked, and a gateway that has it says so", async () => {
   const leaked = readTls('admin');
+  const flags = Object.entries({ cacert: leaked.ca, 'token-cert': leaked.cert, 'token-key': leaked.key }).map(
+    ([flag, pem]) => {
+      writeFileSync(join(cwd, flag), pem);
+      return `--${flag}=${join(cwd, flag)}`;
+    },
+  );
+  const gateway = makeGateway(Number(await freePorts(1)), cluster.endpoints, flags);
+  gateways.push(gateway);
+  await gateway.start();
   await musterd('cert revoke admin');
+  await until(() => assert.match(gateway.log(), /does not answer to --token-cert/));
   await until(() => assert.rejects(get(urls[0], '/version', leaked)));
   await musterd('ctl user list');
 });
