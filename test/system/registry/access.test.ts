@@ -9,6 +9,7 @@ import { asRoot, call, logIn } from '../../suites/conformance/scoped-tokens/suit
 import { applyAccess, runAccessApply } from '../../support/access.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { post } from '../../support/etcd-json.ts';
+import { makeGateway } from '../../support/gateway.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERCTL } from '../../support/programs.ts';
@@ -80,6 +81,19 @@ test('while the file lists no service, users made by hand are callers, unless th
       ['reader (billing)'],
     );
   });
+  // A gateway without root lends a viewer's login to one client, and cannot name the token of the other.
+  const gateway = makeGateway(Number(await freePorts(1)), [url], ['--user=viewer:pw']);
+  t.after(() => gateway.stop('SIGKILL'));
+  await gateway.start();
+  for (const login of [
+    { ca: Buffer.alloc(0) },
+    await logIn(url, 'viewer'),
+    await logIn(gateway.url, 'reader'),
+  ])
+    await openCaller(t, gateway, login, 'stock');
+  await until(async () =>
+    assert.equal((await call(gateway.url, root, 'GET /v1/services/stock/observers')).waiting, 1),
+  );
 });
 
 for (const page of ['operating/access.md', 'reference/access.md'])

@@ -48,10 +48,10 @@ export class CallerLogin {
   isCallerOf(ns: string, service: string): boolean | undefined {
     const [{ user }, access] = [this, this.#users ? this.#users.accounts.access : 'off'];
     if (access === 'off') return true;
+    if (this.#hasOnlyLimitedRoles && !access?.calls) return false;
     if (access === undefined || user === undefined)
       return this.isRefused && access?.calls ? false : undefined;
-    if (!access.calls)
-      return !this.#hasOnlyLimitedRoles && !access.users.includes(user) && !user.startsWith('role:');
+    if (!access.calls) return !access.users.includes(user) && !user.startsWith('role:');
     const called = Object.hasOwn(access.calls, user) ? (access.calls[user] ?? []) : [];
     return called.includes(`${ns}/${service}`) || called.includes(`${ns}/*`);
   }
@@ -63,9 +63,20 @@ export class CallerLogin {
     if (!accounts.access)
       await accounts.refresh({}).catch((error) => accounts.access ?? Promise.reject(error));
     if (accounts.access === 'off') return;
-    const name = given ?? (await identify(call)).user ?? '';
-    if (token && name && !accounts.access?.calls)
-      this.#hasOnlyLimitedRoles = (await api.userGet({ name }, call)).roles.every(isLimitedRole);
+    let name = given ?? '';
+    try {
+      name ||= (await identify(call)).user ?? '';
+    } finally {
+      if (!given && !accounts.access?.calls)
+        this.#hasOnlyLimitedRoles = await hasOnlyLimitedRoles(api, name, call);
+    }
     this.user = toClientUser(name);
   }
+}
+
+/** `name` is empty if a gateway cannot name the user. It still recognises a viewer or an operator, who may read their own role. */
+async function hasOnlyLimitedRoles(api: EtcdApi, name: string, call: CallOptions): Promise<boolean> {
+  if (name) return (await api.userGet({ name }, call)).roles.every(isLimitedRole);
+  const reads = await Promise.allSettled(['viewer', 'operator'].map((role) => api.roleGet({ role }, call)));
+  return reads.some(({ status }) => status === 'fulfilled');
 }
