@@ -229,3 +229,11 @@ stressTest("the administrator's own key can be revoked, and a gateway that has i
   await until(() => assert.rejects(get(urls[0], '/version', leaked)));
   await musterd('ctl user list');
 });
+
+stressTest('revoking a host also replaces the secret of scoped tokens', async () => {
+  const readSecret = (folder: string) => readFileSync(toPath(`${folder}/token-secret`), 'utf8');
+  const leaked = readSecret('127.0.0.1');
+  await musterd('cert revoke 127.0.0.1');
+  assert.notEqual(readSecret('127.0.0.1'), leaked);
+  assert.equal(readSecret('127.0.0.1'), readSecret('admin'));
+});

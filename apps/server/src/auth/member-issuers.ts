@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { formatEpoch, KvError } from '@muster/contract';
 import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
-import type { AuthStore } from '@muster/kv';
+import { type AuthStore, ROOT } from '@muster/kv';
 import type { LocalApi, Member } from '@muster/member';
 
 /**
@@ -36,7 +36,9 @@ export function memberIssuers(member: Member, api: LocalApi, tokenSecret: string
     const [user, permissions] = [auth.user(name), auth.permissionsOf(name)];
     if (!user || !permissions) return undefined;
     const epoch = formatEpoch(member.header(undefined));
-    const secret = JSON.stringify([key, user.hashedPassword, epoch, user.addedAt, name]);
+    // A user without a password borrows root's hash, so that a leaked `tokenSecret` alone signs nothing either.
+    const hash = user.hashedPassword || auth.user(ROOT)?.hashedPassword;
+    const secret = JSON.stringify([key, hash, epoch, user.addedAt, name]);
     return issuers.set(name, { secret, permissions }).get(name);
   }
 

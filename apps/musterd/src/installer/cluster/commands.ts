@@ -76,6 +76,10 @@ const REVOKE = defineCommand({
     if (!flags.superseded && folder.findFolders(name).length > 0) await renew(folder, [name], true);
     await (await import('./members.ts')).revokeKeys(folder, name);
     say(`Revoked: the former keys of ${name}.`);
+    if (!folder.hasBeenHost(name)) return;
+    folder.replaceTokenSecret();
+    say('That host also had the secret of scoped tokens, so the folders of all hosts have a new one.');
+    say('Install each folder, and then run `sudo systemctl restart muster` there, one host at a time.');
   },
 });
 

@@ -38,7 +38,7 @@ import { readUnit, TARBALL } from './templates.ts';
 const TEMPLATES = new URL('../../../deploy/host/', import.meta.url);
 const ADMIN = 'admin';
 const CLIENTS = 'clients';
-/** This file in `admin/` has a line for each certificate that was issued: its key's fingerprint, and its host or user. */
+/** This file in `admin/` has a line for each certificate that was issued: its key's fingerprint, its purpose, and its host or user. */
 const ISSUED_KEYS = 'issued-keys';
 const USER = /^\w[\w.@-]*(\/\w[\w.-]*)?$/;
 
@@ -87,9 +87,9 @@ export class ClusterFolder {
       mkdirSync(admin, { mode: 0o700 });
       for (const name of ['ca', 'peer-ca'])
         writePair(join(admin, name), await createAuthority(`${token} ${name}`));
-      replaceFile(join(admin, TOKEN_SECRET), `${randomBytes(32).toString('hex')}\n`);
       await staged.#issue(admin, 'client', ADMIN);
       replaceFile(join(admin, 'env'), formatExports(listVariables(join(this.path, ADMIN), hosts)));
+      staged.replaceTokenSecret();
       const founding = { ETCD_INITIAL_CLUSTER: formatCluster(hosts), ETCD_INITIAL_CLUSTER_TOKEN: token };
       for (const host of hosts) await staged.writeHost(host, founding);
     });
@@ -183,7 +183,7 @@ export class ClusterFolder {
     const admin = join(this.path, ADMIN);
     const files = this.findFolders(name).flatMap((path) => PURPOSES.map((file) => join(path, `${file}.pem`)));
     const present = files.filter(existsSync).map(read).map(fingerprint);
-    const issued = [...read(join(admin, ISSUED_KEYS)).matchAll(/^(\w+) (.+)$/gm)];
+    const issued = [...read(join(admin, ISSUED_KEYS)).matchAll(/^(\w+) \w+ (.+)$/gm)];
     const keys = issued.flatMap(([, key = '', whose]) =>
       whose !== name || present.includes(key) ? [] : key,
     );
@@ -192,6 +192,17 @@ export class ClusterFolder {
     for (const path of [ADMIN, ...this.hosts].flatMap((holder) => this.findFolders(holder)))
       replaceFile(join(path, REVOKED_KEYS), revoked.join('\n'));
     return revoked;
+  }
+
+  hasBeenHost(name: string): boolean {
+    return read(join(this.path, ADMIN, ISSUED_KEYS)).includes(` member ${name}\n`);
+  }
+
+  /** Writes a new secret into the folders of the administrator and of all hosts. */
+  replaceTokenSecret(): void {
+    const secret = `${randomBytes(32).toString('hex')}\n`;
+    for (const path of [ADMIN, ...this.hosts].flatMap((holder) => this.findFolders(holder)))
+      replaceFile(join(path, TOKEN_SECRET), secret);
   }
 
   /** Returns the folders that exist for a host and for a user of this name. */
@@ -233,7 +244,7 @@ export class ClusterFolder {
     if (Date.parse(validTo) <= Date.now())
       throw new Failure(`the authority ${subject} has expired, and can sign nothing more`);
     const pair = await issueCertificate(authority, purpose, name, this.#days, key);
-    appendFileSync(join(this.path, ADMIN, ISSUED_KEYS), `${fingerprint(pair.cert)} ${name}\n`);
+    appendFileSync(join(this.path, ADMIN, ISSUED_KEYS), `${fingerprint(pair.cert)} ${purpose} ${name}\n`);
     writePair(join(into, purpose), pair);
     replaceFile(join(into, `${signer}.pem`), authority.cert, 0o644);
   }
