@@ -140,6 +140,12 @@ stressTest('doctor compares the users with the access file', async () => {
     await findProblems('users', `--access-file=${join(cwd, 'access.yaml')}`),
     /^.* added must be created.*\n.* gone must be removed.*\nThe user guest is not in .*$/,
   );
+  await admin.api.userGrantRole({ user: 'orders', role: 'root' });
+  assert.match(
+    await findProblems('users', `--access-file=${join(cwd, 'access.yaml')}`),
+    /orders may do everything/,
+  );
+  await admin.api.userRevokeRole({ name: 'orders', role: 'root' });
 });
 
 test('a revocation ends all connections of a key for good, and the service goes on with its new key', async () => {

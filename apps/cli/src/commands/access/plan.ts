@@ -162,7 +162,7 @@ function planIssuers({ file, before, planner }: Planning): Step[] {
 function listWarnings({ file, state, before }: Planning): string[] {
   return [...state.users].flatMap(([name, roles]) => {
     const isHandMade = roles.some((role) => !isUserRole(role) && !/^(service:|muster-)/.test(role));
-    if (isHandMade && file.services.size > 0 && !file.services.has(name))
+    if (isHandMade && file.services.size > 0 && !file.services.has(name) && !file.users.has(name))
       return `drains and rollouts ignore the calls of ${name}: if it calls services, list it under services`;
     const others = (file.services.has(name) ? roles : [])
       .filter((role) => role !== SERVICE_ROLE_PREFIX + name && !role.startsWith('muster-'))

@@ -16,12 +16,18 @@ export const checkAccess: Check = async (survey) => {
   if (path === '' || !client) return [];
   const { text, name: source } = await readInput(path, io);
   const state = await readState(client, signal);
-  const { steps, warnings, document } = planAccess(parseAccessFile(text, source, dirname(path)), state, true);
+  const file = parseAccessFile(text, source, dirname(path));
+  const root = [...file.services.keys()].find((name) => state.users.get(name)?.includes('root'));
+  const revoke = `musterd ctl user revoke-role ${root} root`;
+  if (root) return [{ problem: `The service ${root} may do everything.`, remedy: revoke }];
+  const { steps, warnings, document } = planAccess(file, state, true);
   const ruleUsers = document.issuers.flatMap(({ rules }) => rules.map(toRuleUser));
   const planned = steps.filter(({ kind }) => kind !== 'role').map(({ name }) => name);
   const known = new Set([...FOUNDERS, ...ruleUsers, ...planned]);
   const apply = `musterd ctl access apply ${path} --prune`;
-  const remarks = warnings.map((text) => ({ problem: `${text}.`, remedy: 'Revoke that role.' }));
+  const remarks = warnings
+    .filter((text) => text.includes('revoke-role'))
+    .map((text) => ({ problem: `${text}.`, remedy: 'Revoke that role.' }));
   for (const { kind, name, result } of steps.filter((step) => step.result !== 'unchanged'))
     remarks.push({ problem: `The ${kind} ${name} must be ${result} to match ${source}.`, remedy: apply });
   for (const user of [...state.users.keys()].filter((name) => !known.has(name))) {
