@@ -4,6 +4,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { addInstance, awaitOutput, register } from '../../support/musterd-proxy.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { echo, openSocket, setUpStage } from './stage.ts';
 
@@ -98,6 +99,19 @@ test('an instance that is registered as HTTP gets no other bytes, also beside on
   await addInstance(stage.muster, 'mixed', createReverser('tcp'), 'tcp');
   for (let i = 0; i < 20; i++) assert.equal(await sendThroughTunnel('mixed', 'hello\n'), 'tcp:\nolleh');
 });
+
+stressTest(
+  "a client that waits in vain for an HTTP instance's greeting makes the proxy name the remedy",
+  async () => {
+    await addInstance(stage.muster, 'mistaken', createReverser('a', '220'), 'http');
+    const { url } = (await stage.muster.services.discover('mistaken')).instances[0] ?? {};
+    // The proxy drops a warning that comes soon after another.
+    await until(() => {
+      openSocket(stage.proxy.port).socket.write('CONNECT mistaken.muster:25 HTTP/1.1\r\n\r\n');
+      return stage.proxy.child.output.includes(`${url} gets only HTTP requests`);
+    });
+  },
+);
 
 test('an instance with TLS gets connections, because its clients may bring their own TLS', async () => {
   await addInstance(stage.muster, 'secure', createReverser('a'), 'https');

@@ -29,6 +29,8 @@ import { explainFailure, Forwarder, isGrpc, join, sendRefusal, sendText } from '
 const SILENCE_MS = { unknown: 100, server: 0, client: 1_000 } as const;
 const FOLLOW_AGAIN_MS = 5_000;
 const WARN_EVERY_MS = 10_000;
+/** A client that has sent nothing for this long probably waits for a greeting. */
+const SILENT_CLIENT_MS = 2000;
 const SERVICE_HOST = /^(.+)\.(muster|localhost)\.?$/;
 const WHOLE_URL = /^(https?):\/\/([^/?#]*)(.*)$/i;
 
@@ -202,8 +204,10 @@ export class ServiceProxy {
     const isWanted = () => !client.destroyed && !signal?.aborted;
     const fail = (error: Error) => {
       const { code, message } = explainFailure(error, service, false);
+      if (!isWanted()) return;
       // Only the wait for a greeting has a signal. HTTP instances refuse that wait, but their client may still send a request.
-      if (!isWanted() || (signal && code === 'BAD_REQUEST')) return;
+      if (signal && code === 'BAD_REQUEST')
+        return void setTimeout(() => isWanted() && this.#warnRarely(message), SILENT_CLIENT_MS).unref();
       this.#warnRarely(message);
       client.destroy();
     };
