@@ -54,7 +54,8 @@ export class Upstream {
   /** What `tokenRemote` uses in place of `#pems`. */
   #tokenPems: Pems;
   #brokenPems = '';
-  #version: VersionInfo = { server: UNKNOWN, cluster: 'not_decided', storage: UNKNOWN };
+  /** The version in the cluster's latest response. */
+  version: VersionInfo = { server: UNKNOWN, cluster: 'not_decided', storage: UNKNOWN };
   #reachable: boolean | undefined;
   #wasReached = false;
   #timer: Timer | undefined;
@@ -98,7 +99,7 @@ export class Upstream {
         onConnection: () => this.onConnection(),
         counts: { watches: COUNTS.watches, streamGroups: COUNTS.tokensWithStreams },
         coalesceWatches: true,
-        watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
+        watchesOverlap: () => LOSES_DELETIONS.test(this.version.server),
       });
     try {
       this.remote = connect(credentials, {}, adminCheck);
@@ -107,11 +108,6 @@ export class Upstream {
     } catch (error) {
       throw new StartRefused((error as Error).message, { exitCode: error instanceof TypeError ? 2 : 1 });
     }
-  }
-
-  /** The version in the cluster's latest response. */
-  get version(): VersionInfo {
-    return this.#version;
   }
 
   /** Whether the latest status request reached the cluster. */
@@ -165,7 +161,7 @@ export class Upstream {
     try {
       const { version, storageVersion, header } = await this.remote.api.status(call);
       this.isMuster = header.epoch !== undefined;
-      if (CHECKS_FEWER_PERMISSIONS.test(version) && !CHECKS_FEWER_PERMISSIONS.test(this.#version.server)) {
+      if (CHECKS_FEWER_PERMISSIONS.test(version) && !CHECKS_FEWER_PERMISSIONS.test(this.version.server)) {
         this.#log.warn(
           { version },
           'this etcd does not protect everything with its users and roles, and the gateway adds no checks: ' +
@@ -173,7 +169,7 @@ export class Upstream {
         );
       }
       const cluster = version.replace(/^(\d+\.\d+)\..*$/, '$1.0');
-      this.#version = { server: version, cluster, storage: storageVersion ?? cluster };
+      this.version = { server: version, cluster, storage: storageVersion ?? cluster };
       this.#reached({ version });
     } catch (error) {
       if (this.#closed) return;
