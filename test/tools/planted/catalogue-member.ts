@@ -107,7 +107,8 @@ export const MEMBER: readonly Planted[] = [
         replace: '    let sequence = 1;\n    while (this.pending.has(sequence)) sequence++;\n',
       },
     ],
-    oracle: ['linearizability', 'durability', 'fatal'],
+    // A contender for a lock may get another request's answer, like any client.
+    oracle: ['linearizability', 'durability', 'fatal', 'lock'],
   },
   {
     id: 'log-compacted-beyond-what-is-flushed',
