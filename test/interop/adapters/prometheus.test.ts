@@ -114,12 +114,14 @@ describe('Prometheus', { concurrency: true, skip: skipWithout('prometheus') }, (
     await prometheus.until('muster_catalog_complete', 1, 1, 1);
     await prometheus.until('job_ns_service:muster_service_healthy_instances:max', 0);
     await prometheus.until('job_ns_service:muster_service_drained:min', 1);
-    await prometheus.until('ALERTS');
+    // This cluster has never saved a backup.
+    await prometheus.until('ALERTS{alertname="MusterBackupIsOld"}', 1);
+    await prometheus.until('count(ALERTS)', 1);
     const doomed = await world.add('doomed', { ttl: '2s' });
     await prometheus.until('job_ns_service:muster_service_drained:min', 0);
     doomed.die();
     await prometheus.until('ALERTS{alertname="MusterServiceHasNoHealthyInstance",service="orders"}', 1);
-    await prometheus.until('count(ALERTS)', 1);
+    await prometheus.until('count(ALERTS)', 2);
   });
 
   test('scrapes instances and counts with a password', async (t) => {
