@@ -1,5 +1,7 @@
 export type { GrpcMethod } from '@muster/etcd';
 export { createGateway, type Gateway, type GatewayOptions } from './gateway.ts';
+// The packed declarations of `openFrontend` need these types.
+export type { FastPathResponder, RequestHead, Responder } from './http/exchange.ts';
 export { listensOnLoopback, normalOrigin, OriginPolicy } from './http/origin-policy.ts';
 export type { Accounts } from './identity/accounts.ts';
 export { Identities } from './identity/identities.ts';
