@@ -16,6 +16,7 @@ import { install } from '../../support/npm.ts';
 import { packed } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
 import { stressTest } from '../../support/stress.ts';
+import { createTokenSecretFlag } from '../../support/token-secret.ts';
 import { until } from '../../support/until.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
 
@@ -108,7 +109,7 @@ describe('the React example, with users and tokens of 5 s', { skip: CHROMIUM ===
     cpSync(EXAMPLE, cwd, { recursive: true });
     writeFileSync(join(cwd, 'recorder.js'), RECORDER);
     await install(cwd, [await packed(NAMES.sdk)]);
-    cluster = await startMuster(3, { flags: ['--bcrypt-cost=4'] });
+    cluster = await startMuster(3, { flags: ['--bcrypt-cost=4', createTokenSecretFlag()] });
     const { endpoints } = cluster;
     await addUsers(endpoints[0] as string);
     writer = connect({ endpoints, auth: { name: 'root', password: PASSWORD }, timeout: '60s' });
