@@ -107,7 +107,7 @@ describe('scoped tokens', { concurrency: true }, () => {
     await setUp();
     assert.match((await call(url, early.token, READ)).detail, /made while authentication was off/);
     const { token, ttl } = await mint(url, 'issuer', { ...SCOPE, ttl: '1h' });
-    assert.ok(ttl <= 300, 'the token ends with the JWT of its login');
+    assert.ok(ttl <= 301, 'the token ends with the JWT of its login, whose five minutes are rounded up');
     await addUser(url, 'unrelated');
 
     const [clientUrl, peerUrl] = (await urls(2)) as [string, string];
