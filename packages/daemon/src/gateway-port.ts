@@ -4,7 +4,7 @@
  * certificate, and the store, with its backups, holds only public keys.
  */
 
-import { createECDH } from 'node:crypto';
+import { constants, createECDH } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, createServer, request } from 'node:https';
 import { type AddressInfo, isIPv6 } from 'node:net';
@@ -35,12 +35,12 @@ type Answer = (question: Uint8Array, askedBy: string) => Promise<Uint8Array | un
 export async function openGatewayPort(address: string, advertised: string | undefined, answer: Answer) {
   const publicKeys = new WeakMap<object, string>();
   const pskCallback = (socket: object, publicKey: string) => {
-    // The public key of a later handshake would be noted before its owner has proved anything.
-    if (publicKeys.has(socket)) return null;
     publicKeys.set(socket, publicKey);
     return orElse(() => KEY_PAIR.computeSecret(publicKey, 'hex'), null);
   };
-  const options = { ...TLS, pskCallback, handshakeTimeout: 2 * ANSWER_MS };
+  // A second handshake on a connection would note its public key before the owner has proved anything.
+  const secureOptions = constants.SSL_OP_NO_RENEGOTIATION;
+  const options = { ...TLS, pskCallback, secureOptions, handshakeTimeout: 2 * ANSWER_MS };
   const server = createServer({ ...options, keepAliveTimeout: IDLE_MS.server }, (req, res) => {
     readAtMost(req, BYTES_MAX.question)
       .then((question) => answer(question, publicKeys.get(req.socket) ?? ''))

@@ -115,14 +115,14 @@ async function openSocket(t: TestContext, url: string, { token, tls }: Login) {
   const protocols = [WATCH_PROTOCOL, ...(token ? [`bearer.${token}`] : [])];
   const socket = new WebSocket(`${url.replace('http', 'ws')}/v1/watch`, protocols, tls);
   t.after(() => socket.terminate());
-  let answer = (_: string) => {};
+  const answers: string[] = [];
   socket.on(
     'message',
-    (data) => /"t":"(welcome|subd|renewed)"|"problem"/.test(`${data}`) && answer(`${data}`),
+    (data) => /"t":"(welcome|subd|renewed)"|"problem"/.test(`${data}`) && answers.push(`${data}`),
   );
   const send = (frame: object) => {
     socket.send(JSON.stringify(frame));
-    return new Promise<string>((resolve) => (answer = resolve));
+    return until(() => answers.shift() ?? assert.fail(`no answer to ${JSON.stringify(frame)}`));
   };
   await until(() => socket.readyState === socket.OPEN);
   const greeting = await send({ t: 'hello', v: 1 });

@@ -177,6 +177,7 @@ export class Identities {
     return { endsAtMs, ids: rules.map((rule) => toRuleId(issuer, rule)) };
   }
 
+  /** Whether a key or a rule among the `ids` of `findLifetime` has been withdrawn. */
   hasEnded(ids: readonly string[]): boolean {
     return hasLoginEnded(this.accounts, ids);
   }

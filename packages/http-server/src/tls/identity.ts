@@ -107,8 +107,7 @@ const REFUSALS_WINDOW_MS = 10_000;
 export class TlsIdentity {
   readonly policy: TlsPolicy;
   readonly #clients = new ClientCertificates();
-  /** Only `revokeKeys` may add to these. */
-  readonly revokedKeys = new Set<string>();
+  readonly #revokedKeys = new Set<string>();
   readonly #name: string;
   readonly #files: TlsFiles;
   readonly #log: Log;
@@ -197,16 +196,16 @@ export class TlsIdentity {
 
   /** Refuses all certificates with these keys from now on, and closes their connections. `fingerprintKey` names a key. */
   revokeKeys(keys: Iterable<string>): void {
-    const { size } = this.revokedKeys;
-    for (const key of keys) this.revokedKeys.add(key);
-    if (this.revokedKeys.size === size) return;
+    const { size } = this.#revokedKeys;
+    for (const key of keys) this.#revokedKeys.add(key);
+    if (this.#revokedKeys.size === size) return;
     for (const [socket, revocable] of this.#followed) this.#closeIfRevoked(socket, revocable);
   }
 
   /** Returns the dates of this side's certificates, of their authorities and of the revocation lists, and on request those of clients. */
   listDates(withClients: boolean) {
     this.refresh();
-    return [...this.#loaded.validity.dates, ...(withClients ? this.#clients.list(this.revokedKeys) : [])];
+    return [...this.#loaded.validity.dates, ...(withClients ? this.#clients.list(this.#revokedKeys) : [])];
   }
 
   /** Loads these files beside the others' former contents, if they differ or `always`. Returns why they are unusable. */
@@ -249,7 +248,7 @@ export class TlsIdentity {
   }
 
   #closeIfRevoked(socket: TLSSocket, { key, chain }: Revocable): void {
-    const isRevoked = this.revokedKeys.has(key) || chain.some((each) => this.#loaded.revocations.has(each));
+    const isRevoked = this.#revokedKeys.has(key) || chain.some((each) => this.#loaded.revocations.has(each));
     if (socket.destroyed || !isRevoked) return;
     const reason = VERIFY_REASONS.CERT_REVOKED;
     this.#refuse({ ...describeRemote(socket), ...describeSubject(socket.getPeerCertificate()), reason });
