@@ -59,9 +59,12 @@ for (const [body, headers] of Object.entries({ chunked: {}, sized: { 'content-le
   }
 }
 
-test('an instance keeps its calls if they are quiet event streams', async (t) => {
-  assert.equal(await (await startHung(t, { 'content-type': 'text/event-stream' }))(50), 100);
-});
+for (const type of ['text/event-stream', 'application/grpc'])
+  for (const hasAffinity of [false, true])
+    test(`an instance that hangs after the headers of ${type} gets few calls, ${hasAffinity ? 'with' : 'without'} a key`, async (t) => {
+      const count = await (await startHung(t, { 'content-type': type }))(1_000, hasAffinity);
+      assert.ok(count >= 1 && count <= 10, `${count} calls`);
+    });
 
 /** Starts three instances, which answer as `handle` says. */
 async function startThree(

@@ -14,7 +14,11 @@ const EU = { cluster: 'eu', zone: 'a' };
 async function startServer(t: TestContext, name: string) {
   const server = createServer((request, response) => {
     own.calls++;
-    if (own.mode === 'hang') own.held.push(response);
+    const { bad = request.url } = request.headers;
+    if (bad?.includes('fail')) response.writeHead(500).end();
+    else if (bad?.includes('quiet'))
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders();
+    else if (own.mode === 'hang' || bad?.includes('slow')) own.held.push(response);
     else if (own.mode === 'reset') request.socket.destroy();
     else response.writeHead(own.mode === '500' ? 500 : 200).end(own.mode === '500' ? '500' : name);
   });
@@ -76,6 +80,70 @@ test('nothing goes abroad while one local instance serves well', async (t) => {
   assert.deepEqual([await ask(30), await ask(30, true), edge.calls], ['local', 'local', 0]);
 });
 
+const BAD_REQUESTS = {
+  operation: (fault: string, i: number) => ({ path: `/${fault}/${i}` }),
+  query: (fault: string) => ({ path: `/?${fault}` }),
+};
+
+for (const [part, describe] of Object.entries(BAD_REQUESTS))
+  for (const count of [1, 2]) {
+    test(`requests whose ${part} fails everywhere send no others away from ${count} local instances`, async (t) => {
+      const { pool, call, ask } = await setUp(t, count);
+      const findOwners = () => [...'abcdefgh'].map((affinity) => pool.pick({ affinity }).id);
+      const owners = findOwners();
+      for (const tries of [5, 6, 10, 30]) {
+        for (let i = 0; i < tries; i++) await call({ ...describe('fail', i), affinity: 'a' });
+        assert.deepEqual(await Promise.all([ask(5), ask(5, true)]), ['local', 'local']);
+      }
+      await call({ affinity: 'a' });
+      assert.deepEqual(findOwners(), owners);
+    });
+
+    test(`requests whose ${part} is slow everywhere send no others away from ${count} local instances`, async (t) => {
+      const { clock, edge, call, ask, countHeld } = await setUp(t, count);
+      for (let i = 1; i <= 10; i++) {
+        call({ ...describe('slow', i), method: 'POST' }).catch(() => {});
+        await until(() => countHeld() + edge.held.length === i);
+        clock.advance(100);
+      }
+      assert.equal(await ask(10), 'local');
+    });
+  }
+
+test('bad requests that look like good ones send at most one of those away', async (t) => {
+  const { edge, call, ask } = await setUp(t, 1);
+  for (let tries = 5; tries <= 13; tries++) {
+    for (let i = 0; i < tries; i++) await call({ headers: { bad: 'fail' } });
+    edge.calls = 0;
+    await ask(5);
+    assert.ok(edge.calls <= 1, `${edge.calls} calls after ${tries} tries`);
+  }
+});
+
+test('streams that are quiet everywhere stay at home', async (t) => {
+  const { clock, pool, edge } = await setUp(t, 1);
+  for (let i = 0; i < 10; i++) {
+    (await pool.request({ method: 'GET', path: '/quiet' })).body.on('error', () => {});
+    clock.advance(200);
+  }
+  assert.equal(edge.calls, 0);
+});
+
+test('a version that was rolled back gets calls only while it succeeds where the old one fails', async (t) => {
+  const { clock, pool, ask, setMode } = await setUp(t, 1, {}, { cluster: undefined as never, version: '2' });
+  pool.setRouting({ routes: [{ to: [{}, { version: '2', weight: 0 }] }], lanes: [] });
+  setMode('500');
+  assert.equal(await ask(5), '500');
+  setMode('well');
+  assert.equal(await ask(10), 'local');
+  setMode('500');
+  await ask(10);
+  assert.equal(await ask(20), 'eu');
+  setMode('well');
+  clock.advance(2_000);
+  assert.equal(await ask(10), 'local');
+});
+
 test('the only local instance keeps a call that met the end of an idle connection', async (t) => {
   const { locals, ask, setMode } = await setUp(t, 1);
   await ask(3);
@@ -102,8 +170,9 @@ test('calls leave an instance that hangs, and return when it answers', async (t)
   const { locals, clock, call, ask, setMode, countHeld } = await setUp(t, 1);
   setMode('hang');
   const calls = [call(), call(), call()];
-  await until(() => countHeld() === 3);
   clock.advance(300);
+  calls.push(call());
+  await until(() => countHeld() === 4);
   setMode('well');
   assert.equal(await ask(10), 'eu');
   for (const response of locals[0]?.held ?? []) response.end();

@@ -14,7 +14,7 @@ import { LoopMeter } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 import { Balancer, type Choice, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
-import type { Outcome, Target } from './pick/outlier-detection.ts';
+import type { Target } from './pick/outlier-detection.ts';
 import type { Route, RoutedRequest, Subset } from './route/route.ts';
 import { Router } from './route/router.ts';
 import type { Change, Instance, Source } from './source/source.ts';
@@ -117,14 +117,18 @@ export class ServicePool extends Dispatcher implements Upstream {
     try {
       if (this.#isClosed) throw closedError('the view');
       subset = this.#route(call);
-      target = this.#balancer.choose({ scheme: call.scheme, affinity: call.affinity, subset }, nowMs);
+      target = this.#balancer.choose(
+        { scheme: call.scheme, affinity: call.affinity, kind: call.kind, subset },
+        nowMs,
+      );
       if (target) this.budget.earn();
     } catch (error) {
       queueMicrotask(() => call.fail(error as Error));
       return;
     }
     if (target) {
-      if (target.isCutOff || target.errorRate(nowMs) === 1 || !isServing(target.instance)) this.refresh();
+      if (target.isCutOff || target.isFailing || target.errorRate(nowMs) === 1 || !isServing(target.instance))
+        this.refresh();
       if (!this.#probe(call, target, subset, nowMs)) call.start(this, target, subset, nowMs);
     } else {
       call.prepareToWait();
@@ -224,9 +228,10 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   /** Records an outcome, as `Balancer.record` does. */
-  record(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number, nowMs?: number): void {
+  record(...result: Parameters<Balancer['record']>): void {
+    const [target, outcome, sinceMs, latencyMs, nowMs] = result;
     const { ejectedUntilMs } = target;
-    this.#balancer.record(target, outcome, sinceMs, latencyMs, nowMs);
+    this.#balancer.record(...result);
     // Calls to a lane are not reported, because a developer's broken copy of a service is no incident.
     if (target.instance.lane === undefined)
       this.#options.meter?.record(

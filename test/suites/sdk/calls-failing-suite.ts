@@ -60,7 +60,7 @@ async function socketTo(view: ServiceView, origin: string): Promise<WebSocket> {
   return new WebSocket(origin.replace('http', 'ws'), { dispatcher: await dispatcherOf(view) } as never);
 }
 
-const BLAMED = /after 5 broken responses in a row/;
+const BLAMED = /^called less after errors/;
 
 export function callsFailingSuite(startCluster: StartCluster): void {
   before(async () => {
@@ -104,12 +104,12 @@ export function callsFailingSuite(startCluster: StartCluster): void {
       });
       const call = () =>
         assert.rejects(view.fetch('/'), ({ cause }: Error) => /3 content codings/.test(`${cause}`));
-      assert.match(await standingAfter(view, call), /after 5 /);
+      assert.match(await standingAfter(view, call), BLAMED);
     });
 
     test('if it switches protocols unasked', async () => {
       const { view } = await service(({ socket }) => socket.end('HTTP/1.1 101 Switching Protocols\r\n\r\n'));
-      assert.match(await standingAfter(view, () => assert.rejects(view.fetch('/'))), /after 5 /);
+      assert.match(await standingAfter(view, () => assert.rejects(view.fetch('/'))), BLAMED);
     });
 
     test("if it stalls a body until the caller's timeout", async () => {
@@ -151,7 +151,7 @@ export function callsFailingSuite(startCluster: StartCluster): void {
 
     test('for an event stream that the caller follows until a timeout', async () => {
       const { view } = await service((_, response) => {
-        response.writeHead(200, { 'Content-Type': 'text/event-stream' }).flushHeaders();
+        response.writeHead(200, { 'Content-Type': 'text/event-stream' }).write(':\n\n');
       });
       assert.equal(await standingAfter(view, () => timeOut(view)), 'serving');
     });
@@ -320,7 +320,7 @@ export function callsFailingSuite(startCluster: StartCluster): void {
         body.write('abc');
         return assert.rejects(dispatcher.request({ origin, method: 'POST', path: '/', body }));
       };
-      assert.match(await standingAfter(view, call), /after 5 /);
+      assert.match(await standingAfter(view, call), BLAMED);
     });
   });
 }

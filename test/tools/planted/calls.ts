@@ -28,14 +28,14 @@ export const CALL_BUGS = [
     'timeout-is-no-failure',
     'unbounded',
     'attempt/attempt.ts',
-    "isTimeout ? 'failed' : 'aborted'",
+    "isLate() ? 'failed' : 'aborted'",
     "'unclear'",
   ),
   bug(
     'stall-goes-unnoticed',
     'unbounded',
     'pick/outlier-detection.ts',
-    ' || this.isStalled(nowMs)) return 1',
+    ' || this.isStalled(nowMs, kind)) return 1',
     ') return 1',
   ),
   bug(
@@ -52,6 +52,7 @@ export const CALL_BUGS = [
     'wait.call.connectToAnother();',
     '',
   ),
+  bug('any-failure-counts', 'blamed', 'pick/failure-log.ts', 'return isOwn;', 'return true;'),
   bug('error-rate-is-ignored', 'unbounded', 'pick/outlier-detection.ts', '* ERROR_WEIGHT', '* 0'),
   bug(
     'any-result-ends-starting',

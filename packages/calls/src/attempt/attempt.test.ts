@@ -13,6 +13,7 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
   const balancer = new Balancer({ clock: clock, prng: new Prng(1) });
   const owner = {
     scheme: 'http' as const,
+    kind: {},
     span: undefined,
     decoding: undefined,
     hasBodyFailed: false,

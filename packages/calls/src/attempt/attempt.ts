@@ -45,7 +45,15 @@ export function mayBeIdleClose(error: unknown): boolean {
 /** The call that an attempt belongs to. */
 type ParentCall = Pick<
   Call,
-  'scheme' | 'span' | 'decoding' | 'hasBodyFailed' | 'isBodyWhole' | 'connected' | 'tryNext' | 'settled'
+  | 'kind'
+  | 'scheme'
+  | 'span'
+  | 'decoding'
+  | 'hasBodyFailed'
+  | 'isBodyWhole'
+  | 'connected'
+  | 'tryNext'
+  | 'settled'
 >;
 
 /** The service that an attempt reports to. */
@@ -74,7 +82,7 @@ export class Attempt {
     this.#call = call;
     this.sinceMs = sinceMs;
     this.wasCutOff = target.isCutOff;
-    target.requestStarted(this.sinceMs);
+    target.requestStarted(this.sinceMs, call.kind);
   }
 
   /**
@@ -176,6 +184,7 @@ export class Attempt {
       : this.#state === 'connecting' && (code === undefined || name === 'URIError');
     const isOwn = isAborted || isMalformed || INVALID_REQUEST_CODES.has(code) || this.#call.hasBodyFailed;
     const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
+    const isLate = () => isTimeout || this.target.isTimeout(nowMs - this.sinceMs, nowMs);
     const { span } = this.#call;
     const reported = isAborted && !isTimeout ? undefined : (error ?? CUT);
     if (this.#response) {
@@ -187,7 +196,7 @@ export class Attempt {
           : 'cut';
       const outcome = this.#response.incomplete(ending, isPaused, nowMs);
       if (outcome === this.#response.complete) this.target.responded();
-      this.#recordEnding(outcome);
+      this.#recordEnding(outcome === 'bodyAborted' && isLate() ? 'broken' : outcome);
       return false;
     }
     if (
@@ -197,7 +206,7 @@ export class Attempt {
     )
       return this.#handOver('unread', error, reported);
     if (this.#state === 'overtaken' || (isAborted && !wasSent)) this.#record('unclear');
-    else if (isAborted) this.#record(isTimeout ? 'failed' : 'aborted');
+    else if (isAborted) this.#record(isLate() ? 'failed' : 'aborted');
     else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED'))
       this.#record('connectionRefused');
     else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code)) this.#record(wasSent ? 'failed' : 'unreachable');
@@ -213,7 +222,7 @@ export class Attempt {
   }
 
   #record(outcome: Outcome, latencyMs?: number, nowMs?: number): void {
-    this.#service.record(this.target, outcome, this.sinceMs, latencyMs, nowMs);
+    this.#service.record(this.target, outcome, this.sinceMs, latencyMs, nowMs, this.#call.kind);
   }
 
   #recordEnding(outcome: Outcome | undefined, nowMs?: number): void {

@@ -5,6 +5,7 @@ import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../p
 import { REMOTE_TRIES } from '../pick/failover.ts';
 import type { Target } from '../pick/outlier-detection.ts';
 import { readLane, replaceLane } from '../route/baggage.ts';
+import { nameOperation, type RequestKind } from '../route/operation.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
 import { Attempt, mayBeIdleClose } from './attempt.ts';
 import { joinBasePath } from './base-path.ts';
@@ -66,6 +67,7 @@ export abstract class Call implements RoutedRequest {
   readonly scheme: Scheme;
   readonly method: string;
   readonly path: string;
+  readonly kind: RequestKind;
   readonly affinity: string | undefined;
   /** A tracer sets the span before the call starts. A subclass sends the span's headers, and ends the span in `fail`. */
   span: CallSpan | undefined;
@@ -93,6 +95,7 @@ export abstract class Call implements RoutedRequest {
     this.scheme = scheme;
     this.method = method;
     this.path = path;
+    this.kind = { operation: nameOperation(method, String(path), scheme === 'grpc'), path };
     this.affinity = affinity;
   }
 

@@ -36,6 +36,10 @@ for (const [what, [headers, dataMs, endMs, how, expected]] of Object.entries(CAS
   });
 }
 
+test('a stream that has brought nothing when its time runs out counts as broken', () => {
+  assert.equal(new ResponseProgress(200, SSE, 0, 10).incomplete('timeout', false, 200), 'broken');
+});
+
 test('a quick redirect does not make an instance count as fast', () => {
   const outcomes = [200, 302, 304, 308, 404].map((status) => new ResponseProgress(status, {}, 0, 1).complete);
   assert.deepEqual(outcomes, ['answered', 'redirected', 'answered', 'redirected', 'clientError']);

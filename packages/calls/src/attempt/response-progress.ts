@@ -45,6 +45,7 @@ export class ResponseProgress {
   readonly #beganMs: number;
   /** The time at which the last part arrived. */
   heardMs: number;
+  #hasData = false;
 
   constructor(status: number, headers: RawHeaders, sinceMs: number, nowMs: number) {
     this.status = status;
@@ -55,6 +56,7 @@ export class ResponseProgress {
 
   received(nowMs: number): void {
     this.heardMs = nowMs;
+    this.#hasData = true;
   }
 
   get complete(): Outcome {
@@ -96,8 +98,9 @@ export class ResponseProgress {
     const flowedMs = this.heardMs - this.#beganMs;
     const silentMs = nowMs - this.heardMs;
     const isStream = !hasLength && (this.isLabelledStream || flowedMs >= STREAM_STABLE_MS);
-    // The end of a stream is no failure: every stream ends somehow, and proxies often cut streams that have lasted long.
-    if (isStream && (ending !== 'cut' || nowMs - this.#beganMs >= STREAM_STABLE_MS)) return this.complete;
+    // The end of a stream is no failure: a caller leaves when it has got enough, and proxies often cut streams that have lasted long.
+    if (isStream && (ending === 'cut' ? nowMs - this.#beganMs >= STREAM_STABLE_MS : this.#hasData))
+      return this.complete;
     if (ending === 'cancelled') {
       const wasWaiting = !isPaused && silentMs > Math.min(this.latencyMs, AT_ONCE_MS) + flowedMs;
       return wasWaiting ? 'bodyAborted' : this.complete;

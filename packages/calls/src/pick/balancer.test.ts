@@ -216,12 +216,16 @@ test('a balancer leaves out at once whoever cannot be reached, and after failure
   const { clock, hear, spread, findTarget } = balancerWith();
   hear(findTarget(view, 'i-0'), 'unreachable');
   const failing = findTarget(view, 'i-1');
-  for (let i = 1; i < CONSECUTIVE_FAILURES; i++) hear(failing, 'failed');
+  for (let i = 1; i < CONSECUTIVE_FAILURES; i++) {
+    hear(failing, 'failed');
+    hear(findTarget(view, 'i-2'), 'began');
+  }
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
   // Errors alone are forgotten sooner than an ejection ends.
   clock.advance(10_000);
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-1', 'i-2', 'i-3']);
   hear(failing, 'failed');
+  assert.ok(failing.isEjected(clock.nowMs()));
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
   clock.advance(EJECTION.firstMs);
   assert.equal(Object.keys(spread(view)).length, 4);
@@ -466,19 +470,14 @@ test('the explanation is for the scheme of the last request', () => {
 });
 
 test('aborts count as timeouts only if they come one after another, after the same wait', () => {
-  const isEjectedAfter = (waitsMs: readonly number[], pauseMs: number) => {
-    const { balancer, clock, choose } = balancerWith();
-    const target = choose(many(1));
-    for (const waitedMs of waitsMs) {
-      clock.advance(pauseMs);
-      balancer.record(target, 'aborted', clock.nowMs() - waitedMs);
-    }
-    return target.isEjected(clock.nowMs());
+  const countTimeouts = (waitsMs: readonly number[], pauseMs: number) => {
+    const target = balancerWith().choose(many(1));
+    return waitsMs.filter((waitedMs, i) => target.isTimeout(waitedMs, i * pauseMs)).length;
   };
-  assert.equal(isEjectedAfter([200, 203, 201, 206, 200, 202], 200), true);
-  assert.equal(isEjectedAfter([1000, 1900, 1300, 1700, 1100, 1500, 2000], 2000), false);
-  assert.equal(isEjectedAfter(Array(10).fill(1000), 0), false);
-  assert.equal(isEjectedAfter(Array(10).fill(5), 200), false);
+  assert.equal(countTimeouts([200, 203, 201, 206, 200, 202], 200), 5);
+  assert.equal(countTimeouts([1000, 1900, 1300, 1700, 1100, 1500, 2000], 2000), 0);
+  assert.equal(countTimeouts(Array(10).fill(1000), 0), 0);
+  assert.equal(countTimeouts(Array(10).fill(5), 200), 0);
 });
 
 test('long polls keep other calls out of their zone only until one has been answered', () => {
@@ -487,8 +486,10 @@ test('long polls keep other calls out of their zone only until one has been answ
   const home = choose(view);
   for (let i = 0; i < 3; i++) home.requestStarted(clock.nowMs());
   clock.advance(500);
+  assert.equal(choose(view), home);
+  home.requestStarted(clock.nowMs());
   assert.deepEqual(spread(view), { away: 2000 });
-  clock.advance(1000);
+  clock.advance(2000);
   assert.equal(choose(view), home);
   home.requestStarted(clock.nowMs());
   home.responded();

@@ -1,8 +1,10 @@
 import type { Chance, Clock } from '@muster/base';
 import { computeSlowStart, instanceIdentity } from '@muster/contract';
+import type { RequestKind } from '../route/operation.ts';
 import { ORDINARY, type Subset } from '../route/route.ts';
 import type { Instance } from '../source/source.ts';
 import { listStandIns, orderForRetry, Trials } from './failover.ts';
+import { FailureLog } from './failure-log.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
 import { ERROR_RATE, type Outcome, Target } from './outlier-detection.ts';
 import { explainExclusion, getPriority, type Priority, PrioritySet } from './priority-set.ts';
@@ -36,6 +38,8 @@ export type ChoiceOptions = {
   readonly affinity?: string | undefined;
   /** The instances that the request's route allows. Default: all instances that are in no lane. */
   readonly subset?: Subset | undefined;
+  /** An instance whose errors or unanswered requests are all of another kind is not avoided. */
+  readonly kind?: RequestKind | undefined;
   /** The instances that this request has already tried. */
   readonly not?: readonly Target[] | undefined;
   /** Limits a retry to the instances of other clusters. */
@@ -57,6 +61,7 @@ const LATENCY_WEIGHT = 0.1;
 /** The priority levels for each scheme. `seen` is the value of `Balancer.#changes` when the levels were last updated. */
 type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; seen: number }>;
 
+const SUCCESSES: ReadonlySet<Outcome> = new Set(['began', 'answered', 'redirected', 'clientError']);
 const IN_LANES: Subset = { name: 'lanes', includes: ({ lane }) => lane !== undefined };
 
 /** Explains why each instance does or does not get requests. */
@@ -85,6 +90,8 @@ export class Balancer {
   readonly #targets = new Map<string, Target>();
   readonly #remote = new Set<Target>();
   readonly #trials = new Trials();
+  /** The headers of a response tell nothing about its body, so each of the two has its own log. */
+  readonly #failures = { head: new FailureLog(), body: new FailureLog() };
   readonly #levels = new WeakMap<Subset, Levels>();
   /** The targets of the latest changes. Priority levels apply these changes only when a request needs them, so unused levels cost nothing. */
   readonly #log: Target[] = [];
@@ -140,30 +147,45 @@ export class Balancer {
 
   /** Returns `undefined` if no instance can be called, even as a last resort. */
   choose(
-    { scheme, affinity, subset = ORDINARY, not, onlyRemote }: ChoiceOptions = {},
+    { scheme, affinity, kind, subset = ORDINARY, not, onlyRemote }: ChoiceOptions = {},
     nowMs = this.#options.clock.nowMs(),
   ): Target | undefined {
     this.#scheme = scheme;
     this.#subset = subset;
     if (not) return this.#chooseForRetry(subset, not, onlyRemote, affinity, nowMs);
     const priorities = this.#getPriorities(subset, scheme, nowMs);
-    const first = this.#chooseFirst(priorities, affinity, nowMs);
-    const target = first && this.#widen(first, subset, affinity, nowMs);
-    if (!target || this.#remote.size === 0 || subset.tolerates === 'anything') return target;
-    const chosen = target.isDown(nowMs) ? this.#failOver(target, subset, affinity, nowMs) : target;
+    const first = this.#chooseFirst(priorities, affinity, kind, nowMs);
+    if (!first || subset.tolerates === 'anything') return first;
+    const isDown = first.isDown(nowMs, kind);
+    if (first.needsComparison && !(isDown && first.wasEjected) && first.errorRate(nowMs, kind) > 0)
+      return this.#compare(first, subset, affinity, nowMs);
+    const target = isDown ? this.#widen(first, subset, affinity, nowMs) : first;
+    if (target !== first && subset.tolerates && first.isEjected(nowMs) && this.#trials.admit(first, nowMs))
+      return this.#try(first);
+    if (this.#remote.size === 0) return target;
+    const chosen = isDown && target === first ? this.#failOver(target, subset, affinity, nowMs) : target;
     if (!chosen.isRemote && priorities.hasLocal) return chosen;
     const ejected = priorities.pickEjected(!chosen.isRemote, this.#options.prng);
-    if (!ejected || !this.#trials.admit(ejected, nowMs)) return chosen;
-    this.last = { target: ejected, why: () => 'a trial of whether calls can return to its cluster' };
-    return ejected;
+    return ejected && this.#trials.admit(ejected, nowMs) ? this.#try(ejected) : chosen;
+  }
+
+  #try(target: Target): Target {
+    this.last = { target, why: () => 'a trial of whether calls can return to it' };
+    return target;
+  }
+
+  /** Gives one call of an instance that keeps failing to the nearest instance that is not known to fail too. */
+  #compare(failing: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
+    failing.needsComparison = false;
+    const tests: Accepts[] = [(other) => !other.lastFailure, (other) => other.isUntriedBeside(failing)];
+    return this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs) ?? failing;
   }
 
   /** Replaces an instance that is down by a local instance of a wider subset. */
   #widen(target: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
-    if (!subset.fallback || !target.isDown(nowMs)) return target;
     // If the wider subsets are down as well, each subset keeps its share of the calls, so that no version looks worse than it is.
     for (let own = subset; own.fallback; own = own.fallback) {
-      if (own.tolerates === 'anything' || (own.tolerates === 'stalls' && !target.wasEjected)) break;
+      if (own.tolerates && !target.wasEjected) break;
       const { serving } = this.#getPriorities(own.fallback, this.#scheme, nowMs).groups;
       const remark = ` in place of ${target.instance.id}, which is down`;
       const other = this.#pick(serving, (candidate) => !candidate.isDown(nowMs), affinity, remark, nowMs);
@@ -193,16 +215,21 @@ export class Balancer {
     return serving.size > 0 || remote.size > 0;
   }
 
-  #chooseFirst(priorities: PrioritySet, affinity: string | undefined, nowMs: number): Target | undefined {
+  #chooseFirst(
+    priorities: PrioritySet,
+    affinity: string | undefined,
+    kind: RequestKind | undefined,
+    nowMs: number,
+  ): Target | undefined {
     const { first, groups, locality } = priorities;
     if (!first) return undefined;
     const usual = locality && affinity === undefined ? locality.pick(this.#options.prng) : groups[first];
     const target = this.#pick(usual, undefined, affinity, describePriority(first), nowMs) as Target;
-    const errorRate = target.errorRate(nowMs);
+    const errorRate = target.errorRate(nowMs, kind);
     // An affinity key moves only if its instance has been ejected, also if the limit on ejections keeps that instance in its level.
     if (affinity === undefined ? errorRate <= ERROR_RATE.tolerated : !target.isEjected(nowMs)) return target;
     const most = Math.min(ERROR_RATE.reliable, errorRate - ERROR_RATE.tolerated);
-    const isReliable = (candidate: Target) => candidate.errorRate(nowMs) <= most;
+    const isReliable = (candidate: Target) => candidate.errorRate(nowMs, kind) <= most;
     const remark = ` in place of ${target.instance.id}, which has errors`;
     const suspects = groups.remote.size > 0 ? [] : [groups.suspect];
     for (const candidates of new Set([usual, groups.serving, ...suspects])) {
@@ -219,12 +246,16 @@ export class Balancer {
     sinceMs: number,
     latencyMs?: number,
     nowMs = this.#options.clock.nowMs(),
+    kind: RequestKind = {},
   ): void {
+    const log = this.#failures[outcome === 'began' || outcome === 'failed' ? 'head' : 'body'];
+    if (SUCCESSES.has(outcome)) log.addSuccess(target, kind);
+    const isOwn = (outcome !== 'failed' && outcome !== 'broken') || log.addFailure(target, kind);
     if (outcome === 'answered' && (latencyMs ?? Number.NaN) >= 0) {
       const sample = Math.log1p(latencyMs as number);
       this.#logLatency = sample + ((this.#logLatency ?? sample) - sample) * (1 - LATENCY_WEIGHT);
     }
-    if (!target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) return;
+    if (!target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs, kind, isOwn)) return;
     this.#logChange(target);
     if (!target.isRemote || (outcome !== 'connectionRefused' && outcome !== 'unreachable')) return;
     // All instances behind the same edge proxy share its URL, so they become unreachable together.
@@ -382,7 +413,7 @@ export class Balancer {
     if (target.isEjected(nowMs)) return `called less after ${ejectionReason}: half are left out already`;
     if (target.isStalled(nowMs)) return `called less while its ${target.inFlight} calls get no response`;
     const errorRate = target.errorRate(nowMs);
-    if (errorRate > ERROR_RATE.reliable)
+    if (errorRate > ERROR_RATE.tolerated)
       return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
     if (target.isRemote)
       return `serving in the cluster ${target.instance.cluster}, as a fallback for the local ones`;

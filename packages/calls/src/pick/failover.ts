@@ -1,4 +1,4 @@
-/** Decides when calls leave their cluster, and when they return. None of this code runs for a service without remote instances. */
+/** Decides when calls leave their cluster, and when they return. */
 import { isServing } from '@muster/contract';
 import type { Target } from './outlier-detection.ts';
 import { PRIORITIES, type Priority } from './priority-set.ts';
@@ -24,7 +24,7 @@ export function orderForRetry(
   return tried.filter(({ isRemote }) => isRemote).length < REMOTE_TRIES ? PRIORITIES : LOCAL_FIRST;
 }
 
-/** An ejection can last minutes. As in a half-open circuit breaker, single trial calls find out sooner that all calls can return to a cluster. */
+/** An ejection can last minutes. As in a half-open circuit breaker, single trial calls find out sooner that all calls can return to a cluster or a version. */
 export class Trials {
   #calls = 0;
   #nextMs = 0;

@@ -1,6 +1,7 @@
 import { assert } from '@muster/base';
 import { instanceIdentity, REGISTRATION_TTL_MS } from '@muster/contract';
 import { hashText } from '../route/hash.ts';
+import { mayOverlap, mergeKinds, type RequestKind } from '../route/operation.ts';
 import type { Instance } from '../source/source.ts';
 
 /** The time constant with which a measured latency or error rate decays. */
@@ -14,6 +15,8 @@ const SAMPLE = { fullMs: 5_000, least: 0.03, most: 0.25, ratio: 4 } as const;
 const LONG = { leastMs: 10, latencies: 8 } as const;
 /** An instance is ejected after this many consecutive failures, or after one failure to connect. */
 export const CONSECUTIVE_FAILURES = 5;
+/** This many of those failures must count against the instance, because other instances succeeded meanwhile. See `FailureLog`. */
+const OWN_FAILURES = 3;
 /** The weight of one request in an instance's error rate. */
 const ERROR_WEIGHT = 0.1;
 /**
@@ -24,7 +27,7 @@ export const ERROR_RATE = { tolerated: 0.15, reliable: 0.25, ejected: 0.45 } as 
 /** A status from 400 to 499 counts as this fraction of an error, because it is usually the request's fault. */
 const CLIENT_ERROR_WEIGHT = 0.2;
 /**
- * An instance is stalled if it has left `requests` requests without a response, for `ms` and for `latencies` times its latency. A
+ * An instance is stalled if it has left `requests` requests without a response, which span `ms` and `latencies` times its latency. A
  * stalled instance gets a trial request after `trialMs`, and further trial requests after doubling pauses.
  */
 const STALL = { requests: 3, ms: 250, latencies: 4, trialMs: 1_000 } as const;
@@ -92,20 +95,27 @@ export class Target {
   isCutOff = false;
   /** The outcome of the latest failed request. A good response clears it. */
   lastFailure: Outcome | undefined;
+  /** Whether the next request like the failed ones is to go elsewhere, to show whether they fail everywhere. */
+  needsComparison = false;
   /** The number of requests since the last response, and the times of the first and the last of these requests. */
   #unanswered = 0;
   #firstAskedMs = 0;
   #lastAskedMs = 0;
+  /** What these requests have in common. The instance is not stalled for other requests. */
+  #asked: RequestKind = {};
   /** The start times of the requests in flight, except for requests that have turned out to be long. */
   readonly #queued: number[] = [];
   #lastAbort = { waitedMs: 0, atMs: 0 };
-  /** The moving average of errors per request, now and at the last error. */
+  /** The moving average of errors per request, now and at the last error. It holds for the `kind` of the recent errors. */
   #errorRate = 0;
-  readonly #lastError = { rate: 0, atMs: 0 };
+  readonly #lastError = { rate: 0, atMs: 0, kind: {} as RequestKind };
   #ejectedAtMs = 0;
   #ejections = 0;
   #isEjectedByRate = false;
   #failures = 0;
+  #ownFailures = 0;
+  /** The time of the first failure since the last success or comparison. */
+  #failingSinceMs = 0;
   /** Broken responses are counted separately, because the good headers of the next response reset `#failures`. */
   #broken = 0;
   /** The geometric moving average of the time until response headers. */
@@ -135,8 +145,9 @@ export class Target {
   }
 
   /** Records that a request begins to wait for its response. */
-  requestStarted(nowMs: number): void {
+  requestStarted(nowMs: number, kind: RequestKind = {}): void {
     if (this.inFlight++ === 0) this.#unanswered = 0;
+    this.#asked = this.#unanswered === 0 ? kind : mergeKinds(this.#asked, kind);
     if (this.#unanswered++ === 0) this.#firstAskedMs = nowMs;
     this.#lastAskedMs = nowMs;
     this.#queued.push(nowMs);
@@ -178,29 +189,42 @@ export class Target {
   }
 
   /** Whether requests pile up without a response. After an ejection, a single unanswered request makes the instance count as stalled. */
-  isStalled(nowMs: number): boolean {
+  isStalled(nowMs: number, kind?: RequestKind): boolean {
     const isOnTrial = this.wasEjected;
     if (this.inFlight === 0 || this.#unanswered < (isOnTrial ? 1 : STALL.requests)) return false;
     // The requests may be long polls, which only a further request can show.
     if (nowMs - this.#lastAskedMs > STALL.trialMs + this.#lastAskedMs - this.#firstAskedMs) return false;
-    return (
-      isOnTrial || nowMs - this.#firstAskedMs >= Math.max(STALL.ms, STALL.latencies * (this.latencyMs ?? 0))
-    );
+    const patienceMs = Math.max(STALL.ms, STALL.latencies * (this.latencyMs ?? 0));
+    const isOverdue = this.#lastAskedMs - this.#firstAskedMs >= patienceMs;
+    return isOnTrial || (isOverdue && mayOverlap(this.#asked, kind));
   }
 
   /**
    * Estimates the chance that a request fails, from 0 to 1. Between errors, the estimate falls with time and not with successes. So an
    * avoided instance is tried again, and the first instance to recover from a common outage does not attract all requests.
    */
-  errorRate(nowMs: number): number {
-    if (this.isEjected(nowMs) || this.isStalled(nowMs)) return 1;
+  errorRate(nowMs: number, kind?: RequestKind): number {
+    if (this.isEjected(nowMs) || this.isStalled(nowMs, kind)) return 1;
+    return mayOverlap(this.#lastError.kind, kind) ? this.#decayErrorRate(nowMs) : 0;
+  }
+
+  #decayErrorRate(nowMs: number): number {
     const { rate, atMs } = this.#lastError;
     return rate && rate * Math.exp((atMs - nowMs) / LATENCY_DECAY_MS);
   }
 
+  /** Whether this instance has had no error while `other` was failing. */
+  isUntriedBeside(other: Target): boolean {
+    return this.#lastError.atMs < other.#failingSinceMs;
+  }
+
   /** Whether the instance is stalled, or ejected for failures in a row. An instance that is ejected for its rate of errors is not down. */
-  isDown(nowMs: number): boolean {
-    return (this.isEjected(nowMs) && !this.#isEjectedByRate) || this.isStalled(nowMs);
+  isDown(nowMs: number, kind?: RequestKind): boolean {
+    return (this.isEjected(nowMs) && !this.#isEjectedByRate) || this.isStalled(nowMs, kind);
+  }
+
+  get isFailing(): boolean {
+    return this.#failures >= CONSECUTIVE_FAILURES;
   }
 
   /** Whether the instance has been ejected, and has not recovered since. */
@@ -224,11 +248,18 @@ export class Target {
 
   /**
    * Records the outcome of a request that began at `sinceMs`. Returns whether that started or ended an ejection.
-   * `latencyMs` is `NaN` for a long request.
+   * `latencyMs` is `NaN` for a long request. `isOwn` says whether a failure counts against the instance.
    */
-  record(outcome: Outcome, sinceMs: number, nowMs: number, latencyMs: number): boolean {
+  record(
+    outcome: Outcome,
+    sinceMs: number,
+    nowMs: number,
+    latencyMs: number,
+    kind = {},
+    isOwn = true,
+  ): boolean {
     const error = ERRORS[outcome];
-    this.#count(error, nowMs);
+    this.#count(error, nowMs, kind, isOwn);
     if (error === 1) this.lastFailure = outcome;
     switch (outcome) {
       case 'began':
@@ -247,15 +278,13 @@ export class Target {
         return false;
       case 'aborted':
       case 'bodyAborted':
-        if (this.#isTimeout(nowMs - sinceMs, nowMs))
-          return this.record(outcome === 'aborted' ? 'failed' : 'broken', sinceMs, nowMs, latencyMs);
         // An aborted request gives a lower bound for the latency.
         this.#measure(nowMs - sinceMs, nowMs);
         return false;
       case 'broken':
-        return this.#ejectIfFailing(++this.#broken, 'broken responses', nowMs);
+        return this.#ejectIfFailing(++this.#broken, 'broken responses', isOwn, nowMs);
       case 'failed':
-        return this.#ejectIfFailing(++this.#failures, 'failures', nowMs);
+        return this.#ejectIfFailing(++this.#failures, 'failures', isOwn, nowMs);
       case 'unreachable':
       case 'connectionRefused':
         this.#failures++;
@@ -267,7 +296,7 @@ export class Target {
   }
 
   /** Whether an abort is really a timeout. An application's timer that aborts looks like a user who cancels, but it always waits equally long. */
-  #isTimeout(waitedMs: number, atMs: number): boolean {
+  isTimeout(waitedMs: number, atMs: number): boolean {
     const last = this.#lastAbort;
     this.#lastAbort = { waitedMs, atMs };
     const { leastMs, part, apartMs } = TIMED_ABORT;
@@ -278,17 +307,25 @@ export class Target {
     );
   }
 
-  #count(error: number | undefined, nowMs: number): void {
+  #count(error: number | undefined, nowMs: number, kind: RequestKind, isOwn: boolean): void {
     if (error === undefined) return;
-    this.#errorRate += (error - this.#errorRate) * ERROR_WEIGHT;
+    // Failures that may be the request's can make calls look elsewhere, but leave the instance reliable.
+    const most = isOwn ? 1 : Math.max(this.#errorRate, ERROR_RATE.reliable);
+    this.#errorRate = Math.min(most, this.#errorRate + (error - this.#errorRate) * ERROR_WEIGHT);
     if (error === 0) return;
+    const isFirst = this.#decayErrorRate(nowMs) < ERROR_WEIGHT / 2;
+    this.#lastError.kind = isFirst ? kind : mergeKinds(this.#lastError.kind, kind);
     this.#lastError.rate = this.#errorRate;
     this.#lastError.atMs = nowMs;
   }
 
-  #ejectIfFailing(inRow: number, what: string, nowMs: number): boolean {
-    if (inRow >= CONSECUTIVE_FAILURES) return this.#eject(`${inRow} ${what} in a row`, nowMs);
-    if (this.#errorRate < ERROR_RATE.ejected) return false;
+  #ejectIfFailing(inRow: number, what: string, isOwn: boolean, nowMs: number): boolean {
+    if (isOwn && ++this.#ownFailures >= OWN_FAILURES && inRow >= CONSECUTIVE_FAILURES)
+      return this.#eject(`${inRow} ${what} in a row`, nowMs);
+    const inRound = inRow % (CONSECUTIVE_FAILURES + 1);
+    if (inRound === 1) this.#failingSinceMs = nowMs;
+    if (inRound === 0 || (isOwn && inRow > CONSECUTIVE_FAILURES)) this.needsComparison = true;
+    if (!isOwn || this.#errorRate < ERROR_RATE.ejected) return false;
     return this.#eject(`errors in ${Math.round(this.#errorRate * 100)} % of its recent calls`, nowMs, true);
   }
 
@@ -312,8 +349,8 @@ export class Target {
 
   #resetFailures(): void {
     this.lastFailure = undefined;
-    this.#failures = 0;
-    this.#broken = 0;
+    this.needsComparison = false;
+    this.#failures = this.#broken = this.#ownFailures = 0;
     this.#ejections = 0;
     this.ejectedUntilMs = 0;
   }

@@ -118,26 +118,29 @@ test('a dead canary gets no calls until its ejection ends', () => {
 test('a canary that hangs gets no further calls', () => {
   const { time, reach, findTarget } = createPool('12', split(50));
   const canary = findTarget('2');
-  for (let i = 0; i < 3; i++) canary.requestStarted(time.nowMs);
+  for (let i = 0; i < 3; i++) canary.requestStarted((time.nowMs += 200));
   time.nowMs += 500;
   assert.equal(reach(), '1');
 });
 
 test('a canary keeps its share while the old version is slow', () => {
   const { time, pick, findTarget } = createPool('12', split(5));
-  for (let i = 0; i < 3; i++) findTarget('1').requestStarted(time.nowMs);
+  for (let i = 0; i < 3; i++) findTarget('1').requestStarted((time.nowMs += 200));
   time.nowMs += 500;
   assert.ok(pick(1000).filter((version) => version === '2').length < 100);
 });
 
 test('a version that was rolled back gets no calls because the old one is slow, but only once that is ejected', () => {
-  const { pool, time, reach, findTarget } = createPool('12', split(0));
+  const { pool, time, pick, reach, findTarget } = createPool('12', split(0));
   const old = findTarget('1');
-  for (let i = 0; i < 3; i++) old.requestStarted(time.nowMs);
+  for (let i = 0; i < 3; i++) old.requestStarted((time.nowMs += 200));
   time.nowMs += 500;
   assert.equal(reach(), '1');
-  for (let i = 0; i < 5; i++) pool.record(old, 'failed', 1);
-  assert.equal(reach(), '2');
+  for (let i = 0; i < 5; i++) {
+    pool.record(old, 'failed', 1);
+    pool.record(findTarget('2'), 'began', 1);
+  }
+  assert.equal(pick(100).filter((version) => version === '1').length, 1, 'one call is a trial');
   time.nowMs += 60_000;
   old.requestStarted(time.nowMs);
   assert.equal(reach(), '2', 'one request at a time has to prove it');
@@ -158,7 +161,7 @@ test('only requests in a lane reach its instance, even if all others are dead or
 test('a lane keeps its requests while its instance waits at a breakpoint, fails, or has just restarted', () => {
   const { pool, time, reach, findTarget } = createPool('1', [], true);
   const copy = findTarget('a');
-  for (let i = 0; i < 3; i++) copy.requestStarted(time.nowMs);
+  for (let i = 0; i < 3; i++) copy.requestStarted((time.nowMs += 200));
   time.nowMs += 500;
   assert.equal(reach(IN_LANE), 'a');
   for (const outcome of ['failed', 'connectionRefused'] as const) {

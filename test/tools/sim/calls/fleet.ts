@@ -1,6 +1,6 @@
 /** The instances of `orders`, and what happens to them. */
 import type { Clock, Prng } from '@muster/base';
-import type { Behaviour, Server, SimNetwork } from './network.ts';
+import { type Behaviour, FAULTS, type Fault, type Server, type SimNetwork } from './network.ts';
 import type { SimRegistry } from './registry.ts';
 import { type Declared, registerStarter } from './starter.ts';
 
@@ -31,6 +31,8 @@ type FleetOptions = {
   readonly note: (line: string) => void;
   /** Makes the caller send a request that crashes each server that gets it. */
   readonly sendKiller: () => void;
+  /** Makes the caller send a request that fails at every server. */
+  readonly sendBad: (fault: Fault) => void;
 };
 
 export class Fleet {
@@ -126,6 +128,7 @@ export class Fleet {
         if (prng.chance(0.7)) this.#deploy(up);
       },
       this.#parts.sendKiller,
+      ...FAULTS.map((fault) => () => this.#repeatBad(fault)),
       each((one) => this.#drain(one)),
       each((one) => this.end(one, 'dies')),
       each((one) => this.end(one, 'vanishes')),
@@ -145,6 +148,13 @@ export class Fleet {
         clock.schedule(prng.int(100, 40_000), () => registry.setReachable(true));
       },
     ])();
+  }
+
+  #repeatBad(fault: Fault): void {
+    const { clock, prng, note, sendBad } = this.#parts;
+    const [count, everyMs] = [prng.int(5, 60), prng.pick([0, 5, 100, 500])];
+    note(`${count} requests, ${everyMs} ms apart, are ${fault} everywhere`);
+    for (let i = 0; i < count; i++) clock.schedule(i * everyMs, () => sendBad(fault));
   }
 
   #server(service: string, id: string): Server {

@@ -16,6 +16,11 @@ import { isMisdirected } from '../../../../packages/sdk/src/node/registration/mi
 /** `failing` responds to every request with an instant 503, as does `unready`, and `flaky` to every second one. */
 export type Behaviour = 'healthy' | 'hung' | 'failing' | 'flaky' | 'unready';
 
+/** A request whose path ends with one of these gets a 503, no response or a reset from every server. */
+export const FAULTS = ['failing', 'hung', 'reset'] as const;
+export type Fault = (typeof FAULTS)[number];
+export const readFault = (path: string) => FAULTS.find((fault) => path.endsWith(fault));
+
 export type Server = {
   readonly service: string;
   readonly id: string;
@@ -146,8 +151,10 @@ export class SimNetwork {
       return void respond(1, MISDIRECTED, [SERVICE_HEADER, 'unknown']);
     server.resets.add(reset);
     this.#onRequest(server, options.path, origin);
-    const { behaviour, latencyMs } = server;
-    if (
+    const { latencyMs } = server;
+    const behaviour = readFault(options.path) ?? server.behaviour;
+    if (behaviour === 'reset') this.#clock.schedule(1, reset);
+    else if (
       behaviour === 'failing' ||
       behaviour === 'unready' ||
       (behaviour === 'flaky' && server.requests++ % 2 === 0)

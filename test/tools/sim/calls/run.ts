@@ -10,7 +10,7 @@ import { type Diff, LiveServiceView } from '../../../../packages/sdk/src/service
 import { Connection } from '../../../../packages/sdk/src/transport/connection.ts';
 import { Endpoints } from '../../../../packages/sdk/src/transport/endpoints.ts';
 import { Fleet, SERVICE, type SimInstance } from './fleet.ts';
-import { type Forwarder, type Server, SimNetwork } from './network.ts';
+import { type Fault, type Forwarder, readFault, type Server, SimNetwork } from './network.ts';
 import { MEMBERS, SimRegistry } from './registry.ts';
 import { runSceneSeed, type SceneInvariant } from './scenes.ts';
 
@@ -24,6 +24,7 @@ import { runSceneSeed, type SceneInvariant } from './scenes.ts';
  * - `outdated`: a call failed without reaching any instance, although a member that the caller could reach listed a healthy one.
  * - `expired`: a call went to the forwarder of an instance that was dead and had expired.
  * - `crashes`: one request ended three instances.
+ * - `blamed`: an instance that had always been healthy was ejected for requests that fail everywhere.
  * - `unfinished`: a call ended twice, or still counts as in flight.
  */
 export type Invariant =
@@ -36,6 +37,7 @@ export type Invariant =
   | 'outdated'
   | 'expired'
   | 'crashes'
+  | 'blamed'
   | 'unfinished'
   | SceneInvariant;
 export type Result = {
@@ -91,6 +93,8 @@ class Run {
   readonly #expired = new Map<string | undefined, number>();
   /** The times of the recent calls to each instance while it was bad. */
   readonly #badCalls = new Map<string, number[]>();
+  readonly #badOperations = new Set<string>();
+  readonly #resetters = new Set<Server>();
 
   constructor(seed: number) {
     const clock = this.#clock;
@@ -112,6 +116,7 @@ class Run {
       zones,
       note,
       sendKiller: () => this.#call(true),
+      sendBad: (fault) => this.#call(false, fault),
     });
     const common = { clock, prng, logger: SILENT_LOGGER, namespace: undefined };
     const endpoints = new Endpoints(MEMBERS, clock, prng);
@@ -159,7 +164,7 @@ class Run {
     if (busy) this.#fail('unfinished', `${busy.instance.id} has ${busy.inFlight} calls in flight`);
   }
 
-  #call(isKiller = false): void {
+  #call(isKiller = false, fault?: Fault): void {
     const clock = this.#clock;
     const method = isKiller ? 'GET' : this.#prng.pick(['GET', 'POST'] as const);
     const healthy = this.#fleet.instances.filter((one) => this.#known.has(one.id) && isHealthy(one));
@@ -170,7 +175,7 @@ class Run {
     );
     const kills = isKiller ? 0 : undefined;
     const call: SimCall = { method, beganMs, healthy, listed, findable, received: 0, kills };
-    const path = `/${this.calls.push(call) - 1}`;
+    const path = `/${this.calls.push(call) - 1}${fault ? `/${fault}` : ''}`;
     const late = () => Object.assign(new Error('the call timed out'), { name: 'TimeoutError' });
     let abort: ((reason: Error) => void) | undefined;
     let state: 'open' | 'late' | 'ended' = 'open';
@@ -184,6 +189,8 @@ class Run {
       if (state === 'open' && error) this.#onFailure(call, error);
       state = 'ended';
       clock.cancel(timer);
+      // An instance that is the first to fail three operations, and gets no others, cannot be told from a bad one.
+      if (fault && this.#badOperations.add(`${method} ${fault}`).size < 3) this.#checkBlame();
     };
     const handler = {
       onConnect: (given: (reason: Error) => void) => (state === 'late' ? given(late()) : (abort = given)),
@@ -194,6 +201,15 @@ class Run {
     const affinity = this.#hasAffinity ? `key ${this.#prng.int(1, 10)}` : undefined;
     const options = { origin: `http://${SERVICE}.muster`, method, path, affinity };
     this.#service.dispatch(options, handler as unknown as Dispatcher.DispatchHandler);
+  }
+
+  #checkBlame(): void {
+    const { instances } = this.#fleet;
+    for (const { instance, why } of this.#service.explain().instances) {
+      const known = instances.find(({ id }) => id === instance.id) as SimInstance;
+      if (isHealthy(known) && known.changedAtMs === undefined && why.includes(' s more'))
+        this.#fail('blamed', `${known.id} is ${why}`);
+    }
   }
 
   #onFailure({ received, healthy, findable, beganMs }: SimCall, error: Error): void {
@@ -226,13 +242,14 @@ class Run {
     this.#note(`a request crashes ${instance.id}`);
     // The caller may take an instance at an inherited port for its dead predecessor.
     const isHeir = this.#fleet.instances.find(({ url }) => url === instance.url) !== instance;
-    if (!isHeir && (call.kills = (call.kills ?? 0) + 1) > 2)
+    // It may also take one that has reset a bad request for dead already.
+    if (!isHeir && !this.#resetters.has(instance) && (call.kills = (call.kills ?? 0) + 1) > 2)
       this.#fail('crashes', `${instance.id} is the third`);
     this.#fleet.end(instance, 'dies');
   }
 
   #onRequest(server: Server | Forwarder, path: string, url: string): void {
-    const call = this.calls[Number(path.slice(1))] as SimCall;
+    const call = this.calls[Number(path.split('/')[1])] as SimCall;
     const nowMs = this.#clock.nowMs();
     if ('closesAfterMs' in server) {
       call.received++;
@@ -248,9 +265,10 @@ class Run {
     )
       this.#fail('deregistered', `${server.id} got ${path}`);
     if (call.kills !== undefined) return this.#kill(call, server as SimInstance);
+    if (readFault(path) === 'reset') this.#resetters.add(server);
     const { behaviour } = server;
     const hasChoice = call.healthy.some((one) => isHealthy(one) && one.changedAtMs === undefined);
-    if (behaviour === 'healthy' || behaviour === 'unready' || !hasChoice) return;
+    if (behaviour === 'healthy' || behaviour === 'unready' || !hasChoice || readFault(path)) return;
     const sinceMs = Math.max(nowMs - BOUND.windowMs, (server as SimInstance).changedAtMs ?? 0);
     const times = [...(this.#badCalls.get(server.id) ?? []).filter((atMs) => atMs >= sinceMs), nowMs];
     this.#badCalls.set(server.id, times);
