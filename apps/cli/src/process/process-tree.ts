@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { orElse } from '@muster/base';
 
 type Entry = {
@@ -45,6 +45,30 @@ export class ProcessTree {
     // The root counts even if no processes can be listed.
     return [...new Set([...(root === undefined ? [] : [root]), ...[...tree].map(({ pid }) => pid)])];
   }
+}
+
+/** These programs and their children open ports on behalf of containers. */
+const ENGINES =
+  /^(?:docker(?:d|-proxy)|com\.docker|containerd|rootless|podman|conmon|slirp|pasta|gvproxy|lima)/;
+
+/**
+ * Whether `sockets` belong to another process than a container engine, the session `root`, a process with `marker` in its
+ * environment, and their descendants. The result is false if the system does not tell.
+ */
+export function areForeign(sockets: readonly { uid: string; inode: string }[], root: number, marker: string) {
+  const all = fromProc();
+  const isRelated = ({ pid, session }: Entry) =>
+    session === `${root}` || ENGINES.test(procFile(pid, 'comm')) || procFile(pid, 'environ').includes(marker);
+  const related = new Set(all.filter(isRelated));
+  for (const { pid } of related) for (const entry of all) if (entry.parent === pid) related.add(entry);
+  const mayOwn = ({ pid }: Entry) => {
+    const readLink = (fd: string) => orElse(() => readlinkSync(`/proc/${pid}/fd/${fd}`), '');
+    const files = orElse(() => readdirSync(`/proc/${pid}/fd`), []).map(readLink);
+    if (files.some(Boolean)) return sockets.some(({ inode }) => files.includes(`socket:[${inode}]`));
+    // A process whose files are hidden may own any socket of its user.
+    return sockets.some(({ uid }) => new RegExp(`^Uid:.*\\b${uid}\\b`, 'm').test(procFile(pid, 'status')));
+  };
+  return ![...related].some(mayOwn) && all.some(mayOwn);
 }
 
 /** Whether a process group that exists has only zombies left. Only Linux tells. */

@@ -6,7 +6,7 @@ import { sharedLookup } from '@muster/sdk/lookup';
 const ANSWER_TIMEOUT_MS = 1_000;
 const LOOK_EVERY_MS = 100;
 /** The states of a socket in `/proc/net/tcp`. */
-const [ESTABLISHED, LISTENING] = ['01', '0A'];
+export const [ESTABLISHED, LISTENING] = ['01', '0A'];
 
 /** Returns the port if it is free, and otherwise `undefined`. Port 0 picks any free port. */
 export function freePort(port: number): Promise<number | undefined> {
@@ -46,7 +46,7 @@ export function addressTowards(url: string): Promise<string | undefined> {
 
 /** Whether the server of a port has stopped listening but still has connections. Only Linux tells. */
 export async function isFinishing(port: number): Promise<boolean> {
-  const states = await listStates(port);
+  const states = (await listSockets(port))?.map(({ state }) => state);
   return states?.includes(ESTABLISHED) === true && !states.includes(LISTENING);
 }
 
@@ -58,20 +58,21 @@ export async function waitForConnections(port: number, timeoutMs: number, blindM
   const endMs = performance.now() + timeoutMs;
   // One look is not enough, because the kernel can skip a row while its table changes.
   for (let emptyLooks = 0; emptyLooks < 2 && performance.now() < endMs; ) {
-    const states = await listStates(port);
-    if (states === undefined) return pause(blindMs);
-    emptyLooks = states.includes(ESTABLISHED) ? 0 : emptyLooks + 1;
+    const sockets = await listSockets(port);
+    if (sockets === undefined) return pause(blindMs);
+    emptyLooks = sockets.some(({ state }) => state === ESTABLISHED) ? 0 : emptyLooks + 1;
     if (emptyLooks === 0) await pause(LOOK_EVERY_MS);
   }
 }
 
-/** Lists the states of the TCP sockets with a local port, or returns `undefined` unless this is Linux. */
-async function listStates(port: number): Promise<(string | undefined)[] | undefined> {
+/** Lists the TCP sockets with a local port, or returns `undefined` unless this is Linux. */
+export async function listSockets(port: number) {
   const tables = await Promise.all(
     ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => '')),
   );
   if (tables.every((table) => table === '')) return undefined;
-  // A row begins with its number, the local and the remote address, and the state.
-  const row = new RegExp(`^ *\\d+: \\w+:0*${port.toString(16)} \\S+ (\\w+)`, 'gim');
-  return [...tables.join('').matchAll(row)].map(([, state]) => state);
+  // A row begins with its number, the local and the remote address, and the state. Its eighth and tenth columns are the user and the inode.
+  const row = String.raw`^ *\d+: \w+:0*${port.toString(16)} \S+ (\w+)(?: +\S+){3} +(\d+) +\S+ +(\d+)`;
+  const rows = [...tables.join('').matchAll(new RegExp(row, 'gim'))];
+  return rows.map(([, state, uid = '', inode = '']) => ({ state, uid, inode }));
 }

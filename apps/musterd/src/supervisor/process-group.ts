@@ -1,7 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
-import { isDefunct } from '@muster/cli/process-tree';
+import { areForeign, isDefunct } from '@muster/cli/process-tree';
+import { LISTENING, listSockets } from '../process/ports.ts';
 
 /** How long a program's leftover children get to act on a signal that they may have had already. */
 const TERM_AFTER_MS = 500;
@@ -16,9 +17,12 @@ export class Program {
   /** Its status, the signal that ended it, or why it did not start. */
   readonly ended: Promise<number | NodeJS.Signals | Failure>;
   readonly #process: ChildProcess;
+  /** A server that a daemon starts for the program, as Gradle's does, is known only by this id in its environment. */
+  readonly #id = crypto.randomUUID();
 
   constructor([file = '', ...args]: readonly string[], env: NodeJS.ProcessEnv) {
-    this.#process = spawn(file, args, { stdio: 'inherit', env, detached: true });
+    const marked = { ...env, MUSTER_RUN_ID: this.#id };
+    this.#process = spawn(file, args, { stdio: 'inherit', env: marked, detached: true });
     this.ended = new Promise((resolve) => {
       this.#process.once('exit', (code, signal) => resolve(signal ?? code ?? 1));
       this.#process.once('error', (error: NodeJS.ErrnoException) => {
@@ -27,6 +31,12 @@ export class Program {
         resolve(new Failure(`cannot run ${this.#process.spawnfile}: ${why}`, isMissing ? 127 : 126));
       });
     });
+  }
+
+  /** Whether only other programs listen on a port. */
+  async hasLost(port: number): Promise<boolean> {
+    const listeners = (await listSockets(port))?.filter(({ state }) => state === LISTENING);
+    return areForeign(listeners ?? [], this.#process.pid as number, this.#id);
   }
 
   /** Signals only the program, as `kill` does. The program is responsible for its children until it exits. */

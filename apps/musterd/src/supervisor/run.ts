@@ -42,6 +42,9 @@ const KILL_MS = 2_000;
 /** How long the permission check may take before the program is started anyway. */
 const LOGIN_TIMEOUT_MS = 5_000;
 
+/** A running program, the port on which it should listen, and a signal that fires when it stops. */
+type Started = { readonly program: Program; readonly port: number; readonly signal: AbortSignal };
+
 const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
 export const RUN: CommandBody = { ...RUN_DEFINITION, run: (invocation) => run(parseRunOptions(invocation)) };
@@ -65,7 +68,7 @@ async function run(options: RunOptions): Promise<void> {
   const ended = new AbortController();
   let registration: Registration | undefined;
   // If registering fails, the program keeps running.
-  const settled = register(registry, options, port, ended.signal).then(
+  const settled = register(registry, options, { program, port, signal: ended.signal }).then(
     (registered) => (registration = registered),
     async (error: Error) => {
       if (ended.signal.aborted) return;
@@ -123,7 +126,7 @@ async function startProxy(
     }
     return setsProxy ? addProxyVariables(env, await proxy.listen('127.0.0.1', 0)) : env;
   } catch (error) {
-    proxy.close();
+    await proxy.close();
     await muster.close();
     throw error instanceof Failure ? error : new Failure((error as Error).message);
   }
@@ -194,8 +197,7 @@ async function findHost(hosts: readonly string[], port: number): Promise<string 
 async function waitForHost(
   registry: OpenRegistry,
   { name, fields, scheme, upstreams, setsProxy }: RunOptions,
-  port: number,
-  signal: AbortSignal,
+  { program, port, signal }: Started,
 ): Promise<string> {
   /** Polls until `ask` returns a value. It says `why` once after `slowMs`, and throws when the signal aborts. */
   const poll = async <T>(ask: () => Promise<T | undefined>, slowMs: number, why: () => string) => {
@@ -222,19 +224,26 @@ async function waitForHost(
   const hosts = listHosts(routes, fields);
   const excuse =
     upstreams.length > 0 || setsProxy ? 'That is fine if it only calls services. If not, does' : 'Does';
+  const taken = `port ${port} belongs to another program: end that one, or choose another port`;
+  let why = `nothing answers at ${hosts.map((host) => formatUrl(scheme, host, port)).join(' or ')}. ${excuse} it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`;
   return poll(
-    // The second look finds a better address if the program began to listen during the first.
-    async () => (await findHost(hosts, port)) && findHost(hosts, port),
+    async () => {
+      if (!(await findHost(hosts, port))) return undefined;
+      // The second look finds a better address if the program began to listen during the first.
+      if (!(await program.hasLost(port))) return findHost(hosts, port);
+      if (why !== taken) say(`${name} is not registered yet: ${(why = taken)}`);
+      return pause(10 * LOOK_EVERY_MS, undefined);
+    },
     PROGRAM_SLOW_MS,
-    () =>
-      `nothing answers at ${hosts.map((host) => formatUrl(scheme, host, port)).join(' or ')}. ${excuse} it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
+    () => why,
   );
 }
 
 /** Registers the program as soon as it listens. */
-async function register(registry: OpenRegistry, options: RunOptions, port: number, signal: AbortSignal) {
+async function register(registry: OpenRegistry, options: RunOptions, started: Started) {
+  const { port, signal } = started;
   const { name, id, fields, scheme, ttlSeconds } = options;
-  let host = await waitForHost(registry, options, port, signal);
+  let host = await waitForHost(registry, options, started);
   let registration: Registration | undefined;
   const publish = (at: string) => fields.url ?? formatUrl(scheme, fields.address ?? at, fields.port ?? port);
   /** A program that stops answering at its host may have a new address. */
