@@ -86,6 +86,7 @@ export {
   decodeStored,
   type StoredInstance,
   shownInstance,
+  wantsCalls,
   withMembers,
 } from './instance-document.ts';
 export { formatVariable, parseFieldTexts, REGISTRATION_FIELDS, readVariables } from './instance-flags.ts';

@@ -9,6 +9,7 @@ import { passedBound } from './json-bounds.ts';
 import { idToHex } from './json-codec.ts';
 import type { Instance, InstanceHealth, InstanceOverride, InstancePut } from './resources.ts';
 import { isOriginName } from './service-keys.ts';
+import { isServing } from './serving.ts';
 
 /** The largest registration has about 300 parts. Every reader of a service parses its documents, so they are bounded. */
 export const DOCUMENT_BOUNDS = { depth: 64, parts: 4096 };
@@ -261,3 +262,5 @@ function cleanInstance(from: Record<string, unknown>): StoredInstance {
   if (isUncallable && override?.status === 'up') delete override.status;
   return stored;
 }
+
+export const wantsCalls = (own: StoredInstance) => isServing({ ...own, ...computeEffectiveFields(own) });

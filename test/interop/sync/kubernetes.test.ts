@@ -6,6 +6,7 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { after, before, describe, type TestContext, test } from 'node:test';
+import { connect } from '@muster/sdk';
 import {
   createKubernetesSource,
   type KubernetesOptions,
@@ -14,8 +15,10 @@ import type { SourceInstance } from '../../../apps/musterd/src/sync/sources/sour
 import { RecordingSink } from '../../../apps/musterd/test/recording-sink.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { ADMIN_TOKEN } from '../../support/kubernetes.ts';
-import { listen } from '../../support/musterd-proxy.ts';
+import { startMuster } from '../../support/muster.ts';
+import { awaitOutput, listen } from '../../support/musterd-proxy.ts';
 import { stressTest } from '../../support/stress.ts';
+import { awaitIds, awaitState, QUIET, startSync } from '../../support/sync.ts';
 import { until } from '../../support/until.ts';
 import { CORE, skipWithoutKubernetes, startWorkloads, type Workloads } from './workloads.ts';
 
@@ -345,6 +348,32 @@ describe('the Kubernetes source', { skip: skipWithoutKubernetes }, () => {
       }
     });
 
+    test('so that the only Service goes if it was deleted while no importer ran', async (t) => {
+      const [base, metadata] = ['/api/v1/namespaces/lonely', { name: 'lonely' }];
+      await kube.server.call('POST', '/api/v1/namespaces', { metadata });
+      await kube.server.call('POST', `${base}/services`, { metadata, spec: { ports: [{ port: 80 }] } });
+      const subsets = [{ addresses: [{ ip: A }], ports: [{ port: 80 }] }];
+      await kube.server.call('POST', `${base}/endpoints`, { metadata, subsets });
+      const { account } = await kube.installRole('lonely', { namespaces: ['lonely'] });
+      const file = kube.server.writeKubeconfig({ token: await kube.server.createToken('default', account) });
+      const registry = await startMuster(1);
+      t.after(() => registry.close());
+      await using muster = connect({ endpoints: registry.endpoints, ...QUIET });
+      const start = () => {
+        const args = ['kubernetes', '--all', '--kube-namespace=lonely', `--kubeconfig=${file}`];
+        const importer = startSync(registry.endpoints, args);
+        t.after(() => importer.stop('SIGKILL'));
+        return importer;
+      };
+      const first = start();
+      await awaitIds(muster, 'lonely', [`${A}:80@kubernetes`]);
+      await awaitState(muster, 'synced');
+      await first.stop();
+      await kube.server.call('DELETE', `${base}/services/lonely`);
+      assert.equal((await awaitOutput(start(), /is (in|out of) sync/))[0], 'is in sync');
+      await awaitIds(muster, 'lonely', []);
+    });
+
     test("single namespaces with the chart's roles for them", async (t) => {
       const namespaces = ['kube-public', 'default'];
       const { account } = await kube.installRole('narrow', { namespaces });
@@ -359,8 +388,14 @@ describe('the Kubernetes source', { skip: skipWithoutKubernetes }, () => {
   });
 
   test('lists anew when a version has expired, as all do in a restart', async (t) => {
+    const readStore = () => {
+      const { sink } = follow(t, { namespaces: ['kube-public'] });
+      return until(() => sink.store ?? false);
+    };
+    const store = await readStore();
     await kube.server.stop();
     await kube.server.start();
+    await until(async () => (await readStore()) === store);
     const { expectCalls } = await followThrough(t, ({ searchParams }) => {
       if (searchParams.has('watch')) searchParams.set('resourceVersion', '1');
     });
@@ -373,12 +408,15 @@ describe('the Kubernetes source', { skip: skipWithoutKubernetes }, () => {
       const { sink, expectCalls } = follow(t, { all: true, watchSeconds: 2 });
       await expectCalls(/^replace [1-9]/m);
       const { store } = sink;
+      const narrow = follow(t, { namespaces: ['kube-public'], watchSeconds: 2 });
+      const narrowStore = await until(() => narrow.sink.store ?? false);
       kube.server.beginShutdown();
       await expectCalls(/^unreachable: cannot reach Kubernetes at .*ECONNREFUSED/m);
       await kube.server.wipe();
       await kube.server.start();
       await expectCalls(/^replace 0/m);
       assert.ok(store && sink.store !== store);
+      await until(() => narrow.sink.store !== narrowStore);
       // Outside of tests, the API server writes such a slice for itself.
       await until(() => kube.server.call('GET', `${CORE}/services/kubernetes`));
       await kube.addService('last', { selector: null, ports: [{ name: 'https', port: 443 }] });

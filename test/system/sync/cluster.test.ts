@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { servicesPrefix } from '@muster/contract';
 import { connect } from '@muster/sdk';
-import { getSyncStatus, listEvents, send } from '@muster/sdk/admin';
+import { deregisterInstance, getSyncStatus, listEvents, send } from '@muster/sdk/admin';
 import { syncSuite } from '../../suites/sync-suite.ts';
 import { applyAccess } from '../../support/access.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
@@ -93,6 +93,52 @@ describe('with registries of their own', { concurrency: true }, () => {
         return awaitOutput(importer, expected);
       }),
     );
+  });
+
+  test('a full registry loses the instances that leave, also to a new importer, and then catches up', async (t) => {
+    const full = await startMuster(1);
+    started.push(full);
+    await using eu = connect({ endpoints: registries.eu, namespace: 'full', ...QUIET });
+    await using us = connect({ endpoints: full.endpoints, namespace: 'full', ...QUIET });
+    const start = () => {
+      const args = ['cluster', `--from=${registries.eu}`, '--name=eu', '--namespace=full'];
+      const importer = startSync(full.endpoints, args);
+      t.after(() => importer.stop('SIGKILL'));
+      return importer;
+    };
+    const setAlarm = (action: string) =>
+      post(`${full.endpoints}`, '/v3/maintenance/alarm', { action, memberID: '1', alarm: 'NOSPACE' });
+    const expect = (ids: string) =>
+      awaitIds(
+        us,
+        'orders',
+        [...ids].map((id) => `${id}@eu`),
+      );
+    for (const id of 'abc') await declare(eu, 'orders', id);
+    const first = start();
+    await awaitState(us, 'synced');
+
+    await setAlarm('ACTIVATE');
+    await declare(eu, 'orders', 'd');
+    await declare(eu, 'orders', 'c', { version: '2' });
+    await declare(eu, 'orders', 'b', { status: 'draining' });
+    await send(eu, deregisterInstance({ service: 'orders', id: 'a' }));
+    await expect('c');
+    await awaitState(us, 'stopped');
+    await awaitOutput(first, /only removed.*alarm disarm/);
+    await setAlarm('DEACTIVATE');
+    await expect('bcd');
+    await awaitState(us, 'synced');
+
+    await first.stop();
+    await setAlarm('ACTIVATE');
+    await declare(eu, 'orders', 'e');
+    await send(eu, deregisterInstance({ service: 'orders', id: 'c' }));
+    start();
+    await expect('bd');
+    await setAlarm('DEACTIVATE');
+    await expect('bde');
+    await awaitState(us, 'synced');
   });
 
   test('each side has its own login, and a refusal removes nothing', async (t) => {

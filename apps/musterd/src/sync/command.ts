@@ -12,7 +12,7 @@ import {
   servicesPrefix,
   toOriginKey,
 } from '@muster/contract';
-import { MusterError, rawCodec } from '@muster/sdk';
+import { type Lock, MusterError, rawCodec } from '@muster/sdk';
 import { getSyncStatus, send } from '@muster/sdk/admin';
 import { nodeClock } from '@muster/sdk/subscription';
 import {
@@ -133,10 +133,12 @@ async function runImporter(
   say(`this copy imports ${name} as soon as no other does`);
   for (let said = ''; !signal.aborted; await sleep(nodeClock, RETRY_MS, signal)) {
     try {
-      await muster.leader(toOriginKey(ns, name), { ttl: TTL, signal }, (lock) =>
-        importWhileLeading({ muster, ns, name, kind, source, say }, lock),
-      );
+      const run = (lock?: Lock) => importWhileLeading({ muster, ns, name, kind, source, say, signal }, lock);
+      await muster
+        .lock(toOriginKey(ns, name), { ttl: TTL, signal }, run)
+        .catch((error) => (error.code === 'NO_SPACE' ? run() : Promise.reject(error)));
     } catch (error) {
+      if (signal.aborted) return;
       if (!(error instanceof MusterError) || error.code === 'CONFLICT') throw error;
       // The importer may start before the access file that permits it has been applied.
       const text = await explain(error);

@@ -9,6 +9,7 @@ import {
   OVERRIDE_SUFFIX,
   type StoredInstance,
   servicesPrefix,
+  wantsCalls,
 } from '@muster/contract';
 import type { Entry, RawValue, Txn } from '@muster/sdk';
 import type { SourceInstance } from './sources/source.ts';
@@ -92,6 +93,12 @@ export class Copies {
 
   planDelete(key: string): Write | undefined {
     return this.own.has(key) ? { if: [this.#compare(key)], then: [{ delete: { key } }] } : undefined;
+  }
+
+  /** A full registry cannot store that an instance wants no more calls, but it can delete the copy. */
+  planDeleteIfLeaving(key: string, wanted: StoredInstance): Write | undefined {
+    const before = decodeStored(toBytes(this.#entries.get(key)?.value ?? ''));
+    return before && wantsCalls(before) && !wantsCalls(wanted) ? this.planDelete(key) : undefined;
   }
 
   readonly #compare = (key: string) => ({ key, modRevision: this.#entries.get(key)?.modRevision ?? 0 });

@@ -32,6 +32,7 @@ type ImporterOptions = OriginId & {
   readonly kind: Origin['source'];
   readonly source: Source;
   readonly say: (text: string) => void;
+  readonly signal: AbortSignal;
 };
 
 type Condition = Pick<Origin, 'state' | 'since' | 'reason'>;
@@ -39,24 +40,26 @@ type Condition = Pick<Origin, 'state' | 'since' | 'reason'>;
 type Status = Condition & Pick<Origin, 'source'> & { readonly store?: string | undefined };
 
 /** Imports until the lock is lost or given up. Rejects if the local registry refuses, and with CONFLICT if the name is another source's. */
-export async function importWhileLeading(options: ImporterOptions, lock: Lock): Promise<void> {
-  const { muster, kind, name } = options;
-  const [holder, entry] = await Promise.all([muster.getHolder(lock.name), muster.kv.get(lock.name)]);
-  if (holder?.fence !== lock.fence || !holder.leaseId) return;
+export async function importWhileLeading(options: ImporterOptions, lock?: Lock): Promise<void> {
+  const { muster, kind, ns, name } = options;
+  const key = toOriginKey(ns, name);
+  const [holder, entry] = await Promise.all([muster.getHolder(key), muster.kv.get(key)]);
+  // A full registry grants no lock. If nobody holds the lock, this copy removes instances without it until there is room.
+  if (holder?.fence !== lock?.fence) return;
   const last: Status | undefined = orElse(() => JSON.parse(entry?.value ?? ''), undefined);
   if (last?.source && last.source !== kind)
     throw new MusterError(
       'CONFLICT',
       `the name ${name} belongs to \`sync ${last.source}\`: give another --name, or run \`musterd sync remove ${name}\``,
     );
-  await new Importer(options, holder.leaseId, last).run(lock.signal);
+  await new Importer(options, holder?.leaseId, last).run(lock?.signal);
 }
 
 const isDenied = (error: unknown) => error instanceof MusterError && error.code === 'PERMISSION_DENIED';
 
 class Importer implements Sink {
   readonly #options: ImporterOptions;
-  readonly #lease: string;
+  readonly #lease: string | undefined;
   readonly #copies: Copies;
   readonly #ended = new AbortController();
   /** The documents of the source's instances, by their local keys. */
@@ -74,13 +77,14 @@ class Importer implements Sink {
   #failure: (Condition & { readonly atMs: number }) | undefined;
   #status: Status | undefined;
   #isStatusWritten = false;
+  #isFull = false;
   #position = { epoch: '', rev: 0 };
   #writesMax = TXN.writes;
   #work = deferred<void>();
   #news = deferred<true>();
   #nextPass = deferred<void>();
 
-  constructor(options: ImporterOptions, lease: string, last: Status | undefined) {
+  constructor(options: ImporterOptions, lease: string | undefined, last: Status | undefined) {
     this.#options = options;
     this.#lease = lease;
     this.#copies = new Copies(options);
@@ -88,10 +92,10 @@ class Importer implements Sink {
     this.#trustedStore = last?.store;
   }
 
-  async run(held: AbortSignal): Promise<void> {
+  async run(held: AbortSignal | undefined): Promise<void> {
     const { muster, ns, source } = this.#options;
     const { signal } = this.#ended;
-    const off = onAbort(held, () => this.#ended.abort());
+    const offs = [held, this.#options.signal].map((end) => onAbort(end, () => this.#ended.abort()));
     const follow = async () => {
       for await (const batch of muster.watch(servicesPrefix(ns), { codec: rawCodec, signal }).batches())
         this.#learn(batch);
@@ -102,7 +106,7 @@ class Importer implements Sink {
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
-      off();
+      for (const off of offs) off();
       this.#ended.abort();
       clearTimeout(this.#grace);
     }
@@ -112,11 +116,12 @@ class Importer implements Sink {
     return this.#copies.list();
   }
 
-  replace(instances: Iterable<SourceInstance>, store = ''): void {
+  replace(instances: Iterable<SourceInstance>, store = '', mayBeEmpty = false): void {
     this.#wanted.clear();
     for (const instance of instances) this.put(instance);
     for (const key of this.#copies.own) this.#dirty.add(key);
-    if (this.#wanted.size === 0 || store !== this.#trustedStore) this.#trustedStore = undefined;
+    if ((this.#wanted.size === 0 && !mayBeEmpty) || store !== this.#trustedStore)
+      this.#trustedStore = undefined;
     if (store !== this.#store) this.#grace = void clearTimeout(this.#grace);
     this.#store = store;
     this.#failure = undefined;
@@ -183,17 +188,19 @@ class Importer implements Sink {
         if (key && this.#store !== undefined && !this.#failure) this.#touch(key);
       }
     }
-    if (!this.#isStatusWritten) this.#work.resolve();
+    if (!this.#isStatusWritten && !this.#isFull) this.#work.resolve();
     this.#position = parseCursor(cursor);
     this.#news.resolve(true);
     this.#news = deferred();
   }
 
-  /** Writes in passes, each of which covers all changes so far. It ends only by rejecting. */
+  /** Writes in passes, each of which covers all changes so far. With a lease, it ends only by rejecting. */
   async #writeAll(): Promise<void> {
     for (;;) {
-      await this.#work.promise;
+      await (this.#isFull ? waitAtMost(nodeClock, 2 * RETRY_MS, this.#work.promise) : this.#work.promise);
       this.#ended.signal.throwIfAborted();
+      if (this.#isFull || !this.#lease) await this.#checkRoom();
+      if (!this.#isFull && !this.#lease) return;
       this.#reviewMissing();
       const [keys, pass, status] = [[...this.#dirty], this.#nextPass, this.#describe()];
       [this.#dirty, this.#work, this.#nextPass] = [new Set(), deferred(), deferred()];
@@ -202,9 +209,23 @@ class Importer implements Sink {
       keys.sort((a, b) => rank(a) - rank(b));
       for (let at = 0; at < keys.length; ) at = await this.#writeSome(keys, at);
       for (const key of keys) if (!this.#dirty.has(key)) this.#gone.delete(key);
-      if (status) await this.#writeStatus(status);
+      if (status && !this.#isFull) await this.#writeStatus(status);
       pass.resolve();
     }
+  }
+
+  /** Finds out whether the registry is full, in which case it refuses even a put whose condition cannot hold. */
+  async #checkRoom(): Promise<void> {
+    const key = `${toOriginKey(this.#options.ns, this.#options.name)}.running`;
+    const never = [true, false].map((exists) => ({ key, exists }));
+    const probe = this.#options.muster.kv.txn({ if: never, then: [{ put: { key, value: '' } }] });
+    const error = await probe.then(() => undefined, String);
+    this.#isFull = error !== undefined;
+    if (!this.#isFull) for (const wantedKey of this.#wanted.keys()) this.#dirty.add(wantedKey);
+    else this.warn(`instances are only removed, and not added or changed: ${error}`);
+    // Without this key, the origin's state is `stopped`.
+    if (this.#isStatusWritten) await this.#commit([{ if: [], then: [{ delete: { key } }] }]);
+    this.#isStatusWritten = false;
   }
 
   /** A source that was wiped or restored lacks instances that still run. It is believed once they have had time to register again. */
@@ -232,6 +253,7 @@ class Importer implements Sink {
       return this.#trustedStore !== undefined || this.#gone.has(key)
         ? this.#copies.planDelete(key)
         : undefined;
+    if (this.#isFull) return this.#copies.planDeleteIfLeaving(key, wanted);
     if (!this.#copies.isTaken(key)) return this.#copies.planPut(key, wanted);
     return void this.warn(`${key} is skipped, because somebody else has registered that id here`);
   }
@@ -283,10 +305,8 @@ class Importer implements Sink {
   async #commit(writes: readonly Write[]): Promise<number | undefined> {
     const { muster, ns, name } = this.#options;
     const [{ signal }, { epoch }, news] = [this.#ended, this.#position, this.#news.promise];
-    const fence = {
-      if: [{ key: `${toOriginKey(ns, name)}/${leaseInKey(this.#lease)}`, exists: true }],
-      then: [],
-    };
+    const key = this.#lease && `${toOriginKey(ns, name)}/${leaseInKey(this.#lease)}`;
+    const fence = { if: key ? [{ key, exists: true }] : [], then: [] };
     try {
       const { succeeded, revision } = await muster.kv.txn(joinWrites([fence, ...writes]), {
         epoch,
@@ -296,7 +316,9 @@ class Importer implements Sink {
       if (succeeded) return revision;
       await waitAtMost(nodeClock, RETRY_MS, news);
     } catch (error) {
-      if (signal.aborted || !(error instanceof MusterError && error.retryable)) throw error;
+      if (signal.aborted || !(error instanceof MusterError)) throw error;
+      if (error.code === 'NO_SPACE') this.#isFull = true;
+      else if (!error.retryable) throw error;
       await sleep(nodeClock, RETRY_MS, signal);
     }
     return undefined;
@@ -328,8 +350,8 @@ class Importer implements Sink {
     const { ns, name, say } = this.#options;
     const isNews = !this.#isStatusWritten || status.state !== this.#status?.state;
     if (!isNews && status.store === this.#status?.store) return;
-    const [key, value] = [toOriginKey(ns, name), JSON.stringify(status)];
-    const then = [{ put: { key, value } }, { put: { key: `${key}.running`, value, lease: this.#lease } }];
+    const [key, value, lease] = [toOriginKey(ns, name), JSON.stringify(status), this.#lease as string];
+    const then = [{ put: { key, value } }, { put: { key: `${key}.running`, value, lease } }];
     if ((await this.#commit([{ if: [], then }])) === undefined) return this.#work.resolve();
     [this.#status, this.#isStatusWritten] = [status, true];
     const { size } = this.#copies.own;

@@ -4,7 +4,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Clock, equalBytes, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Author,
-  computeEffectiveFields,
   decodeAuthor,
   decodeStored,
   type Heartbeat,
@@ -13,12 +12,12 @@ import {
   type InstanceOverride,
   type InstancePut,
   instanceOfKey,
-  isServing,
   OVERRIDE_SUFFIX,
   parseSeconds,
   type StoredInstance,
   servicesPrefix,
   shownInstance,
+  wantsCalls,
   withMembers,
 } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
@@ -107,8 +106,7 @@ export function trackServing(
   clock: Clock,
 ): Pick<StoredInstance, 'servingSince'> {
   if (after.warmup === undefined) return {};
-  const getsCalls = (own: StoredInstance) => isServing({ ...own, ...computeEffectiveFields(own) });
-  const begins = getsCalls(after) && !(before && getsCalls(before));
+  const begins = wantsCalls(after) && !(before && wantsCalls(before));
   const servingSince = begins ? new Date(clock.wallMs()).toISOString() : before?.servingSince;
   return servingSince === undefined ? {} : { servingSince };
 }

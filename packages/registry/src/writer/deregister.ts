@@ -4,10 +4,10 @@ import {
   decodeStored,
   ifLease,
   ifModRevision,
-  isServing,
   KvError,
   NO_SPACE_REMEDY,
   type StoredInstance,
+  wantsCalls,
   withMembers,
 } from '@muster/contract';
 import { revokeUnused } from '@muster/etcd';
@@ -100,8 +100,4 @@ async function deleteIf(
   await deleteCheckKeys(change, 0, decodeCheck(kv));
   if (kv.lease !== 0n) await revokeUnused(context, kv.lease, call);
   return result.header;
-}
-
-function wantsCalls(stored: StoredInstance): boolean {
-  return isServing({ ...stored, ...computeEffectiveFields(stored) });
 }

@@ -23,9 +23,9 @@ export type Sink = {
   list(): Iterable<SourceInstance>;
   /**
    * Takes all that the source has, at first and whenever it has been reached again. Missing instances are removed, but not while the list is
-   * empty. If `store` is another than before, the source was wiped or restored, and they get some time to come back.
+   * empty, unless it `mayBeEmpty`. If `store` is another than before, the source was wiped or restored, and they get some time to come back.
    */
-  replace(instances: Iterable<SourceInstance>, store?: string): void;
+  replace(instances: Iterable<SourceInstance>, store?: string, mayBeEmpty?: boolean): void;
   put(instance: SourceInstance): void;
   /** The source has said that this instance is gone. */
   delete(name: Pick<SourceInstance, 'service' | 'id'>): void;

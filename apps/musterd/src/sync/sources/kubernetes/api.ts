@@ -31,6 +31,8 @@ type CollectionOptions = {
 
 /** Its methods reject with a `LoginError` if the login fails or is refused. After any error, list again. */
 export class Collection {
+  /** The uid of the login's priority level. It is new in every store, and reading it needs no permission. */
+  store: string | undefined;
   readonly #options: CollectionOptions;
   #version = '';
 
@@ -120,9 +122,10 @@ export class Collection {
     const response = client.request({ method: 'GET', path, query, headers, signal });
     // This lets the request finish.
     client.close(() => {});
-    const { statusCode, body } = await response.catch((error) => {
+    const { statusCode, body, ...head } = await response.catch((error) => {
       throw new Error(`cannot reach Kubernetes at ${origin}: ${error.message || error.code}`);
     });
+    this.store = head.headers['x-kubernetes-pf-prioritylevel-uid'] as string | undefined;
     if (statusCode === 200) return body;
     if (statusCode === 401) config.forgetCredential();
     const text = await body.text();

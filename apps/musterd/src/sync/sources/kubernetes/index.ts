@@ -112,7 +112,7 @@ async function follow(
     // A role that may list but not watch must not look healthy at every attempt.
     const watches = await Promise.all(collections.map((collection) => collection.watch()));
     listedAtMs = performance.now();
-    translator.replace(listedAtMs);
+    translator.replace(listedAtMs, collections[0]?.store);
     return await Promise.race(watches.map((read) => read()));
   } catch (error) {
     return {

@@ -79,8 +79,8 @@ export class Translator {
     else this.#touch(`${namespace}/${name}`).service = isDeleted ? undefined : parseService(object);
   }
 
-  /** Gives the sink all instances, continuing from those that it has. */
-  replace(nowMs: number): void {
+  /** Gives the sink all instances, continuing from those that it has. `store` counts unless the API server's Service was listed. */
+  replace(nowMs: number, store?: string): void {
     for (const instance of this.#sink.list()) {
       const entry = this.#entries.get(instance.metadata?.[SERVICE] ?? '');
       if (
@@ -96,10 +96,8 @@ export class Translator {
     this.publish(nowMs);
     this.#isListed = true;
     const all = [...this.#byName.values()].flatMap(({ instances }) => [...instances.values()]);
-    this.#sink.replace(
-      all.map(({ instance }) => instance),
-      this.#store,
-    );
+    const instances = all.map(({ instance }) => instance);
+    this.#sink.replace(instances, this.#store ?? store, Boolean(this.#store ?? store));
   }
 
   /** Tells the sink what has changed. Only the Services that are concerned cost work. */
