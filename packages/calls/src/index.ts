@@ -20,6 +20,7 @@ export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
 export { dispatchOverTcp } from './attempt/tcp-pool.ts';
 export { TrafficMeter } from './attempt/traffic-meter.ts';
 export { dispatchWithTrailers } from './attempt/trailers.ts';
+export { closeWebSockets, GOING_AWAY, STREAMS_MS } from './attempt/websockets.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';

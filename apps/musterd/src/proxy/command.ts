@@ -1,5 +1,6 @@
 /** `musterd proxy`: runs the proxy alone, as a sidecar or for a whole host. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { closeWebSockets, STREAMS_MS } from '@muster/calls';
 import {
   createFieldFlags,
   Failure,
@@ -105,7 +106,7 @@ async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
   } catch (error) {
     throw new Failure((error as Error).message);
   } finally {
-    proxy.close();
+    await proxy.close();
     await muster.close();
   }
   process.exit(0);
@@ -115,6 +116,7 @@ async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
 async function outlive(proxy: ServiceProxy): Promise<void> {
   const sinceMs = performance.now();
   say(`the proxy ends when it is no longer used, within ${OUTLIVE.mostMs / 1000} s`);
+  setTimeout(closeWebSockets, STREAMS_MS);
   for (let nowMs = sinceMs; nowMs - sinceMs < OUTLIVE.mostMs; nowMs = performance.now()) {
     if (proxy.connections === 0 && nowMs - Math.max(sinceMs, proxy.usedAtMs) >= OUTLIVE.quietMs) return;
     await pause(100);

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import {
   type CallOptions,
+  closeWebSockets,
   DispatcherCall,
   type LegacyHandler,
   parseServiceHeader,
@@ -124,10 +125,11 @@ export class ServiceProxy {
     return bound.port;
   }
 
-  /** Closes the ports, and cuts all connections. */
-  close(): void {
+  /** Closes the ports and the WebSockets, and cuts all other connections. */
+  async close(): Promise<void> {
     for (const server of this.#ports.values()) server.close();
     this.#ports.clear();
+    await closeWebSockets();
     for (const socket of this.#sockets) socket.destroy();
   }
 

@@ -29,10 +29,7 @@ export async function openProjectProxy(plans: readonly MemberPlan[], wanted: num
     const proxy = new ServiceProxy(muster, warn);
     if (server.listening) proxy.serve(server.off('connection', hold));
     for (const socket of early) server.emit('connection', socket);
-    return () => {
-      proxy.close();
-      return muster.close();
-    };
+    return () => proxy.close().then(() => muster.close());
   };
   const hold = (socket: Socket) => {
     early.add(socket.on('error', () => {}).on('close', () => early.delete(socket)));

@@ -6,6 +6,7 @@ import type { Call, Upstream } from './call.ts';
 import type { Connections } from './connections.ts';
 import type { RawHeaders } from './headers.ts';
 import { type Ending, ResponseProgress } from './response-progress.ts';
+import { followWebSocket } from './websockets.ts';
 
 /** These errors mean that the request is invalid, so a retry on another instance would fail too. */
 const INVALID_REQUEST_CODES: ReadonlySet<unknown> = new Set([
@@ -142,9 +143,10 @@ export class Attempt {
     );
   }
 
-  /** An upgraded connection counts as a request in flight until it closes. */
-  upgraded(status: number, headers: RawHeaders, socket: Socket): void {
+  /** An upgraded connection counts as a request in flight until it closes. `head` was read together with the headers. */
+  upgraded(status: number, headers: RawHeaders, socket: Socket, head?: Buffer): void {
     this.answered(status, headers);
+    if (this.#response?.isWebSocket) followWebSocket(socket, this.target, head);
     this.#call.span?.end();
     const read = socket.bytesRead - socket.readableLength;
     const written = socket.bytesWritten;

@@ -1,5 +1,6 @@
 import { assert } from '@muster/base';
 import { instanceIdentity, REGISTRATION_TTL_MS } from '@muster/contract';
+import { Listeners, type Off } from '@muster/contract/client';
 import { hashText } from '../route/hash.ts';
 import { mayOverlap, mergeKinds, type RequestKind } from '../route/operation.ts';
 import type { Instance } from '../source/source.ts';
@@ -88,6 +89,7 @@ export class Target {
   /** The instance's weight, which is reduced during slow start. */
   weight: number;
   inFlight = 0;
+  #drains: Listeners<void> | undefined;
   /** The reason for the last ejection. */
   ejectionReason = '';
   ejectedUntilMs = 0;
@@ -136,12 +138,17 @@ export class Target {
 
   /** A new registration or URL may be a new process, so earlier failures are forgotten. */
   update(instance: Instance): void {
+    if (instance.status === 'draining' && this.instance.status !== 'draining') this.#drains?.emit();
     const { createRevision, url } = this.instance;
     this.instance = instance;
     if (instance.createRevision === createRevision && instance.url === url) return;
     this.#resetFailures();
     this.#errorRate = this.#lastError.rate = 0;
     this.isCutOff = false;
+  }
+
+  onDrain(listener: () => void): Off {
+    return (this.#drains ??= new Listeners()).add(listener);
   }
 
   /** Records that a request begins to wait for its response. */

@@ -109,8 +109,6 @@ export const LAST_DELETE_MS = 500;
 export const BACKLOG_MS = 1_000;
 /** Its idle connections stay open for this long, because a request that crosses the close is lost. */
 export const IDLE_LINGER_MS = 200;
-/** Its event streams and WebSockets get this long to end by themselves. */
-export const STREAMS_MS = 2_000;
 /** A client gets this long to close a connection that the server has ended. */
 export const HANG_UP_MS = 250;
 /** A closing server looks at its connections at this interval. */

@@ -4,7 +4,8 @@ import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { deferred } from '@muster/base';
-import { BACKLOG_MS, HANG_UP_MS, IDLE_CHECK_MS, IDLE_LINGER_MS, STREAMS_MS } from '../../core/limits.ts';
+import { GOING_AWAY, STREAMS_MS } from '@muster/calls';
+import { BACKLOG_MS, HANG_UP_MS, IDLE_CHECK_MS, IDLE_LINGER_MS } from '../../core/limits.ts';
 import { readHead } from '../process/private-names.ts';
 
 type ClosableServer = Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>;
@@ -17,8 +18,6 @@ type Exchange = {
   end(): void;
 };
 
-/** A close frame with the code 1001, "going away" (RFC 6455, 7.4.1). */
-const GOING_AWAY = Uint8Array.of(0x88, 0x02, 0x03, 0xe9);
 const UNAVAILABLE = 'HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\ncontent-length: 0\r\n\r\n';
 const GRPC_UNAVAILABLE = { 'grpc-status': '14', 'grpc-message': 'the server is shutting down' };
 const EVENT_STREAM = /^text\/event-stream/i;

@@ -171,7 +171,7 @@ function report(
     } else if (event === 'upgrade' || event === 'connect') {
       isOver = true;
       const { statusCode, rawHeaders } = values[0] as IncomingMessage;
-      attempt.upgraded(statusCode as number, rawHeaders, values[1] as Socket);
+      attempt.upgraded(statusCode as number, rawHeaders, values[1] as Socket, values[2] as Buffer);
     } else if (event === 'error') failure ??= values[0] as Error;
     else if (event === 'timeout') hasTimedOut = true;
     else if (event === 'close') {
