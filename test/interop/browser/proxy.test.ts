@@ -14,10 +14,11 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
-import { startProxy } from '../../support/musterd-proxy.ts';
+import { register, startProxy } from '../../support/musterd-proxy.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
-import { stressTest } from '../../support/stress.ts';
+import { IS_STRESS, stressTest } from '../../support/stress.ts';
+import { startSite, visitSite } from './helmet-site.ts';
 
 const VITE = join(dirname(createRequire(DASHBOARD).resolve('vite/package.json')), 'bin/vite.js');
 const FOREIGN = 'foreign.example';
@@ -38,6 +39,9 @@ const WAYS: Readonly<Record<string, string>> = {
   'fetch-with-header': `fetch(url, { headers: { 'x-forwarded-for': '10.0.0.1' } }).catch(() => {})`,
   image: `load('img', { src: url })`,
   frame: `load('iframe', { src: url })`,
+  object: `load('object', { data: url })`,
+  embed: `load('embed', { src: url, type: 'text/html' })`,
+  prefetch: `load('link', { rel: 'prefetch', href: url })`,
   'get-form': `submit(url, 'get')`,
   'post-form': `submit(url, 'post')`,
   websocket: `new Promise((done) => Object.assign(new WebSocket(url.replace('http', 'ws')), { onopen: done, onerror: done }))`,
@@ -133,9 +137,16 @@ describe("a project's proxy in a browser", { skip: skipWithout('chromium') }, ()
     const quiet = await openPageOf(FOREIGN);
     await quiet.setContent('<meta name="referrer" content="no-referrer">');
     assert.deepEqual(await tryAllWays(quiet), []);
-    await page.setContent(`<a href="${toUrl('orders')}">link</a>`);
-    await page.getByRole('link').click();
-    await page.getByText('may not use this proxy').waitFor();
+  });
+
+  test('lets a foreign page send its window to a service with GET, but not with POST', async () => {
+    for (const [method, text] of Object.entries({ get: /ordered/, post: /may not use this proxy/ })) {
+      const page = await openPageOf(FOREIGN);
+      const form = `<form method="${method}" action="${toUrl('orders')}"><button>go</button></form>`;
+      await page.setContent(`<meta name="referrer" content="no-referrer">${form}`);
+      await page.getByRole('button').click();
+      assert.match(`${await page.locator('h1, pre').textContent()}`, text);
+    }
   });
 
   stressTest('refuses a foreign page at other spellings of a local address', async () => {
@@ -153,6 +164,27 @@ describe("a project's proxy in a browser", { skip: skipWithout('chromium') }, ()
     assert.deepEqual(await page.getByRole('link').allTextContents(), ['orders', 'web']);
     await page.getByRole('link', { name: 'orders' }).click();
     await page.getByRole('heading', { name: 'ordered' }).waitFor();
+  });
+
+  test("changes nothing about the forms, logins and cookies of a site with helmet's headers", async (t) => {
+    const site = await startSite(FOREIGN);
+    const registration = await register(muster, 'site', `http://127.0.0.1:${site.port}`);
+    t.after(() => registration.close());
+    const proxy = await startProxy(`http://127.0.0.1:${port}`, ['--upstream', 'site']);
+    t.after(() => proxy.child.stop('SIGKILL'));
+    const visit = async (host: string, options = {}) => {
+      await using context = await browser.newContext(options);
+      return await visitSite(context, host, site.requests);
+    };
+    const direct = await visit(`localhost:${site.port}`);
+    assert.deepEqual(await visit(`site.localhost:${port + 2}`), direct);
+    if (IS_STRESS) {
+      // The browser has the proxy in its settings. The second host is relayed.
+      const settings = { proxy: { server: `127.0.0.1:${proxy.port}`, bypass: `<-loopback>,${FOREIGN}` } };
+      for (const host of [`site.localhost:${proxy.port}`, `localhost:${site.port}`])
+        assert.deepEqual(await visit(host, settings), direct);
+    }
+    assert.deepEqual(await visit(`localhost:${proxy.findUpstream('site')}`), direct);
   });
 
   stressTest("follows the console's links, which only the proxy's namespace has", async () => {

@@ -17,6 +17,8 @@ const { port: plainPort } = await listen(createServer(echo));
 const fetchThrough = (proxy: ProxyProcess, url: string, ...flags: string[]) =>
   curl('-x', `127.0.0.1:${proxy.port}`, ...flags, url);
 
+const LINK = { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate', 'sec-fetch-dest': 'document' };
+
 describe('web pages', () => {
   before(async () => {
     await addInstance(stage.muster, 'orders', instance);
@@ -40,6 +42,11 @@ describe('web pages', () => {
         { origin: 'https://example.com', connection: 'upgrade', upgrade: 'websocket' },
         { origin: 'https://example.com', 'access-control-request-headers': 'x-forwarded-for' },
         { 'sec-fetch-site': 'cross-site' },
+        { 'sec-fetch-site': 'cross-site', origin: 'null' },
+        { ...LINK, 'sec-fetch-dest': 'iframe' },
+        { ...LINK, 'sec-fetch-dest': 'object' },
+        { ...LINK, 'sec-purpose': 'prefetch;prerender' },
+        { ...LINK, 'sec-purpose': 'prefetch', 'sec-fetch-site': 'none' },
         { 'sec-fetch-site': 'cross-site', referer: 'https://example.com/' },
       ]) {
         const { status, body } = await call('HTTP/1.1', port, host, { headers });
@@ -88,6 +95,10 @@ describe('web pages', () => {
         { origin: 'http://localhost:5173' },
         { origin: `http://shop.localhost:${port}`, 'sec-fetch-site': 'cross-site' },
         { 'sec-fetch-site': 'none' },
+        { 'sec-fetch-site': 'same-origin', origin: 'null' },
+        { 'sec-fetch-site': 'same-site', origin: 'null' },
+        LINK,
+        { ...LINK, 'sec-fetch-dest': 'empty' },
         { origin: 'https://example.com', 'x-forwarded-for': '192.0.2.1' },
       ])
         assert.equal((await call('HTTP/1.1', port, host, { headers })).status, 200, JSON.stringify(headers));

@@ -248,7 +248,7 @@ export class ServiceProxy {
     const [, label, zone] = SERVICE_HOST.exec(name) ?? [];
     const isProxied = isTunnel || named !== undefined;
     const isOwnAddress = listener.relays && !isProxied && port === listener.port && !this.#hosts.has(name);
-    checkPage(parsedHeaders, name, isOwnAddress);
+    checkPage(exchange, name, isOwnAddress);
     const isByName = zone === 'muster' || (zone && (!isProxied || port === listener.port));
     const imported = isProxied || listener.service ? undefined : this.#readImported(exchange, label, zone);
     const service = listener.service ?? imported ?? (isByName ? label : undefined);
