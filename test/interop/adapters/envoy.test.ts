@@ -105,6 +105,15 @@ describe('Envoy', { skip: program === undefined }, () => {
     assert.equal(await countRejections(world.member), 0);
   });
 
+  test('it calls local instances if a rule leads to a dead cluster', async () => {
+    await using world = await World.start({ flags, register: { ttl: '10m' } });
+    await using envoy = await startEnvoy(toUrl(world.port));
+    await world.outlastCluster([envoy], async () =>
+      assert.deepEqual(new Set(await envoy.repeat(20)), new Set(['local'])),
+    );
+    assert.equal(await countRejections(world.member), 0);
+  });
+
   stressTest('it fails over to another cluster without losing a call, and returns', async () => {
     await using world = await World.start({ flags, register: { ttl: '10m' } });
     await using envoy = await startEnvoy(toUrl(world.port));

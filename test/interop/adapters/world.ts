@@ -10,6 +10,7 @@ import { CutProxy } from '../../support/cut-proxy.ts';
 import { putImported } from '../../support/imported.ts';
 import { type MusterCluster, type MusterMember, startMuster, statusOf } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
+import { callRest } from '../../support/reports.ts';
 import { until } from '../../support/until.ts';
 
 /** The server of one instance. `stop` lets running calls finish, and `kill` does not. */
@@ -169,6 +170,25 @@ export class World implements AsyncDisposable {
       body,
     });
     await this.untilSeen(consumers, [e, edge]);
+  }
+
+  /** A rule sends all calls to another cluster, which dies while it is registered. `onDeath` runs at that moment. */
+  async outlastCluster(consumers: readonly Consumer[], onDeath?: () => Promise<void>): Promise<void> {
+    const { clientUrl } = this.member;
+    const local = await this.add('local');
+    const [eu, us] = [await this.add('eu', { name: 'edge' }), await this.add('us', { name: 'edge' })];
+    for (const { id, host, port } of [eu, us])
+      await putImported(clientUrl, `orders/0@${id}`, `http://${host}:${port}`);
+    await this.untilSeen(consumers, [local]);
+    await callRest(`${clientUrl}/v1/services/orders/rules`, undefined, 'PUT', {
+      routes: [{ to: [{ cluster: 'eu' }] }],
+    });
+    await this.untilSeen(consumers, [eu]);
+    eu.kill();
+    await onDeath?.();
+    await this.untilSeen(consumers, [local]);
+    local.kill();
+    await this.untilSeen(consumers, [us]);
   }
 
   /**

@@ -76,6 +76,13 @@ describe('xDS', { concurrency: 3 }, () => {
     assert.equal(await metricOf(world.member.clientUrl, 'muster_xds_nacks_total'), 0);
   });
 
+  stressTest('callers use local instances if a rule leads to a dead cluster', { skip }, async () => {
+    await using world = await World.start({ flags, serve: serveGrpc, register: { ttl: '10m' } });
+    await using callers = await startCallers(urlOf(world.port));
+    await world.outlastCluster(callers);
+    assert.equal(await metricOf(world.member.clientUrl, 'muster_xds_nacks_total'), 0);
+  });
+
   test('callers follow a service, share their calls by weight, and lose none in a rolling restart', {
     skip,
   }, async () => {

@@ -132,7 +132,7 @@ type Assignment = {
   readonly validMs: number;
 };
 
-/** Returns the instances that get calls as a `ClusterLoadAssignment`, with the other remote ones at the next priority. */
+/** Returns the instances that get calls as a `ClusterLoadAssignment`, with their fallbacks at the next priorities. */
 export function* encodeAssignment(
   name: string,
   snapshot: Snapshot,
@@ -160,13 +160,21 @@ export function* encodeAssignment(
   }
   const shared = route && (yield* applyShares(route, best.routable));
   const called = yield* mergeEndpoints(shared ?? best.items);
-  // gRPC rejects an address that is repeated, even at another priority.
-  const fallback = yield* mergeEndpoints(best.remote.filter(({ key }) => !called.has(key)));
-  const bytes = encoded(ClusterLoadAssignmentSchema, {
-    clusterName: name,
-    endpoints: [...(yield* encodePriority(0, called)), ...(yield* encodePriority(1, fallback))],
-    ...(fallback.size > 0 && { policy: FALLBACK_POLICY }),
-  });
+  let endpoints = yield* encodePriority(0, called);
+  const listed = new Set(called.keys());
+  let priority = 0;
+  // The instances of a dead cluster stay registered, so a route that has only remote instances falls back to the local ones first.
+  for (const candidates of [
+    shared?.every(({ instance }) => instance.cluster) ? best.items : [],
+    best.remote,
+  ]) {
+    // gRPC rejects a gap in the priorities, and an address that is repeated, even at another priority.
+    const fallback = yield* mergeEndpoints(candidates.filter(({ key }) => !listed.has(key)));
+    if (fallback.size > 0) endpoints = endpoints.concat(yield* encodePriority(++priority, fallback));
+    for (const key of fallback.keys()) listed.add(key);
+  }
+  const policy = priority > 0 && { policy: FALLBACK_POLICY };
+  const bytes = encoded(ClusterLoadAssignmentSchema, { clusterName: name, endpoints, ...policy });
   return { bytes, isEmpty: called.size === 0, leftOut, validMs };
 }
 
