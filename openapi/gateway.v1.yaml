@@ -1562,6 +1562,10 @@ paths:
       description: |
         It lists those of the services that the user may read.
       parameters:
+        - name: traffic
+          in: query
+          description: Adds `calls` and `lastReached`, from the traffic that callers have reported in the last five minutes.
+          schema: { type: boolean, default: false }
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
@@ -3206,7 +3210,18 @@ components:
       required: [allowed, instances]
       properties:
         allowed: { type: boolean }
-        instances: { type: array, items: { $ref: "#/components/schemas/Instance" } }
+        instances:
+          type: array
+          items:
+            allOf:
+              - $ref: "#/components/schemas/Instance"
+              - type: object
+                properties:
+                  calls: { type: integer, description: How many requests have reached the instance }
+                  lastReached:
+                    type: array
+                    items: { type: string }
+                    description: The services that got requests in the instance's lane, and made no call in that lane
     EventType:
       type: string
       enum:

@@ -38,6 +38,8 @@ export type ReportRow = {
   readonly zone?: string;
   /** The instance is in another cluster. */
   readonly remote?: boolean;
+  /** A row with a lane only counts the requests of that lane, and names an instance only if that is in the lane. */
+  readonly lane?: string;
   readonly calls: number;
   readonly errors: number;
   /** Pairs of a bin's index and its count. The sketch's unit is the microsecond. */

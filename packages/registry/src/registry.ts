@@ -353,6 +353,14 @@ export class Registry {
     return this.#trafficReader.read(query, call);
   }
 
+  /** Lists the instances in lanes that the client may read, with their traffic if that is asked for. `result` is a `Lanes`. */
+  async listLanes(ns: string, withTraffic: boolean, call: CallOptions) {
+    const { header, result } = await this.rules.listLanes(ns, call);
+    if (!withTraffic || result.instances.length === 0) return { header, result };
+    const instances = await this.#trafficReader.describeLanes(ns, result.instances, call);
+    return { header, result: { ...result, instances } };
+  }
+
   /**
    * Lists the events that the client may read, newest first. `result` is an `EventList`. Rejects with FOREIGN_EPOCH for a
    * cursor of another store, and with NOT_CAPABLE if the server itself may not read the events.

@@ -1578,7 +1578,12 @@ export interface components {
         };
         Lanes: {
             allowed: boolean;
-            instances: components["schemas"]["Instance"][];
+            instances: (components["schemas"]["Instance"] & {
+                /** @description How many requests have reached the instance */
+                calls?: number;
+                /** @description The services that got requests in the instance's lane, and made no call in that lane */
+                lastReached?: string[];
+            })[];
         };
         /**
          * @description `status` is a change of the status that the owner declares, and `updated` one of its url, version, zone or weight.
@@ -4171,6 +4176,8 @@ export interface operations {
     listLanes: {
         parameters: {
             query?: {
+                /** @description Adds `calls` and `lastReached`, from the traffic that callers have reported in the last five minutes. */
+                traffic?: boolean;
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
             };

@@ -12,8 +12,9 @@ export const PROGRAM = 'program ';
 
 /** A slot counts as failing if at least `share` of its calls are errors. An incident ends when no slot has failed for `pauseMs`. */
 const FAILING = { share: 0.05, pauseMs: 60_000 };
-/** The limit on one service's rows of one kind, such as instances or callers, in a slot. */
+/** The limits on one service's rows of one kind, such as instances or callers, in a slot. Any request can make up a lane. */
 const LABELS_MAX = 2000;
+const LANE_LABELS_MAX = 200;
 /** At most `max` versions have totals. If room is short, the totals of a version without calls are dropped after `idleMs`. */
 const TOTALS = { max: 500, idleMs: 600_000 };
 /** Clients report at the shortest of these intervals at which the server gets no more than `perSecond` reports. */
@@ -23,14 +24,16 @@ const PACE = { intervalsMs: [1000, 2000, 5000, 10_000], perSecond: 50 };
 type Label = string | null;
 /** The counters of one label in one slot. The first error sets `failingSinceMs`. */
 type Cell = Counters & { failingSinceMs?: number };
-type ServiceCells = Readonly<Record<TrafficBy, Map<Label, Cell>>>;
+/** The label of a `lane` row is the lane, the instance and the caller, with spaces between them. */
+type Kind = TrafficBy | 'lane';
+type ServiceCells = Readonly<Record<Kind, Map<Label, Cell>>>;
 type Slot = { readonly timeMs: number; readonly services: Map<string, ServiceCells>; cells: number };
 
 /** `service` may be `*`. `fromMs` is the start of a slot. */
 export type TrafficQuestion = {
   readonly ns: string;
   readonly service: string;
-  readonly by: TrafficBy;
+  readonly by: Kind;
   readonly fromMs: number;
   readonly points: boolean;
 };
@@ -102,7 +105,9 @@ export class TrafficTable {
       else if (!this.#addRow(slot, ns, caller, row, nowMs)) result = 'full';
     }
     this.reports[result]++;
-    const permitted = result === 'accepted' ? rows : rows.filter(({ service }) => mayReport(service));
+    const permitted = rows.filter(
+      ({ service, lane }) => !lane && (result === 'accepted' || mayReport(service)),
+    );
     this.onReport(ns, client, permitted, user);
   }
 
@@ -147,12 +152,13 @@ export class TrafficTable {
         instance: new Map(),
         zone: new Map(),
         caller: new Map(),
+        lane: new Map(),
       };
       slot.services.set(name, cells);
     }
     const isFound = instance !== undefined;
     const counts = { calls, errors, noInstance: isFound ? 0 : calls, latency };
-    const count = (by: TrafficBy, wanted: Label): void => {
+    const count = (by: Kind, wanted: Label): void => {
       const table = cells[by];
       // A quarter of the room is reserved for versions and errors, which matter most, and another quarter for further services.
       const room = this.#cellsMax * (errors > 0 || by === 'version' ? 0.75 : 0.5);
@@ -165,6 +171,11 @@ export class TrafficTable {
       cell.add(counts);
       if (errors > 0) cell.failingSinceMs ??= this.#findIncident(slot, name, by, label) ?? nowMs;
     };
+    if (row.lane) {
+      if (instance || cells.lane.size < LANE_LABELS_MAX)
+        count('lane', `${row.lane} ${instance ?? ''} ${caller}`);
+      return true;
+    }
     count('service', null);
     count('version', isFound ? version : null);
     count('zone', isFound ? zone : null);
@@ -175,7 +186,7 @@ export class TrafficTable {
   }
 
   /** Returns the time since which the slots before `current` have been failing, if a slot has failed within `FAILING.pauseMs`. */
-  #findIncident(current: Slot, name: string, by: TrafficBy, label: Label): number | undefined {
+  #findIncident(current: Slot, name: string, by: Kind, label: Label): number | undefined {
     return this.#slots
       .filter(({ timeMs }) => timeMs < current.timeMs && timeMs >= current.timeMs - FAILING.pauseMs)
       .map(({ services }) => services.get(name)?.[by].get(label))

@@ -1,6 +1,6 @@
 /** Adds up the traffic that all servers have been told of. */
-import { type Steps, sortInSteps } from '@muster/base';
-import type { Traffic, TrafficBy, TrafficRow } from '@muster/contract';
+import { groupBy, type Steps, sortInSteps } from '@muster/base';
+import type { Instance, Traffic, TrafficBy, TrafficRow } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { describeUnknown, identify, type PeerQueries } from '../store/peer-queries.ts';
@@ -45,9 +45,7 @@ export class TrafficReader {
     const toMs = context.clock.wallMs();
     const fromMs = Math.floor((toMs - Math.min(windowMs, WINDOW_MS)) / SLOT_MS) * SLOT_MS;
     const question = { ...query, fromMs, points };
-    const answers = await this.#query.ask(question, identify(call));
-    const own = await context.inSlices(call, this.#table.read(question));
-    const parts = [own, ...(answers ?? []).map(({ report = [] }) => report)].flat();
+    const { answers, parts } = await this.#collect(question, call);
     const findCaller = ({ label }: PartialRow) =>
       query.by === 'caller' && label !== null && !label.startsWith(PROGRAM) ? label : undefined;
     const readable = await access.filter(
@@ -63,6 +61,38 @@ export class TrafficReader {
       unknown: describeUnknown([], answers),
     };
     return { header: access.header, result };
+  }
+
+  /** Adds `calls` and `lastReached` to instances in lanes. */
+  async describeLanes(ns: string, instances: readonly Instance[], call: CallOptions) {
+    const access = await ReadAccess.check(this.#context, { ns, service: '*' }, call);
+    const fromMs = this.#context.clock.wallMs() - WINDOW_MS;
+    const { parts } = await this.#collect({ ns, service: '*', by: 'lane', fromMs, points: false }, call);
+    const readable = await access.filter(parts.map(({ service }) => service));
+    const counts = new Map<string, number>();
+    const lastReached = new Map<string | undefined, string[]>();
+    for (const [lane, rows] of groupBy(parts, ({ label }) => label?.split(' ')[0])) {
+      const ends = new Set(rows.map(({ service }) => service).filter((service) => readable.has(service)));
+      for (const { service, label, calls } of rows) {
+        const [, id, ...caller] = label?.split(' ') ?? [];
+        const key = `${lane} ${service} ${id}`;
+        counts.set(key, (counts.get(key) ?? 0) + calls);
+        // If services call each other in a cycle, one of them stays.
+        if (caller.join(' ') !== service && ends.size > 1) ends.delete(caller.join(' '));
+      }
+      lastReached.set(lane, [...ends].sort());
+    }
+    return instances.map((instance) => ({
+      ...instance,
+      calls: counts.get(`${instance.lane} ${instance.service} ${instance.id}`) ?? 0,
+      lastReached: lastReached.get(instance.lane) ?? [],
+    }));
+  }
+
+  async #collect(question: TrafficQuestion, call: CallOptions) {
+    const answers = await this.#query.ask(question, identify(call));
+    const own = await this.#context.inSlices(call, this.#table.read(question));
+    return { answers, parts: [own, ...(answers ?? []).map(({ report = [] }) => report)].flat() };
   }
 }
 
@@ -91,7 +121,7 @@ function* mergeRows(
   return { rows, ...(sorted.length > rows.length && { more: true }) };
 }
 
-function mergeRow(parts: readonly PartialRow[], by: TrafficBy): TrafficRow {
+function mergeRow(parts: readonly PartialRow[], by: TrafficQuestion['by']): TrafficRow {
   const { service, label } = parts[0] as PartialRow;
   const isProgram = by === 'caller' && label?.startsWith(PROGRAM);
   const sum = parts.reduce((counters, part) => counters.add(part), new Counters());

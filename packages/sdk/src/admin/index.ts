@@ -227,7 +227,10 @@ export function patchRollout(service: ServiceName, body: RolloutPatch): ApiReque
 }
 
 /** Lists the instances in lanes, and whether the namespace allows lanes. */
-export const listLanes = (query: { ns?: string } = {}): ApiRequest<Lanes> => ({ path: '/v1/lanes', query });
+export const listLanes = (query: { ns?: string; traffic?: boolean } = {}): ApiRequest<Lanes> => ({
+  path: '/v1/lanes',
+  query,
+});
 
 /** Allows or forbids lanes in a namespace. */
 export function putLanes(body: LanesPut, query: { ns?: string } = {}): ApiRequest<LanesPut> {

@@ -54,7 +54,10 @@ test('the slider and the buttons of a rollout move the calls', NEEDS_CHROMIUM, a
     await card.getByRole('row', { name: `Share ${100 - share} % ${share} %` }).waitFor();
   };
   await card.getByRole('row', { name: 'Instances 2 of 2 2 of 2' }).waitFor();
-  await page.getByRole('table', { name: 'Lanes' }).getByRole('row', { name: 'alice mine' }).waitFor();
+  await page
+    .getByRole('table', { name: 'Lanes' })
+    .getByRole('row', { name: /alice mine.* no service/ })
+    .waitFor();
   await slide(90);
   await awaitShare(0.9);
   assert.deepEqual((await admin.call<Rules>('GET', '/v1/services/orders/rules')).routes[0], BETA);

@@ -25,15 +25,12 @@ export async function allowLanes(call: Call, allowed: boolean): Promise<void> {
 export const showLanes: Run<Flags> = async (call) => {
   if (call.args.length > 0) throw badArgs('lane list command accepts no arguments');
   const ns = readNamespace(call);
-  const { body: lanes } = await (await openRegistry(call)).send(listLanes());
+  const { body: lanes } = await (await openRegistry(call)).send(listLanes({ traffic: true }));
   if (!lanes.allowed) call.io.err(`Warning: ${describeLanesOff(ns)}\n`);
-  const rows = lanes.instances.map(({ lane = '', service, id, url = '', status, health }) => [
-    lane,
-    service,
-    id,
-    url,
-    status,
-    health,
-  ]);
-  return listView(['LANE', 'SERVICE', 'INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH'], rows.sort(), () => lanes);
+  const rows = lanes.instances.map((instance) => {
+    const { lane = '', service, id, url = '', status, health, calls, lastReached = [] } = instance;
+    return [lane, service, id, url, status, health, String(calls), lastReached.join(' ')];
+  });
+  const head = ['LANE', 'SERVICE', 'INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'CALLS', 'LAST REACHED'];
+  return listView(head, rows.sort(), () => lanes);
 };

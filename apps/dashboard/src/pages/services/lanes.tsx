@@ -1,4 +1,4 @@
-import type { Instance } from '@muster/contract';
+import type { Lanes as LaneList } from '@muster/contract';
 import { listLanes } from '@muster/sdk/admin';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
@@ -12,17 +12,19 @@ import { InstanceBadges } from './parts.tsx';
 /** The answer covers the whole namespace. */
 const POLL_MS = 5_000;
 
-const COLUMNS: readonly Column<Instance>[] = [
+const COLUMNS: readonly Column<LaneList['instances'][number]>[] = [
   { title: 'Lane', class: 'label', cell: ({ lane }) => lane },
   { title: 'Instance', class: 'wide-only', cell: ({ id }) => id },
   { title: 'Address', class: 'mono', cell: formatAddress },
   { title: 'State', cell: (instance) => <InstanceBadges instance={instance} /> },
+  { title: 'Calls', class: 'wide-only', cell: ({ calls }) => calls },
+  { title: 'Last reached', cell: ({ lastReached }) => lastReached?.join(', ') || 'no service' },
 ];
 
 /** Lists a service's instances in lanes, if it has any. No other view counts them, because they get no ordinary calls. */
 export function Lanes({ service }: { readonly service: string }) {
   const ns = namespace.value;
-  const { data } = usePolled((signal) => json(listLanes({ ns }), signal), [ns], POLL_MS);
+  const { data } = usePolled((signal) => json(listLanes({ ns, traffic: true }), signal), [ns], POLL_MS);
   const rows = data?.instances.filter((instance) => instance.service === service) ?? [];
   if (rows.length === 0) return null;
   return (

@@ -30,8 +30,8 @@ export const ROUTING_HANDLERS = {
       context,
       await context.registry.rollouts.patch(parseServiceId(request), await request.json(), request.call),
     ),
-  listLanes: async (context, { ns, call }) =>
-    encode(context, await context.registry.rules.listLanes(ns, call)),
+  listLanes: async (context, { ns, query, call }) =>
+    encode(context, await context.registry.listLanes(ns, query.traffic === true, call)),
   putLanes: async (context, request) =>
     encode(
       context,
