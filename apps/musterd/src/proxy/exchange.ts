@@ -15,6 +15,7 @@ const END_TO_END = [
   'sec-fetch-mode',
   'sec-fetch-site',
   'sec-purpose',
+  'tracestate',
   'trailer',
   'user-agent',
   'via',

@@ -17,7 +17,7 @@ import { checkPage, isPrivateName, splitAuthority } from './access.ts';
 import { type Exchange, filterTrailers, Refusal } from './exchange.ts';
 import { serveHttp1 } from './http1.ts';
 import { serveHttp2 } from './http2.ts';
-import { DottedNames, setLane } from './lanes.ts';
+import { DottedNames, removeLane } from './lanes.ts';
 import { openPort } from './port.ts';
 import { awaitProtocol } from './protocol-detection.ts';
 import { Relay } from './relay.ts';
@@ -273,12 +273,7 @@ export class ServiceProxy {
       isSecure: scheme?.length === 5,
       virtualHost: zone === 'localhost' ? authority : undefined,
     };
-    if (
-      listener.service ||
-      zone !== 'localhost' ||
-      !service.includes('.') ||
-      splitClusterName(service).cluster
-    )
+    if (listener.service || imported || zone !== 'localhost' || !service.includes('.'))
       return this.#forward(exchange, listener, { service, lane: listener.lane }, how);
     this.#dottedNames
       .split(service)
@@ -301,7 +296,7 @@ export class ServiceProxy {
     const { namespace, service } = named;
     // A host that names a service wins over the header, which a service may have copied from its own request. The exception is a
     // `.localhost` host of the header's service, because the other cluster's proxy passes such a host on unchanged.
-    if (zone && !(zone === 'localhost' && `${label}.`.startsWith(`${service}.`))) return undefined;
+    if (zone && !(zone === 'localhost' && `.${label}.`.includes(`.${service}.`))) return undefined;
     if (namespace === this.#calls.namespace) return `${service}.${LOCAL_CLUSTER}.cluster`;
     throw new Refusal(
       503,
@@ -321,7 +316,8 @@ export class ServiceProxy {
     const lane = listener.allowsLanes ? named : undefined;
     if (exchange.method === 'CONNECT')
       return this.#accept(exchange.hijack?.(200, []) as Socket, { ...listener, service, lane });
-    if (lane || (!listener.allowsLanes && exchange.parsedHeaders.baggage)) setLane(exchange, lane);
+    if (lane || !listener.allowsLanes) removeLane(exchange);
+    if (lane) exchange.headers.push('baggage', `muster-lane=${lane}`);
     const options = this.#toOptions(exchange, service, path);
     options.origin = isSecure ? 'https://service' : 'http://service';
     options.virtualHost = virtualHost;
