@@ -15,6 +15,7 @@ import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 import { Balancer, type Choice, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
 import type { Target } from './pick/outlier-detection.ts';
+import { readLane } from './route/lane-headers.ts';
 import type { Route, RoutedRequest, Subset } from './route/route.ts';
 import { Router } from './route/router.ts';
 import type { Change, Instance, Source } from './source/source.ts';
@@ -193,6 +194,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     const target = this.choose({ affinity, subset });
     if (!target || !isServing(target.instance)) this.refresh();
     if (!target) throw createNoInstanceError(this.#describeNoInstance(subset));
+    this.recordLane(target, readLane(getHeader));
     return target.instance;
   }
 
@@ -241,6 +243,10 @@ export class ServicePool extends Dispatcher implements Upstream {
       );
     if (target.ejectedUntilMs > ejectedUntilMs) this.#freshUntilMs = 0;
     if (outcome === 'connectionRefused') this.#source.reportConnectionRefused?.(target.instance);
+  }
+
+  recordLane({ instance }: Target, lane: string | undefined): void {
+    if (lane) this.#options.meter?.recordLane(instance, lane);
   }
 
   getConnections(target: Target): Connections {

@@ -35,7 +35,7 @@ export function registerResolver(
   }
   experimental.registerResolver(scheme, MusterResolver);
   bypassProxy(scheme);
-  describeCalls(scheme, () => muster.getLane());
+  describeCalls(scheme, muster);
 }
 
 /** `orders.eu.cluster` asks for one cluster, also with the `.muster` of its host name. */

@@ -17,7 +17,7 @@ const COOLDOWN_FACTOR = 4;
 /** An error message lists at most this many names. */
 const LISTED_MAX = 20;
 
-export type Registry = Pick<Client, 'services' | 'status' | 'getLane'>;
+export type Registry = Pick<Client, 'services' | 'status' | 'getLane' | 'getLaneHeaders'>;
 
 /** Keeps one channel informed of the instances of a service. */
 export class ServiceResolver implements experimental.Resolver {

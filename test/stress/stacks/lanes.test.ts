@@ -158,7 +158,7 @@ describe('a lane reaches the next service, and no other request', () => {
           const lane = LANES[at % LANES.length];
           const answer = await post(lane ? { baggage: `a=1,muster-lane=${lane}` } : {});
           if (lane && flags.length > 0 && name === 'express') assert.match(answer, /a=1/);
-          return `${lane}: ${answer.replaceAll('a=1,', '')}`;
+          return `${lane}: ${answer.replaceAll(',a=1', '')}`;
         });
         const expected = {
           'undefined: undefined undefined': CALLS / 2,

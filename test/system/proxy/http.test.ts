@@ -28,7 +28,7 @@ const SWITCHING = 'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nup
 const WITH_TRAILERS = {
   method: 'POST',
   headers: { trailer: 'checksum' },
-  trailers: { checksum: '7', baggage: 'muster-lane=alice' },
+  trailers: { checksum: '7', baggage: 'muster-lane=alice', tracestate: 'muster-lane=alice' },
 };
 
 const reportTrailers = async (request: IncomingMessage, response: ServerResponse) =>

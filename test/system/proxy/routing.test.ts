@@ -2,14 +2,17 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { Agent, createServer, type RequestListener } from 'node:http';
+import { Agent, createServer, get, type RequestListener } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { before, describe, type TestContext, test } from 'node:test';
 import { putLanes, send } from '@muster/sdk/admin';
 import { WebSocket, WebSocketServer } from 'ws';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
+import { startMuster } from '../../support/muster.ts';
 import { awaitOutput, listen, NO_PROXY_VARIABLES, startProxy } from '../../support/musterd-proxy.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { callRest } from '../../support/reports.ts';
 import {
   assertFivePercent,
   awaitCallers,
@@ -19,7 +22,9 @@ import {
   SHARE_CALLS,
   setRoutes,
 } from '../../support/routing.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
+import { addUser, enableAuth } from '../../support/users.ts';
 import { call, openSocket, setUpStage, VERSIONS } from './stage.ts';
 
 const stage = setUpStage();
@@ -117,14 +122,102 @@ describe('lanes', () => {
     await send(stage.muster, putLanes({ allowed: true }));
     await addInstance('shop', {});
     for (const lane of ['alice', 'bob']) await addInstance('shop', { lane });
+    await addInstance('lines', {}, ({ headersDistinct }, response) => {
+      const names = ['baggage', 'tracestate', 'traceparent'];
+      response.end(
+        names.flatMap((name) => headersDistinct[name]?.map((line) => `${name}: ${line}`) ?? []).join('\n'),
+      );
+    });
   });
+
+  const SENDERS: Record<string, (headers: Record<string, string | string[]>) => Promise<string>> = {
+    proxy: async (headers) => (await stage.call('HTTP/1.1', 'lines.muster', { headers })).body,
+    dispatcher: async (headers) =>
+      (
+        await stage.muster.dispatcher.request({
+          origin: 'http://lines.muster',
+          path: '/',
+          method: 'GET',
+          headers,
+        })
+      ).body.text(),
+    agent: async (headers) =>
+      text((await once(get('http://lines.muster/', { agent: stage.muster.agent, headers }), 'response'))[0]),
+    'agent with a rendered head': async (headers) =>
+      (await SENDERS.agent?.({ ...headers, expect: '100-continue' })) ?? '',
+  };
+  for (const [way, readLines] of Object.entries(SENDERS))
+    test(`come first in one line of each header, and are never empty, through the ${way}`, async () => {
+      assert.match(
+        await readLines({ baggage: ['a=1,b=', 'muster-lane=bob;p=1'] }),
+        /^baggage: muster-lane=bob,a=1\ntracestate: muster-lane=bob\ntraceparent: 00-\w{32}-\w{16}-01$/,
+      );
+      const traceparent = `00-${'1'.repeat(32)}-${'1'.repeat(16)}-00`;
+      assert.equal(
+        await readLines({ traceparent, tracestate: 'a=1,muster-lane=bob' }),
+        `baggage: muster-lane=bob\ntracestate: muster-lane=bob,a=1\ntraceparent: ${traceparent}`,
+      );
+      assert.equal(await readLines({ baggage: 'muster-lane=', tracestate: 'muster-lane=bob' }), '');
+      assert.equal(await readLines({ baggage: ['a=1', 'b='] }), 'baggage: a=1\nbaggage: b=');
+    });
+
+  test("share the host with a tenant's name", async () => {
+    await addInstance('site', {}, ({ headers }, response) => response.end(headers.host));
+    for (const name of [
+      'acme.site',
+      'www.acme.site',
+      'shop.site',
+      'acme.site.carol',
+      'acme.site.local.cluster',
+    ])
+      await until(async () =>
+        assert.equal(await ask(`${name}.localhost`), `${name}.localhost:${stage.proxy.port}`),
+      );
+    assert.equal(await ask('acme.shop.localhost'), 'shop');
+    assert.equal(await ask('acme.shop.alice.localhost'), 'alice muster-lane=alice');
+    await addInstance('api.site', {});
+    await addInstance('draft', { lane: 'alice' });
+    await addInstance('shop', { lane: 'site' });
+    await until(async () => assert.equal(await ask('shop.site.localhost'), 'site muster-lane=site'));
+    await until(async () => assert.equal(await ask('acme.api.site.localhost'), 'api.site'));
+    assert.equal(await ask('acme.draft.alice.localhost'), 'alice muster-lane=alice');
+  });
+
+  stressTest(
+    'and tenants are told apart by a user who may not list services, and without the registry',
+    async (t) => {
+      const cluster = await startMuster(1);
+      t.after(() => cluster.close());
+      const [endpoint = ''] = cluster.endpoints;
+      for (const name of ['site', 'site.v1']) {
+        const { port } = await listen(createServer((_, response) => response.end(name)));
+        const body = { url: `http://127.0.0.1:${port}`, permanent: true };
+        await callRest(`${endpoint}/v1/services/${name}/instances/a`, undefined, 'PUT', body);
+      }
+      await addUser(endpoint, 'ann', 'ann', {
+        '/muster/default/services/site/': 'READ',
+        '/muster/default/services/site.v1/': 'READ',
+      });
+      await enableAuth(endpoint, 'root');
+      const proxies = await Promise.all(
+        ['ann', 'root'].map((user) => startProxy(endpoint, [], { MUSTER_USER: user, MUSTER_PASSWORD: user })),
+      );
+      t.after(() => Promise.all(proxies.map(({ child }) => child.stop('SIGKILL'))));
+      for (const tenant of ['acme', 'later']) {
+        for (const { port } of proxies)
+          for (const name of ['site', 'site.v1'])
+            assert.equal(await ask(`${tenant}.${name}.localhost`, undefined, port), name);
+        await cluster.members[0]?.stop('SIGKILL');
+      }
+    },
+  );
 
   test('are entered by the host, which replaces the lane of the baggage', async () => {
     assert.equal(await ask('shop.localhost'), 'shop');
     assert.equal(await ask('shop.localhost', 'muster-lane=bob'), 'bob muster-lane=bob');
     assert.equal(
       await ask('shop.Alice.localhost', ['muster-lane=bob', 'a=1']),
-      'alice a=1,muster-lane=alice',
+      'alice muster-lane=alice,a=1',
     );
     assert.equal(await ask('shop.carol.localhost'), 'shop muster-lane=carol');
     assert.equal((await stage.call('HTTP/2', 'shop.bob.localhost')).body, 'bob muster-lane=bob');
@@ -177,7 +270,12 @@ describe('lanes', () => {
       'shop a=1',
     );
     assert.equal(await ask('shop.alice.localhost', undefined, open), 'alice muster-lane=alice');
-    assert.equal(await ask('shop.muster', 'a=1', open), 'bob a=1,muster-lane=bob');
+    assert.equal(await ask('shop.muster', 'a=1', open), 'bob muster-lane=bob,a=1');
+    assert.equal(await ask('shop.muster', 'muster-lane=', open), 'shop');
+    for (const version of VERSIONS) {
+      const headers = { tracestate: ['a=1, muster-lane=bob', 'muster-lane=alice'] };
+      assert.equal((await call(version, closed, 'lines.muster', { headers })).body, 'tracestate: a=1');
+    }
   });
 
   test('hold a program of musterd run and its calls, under the name of its branch', async (t) => {

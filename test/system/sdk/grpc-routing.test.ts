@@ -89,6 +89,8 @@ describe('gRPC', () => {
       ];
       const answers = await Promise.all(calls.map((call) => countAnswers(30, call)));
       assert.deepEqual(answers, [{ 1: 30 }, { 2: 30 }, { 3: 30 }, { 'alice muster-lane=alice': 30 }]);
+      assert.equal(await ask({ tracestate: IN_LANE.baggage }), 'alice muster-lane=alice');
+      assert.equal(await ask({ baggage: 'muster-lane=', tracestate: IN_LANE.baggage }), '1');
     });
 
     test(`fails no call while the rules change through the ${way}`, async () => {
@@ -120,7 +122,7 @@ describe('gRPC', () => {
     await using muster = connect({ endpoints: stage.endpoint, lane: 'alice' });
     registerResolver(muster, { scheme: 'alice' });
     await addInstance('lonely', { lane: 'alice' });
-    assert.equal(await openChannel('alice:///lonely')({ baggage: 'a=1' }), 'alice a=1,muster-lane=alice');
+    assert.equal(await openChannel('alice:///lonely')({ baggage: 'a=1' }), 'alice muster-lane=alice,a=1');
     await assert.rejects(WAYS.resolver('lonely')(), {
       code: grpc.status.UNAVAILABLE,
       details: /no instance of lonely/,

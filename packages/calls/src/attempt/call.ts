@@ -4,8 +4,8 @@ import { MusterError, toMusterError } from '@muster/contract/client';
 import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../pick/balancer.ts';
 import { REMOTE_TRIES } from '../pick/failover.ts';
 import type { Target } from '../pick/outlier-detection.ts';
-import { readLane, replaceLane } from '../route/baggage.ts';
 import { nameOperation, type RequestKind } from '../route/operation.ts';
+import { buildLaneHeaders, readLane } from '../route/lane-headers.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
 import { Attempt, mayBeIdleClose } from './attempt.ts';
 import { joinBasePath } from './base-path.ts';
@@ -30,6 +30,7 @@ export type Upstream = Pick<Balancer, 'record'> & {
   readonly connectTimer: ConnectTimer;
   choose(options: ChoiceOptions): Target | undefined;
   getConnections(target: Target): Connections;
+  recordLane(target: Target, lane: string | undefined): void;
   /** See `ServicePool.refresh`. */
   refresh(resume?: () => void): boolean;
 };
@@ -75,6 +76,8 @@ export abstract class Call implements RoutedRequest {
   lane: string | undefined;
   /** Tells whether the caller could decompress the response, if the client can find that out. */
   decoding: Decoding | undefined;
+  /** The lane in the caller's own headers, which may have been rewritten since. */
+  #namedLane: string | undefined;
   #subset: Subset | undefined;
   #service!: Upstream;
   #tried: readonly Target[] = NONE;
@@ -116,17 +119,20 @@ export abstract class Call implements RoutedRequest {
   abstract fail(error: Error): void;
 
   getHeader(name: string): string | undefined {
-    return (name === 'baggage' && this.addedHeaders?.baggage) || this.readHeader(name);
+    const added = name === 'baggage' || name === 'tracestate' ? this.addedHeaders : undefined;
+    return added?.[name] ?? this.readHeader(name);
   }
 
-  /** The headers that a subclass sends in place of the caller's headers of the same names. The names are in lowercase. */
+  /** The headers that a subclass sends in place of the caller's, by lowercase name. An empty value removes its header. */
   protected get addedHeaders(): Readonly<Record<string, string>> | undefined {
-    const added = this.span?.headers;
-    if (this.lane === undefined && added?.baggage === undefined) return added;
-    const own = this.readHeader('baggage');
-    const baggage = added?.baggage ?? own;
-    const lane = readLane(own) ?? readLane(baggage) ?? this.lane;
-    return lane === readLane(baggage) ? added : { ...added, baggage: replaceLane(baggage, lane) };
+    const [added, lane] = [this.span?.headers, this.#findLane()];
+    if (lane === undefined) return added;
+    return { ...added, ...buildLaneHeaders((name) => added?.[name] ?? this.readHeader(name), lane) };
+  }
+
+  #findLane(): string | undefined {
+    this.#namedLane = readLane((name) => this.readHeader(name)) ?? this.#namedLane;
+    return this.#namedLane ?? (this.span && readLane((name) => this.span?.headers[name])) ?? this.lane;
   }
 
   /** Called if `start` is delayed. The caller may change the request's options meanwhile, so a subclass copies them here. */
@@ -182,6 +188,7 @@ export abstract class Call implements RoutedRequest {
     if (!this.#attempts.includes(attempt)) return false;
     this.#endWait();
     this.span?.goesTo(attempt.target.instance);
+    this.#service.recordLane(attempt.target, this.#findLane());
     if (this.#attempts.length === 1) return true;
     // The instances that were only slower remain candidates for a retry.
     const slower = this.#attempts.filter((other) => other !== attempt).map(({ target }) => target);

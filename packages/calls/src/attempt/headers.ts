@@ -28,7 +28,7 @@ type Given = Dispatcher.DispatchOptions['headers'];
 export function copyHeaders(given: Given, trace?: Readonly<Record<string, string>>): string[] {
   if (!given && !trace) return [SERVICE_HEADER, ''];
   const headers: NonNullable<Given> = given ?? [];
-  const list: unknown[] = trace ? Object.entries(trace).flat() : [];
+  const list: unknown[] = trace ? Object.entries(trace).flatMap((header) => (header[1] ? header : [])) : [];
   const add = (name: unknown, value: unknown) => {
     const lower = String(name).toLowerCase();
     if (lower !== 'host' && lower !== SERVICE_HEADER && !(trace && Object.hasOwn(trace, lower)))

@@ -18,7 +18,7 @@ const COUNTS: Partial<Record<Outcome, { calls: number; errors: number; hasLatenc
 };
 
 type Counters = {
-  readonly labels: Pick<ReportRow, 'instance' | 'version' | 'zone' | 'remote'>;
+  readonly labels: Pick<ReportRow, 'instance' | 'version' | 'zone' | 'remote' | 'lane'>;
   calls: number;
   errors: number;
   readonly bins: Map<number, number>;
@@ -46,6 +46,16 @@ export class TrafficMeter {
     if (!counts.hasLatency) return;
     const bin = Math.min(Math.ceil(Math.log(Math.max(1, latencyMs * 1000)) * BINS_PER_LOG), lastBin);
     counters.bins.set(bin, (counters.bins.get(bin) ?? 0) + 1);
+  }
+
+  /** Counts a request of a lane that has reached an instance. Requests choose their lanes freely, so these rows get only half the room. */
+  recordLane(instance: Instance, lane: string): void {
+    const labels = { lane, instance: instance.lane === undefined ? '' : instance.id };
+    const key = JSON.stringify(labels);
+    if (this.#rows.size === 0) this.#onFirst();
+    const counters = this.#rows.get(key) ?? { labels, calls: 0, errors: 0, bins: new Map() };
+    if (this.#rows.size < ROWS_MAX / 2 || instance.lane !== undefined) this.#rows.set(key, counters);
+    counters.calls++;
   }
 
   /** Returns the rows of a report, and empties the meter. */

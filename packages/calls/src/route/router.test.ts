@@ -6,7 +6,7 @@ import type { Target } from '../pick/outlier-detection.ts';
 import { ServicePool } from '../service-pool.ts';
 import { createFixedSource } from '../source/list-source.ts';
 import type { Instance } from '../source/source.ts';
-import { readLane, replaceLane } from './baggage.ts';
+import { readLane, replaceLane } from './lane-headers.ts';
 import type { RoutedRequest } from './route.ts';
 
 const split = (share: number): RouteRule[] => [
@@ -189,7 +189,10 @@ test('explain names the route, and the instances that none leads to', () => {
 });
 
 test('the lane is one member of the baggage, and the others stay', () => {
-  assert.equal(readLane('not-muster-lane=a,b=muster-lane=c'), undefined);
-  assert.equal(replaceLane('a=1, muster-lane=x,b=2', 'y'), 'a=1,b=2,muster-lane=y');
-  assert.equal(replaceLane('muster-lane=x', undefined), '');
+  assert.equal(
+    readLane(() => 'not-muster-lane=a,b=muster-lane=c'),
+    undefined,
+  );
+  assert.equal(replaceLane('a=1, muster-lane=x,b=2', 'y').join(), 'muster-lane=y,a=1,b=2');
+  assert.deepEqual(replaceLane('muster-lane=x', ''), []);
 });

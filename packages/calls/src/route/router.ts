@@ -1,8 +1,8 @@
 import type { Chance } from '@muster/base';
 import { isServing as isInstanceServing, type Routing } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
-import { readLane } from './baggage.ts';
 import { hashText } from './hash.ts';
+import { readLane } from './lane-headers.ts';
 import { ORDINARY, type Route, type Subset } from './route.ts';
 import { type CompiledRoute, type CompiledTarget, compileRoutes, findCatchAll } from './rules.ts';
 
@@ -27,7 +27,7 @@ export class Router {
   }
 
   readonly route: Route = (request, isServing) => {
-    const lane = this.#lanes.size > 0 && this.#lanes.get(readLane(request.getHeader('baggage')) ?? '');
+    const lane = this.#lanes.size > 0 && this.#lanes.get(readLane((name) => request.getHeader(name)) ?? '');
     if (lane && isServing(lane)) return lane;
     const route = this.#routes.find(({ matches }) => matches(request));
     if (!route) return undefined;

@@ -1,4 +1,5 @@
 import {
+  buildLaneHeaders,
   type Call,
   type CallOptions,
   DECODING,
@@ -7,7 +8,6 @@ import {
   isCorrupt,
   readHeader,
   readLane,
-  replaceLane,
   type ServicePool,
 } from '@muster/calls';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
@@ -20,7 +20,7 @@ import type { DiscoverOptions } from '../services/service-view.ts';
 import { warnOfDnsLookups } from './calls/dns-warning.ts';
 import { createNameDispatcher, installDispatch } from './calls/global-dispatcher.ts';
 import { isByName, parseService } from './calls/service-names.ts';
-import type { Fetch, ServiceView } from './client-types.ts';
+import type { Client, Fetch, ServiceView } from './client-types.ts';
 import { CalledServices } from './discovery/called-services.ts';
 import { ViewManager, type ViewManagerOptions } from './discovery/view-manager.ts';
 import type { Dispatch, Integration, SendFetch } from './integrations/integration.ts';
@@ -77,6 +77,11 @@ export class CallsByName {
 
   readonly getLane = (): string | undefined => getCurrentLane() ?? this.lane;
 
+  readonly getLaneHeaders: Client['getLaneHeaders'] = (getHeader, own = this.getLane()) => {
+    const lane = readLane(getHeader) ?? (own || undefined);
+    return lane === undefined ? {} : buildLaneHeaders(getHeader, lane);
+  };
+
   /** Starts a call in `pool`, or else as soon as the instances of the service are known. */
   readonly start = (service: string, call: Call, pool?: ServicePool): void => {
     call.lane ??= this.getLane();
@@ -131,13 +136,9 @@ export class CallsByName {
       },
       fetch: this.#createViewFetch(name, pool, { namespace: this.namespace, name, ...how }),
       pick: ({ headers = {}, ...request } = {}) => {
-        const lane = this.getLane();
         const given = Object.entries(headers).flat();
-        const all =
-          lane && readLane(readHeader(given, 'baggage')) === undefined
-            ? [...given, 'baggage', replaceLane('', lane)]
-            : given;
-        return pool.pick({ ...request, getHeader: (name) => readHeader(all, name) });
+        const added = new Map(Object.entries(this.getLaneHeaders((name) => readHeader(given, name))));
+        return pool.pick({ ...request, getHeader: (name) => added.get(name) ?? readHeader(given, name) });
       },
       refresh: () => void pool.refresh(),
       explain: () => pool.explain(),

@@ -90,6 +90,11 @@ export interface Client extends Omit<CommonClient, 'services'>, Locks {
   readonly fetch: Fetch;
   /** Returns the lane of a call that is made now: that of the request being handled, or else the program's own. */
   getLane(): string | undefined;
+  /**
+   * Returns the headers, by lowercase name, that carry a lane on a request of another client. An empty value removes its header.
+   * `getHeader` reads the request's own headers. A lane in those comes before `lane`, whose default is `getLane()`.
+   */
+  getLaneHeaders(getHeader: (name: string) => string | undefined, lane?: string): Record<string, string>;
   /** An undici `Dispatcher` that routes by service name. It works with undici 6 and later. */
   // biome-ignore lint/suspicious/noExplicitAny: each version of undici has a type of its own for it.
   readonly dispatcher: any;

@@ -173,6 +173,7 @@ function buildClient(
     },
     fetch: calls.fetch,
     getLane: calls.getLane,
+    getLaneHeaders: calls.getLaneHeaders,
     get dispatcher() {
       return calls.dispatcher;
     },

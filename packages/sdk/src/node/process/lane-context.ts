@@ -1,40 +1,72 @@
 /** Carries the lane of a request that a registered server is handling to the calls that it makes for it. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { readLane } from '@muster/calls';
-import { isLaneName } from '@muster/contract';
+import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
+import { readLane, replaceLane } from '@muster/calls';
+import type { TextMapPropagator } from '@opentelemetry/api';
+import { OPEN_TELEMETRY } from './private-names.ts';
 
 type Emitter = { emit(event: string | symbol, ...values: unknown[]): boolean };
+/** Returns a request's lane until its response ends. A connection that the request opens keeps the context for longer. */
+type GetLane = () => string | undefined;
+type Shared = { storage?: AsyncLocalStorage<GetLane | undefined>; propagation?: TextMapPropagator };
 
+const LANE_KEY = Symbol.for('muster.lane');
 /** Copies of the SDK share this, because one may register the server and another make the calls. */
-const shared = globalThis as { [key: symbol]: { storage?: AsyncLocalStorage<string | undefined> } };
+const shared = globalThis as { [key: symbol]: Shared };
 /** The storage is created at the first request in a lane, so that lanes cost other processes nothing. */
-const context = (shared[Symbol.for('muster.lane')] ??= {});
+const context = (shared[LANE_KEY] ??= {});
 
 /** Returns the lane of the request that is being handled, if it has one. */
-export const getCurrentLane = (): string | undefined => context.storage?.getStore();
+export const getCurrentLane = (): string | undefined => context.storage?.getStore()?.();
 
 /** Runs work that outlives the request that happens to start it. */
 export const runOutsideLanes = <T>(run: () => T): T =>
   context.storage ? context.storage.run(undefined, run) : run();
 
-/** Runs a server's listeners for a request. `values` are their arguments, such as the request and the response. */
-export function runInLane<T>(baggage: unknown, values: readonly unknown[], handle: () => T): T {
-  const named = readLane(baggage?.toString());
-  const lane = named !== undefined && isLaneName(named) ? named : undefined;
-  if (lane !== undefined) context.storage ??= new AsyncLocalStorage();
+/** Runs a server's listeners for a request. The last of its `streams` carries the response. */
+export function runInLane<T>(headers: IncomingHttpHeaders, streams: readonly unknown[], handle: () => T): T {
+  let lane = readLane((name) => headers[name]?.toString());
+  let getLane: GetLane | undefined;
+  if (lane) {
+    context.storage ??= new AsyncLocalStorage();
+    wrapPropagator();
+    const response = (streams.at(-1) as ServerResponse).once('close', () => (lane = undefined));
+    // HTTP/2 ends the stream of a HEAD request before the response is sent.
+    getLane = () => (response.writableEnded && response.headersSent !== false ? undefined : lane);
+  }
   if (!context.storage) return handle();
-  for (const value of values) bindToLane(value, lane);
-  return context.storage.run(lane, handle);
+  context.storage.run(getLane, () => streams.forEach(bindToLane));
+  return context.storage.run(getLane, handle);
 }
 
-/** Makes the listeners of a request run in its lane. Its events come from a connection, which requests of other lanes share. */
-export function bindToLane(value: unknown, lane: string | undefined): void {
+/** OpenTelemetry's context has its own copy of the lane. This keeps all instrumentations from sending it after the response. */
+function wrapPropagator(): void {
+  const registered = shared[OPEN_TELEMETRY];
+  if (!registered?.propagation || registered.propagation === context.propagation) return;
+  const inner = registered.propagation;
+  registered.propagation = context.propagation = {
+    fields: () => inner.fields(),
+    extract: (...how) =>
+      inner.extract(...how).setValue(LANE_KEY, getCurrentLane() && context.storage?.getStore()),
+    inject(traceContext, carrier, setter) {
+      const getLane = traceContext.getValue(LANE_KEY) as GetLane | undefined;
+      const set = (to: unknown, name: string, value: string) => {
+        const kept = value.includes('muster-lane') ? replaceLane(value, '').join() : value;
+        if (kept) setter.set(to, name, kept);
+      };
+      inner.inject(traceContext, carrier, getLane && !getLane() ? { set } : setter);
+    },
+  };
+}
+
+/** Makes the listeners of a request run in the current lane. Its events come from a connection, which requests of other lanes share. */
+export function bindToLane(value: unknown): void {
   const { storage } = context;
   const emitter = value as Emitter | undefined;
   if (!storage || typeof emitter?.emit !== 'function') return;
-  const emit = emitter.emit.bind(emitter);
+  const [emit, getLane] = [emitter.emit.bind(emitter), storage.getStore()];
   emitter.emit = (event, ...values) => {
-    if (event === 'response') bindToLane(values[0], lane);
-    return storage.run(lane, emit, event, ...values);
+    if (event === 'response') storage.run(getLane, bindToLane, values[0]);
+    return storage.run(getLane, emit, event, ...values);
   };
 }

@@ -80,10 +80,10 @@ function refuseOthers(server: Emitter, own: Served): void {
   server.emit = (event, ...values) => {
     const request = values[0] as IncomingMessage;
     const pass = () => emit.call(server, event, ...values);
-    if (event === 'stream') return runInLane((values[1] as IncomingHttpHeaders).baggage, values, pass);
+    if (event === 'stream') return runInLane(values[1] as IncomingHttpHeaders, [request], pass);
     if (!REQUEST_EVENTS.has(event)) return pass();
     if (!isMisdirected(request.headers, request.socket.localPort, own))
-      return runInLane(request.headers.baggage, values, pass);
+      return runInLane(request.headers, values.slice(0, 2), pass);
     if (event === 'upgrade') {
       const head = `HTTP/1.1 ${MISDIRECTED} Misdirected Request\r\n${SERVICE_HEADER}: unknown\r\nconnection: close`;
       const socket = (values[1] as Socket).on('error', () => {});

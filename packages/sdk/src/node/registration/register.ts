@@ -17,6 +17,7 @@ import {
   type ShutdownOptions,
 } from './graceful-shutdown.ts';
 import { type Check, createHealthCheck } from './health-check.ts';
+import { warnOfIdleLane } from './lane-warning.ts';
 import { answerLoadProbes } from './load-probes.ts';
 import { serveName } from './misdirected.ts';
 import type { DrainReport } from './observers.ts';
@@ -93,6 +94,7 @@ export async function registerInstance(
       if (shutdown !== false) graceful.addHooks();
     });
     warnOfLoss(registration, logger);
+    if (what.lane) warnOfIdleLane(registration, what.lane, restClient, warn);
     const update = registration.update.bind(registration);
     derived?.follow(registration, update);
     return Object.assign(registration, {

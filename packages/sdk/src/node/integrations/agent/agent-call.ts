@@ -11,7 +11,7 @@ import {
   type Scheme,
 } from '@muster/calls';
 import { abridgeForCloseReason } from '../../calls/close-reason.ts';
-import { bindToLane, getCurrentLane } from '../../process/lane-context.ts';
+import { bindToLane } from '../../process/lane-context.ts';
 import { failRequest } from '../../process/private-names.ts';
 import { holdWrites } from './hold-writes.ts';
 import { InstanceAgent } from './instance-agent.ts';
@@ -41,7 +41,7 @@ export class AgentCall extends Call {
     super(scheme, request.method, path, options.affinity);
     this.#request = this.#original = request;
     this.#options = options;
-    bindToLane(request, getCurrentLane());
+    bindToLane(request);
   }
 
   /** Node acts on `destroy` and `timeout` only through a socket. This does so for a request that has to wait for one. */

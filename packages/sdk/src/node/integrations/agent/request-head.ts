@@ -25,7 +25,9 @@ export function addressTo(
   else {
     if (SERVICE_HOST.test(String(request.getHeader('host')))) request.setHeader('Host', host);
     request.setHeader(SERVICE_HEADER, serviceHeader);
-    if (trace) for (const [name, value] of Object.entries(trace)) request.setHeader(name, value);
+    for (const [name, value] of Object.entries(trace ?? {}))
+      if (value) request.setHeader(name, value);
+      else request.removeHeader(name);
     for (const name of FOR_A_PROXY) if (request.hasHeader(name)) request.removeHeader(name);
   }
   if (request.path !== path) retarget(request, path);
@@ -46,8 +48,8 @@ function replaceHeaders(head: string, host: string, serviceHeader: string, trace
         !DROPPED_LINE.test(line) && !Object.hasOwn(trace, line.slice(0, line.indexOf(':')).toLowerCase()),
     )
     .map((line) => (/^host:/i.test(line) && SERVICE_HOST.test(line) ? `Host: ${host}` : line));
-  const added = Object.entries({ [SERVICE_HEADER]: serviceHeader, ...trace }).map((header) =>
-    header.join(': '),
+  const added = Object.entries({ [SERVICE_HEADER]: serviceHeader, ...trace }).flatMap(([name, value]) =>
+    value ? `${name}: ${value}` : [],
   );
   return [first, ...added, ...kept].join('\r\n');
 }
