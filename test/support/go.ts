@@ -22,6 +22,7 @@ const PROGRAMS = {
   'grpc-xds-1.83.2': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1"',
   'proxy-caller': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" test/tools/foreign/proxy-clients',
   'shop-orders': 'go build -C apps/examples/polyglot-shop/orders -buildvcs=false -o "$1" .',
+  'traced-service': 'go build -C test/tools/foreign/tracers -buildvcs=false -o "$1" .',
   h2spec:
     'GOBIN="$1.bin" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && mv "$1.bin/h2spec" "$1" && rmdir "$1.bin"',
 } as const;
@@ -33,6 +34,7 @@ const SOURCES: Partial<Record<Name, readonly string[]>> = {
   'grpc-xds-1.83.2': ['test/tools/foreign/xds-client/main.go'],
   'proxy-caller': ['test/tools/foreign/proxy-clients/main.go'],
   'shop-orders': ['main.go', 'go.mod', 'go.sum'].map((file) => `apps/examples/polyglot-shop/orders/${file}`),
+  'traced-service': ['main.go', 'go.mod'].map((file) => `test/tools/foreign/tracers/${file}`),
 };
 
 function locate(name: Name): string {

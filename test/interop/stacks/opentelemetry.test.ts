@@ -13,6 +13,7 @@ import { serveV1, type TestServer } from '../../../packages/gateway/test/v1-harn
 import { Child } from '../../support/child.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
+import { describeLanes } from './lanes-suite.ts';
 import { envOf, installExample } from './stack.ts';
 
 /** A span in OTLP's JSON, as far as it is needed here. */
@@ -254,3 +255,5 @@ it('starts no trace for a renewal, a watch or a health check, in the client or i
     [],
   );
 });
+
+describeLanes(() => cwd);
