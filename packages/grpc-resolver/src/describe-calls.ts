@@ -6,7 +6,6 @@ import { Channel, type Metadata, type MetadataOptions } from '@grpc/grpc-js';
 import type { Client } from '@muster/sdk';
 
 type Lanes = Pick<Client, 'getLane' | 'getLaneHeaders'>;
-
 const schemes = new Map<string, Lanes>();
 
 export function describeCalls(scheme: string, muster: Lanes): void {

@@ -52,14 +52,12 @@ export class DottedNames {
     const plain = listSuffixes(name);
     const beforeLane = isLaneName(lane) && !cluster ? listSuffixes(rest) : [];
     await this.#learn([...plain, ...beforeLane]);
-    const [service, inLane] = [this.#find(plain), this.#find(beforeLane)];
-    const isLaneToo = inLane && this.#inLanes.some((instance) => instance.lane === service);
+    const copies = this.#inLanes.filter((instance) => instance.lane === lane).map(({ service }) => service);
+    const service = plain.find((suffix) => this.#services.has(suffix));
+    const inLane = beforeLane.find((suffix) => this.#services.has(suffix) || copies.includes(suffix));
+    const isLaneToo = inLane && service === lane && copies.length > 0;
     if (beforeLane.length > 0 && (!service || isLaneToo)) return { service: inLane ?? rest, lane };
     return { service: (service ?? name) + host.slice(name.length) };
-  }
-
-  #find(names: readonly string[]): string | undefined {
-    return names.find((name) => this.#services.has(name) || this.#inLanes.some((it) => it.service === name));
   }
 
   async #learn(names: readonly string[]): Promise<void> {
@@ -69,7 +67,7 @@ export class DottedNames {
       for (const { name } of services) if (this.#services.size < MAX.services) this.#services.add(name);
       this.#hasList = true;
     });
-    const isKnown = () => this.#hasList && this.#find(names) !== undefined;
+    const isKnown = () => this.#hasList && names.some((name) => this.#services.has(name));
     await (isKnown() ? Promise.race([listing, sleep(REFRESH_WAIT_MS)]) : listing);
     if (isKnown()) return;
     // A view also finds a service that is new, that is only in the cache file, or whose user may not list all services.

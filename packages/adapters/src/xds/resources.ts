@@ -164,10 +164,8 @@ export function* encodeAssignment(
   const listed = new Set(called.keys());
   let priority = 0;
   // The instances of a dead cluster stay registered, so a route that has only remote instances falls back to the local ones first.
-  for (const candidates of [
-    shared?.every(({ instance }) => instance.cluster) ? best.items : [],
-    best.remote,
-  ]) {
+  const local = shared?.every(({ instance }) => instance.cluster) ? best.items : [];
+  for (const candidates of [local, best.remote]) {
     // gRPC rejects a gap in the priorities, and an address that is repeated, even at another priority.
     const fallback = yield* mergeEndpoints(candidates.filter(({ key }) => !listed.has(key)));
     if (fallback.size > 0) endpoints = endpoints.concat(yield* encodePriority(++priority, fallback));

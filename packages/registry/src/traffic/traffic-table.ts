@@ -105,9 +105,7 @@ export class TrafficTable {
       else if (!this.#addRow(slot, ns, caller, row, nowMs)) result = 'full';
     }
     this.reports[result]++;
-    const permitted = rows.filter(
-      ({ service, lane }) => !lane && (result === 'accepted' || mayReport(service)),
-    );
+    const permitted = rows.filter(({ service, lane }) => !lane && mayReport(service));
     this.onReport(ns, client, permitted, user);
   }
 
@@ -141,7 +139,7 @@ export class TrafficTable {
   }
 
   #addRow(slot: Slot, ns: string, caller: string, row: ReportRow, nowMs: number): boolean {
-    const { service, instance, version = '', zone = '', calls, errors, latency = [] } = row;
+    const { service, instance, lane, version = '', zone = '', calls, errors, latency = [] } = row;
     const name = `${ns}/${service}`;
     let cells = slot.services.get(name);
     if (!cells && slot.cells >= this.#cellsMax) return false;
@@ -171,9 +169,8 @@ export class TrafficTable {
       cell.add(counts);
       if (errors > 0) cell.failingSinceMs ??= this.#findIncident(slot, name, by, label) ?? nowMs;
     };
-    if (row.lane) {
-      if (instance || cells.lane.size < LANE_LABELS_MAX)
-        count('lane', `${row.lane} ${instance ?? ''} ${caller}`);
+    if (lane) {
+      if (instance || cells.lane.size < LANE_LABELS_MAX) count('lane', `${lane} ${instance} ${caller}`);
       return true;
     }
     count('service', null);

@@ -226,11 +226,9 @@ export function patchRollout(service: ServiceName, body: RolloutPatch): ApiReque
   return { method: 'PATCH', ...locate(service, 'rollout'), body };
 }
 
-/** Lists the instances in lanes, and whether the namespace allows lanes. */
-export const listLanes = (query: { ns?: string; traffic?: boolean } = {}): ApiRequest<Lanes> => ({
-  path: '/v1/lanes',
-  query,
-});
+type LanesQuery = { ns?: string; traffic?: boolean };
+/** Lists the instances in lanes, and whether the namespace allows lanes. `traffic` adds `calls` and `lastReached` to each instance. */
+export const listLanes = (query: LanesQuery = {}): ApiRequest<Lanes> => ({ path: '/v1/lanes', query });
 
 /** Allows or forbids lanes in a namespace. */
 export function putLanes(body: LanesPut, query: { ns?: string } = {}): ApiRequest<LanesPut> {

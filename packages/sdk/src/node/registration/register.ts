@@ -94,7 +94,7 @@ export async function registerInstance(
       if (shutdown !== false) graceful.addHooks();
     });
     warnOfLoss(registration, logger);
-    if (what.lane) warnOfIdleLane(registration, what.lane, restClient, warn);
+    if (what.lane) warnOfIdleLane(registration, what.lane, restClient, logger);
     const update = registration.update.bind(registration);
     derived?.follow(registration, update);
     return Object.assign(registration, {
