@@ -10,6 +10,7 @@ import { type ConnectionOptions, Connections } from './attempt/connections.ts';
 import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
 import type { TrafficMeter } from './attempt/traffic-meter.ts';
+import { WaitQueue } from './attempt/wait-queue.ts';
 import { LoopMeter } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
@@ -37,6 +38,8 @@ export type ServicePoolOptions = ConnectionOptions & {
    * wait for `done`, so the refresh must take a bounded time. Returns false if no refresh was started.
    */
   readonly refresh?: (done: () => void) => boolean;
+  /** Lets a call that has reached nobody wait for an instance that is starting or may be restarting. */
+  readonly waits?: boolean;
   /** Counts the attempts for a report to the registry. */
   readonly meter?: TrafficMeter | undefined;
   /** Replaces the connections for load probes. */
@@ -59,6 +62,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly clock: CallClock;
   readonly budget: RetryBudget;
   readonly connectTimer: ConnectTimer;
+  readonly waitQueue: WaitQueue;
   readonly closed = new Listeners<void>();
   readonly #name: string;
   readonly #source: Source;
@@ -83,6 +87,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.clock = clock;
     this.budget = new RetryBudget(clock);
     this.connectTimer = new ConnectTimer(clock);
+    this.waitQueue = new WaitQueue(clock);
+    this.waitQueue.isOpen = options.waits === true;
     this.#name = name;
     this.#prng = prng;
     this.#source = source;
@@ -101,7 +107,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       connect,
       isSaturated: options.isSaturated ?? isLoopSaturated,
     });
-    for (const instance of source.all) this.#balancer.set(instance);
+    this.#onChange({ added: source.all, changed: [], removed: [] });
     this.#off = source.on('change', (change) => this.#onChange(change));
   }
 
@@ -133,11 +139,15 @@ export class ServicePool extends Dispatcher implements Upstream {
       if (!this.#probe(call, target, subset, nowMs)) call.start(this, target, subset, nowMs);
     } else {
       call.prepareToWait();
-      if (this.refresh(() => this.start(call))) return;
-      this.#options.meter?.record(undefined, 'connectionRefused', 0);
-      const problem = this.#describeNoInstance(subset);
-      const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
-      void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
+      const retry = () => this.start(call);
+      const giveUp = (remark = '') => {
+        this.#options.meter?.record(undefined, 'connectionRefused', 0);
+        const problem = this.#describeNoInstance(subset) + remark;
+        const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
+        void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
+      };
+      if (this.waitQueue.add(call, false, retry, giveUp)) this.refresh();
+      else if (!this.refresh(retry)) giveUp();
     }
   }
 
@@ -269,6 +279,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     // The calls that wait for probes start now.
     this.#probes.close();
     this.#isClosed = true;
+    this.waitQueue.isOpen = false;
     this.#off();
     this.connectTimer.close();
     this.closed.emit();
@@ -278,14 +289,19 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   #onChange({ added, changed, removed }: Change): void {
     const idle: string[] = [];
-    for (const instance of added) this.#balancer.set(instance);
-    for (const { after } of changed) {
-      this.#balancer.set(after);
-      if (after.status !== 'up' || (after.suspect && !after.trusted)) idle.push(instanceIdentity(after));
+    for (const instance of added.concat(changed.map(({ after }) => after))) {
+      const identity = instanceIdentity(instance);
+      this.#balancer.set(instance);
+      if (instance.status !== 'up' || (instance.suspect && !instance.trusted)) idle.push(identity);
+      if (instance.status === 'up' || instance.status === 'starting') this.waitQueue.endOutage();
+      this.waitQueue.starting[instance.status === 'starting' ? 'add' : 'delete'](identity);
     }
-    for (const { instance } of removed) {
+    for (const { instance, reason } of removed) {
       const identity = instanceIdentity(instance);
       this.#balancer.delete(identity);
+      this.waitQueue.starting.delete(identity);
+      if (reason === 'deregistered' && !instance.lane && !instance.suspect)
+        this.waitQueue.leftAtMs = this.clock.nowMs();
       idle.push(identity);
     }
     for (const identity of idle) {

@@ -7,12 +7,13 @@ import type { Target } from '../pick/outlier-detection.ts';
 import { nameOperation, type RequestKind } from '../route/operation.ts';
 import { buildLaneHeaders, readLane } from '../route/lane-headers.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
-import { Attempt, mayBeIdleClose } from './attempt.ts';
+import { Attempt, getErrorCode, mayBeIdleClose } from './attempt.ts';
 import { joinBasePath } from './base-path.ts';
 import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
 import type { RetryBudget } from './retry-budget.ts';
+import type { WaitQueue } from './wait-queue.ts';
 
 /** A request that was sent is retried at most this often. */
 const RETRIES_MAX = 2;
@@ -22,12 +23,15 @@ const CRASHES_MAX = 2;
 const RETRY_PAUSE_MS = 25;
 /** A request tries at most this many ejected instances. */
 const EJECTED_TRIED_MAX = 10;
+/** A server that restarts fails unsent requests with these codes. */
+const REFUSALS: readonly unknown[] = ['ECONNREFUSED', 'ECONNRESET', 'REFUSED_STREAM'];
 
 /** The state that all calls to one service share. */
 export type Upstream = Pick<Balancer, 'record'> & {
   readonly clock: CallClock;
   readonly budget: RetryBudget;
   readonly connectTimer: ConnectTimer;
+  readonly waitQueue: WaitQueue;
   choose(options: ChoiceOptions): Target | undefined;
   getConnections(target: Target): Connections;
   recordLane(target: Target, lane: string | undefined): void;
@@ -78,9 +82,12 @@ export abstract class Call implements RoutedRequest {
   decoding: Decoding | undefined;
   /** The lane in the caller's own headers, which may have been rewritten since. */
   #namedLane: string | undefined;
+  waitingSinceMs?: number;
   #subset: Subset | undefined;
   #service!: Upstream;
   #tried: readonly Target[] = NONE;
+  /** The tried instances that may be restarting. */
+  #refused: readonly Target[] = NONE;
   /** The attempts that may still send the request or are doing so. */
   #attempts: readonly Attempt[] = NONE;
   #retries = 0;
@@ -187,6 +194,7 @@ export abstract class Call implements RoutedRequest {
   connected(attempt: Attempt): boolean {
     if (!this.#attempts.includes(attempt)) return false;
     this.#endWait();
+    this.#service.waitQueue.endOutage();
     this.span?.goesTo(attempt.target.instance);
     this.#service.recordLane(attempt.target, this.#findLane());
     if (this.#attempts.length === 1) return true;
@@ -220,6 +228,8 @@ export abstract class Call implements RoutedRequest {
       this.#send(failed.target);
       return true;
     }
+    if (retry !== 'sent' && REFUSALS.includes(getErrorCode(error)) && !failed.target.instance.suspect)
+      this.#refused = append(this.#refused, failed.target);
     if ((retry === 'unsent' || retry === 'unread') && this.#goOn(false, error)) return true;
     this.settled();
     return false;
@@ -229,7 +239,18 @@ export abstract class Call implements RoutedRequest {
   #goOn(wasSent: boolean, error: Error): boolean {
     if (this.#sendAgain(wasSent) || this.#attempts.length > 0) return true;
     this.#endWait();
-    return this.#awaitInstances(() => this.#goOn(wasSent, error) || this.#giveUp(error));
+    const resume = () => this.#goOn(wasSent, error) || this.#giveUp(error);
+    const retry = () => {
+      this.#tried = this.#tried.filter((target) => !this.#refused.includes(target));
+      [this.#refused, this.#ejectedTried, this.#onlyRemote] = [NONE, 0, false];
+      resume();
+    };
+    // Calls on one connection share their error, so the remark goes into a copy.
+    const giveUp = (remark: string) =>
+      this.#giveUp(Object.assign(new Error(`${error.message || getErrorCode(error)}${remark}`), error));
+    const mayWait = !wasSent && !this.isBodyLost && !(error instanceof MusterError);
+    const isQueued = mayWait && this.#service.waitQueue.add(this, this.#refused.length > 0, retry, giveUp);
+    return this.#awaitInstances(() => isQueued || resume()) || isQueued;
   }
 
   #awaitInstances(resume: () => void): boolean {

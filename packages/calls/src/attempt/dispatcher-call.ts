@@ -31,6 +31,7 @@ const IDEMPOTENT: ReadonlySet<string> = new Set([
 ]);
 /** An idempotency key lets the server recognize a duplicate, which makes a retry safe. */
 const IDEMPOTENCY_KEYS = ['idempotency-key', 'x-idempotency-key'];
+const GRPC_UNITS_MS: Record<string, number> = { H: 3.6e6, M: 6e4, S: 1e3, m: 1, u: 1e-3, n: 1e-6 };
 
 /** Whether its method or an idempotency key makes a request safe to send twice. */
 export const isIdempotent = (call: Call): boolean =>
@@ -111,9 +112,16 @@ export class DispatcherCall extends Call {
     else pool.dispatch(options, handler);
   }
 
+  /** Whether the caller's deadline has passed during a wait. `undici.request` acts on its signal only once it has a connection. */
+  isOverdue(waitedMs: number): boolean {
+    if (this.scheme !== 'grpc') return (this.#options as RequestInit).signal?.aborted === true;
+    const timeout = this.readHeader('grpc-timeout') ?? '';
+    return waitedMs > Number.parseInt(timeout, 10) * (GRPC_UNITS_MS[timeout.slice(-1)] ?? Number.NaN);
+  }
+
   fail(error: Error): void {
     this.span?.end(error);
-    fail(this.#handler, error);
+    fail(this.#handler, (this.#options as RequestInit).signal?.reason ?? error);
   }
 
   override settled(): void {

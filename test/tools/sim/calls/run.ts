@@ -139,6 +139,7 @@ class Run {
       openProbeConnection,
       isSaturated: () => false,
       refresh,
+      waits: true,
       zone: zones[0],
     });
     view.on('change', (diff) => this.#onChange(diff));

@@ -141,7 +141,7 @@ export class ViewManager {
     const key = servicesPrefix(namespace, name);
     const refresh = (done: () => void) => !view.stale && this.#memberCheck.run(key, done);
     const meter = retains ? this.reporter?.createMeter(name, view) : undefined;
-    const pool = new ServicePool(name, retaining, { ...this.#options, refresh, meter });
+    const pool = new ServicePool(name, retaining, { ...this.#options, refresh, meter, waits: true });
     if (meter) pool.closed.add(() => this.reporter?.flush([meter]));
     this.#pools.add(pool);
     pool.closed.add(() => this.#pools.delete(pool));
