@@ -28,6 +28,8 @@ const LOOK_EVERY_MS = 100;
 const REGISTRY_SLOW_MS = 3_000;
 /** The program gets longer before such a notice, since it may be slow to load. */
 const PROGRAM_SLOW_MS = 10_000;
+/** A program that has not listened after this long may only call services, and is no longer listed as starting. */
+const STARTING_MS = 60_000;
 /** The program gets a stop signal at most this long after `run` did. Docker kills a container after ten seconds. */
 const FINISH_BY_MS = 7_500;
 /** How long deregistering may delay the exit. The SDK gives up after 3 s, and must have time to say so. */
@@ -239,10 +241,23 @@ async function waitForHost(
   );
 }
 
+/** Lists the program as `starting`, so that its callers wait. Returns a function that removes the entry. */
+function announceStart(registry: OpenRegistry, { name, scheme, fields }: RunOptions, signal: AbortSignal) {
+  const entry = { name, id: `starting-${crypto.randomUUID()}`, url: `${scheme}://starting.invalid`, signal };
+  const state = { status: 'starting', health: 'unknown', ...(fields.lane && { lane: fields.lane }) } as const;
+  const list = () =>
+    registry.muster.services.register({ ...entry, ...state, permanent: false, shutdown: false });
+  const listed = resolveAddresses(registry).then(({ length }) => (length > 0 ? list() : undefined));
+  const remove = () => listed.then((registration) => registration?.close()).catch(() => {});
+  listed.then(() => setTimeout(remove, STARTING_MS).unref(), remove);
+  return remove;
+}
+
 /** Registers the program as soon as it listens. */
 async function register(registry: OpenRegistry, options: RunOptions, started: Started) {
   const { port, signal } = started;
   const { name, id, fields, scheme, ttlSeconds } = options;
+  const endStart = announceStart(registry, options, signal);
   let host = await waitForHost(registry, options, started);
   let registration: Registration | undefined;
   const publish = (at: string) => fields.url ?? formatUrl(scheme, fields.address ?? at, fields.port ?? port);
@@ -277,9 +292,8 @@ async function register(registry: OpenRegistry, options: RunOptions, started: St
     shutdown: false,
     signal,
   });
-  say(
-    `${registration.id} is registered at ${publish(host)}${fields.lane ? ` in the lane ${fields.lane}` : ''}`,
-  );
+  const news = `${registration.id} is registered at ${publish(host)}${fields.lane ? ` in the lane ${fields.lane}` : ''}`;
+  void endStart().then(() => say(news));
   return registration;
 }
 
