@@ -1385,7 +1385,7 @@ paths:
       tags: [services]
       summary: Replace a service's traffic rules
       description: |
-        An empty list of routes removes the rules. The request needs the permission to read and write the key
+        An empty list of routes without `affinity` removes the rules. The request needs the permission to read and write the key
         `/muster/~rules/<namespace>/<service>`. While a rollout is running, the response is 409.
         `GET /v1/services/{name}/observers` tells when all callers have the rules.
       parameters:
@@ -3138,6 +3138,15 @@ components:
           maxItems: 32
           items: { $ref: "#/components/schemas/RouteRule" }
           description: The first route that matches wins. A request that matches none may reach all instances.
+        affinity:
+          type: object
+          additionalProperties: false
+          minProperties: 1
+          maxProperties: 1
+          description: The cookie or the header that identifies a session. Callers keep each session at one instance.
+          properties:
+            cookie: { type: string, pattern: "^[A-Za-z0-9_.-]{1,128}$" }
+            header: { type: string, pattern: "^[A-Za-z0-9_.-]{1,128}$" }
     RolloutStart:
       type: object
       additionalProperties: false

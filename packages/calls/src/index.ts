@@ -15,7 +15,6 @@ export {
   SERVICE_HEADER,
 } from './attempt/headers.ts';
 export { HTTP2_OPTIONS, HTTP2_WINDOW } from './attempt/http2-pool.ts';
-export { rewriteLocation } from './attempt/redirects.ts';
 export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
 export { dispatchOverTcp } from './attempt/tcp-pool.ts';
 export { TrafficMeter } from './attempt/traffic-meter.ts';

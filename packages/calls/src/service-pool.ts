@@ -123,11 +123,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     let target: Target | undefined;
     try {
       if (this.#isClosed) throw closedError('the view');
-      subset = this.#route(call);
-      target = this.#balancer.choose(
-        { scheme: call.scheme, affinity: call.affinity, kind: call.kind, subset },
-        nowMs,
-      );
+      ({ subset, target } = this.#chooseFirst(call, nowMs));
       if (target) this.budget.earn();
     } catch (error) {
       queueMicrotask(() => call.fail(error as Error));
@@ -165,8 +161,17 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#onChange({ added: [], changed: lanes.map((after) => ({ after })), removed });
   }
 
-  #route(request: RoutedRequest): Subset | undefined {
-    return (this.#options.route ?? this.#router?.route)?.(request, this.#isServing);
+  /** Routes a request and picks its first instance. It also gives the request its session. */
+  #chooseFirst(request: RoutedRequest & Partial<Call>, nowMs?: number) {
+    const [router, { scheme, kind }] = [this.#router, request];
+    const { key, issuer } = (request.session = router?.readSession?.(request)) ?? {};
+    const affinity = (request.affinity ??= key);
+    const subset = (this.#options.route ?? router?.route)?.(request, this.#isServing);
+    const own = router && issuer && this.#balancer.chooseIssuer(issuer, (at) => router.allows(at, subset));
+    return {
+      subset,
+      target: own || this.#balancer.choose({ scheme, affinity, kind, subset }, nowMs),
+    };
   }
 
   readonly #isServing = (subset: Subset): boolean => this.#balancer.isServing(subset);
@@ -200,8 +205,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     affinity,
     getHeader = () => undefined,
   }: Partial<RoutedRequest> = {}): Instance {
-    const subset = this.#route({ method, path, affinity, getHeader });
-    const target = this.choose({ affinity, subset });
+    const { subset, target } = this.#chooseFirst({ method, path, affinity, getHeader });
     if (!target || !isServing(target.instance)) this.refresh();
     if (!target) throw createNoInstanceError(this.#describeNoInstance(subset));
     this.recordLane(target, readLane(getHeader));

@@ -27,8 +27,16 @@ test('an error names its place', () => {
   assert.throws(() => parseRules({ routes: Array(33).fill(GOOD) }), { field: 'routes' });
 });
 
+test('affinity names one cookie or one header', () => {
+  const parse = (affinity: unknown) => parseRules({ routes: [], affinity }).affinity;
+  assert.deepEqual(parse({ cookie: 'JSESSIONID' }), { cookie: 'JSESSIONID' });
+  assert.deepEqual(parse({ header: 'Mcp-Session-Id' }), { header: 'mcp-session-id' });
+  for (const bad of [null, 'sid', {}, { cookie: 'a b' }, { cookie: 'a', header: 'b' }, { header: 'Baggage' }])
+    assert.throws(() => parse(bad), { field: 'affinity' });
+});
+
 test('names of headers become lowercase, and a description gives the shares', () => {
-  const routes = parseRules({
+  const { routes } = parseRules({
     routes: [
       { headers: { 'X-Beta': '1' }, pathPrefix: '/v2/', to: [{ version: '2' }] },
       { to: [{ weight: 3 }, { version: '2' }] },

@@ -10,7 +10,7 @@ import {
   isMap,
 } from './instance-schema.ts';
 import { passedBound } from './json-bounds.ts';
-import type { RouteRule, RouteTarget } from './resources.ts';
+import type { RouteRule, RouteTarget, Rules } from './resources.ts';
 import { LOCAL_CLUSTER } from './service-keys.ts';
 
 /** Every caller of a service gets its rules, and tries each route for each call. */
@@ -66,14 +66,14 @@ export const ROUTE_CONDITIONS: { [Name in keyof RouteConditions]: Condition<Rout
 const UNKNOWN: Omit<Condition<unknown>, 'parse'> = { compile: () => [() => false], describe: () => ['?'] };
 
 /**
- * Checks `{ routes }`, and returns the routes with the names of headers in lowercase. Throws a `FieldError` whose field is the
+ * Checks `{ routes, affinity }`, and returns them with the names of headers in lowercase. Throws a `FieldError` whose field is the
  * place, such as `routes/1/to/0/version`.
  *
  * @example
  * parseRules({ routes: [{ headers: { 'X-Beta': '1' }, to: [{ version: '2.4.0' }] }] });
  */
-export function parseRules(rules: unknown): RouteRule[] {
-  const { routes } = checkMembers('', rules, ['routes']);
+export function parseRules(rules: unknown): Rules {
+  const { routes, affinity } = checkMembers('', rules, ['routes', 'affinity']);
   const parsed = checkList('routes', routes, 0, RULES_MAX.routes).map((route, at) =>
     parseRoute(`routes/${at}`, route),
   );
@@ -87,7 +87,16 @@ export function parseRules(rules: unknown): RouteRule[] {
       'routes',
       `at most ${RULES_MAX.bytes} bytes and ${DOCUMENT_BOUNDS.parts / 2} values`,
     );
-  return parsed;
+  return { routes: parsed, ...(affinity !== undefined && { affinity: parseAffinity(affinity) }) };
+}
+
+function parseAffinity(affinity: unknown): NonNullable<Rules['affinity']> {
+  const { cookie, header } = checkMembers('affinity', affinity, ['cookie', 'header']);
+  const name = checkText('affinity', cookie ?? header, /^[\w.-]{1,128}$/, 'the name of a cookie or a header');
+  if (header === undefined) return { cookie: name };
+  const isReserved = UNMATCHABLE.test(name.toLowerCase()) || /^(cookie|baggage|tracestate)$/i.test(name);
+  if (cookie === undefined && !isReserved) return { header: name.toLowerCase() };
+  throw new FieldError('affinity', 'either a cookie, or a header that holds only a session');
 }
 
 function parseRoute(place: string, route: unknown): RouteRule {
@@ -222,7 +231,7 @@ export function describeTarget({ weight: _, metadata = {}, ...filter }: RouteTar
 }
 
 /** Says what the routes do, such as `x-beta=1 -> version=2.4.0; the rest 95 %, version=2.4.0 5 %`. */
-export function describeRoutes(routes: readonly RouteRule[]): string {
+export function describeRoutes(routes: readonly RouteRule[], affinity: Rules['affinity'] = {}): string {
   const describe = (route: RouteRule) => {
     const { to } = route;
     const conditions = listConditions(route).flatMap(({ row, value }) => row.describe(value));
@@ -232,5 +241,6 @@ export function describeRoutes(routes: readonly RouteRule[]): string {
     const targets = to.map((target) => describeTarget(target) + formatShare(target)).join(', ');
     return conditions.length > 0 ? `${conditions.join(' ')} -> ${targets}` : targets;
   };
-  return routes.map(describe).join('; ');
+  const sessions = Object.entries(affinity).map(([kind, name]) => `affinity by the ${kind} ${name}`);
+  return [...routes.map(describe), ...sessions].join('; ');
 }

@@ -10,6 +10,7 @@ import type {
   KeptAlive,
   Problem,
   RouteRule,
+  Rules,
 } from './resources.ts';
 
 export const WATCH_PROTOCOL = 'watch.v1+json';
@@ -159,6 +160,7 @@ type WatchEvent = KvEvent | ServiceEvent;
 export type Routing = {
   readonly service: string;
   readonly routes: readonly RouteRule[];
+  readonly affinity?: Rules['affinity'];
   /** The instances that are in a lane. No other frame and no list has them. */
   readonly lanes: readonly Instance[];
 };

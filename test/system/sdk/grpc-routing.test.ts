@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
 import { registerResolver } from '@muster/grpc-resolver';
 import { connect } from '@muster/sdk';
-import { putLanes, send } from '@muster/sdk/admin';
+import { putLanes, putRules, send } from '@muster/sdk/admin';
 import { changeRulesUnderLoad, countAnswers, setRoutes } from '../../support/routing.ts';
 import { until } from '../../support/until.ts';
 import { setUpStage } from '../proxy/stage.ts';
@@ -91,6 +91,15 @@ describe('gRPC', () => {
       assert.deepEqual(answers, [{ 1: 30 }, { 2: 30 }, { 3: 30 }, { 'alice muster-lane=alice': 30 }]);
       assert.equal(await ask({ tracestate: IN_LANE.baggage }), 'alice muster-lane=alice');
       assert.equal(await ask({ baggage: 'muster-lane=', tracestate: IN_LANE.baggage }), '1');
+    });
+
+    test(`keeps the calls with one key of the rules' affinity together through the ${way}`, async () => {
+      const service = `keyed-${way}`;
+      for (const version of ['1', '2']) await addInstance(service, { version });
+      await send(stage.muster, putRules({ service }, { routes: [], affinity: { header: 'x-user' } }));
+      const ask = open(service);
+      await until(async () => Object.keys(await countAnswers(20, () => ask())).length === 2);
+      assert.deepEqual(Object.values(await countAnswers(20, () => ask({ 'x-user': 'ann' }))), [20]);
     });
 
     test(`fails no call while the rules change through the ${way}`, async () => {

@@ -4,7 +4,8 @@ import { MusterError } from '@muster/contract/client';
 import type { Outcome, Target } from '../pick/outlier-detection.ts';
 import type { Call, Upstream } from './call.ts';
 import type { Connections } from './connections.ts';
-import type { RawHeaders } from './headers.ts';
+import { type RawHeaders, rewriteHeader } from './headers.ts';
+import { removePrefix } from './redirects.ts';
 import { type Ending, ResponseProgress } from './response-progress.ts';
 import { followWebSocket } from './websockets.ts';
 
@@ -69,7 +70,7 @@ export class Attempt {
   /** Whether the instance broke connections before this request. If it breaks this connection too, the request is not the cause. */
   readonly wasCutOff: boolean;
   readonly #service: Service;
-  readonly #call: ParentCall;
+  readonly #call: ParentCall & Pick<Call, 'session'>;
   #state: 'connecting' | 'overtaken' | 'sent' | 'misdirected' = 'connecting';
   #response: ResponseProgress | undefined;
   #isOver = false;
@@ -123,6 +124,17 @@ export class Attempt {
       nowMs,
     );
     this.#call.settled();
+  }
+
+  /** Adapts a response's redirect and session to the caller, in each form in which the client has the headers. */
+  rewriteHeaders(status: number, ...forms: unknown[]): void {
+    const [{ prefix }, { session }, { instance }] = [this.connections, this.#call, this.target];
+    for (const headers of forms) {
+      if (prefix && status >= 300 && status < 400)
+        rewriteHeader(headers, 'location', (to) => removePrefix(to, prefix));
+      if (session)
+        rewriteHeader(headers, session.responseHeader, (line) => session.addPrefix(line, instance));
+    }
   }
 
   /** Records that a part of the body has arrived. */

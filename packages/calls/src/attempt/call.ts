@@ -4,9 +4,10 @@ import { MusterError, toMusterError } from '@muster/contract/client';
 import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../pick/balancer.ts';
 import { REMOTE_TRIES } from '../pick/failover.ts';
 import type { Target } from '../pick/outlier-detection.ts';
-import { nameOperation, type RequestKind } from '../route/operation.ts';
 import { buildLaneHeaders, readLane } from '../route/lane-headers.ts';
+import { nameOperation, type RequestKind } from '../route/operation.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
+import type { Session } from '../route/session.ts';
 import { Attempt, getErrorCode, mayBeIdleClose } from './attempt.ts';
 import { joinBasePath } from './base-path.ts';
 import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
@@ -73,7 +74,9 @@ export abstract class Call implements RoutedRequest {
   readonly method: string;
   readonly path: string;
   readonly kind: RequestKind;
-  readonly affinity: string | undefined;
+  affinity: string | undefined;
+  /** The pool sets the session if the service's rules have `affinity`. A subclass sends the session's headers. */
+  session?: Session | undefined;
   /** A tracer sets the span before the call starts. A subclass sends the span's headers, and ends the span in `fail`. */
   span: CallSpan | undefined;
   /** The caller's lane, which applies unless the request names a lane itself. Set it before the call starts. */
@@ -320,7 +323,8 @@ export abstract class Call implements RoutedRequest {
    */
   connectToAnother(): void {
     const slow = this.#attempts.at(-1);
-    if (!slow) return;
+    // Another instance would not know the session, so its issuer gets the full time to connect.
+    if (!slow || (slow.target.hash === this.session?.issuer && !slow.target.wasEjected)) return;
     const next = this.#next();
     const nowMs = this.#service.clock.nowMs();
     const { isRemote } = slow.target;
@@ -335,7 +339,7 @@ export abstract class Call implements RoutedRequest {
   }
 
   #hasServingLeft(failed: Target): boolean {
-    const next = this.#next();
+    const next = failed.hash === this.session?.issuer ? undefined : this.#next();
     return next !== undefined && isServing(next.instance) && (failed.isRemote || !next.isRemote);
   }
 

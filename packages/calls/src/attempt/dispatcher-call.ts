@@ -89,13 +89,14 @@ export class DispatcherCall extends Call {
       this.fail(error as Error);
       return;
     }
+    if (this.session?.headers) this.#copied = copyHeaders(this.#headers, this.session.headers);
     super.start(...how);
   }
 
   protected transmit(attempt: Attempt, path: string): void {
     const { connections } = attempt;
-    const { origin, prefix, serviceHeader } = connections;
-    const handler = createForwardingHandler(this.#handler, attempt, prefix);
+    const { origin, serviceHeader } = connections;
+    const handler = createForwardingHandler(this.#handler, attempt);
     if (this.scheme === 'tcp') return dispatchOverTcp(connections.url, handler);
     const { virtualHost } = this.#options;
     let headers = this.#headers;

@@ -8,18 +8,16 @@ import type { Duplex } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import type { Attempt } from './attempt.ts';
 import { MISDIRECTED, readHeader } from './headers.ts';
-import { rewriteLocation } from './redirects.ts';
 import { checkHead } from './response-progress.ts';
 
 type Handler = Dispatcher.DispatchHandler;
 type Controller = Dispatcher.DispatchController;
 type Headers = Dispatcher.ResponseData['headers'];
 
-/** `prefix` is the path of the instance's URL, without a trailing slash. */
-export function createForwardingHandler(handler: Handler, attempt: Attempt, prefix: string): Handler {
+export function createForwardingHandler(handler: Handler, attempt: Attempt): Handler {
   return handler.onRequestStart
-    ? new ForwardingHandler(handler, attempt, prefix)
-    : new LegacyForwardingHandler(handler as LegacyHandler, attempt, prefix);
+    ? new ForwardingHandler(handler, attempt)
+    : new LegacyForwardingHandler(handler as LegacyHandler, attempt);
 }
 
 /** Reports an error to a handler of either kind that has received no event yet. */
@@ -40,12 +38,10 @@ const NOTHING_TO_CONTROL: Controller = {
 class ForwardingHandler implements Handler {
   readonly #to: Handler;
   readonly #attempt: Attempt;
-  readonly #prefix: string;
 
-  constructor(to: Handler, attempt: Attempt, prefix: string) {
+  constructor(to: Handler, attempt: Attempt) {
     this.#to = to;
     this.#attempt = attempt;
-    this.#prefix = prefix;
   }
 
   onRequestStart(controller: Controller, context: unknown): void {
@@ -56,6 +52,7 @@ class ForwardingHandler implements Handler {
 
   onRequestUpgrade(controller: Controller, status: number, headers: Headers, socket: Duplex): void {
     this.#attempt.upgraded(status, headers, socket as Socket);
+    this.#attempt.rewriteHeaders(status, controller.rawHeaders, headers);
     this.#to.onRequestUpgrade?.(controller, status, headers, socket);
   }
 
@@ -66,7 +63,7 @@ class ForwardingHandler implements Handler {
   onResponseStart(controller: Controller, status: number, headers: Headers, text?: string): void {
     checkHead(status, headers);
     this.#attempt.answered(status, headers);
-    rewriteLocation(this.#prefix, status, controller.rawHeaders, headers);
+    this.#attempt.rewriteHeaders(status, controller.rawHeaders, headers);
     this.#to.onResponseStart?.(controller, status, headers, text);
   }
 
@@ -107,15 +104,13 @@ export type LegacyHandler = {
 class LegacyForwardingHandler implements LegacyHandler {
   readonly #to: LegacyHandler;
   readonly #attempt: Attempt;
-  readonly #prefix: string;
   #isAborted = false;
   #isPaused = false;
   #held: Parameters<LegacyHandler['onHeaders']> | undefined;
 
-  constructor(to: LegacyHandler, attempt: Attempt, prefix: string) {
+  constructor(to: LegacyHandler, attempt: Attempt) {
     this.#to = to;
     this.#attempt = attempt;
-    this.#prefix = prefix;
   }
 
   onConnect(abort: (reason?: Error) => void, context?: unknown): void {
@@ -144,7 +139,7 @@ class LegacyForwardingHandler implements LegacyHandler {
   #passHead(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
     this.#held = undefined;
     this.#attempt.answered(status, headers);
-    rewriteLocation(this.#prefix, status, headers);
+    this.#attempt.rewriteHeaders(status, headers);
     const own = () => {
       this.#isPaused = false;
       resume();
@@ -155,6 +150,7 @@ class LegacyForwardingHandler implements LegacyHandler {
 
   onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void {
     this.#attempt.upgraded(status, headers, socket as Socket);
+    this.#attempt.rewriteHeaders(status, headers);
     this.#to.onUpgrade(status, headers, socket);
   }
 

@@ -50,14 +50,24 @@ export function copyHeaders(given: Given, trace?: Readonly<Record<string, string
 
 const malformed = () => new errors.InvalidArgumentError('expected a name and a value for each header');
 
-/** Returns the values of a header, joined by commas. */
+/** Returns the values of a header, joined by commas, or by semicolons if a list has several of `Cookie`. */
 export function readHeader(headers: RawHeaders, name: string): string | undefined {
   if (!Array.isArray(headers)) return (headers as Record<string, unknown> | null)?.[name]?.toString();
-  let values: string | undefined;
+  let values: unknown[] | undefined;
   for (let i = 0; i < headers.length; i += 2)
-    if (isNamed(headers[i], name))
-      values = values === undefined ? `${headers[i + 1] ?? ''}` : `${values},${headers[i + 1] ?? ''}`;
-  return values;
+    if (isNamed(headers[i], name)) values = (values ?? []).concat(headers[i + 1]);
+  return values?.join(name === 'cookie' ? '; ' : ',');
+}
+
+/** Changes each value of a header in place. `name` is in lowercase. */
+export function rewriteHeader(headers: unknown, name: string, change: (value: string) => string): void {
+  const rewrite = (value: string | Buffer) =>
+    typeof value === 'string' ? change(value) : Buffer.from(change(value.toString('latin1')), 'latin1');
+  const fields = Object(headers);
+  if (Array.isArray(fields)) {
+    for (let i = 0; i < fields.length; i += 2)
+      if (isNamed(fields[i], name)) fields[i + 1] = rewrite(fields[i + 1]);
+  } else if (Object.hasOwn(fields, name)) fields[name] = fields[name].map?.(rewrite) ?? rewrite(fields[name]);
 }
 
 /** Comparing the lengths first spares decoding most names. */

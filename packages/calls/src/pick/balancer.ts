@@ -88,6 +88,7 @@ export type Explanation = {
 export class Balancer {
   readonly #options: BalancerOptions;
   readonly #targets = new Map<string, Target>();
+  readonly #byHash = new Map<number, Target>();
   readonly #remote = new Set<Target>();
   readonly #trials = new Trials();
   /** The headers of a response tell nothing about its body, so each of the two has its own log. */
@@ -130,6 +131,7 @@ export class Balancer {
     const target = known ?? new Target(instance);
     if (known) known.update(instance);
     else this.#targets.set(target.identity, target);
+    this.#byHash.set(target.hash, target);
     if (target.isRemote) this.#remote.add(target);
     else this.#remote.delete(target);
     this.#weigh(target);
@@ -140,6 +142,7 @@ export class Balancer {
     const target = this.#targets.get(identity);
     this.#targets.delete(identity);
     if (!target) return;
+    this.#byHash.delete(target.hash);
     this.#remote.delete(target);
     this.#warming.delete(target);
     this.#logChange(target);
@@ -179,6 +182,15 @@ export class Balancer {
     failing.needsComparison = false;
     const tests: Accepts[] = [(other) => !other.lastFailure, (other) => other.isUntriedBeside(failing)];
     return this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs) ?? failing;
+  }
+
+  /** Chooses the instance that has issued a session, whatever its weight and its errors, unless it is out of service. */
+  chooseIssuer(hash: number, allows: (instance: Instance) => boolean): Target | undefined {
+    const target = this.#byHash.get(hash);
+    if (!target || target.instance.health === 'critical' || !allows(target.instance)) return undefined;
+    if (explainExclusion({ ...target.instance, weight: 1 })) return undefined;
+    this.last = { target, why: () => 'it has issued the session' };
+    return target;
   }
 
   /** Replaces an instance that is down by a local instance of a wider subset. */

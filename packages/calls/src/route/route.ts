@@ -4,7 +4,7 @@ import type { Instance } from '../source/source.ts';
 /** The parts of a request by which it is routed. */
 export type RoutedRequest = RequestHead & {
   /** Requests with the same affinity key go to the same instance while that instance is serving. */
-  readonly affinity: string | undefined;
+  affinity: string | undefined;
 };
 
 /**

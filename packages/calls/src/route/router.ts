@@ -5,14 +5,17 @@ import { hashText } from './hash.ts';
 import { readLane } from './lane-headers.ts';
 import { ORDINARY, type Route, type Subset } from './route.ts';
 import { type CompiledRoute, type CompiledTarget, compileRoutes, findCatchAll } from './rules.ts';
+import { compileAffinity } from './session.ts';
 
 /** Routes the requests of one service by the lane that each request names, and then by the service's rules. */
 export class Router {
+  readonly readSession: ReturnType<typeof compileAffinity> | undefined;
   readonly #prng: Chance;
   readonly #routes: readonly CompiledRoute[];
   readonly #lanes = new Map<string, Subset>();
 
-  constructor({ routes, lanes }: Omit<Routing, 'service'>, prng: Chance) {
+  constructor({ routes, affinity, lanes }: Omit<Routing, 'service'>, prng: Chance) {
+    this.readSession = affinity && compileAffinity(affinity);
     this.#prng = prng;
     this.#routes = compileRoutes(routes);
     const fallback = findCatchAll(this.#routes)?.all ?? ORDINARY;
@@ -36,6 +39,15 @@ export class Router {
       ? target
       : this.#draw(route.targets.filter(isServing), request.affinity);
   };
+
+  /** Whether a session may stay at `issuer` if its request was routed to `subset`. Lanes and conditions bind it, but shares do not. */
+  allows(issuer: Instance, subset = ORDINARY): boolean {
+    if (subset.includes(issuer)) return true;
+    const route = this.#routes.find(({ targets }) => targets.includes(subset as CompiledTarget));
+    if (!route || !ORDINARY.includes(issuer)) return false;
+    const owners = this.#routes.filter(({ all }) => all.includes(issuer));
+    return owners.length > 0 ? owners.includes(route) : route === findCatchAll(this.#routes);
+  }
 
   /** Adds the lanes and the routes to a balancer's explanation of each instance. */
   explain<T extends { readonly instance: Instance; readonly called: boolean; readonly why: string }>(

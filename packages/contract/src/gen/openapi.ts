@@ -560,7 +560,7 @@ export interface paths {
         get: operations["getRules"];
         /**
          * Replace a service's traffic rules
-         * @description An empty list of routes removes the rules. The request needs the permission to read and write the key
+         * @description An empty list of routes without `affinity` removes the rules. The request needs the permission to read and write the key
          *     `/muster/~rules/<namespace>/<service>`. While a rollout is running, the response is 409.
          *     `GET /v1/services/{name}/observers` tells when all callers have the rules.
          */
@@ -1516,6 +1516,11 @@ export interface components {
         Rules: {
             /** @description The first route that matches wins. A request that matches none may reach all instances. */
             routes: components["schemas"]["RouteRule"][];
+            /** @description The cookie or the header that identifies a session. Callers keep each session at one instance. */
+            affinity?: {
+                cookie?: string;
+                header?: string;
+            };
         };
         RolloutStart: {
             /** @description The new version */

@@ -147,7 +147,7 @@ function describeRoutingKey(key: string, { type, kv, prevKv }: Event): Finding[]
     return [{ ns: name.ns, event: { type: 'rollout', ...common, ...said } }];
   }
   const [from, to] = [before, after].map(
-    (document) => abridge(describeRoutes(document?.routes ?? [])) || undefined,
+    (document) => abridge(describeRoutes(document?.routes ?? [], document?.affinity)) || undefined,
   );
   const isIgnored = type === 'put' && !after;
   return isIgnored ? [] : [{ ns: name.ns, event: { type: 'rules', ...common, from, to } }];

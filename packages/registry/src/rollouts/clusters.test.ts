@@ -11,7 +11,7 @@ test('a rollout divides the local calls, and another cluster keeps its share', (
   const move = (share: number) => planShare(started.routes, { ...(started.rollout as Rollout), share });
   assert.deepEqual(
     [started, move(0), move(100), planUnpin(move(100))].map(({ routes }) =>
-      describeRoutes(parseRules({ routes })),
+      describeRoutes(parseRules({ routes }).routes),
     ),
     [
       'the rest 76 %, version=2 4 %, cluster=eu 20 %',

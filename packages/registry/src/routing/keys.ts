@@ -10,6 +10,7 @@ import {
   passedBound,
   type Rollout,
   type RouteRule,
+  type Rules,
 } from '@muster/contract';
 import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 
@@ -21,6 +22,7 @@ export type ServiceId = { readonly ns: string; readonly service: string };
 /** A rollout and the routes that it has set change in one write. */
 export type RulesDocument = {
   readonly routes: readonly RouteRule[];
+  readonly affinity?: Rules['affinity'];
   readonly rollout?: Rollout | undefined;
   /** A promotion has left the route that takes every request, and it is removed when no other version is left. */
   readonly isPinned?: true | undefined;
@@ -56,11 +58,11 @@ export function parseRoutingKey(key: string): RoutingKey | undefined {
 /** Returns `undefined` unless the routes are valid: a client may write anything there. */
 export function decodeRules(value: Uint8Array): RulesDocument | undefined {
   return orElse(() => {
-    const { routes, rollout, isPinned } = JSON.parse(
+    const { routes, affinity, rollout, isPinned } = JSON.parse(
       passedBound(value, DOCUMENT_BOUNDS) ? '' : utf8Text(value),
     );
     return {
-      routes: parseRules({ routes }),
+      ...parseRules({ routes, affinity }),
       rollout: isRollout(rollout) ? rollout : undefined,
       isPinned: isPinned === true || undefined,
     };

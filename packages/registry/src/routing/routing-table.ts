@@ -234,8 +234,9 @@ export class RoutingTable {
         { ns, service, ...LANES_MAX },
         'the lanes of a service exceed their limits, so some get no calls',
       );
-    const routes = rules?.routes ?? [];
-    const routing = routes.length + lanes.length > 0 ? { service, routes, lanes } : undefined;
+    const { routes = [], affinity } = rules ?? {};
+    const routing =
+      affinity || routes.length + lanes.length > 0 ? { service, routes, affinity, lanes } : undefined;
     if (!rules && entry.lanes.size === 0) this.#entries.delete(`${ns}/${service}`);
     if (JSON.stringify(routing) === JSON.stringify(entry.routing)) return;
     entry.routing = routing;

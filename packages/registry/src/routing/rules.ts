@@ -21,7 +21,7 @@ import type { RoutingTable } from './routing-table.ts';
 
 const NO_RULES: RulesDocument = { routes: [] };
 
-/** Replaces a document by what `change` makes of it, unless that is the same. `author` is absent for the server's own writes. */
+/** Replaces a document by what `change` makes of it, which keeps `affinity` unless it sets that. The server's own writes have no `author`. */
 export async function updateRules(
   api: EtcdApi,
   name: ServiceId,
@@ -34,9 +34,10 @@ export async function updateRules(
     for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
       const { header, kvs } = await api.range({ key }, call);
       const before = kvs[0] ? decodeRules(kvs[0].value) : NO_RULES;
-      const document = change(before ?? NO_RULES);
+      const { routes, ...rest } = change(before ?? NO_RULES);
+      const document = { routes, affinity: before?.affinity, ...rest };
       // A rollout adds a route and targets, which may pass the limits.
-      parseRules({ routes: document.routes });
+      parseRules({ routes });
       if (JSON.stringify(document) === JSON.stringify(before)) return { header, document, isChanged: false };
       const changedBy = author && { action: 'rules', replaces: kvs[0]?.modRevision ?? 0, ...author };
       const success: RequestOp[] = [
@@ -91,15 +92,15 @@ export class RulesStore {
     return { header, document: (value && decodeRules(value)) ?? this.#keepValid(name, value) };
   }
 
-  /** Replaces the routes. Rejects with a `FieldError` if `parseRules` does, and with CONFLICT while a rollout is running. */
+  /** Replaces the rules. Rejects with a `FieldError` if `parseRules` does, and with CONFLICT while a rollout is running. */
   async put(name: ServiceId, rules: Rules, call: CallOptions) {
-    const routes = parseRules(rules);
+    const result = parseRules(rules);
     const change = (before: RulesDocument) => {
       refuseIfRunning(before);
-      return { routes, rollout: before.rollout };
+      return { affinity: undefined, ...result, rollout: before.rollout };
     };
     const { header } = await updateRules(this.#context.api, name, call, change, {});
-    return { header, result: { routes } satisfies Rules };
+    return { header, result };
   }
 
   /** `result` is a `Lanes`, with the services that the client may read. */

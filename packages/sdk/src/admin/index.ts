@@ -203,7 +203,7 @@ export function listInstances(
 
 export const getRules = (service: ServiceName): ApiRequest<Rules> => locate(service, 'rules');
 
-/** Replaces a service's traffic rules. An empty list of routes removes them. */
+/** Replaces a service's traffic rules. An empty list of routes without `affinity` removes them. */
 export function putRules(service: ServiceName, body: Rules): ApiRequest<Rules> {
   return { method: 'PUT', ...locate(service, 'rules'), body };
 }

@@ -127,6 +127,9 @@ export class CallsByName {
       get routes() {
         return view.routing.get(name)?.routes ?? [];
       },
+      get affinity() {
+        return view.routing.get(name)?.affinity;
+      },
       on: (event: string, listener: (value: never) => void) => {
         checkEvent('a view', event, 'change', 'stale', 'suspects', 'routing');
         const own = listener as (value: unknown) => void;

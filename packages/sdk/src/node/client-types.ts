@@ -1,7 +1,7 @@
 /** What the client for Node offers beyond the one for browsers. */
 
 import type { Explanation } from '@muster/calls';
-import type { RouteRule } from '@muster/contract';
+import type { RouteRule, Rules } from '@muster/contract';
 import type { Client as CommonClient } from '../client.ts';
 import type { Off } from '../core/events.ts';
 import type { StandardSchema } from '../kv/codec.ts';
@@ -44,6 +44,8 @@ export interface ServiceView extends CommonView {
   refresh(): void;
   /** The service's traffic rules. */
   readonly routes: readonly RouteRule[];
+  /** The cookie or the header by which the rules keep a session at one instance. */
+  readonly affinity: Rules['affinity'];
   /** Explains which instances get requests and why, and where the last request went. */
   explain(): Explanation;
   /**

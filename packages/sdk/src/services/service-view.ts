@@ -167,7 +167,7 @@ export class LiveServiceView implements InternalView {
         onRouting: ({ services, replace }) => {
           if (replace) this.routing.clear();
           for (const serviceRouting of services) {
-            if (serviceRouting.routes.length + serviceRouting.lanes.length > 0)
+            if (serviceRouting.affinity || serviceRouting.routes.length + serviceRouting.lanes.length > 0)
               this.routing.set(serviceRouting.service, serviceRouting);
             else this.routing.delete(serviceRouting.service);
           }

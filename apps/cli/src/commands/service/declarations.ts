@@ -56,7 +56,7 @@ export function parseDeclarations(text: string, file: string, only = ''): Declar
   for (const [service, document] of Object.entries(routed))
     attempt(`rules of ${service}`, () => {
       checkValues(NAME_FIELDS, { name: service });
-      rules.set(service, { routes: parseRules(document) });
+      rules.set(service, parseRules(document));
     });
   if (problems.length > 0) throw refuse(problems);
   return { services, rules };

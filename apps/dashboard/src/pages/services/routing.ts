@@ -1,33 +1,33 @@
 /** Reads a service's traffic rules and its rollout, and works out what they mean for its versions. */
 import { compileRoutes, computeShares, findCatchAll } from '@muster/calls/rules';
-import { type Instance, isServing, preferLocal, type Rollout, type RouteRule } from '@muster/contract';
+import { type Instance, isServing, preferLocal, type Rollout, type Rules } from '@muster/contract';
 import { getRollout, getRules } from '@muster/sdk/admin';
 import { getErrorStatus } from '../../api/errors.ts';
 import { type Resource, usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 
-export type Routing = { readonly routes: readonly RouteRule[]; readonly rollout?: Rollout | undefined };
+export type Routing = Rules & { readonly rollout?: Rollout | undefined };
 
 export function useRouting(ns: string, service: string): Resource<Routing> {
   const load = async (signal: AbortSignal): Promise<Routing> => {
-    const { routes } = await json(getRules({ ns, service }), signal);
+    const rules = await json(getRules({ ns, service }), signal);
     // A rollout always leaves a route behind.
-    if (routes.length === 0) return { routes };
+    if (rules.routes.length === 0) return rules;
     const rollout = await json(getRollout({ ns, service }), signal).catch((error) =>
       getErrorStatus(error) === 404 ? undefined : Promise.reject(error),
     );
-    return { routes, rollout };
+    return { ...rules, rollout };
   };
   return usePolled(load, [ns, service]);
 }
 
 /** Returns the instances that get the calls which no route with a condition takes, each with its relative weight. */
-export const weighInstances = (routes: readonly RouteRule[], instances: readonly Instance[]) =>
+export const weighInstances = (routes: Rules['routes'], instances: readonly Instance[]) =>
   computeShares(findCatchAll(compileRoutes(routes)), instances) ??
   new Map(preferLocal(instances.filter(isServing)).map((instance) => [instance, instance.weight]));
 
 /** Returns each version's share, from 0 to 1, of the calls that no route with a condition takes. */
-export function computeVersionShares(routes: readonly RouteRule[], instances: readonly Instance[]) {
+export function computeVersionShares(routes: Rules['routes'], instances: readonly Instance[]) {
   const weights = weighInstances(routes, instances);
   const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
   const shares = new Map<string, number>();

@@ -50,7 +50,7 @@ function StartDialog({ service, change, onClose }: DialogProps) {
 }
 
 /** Promoting and rolling back are the two ends of a rollout's share. */
-function ShareDialog({ service, instances, routes, rollout, change, onClose }: DialogProps) {
+function ShareDialog({ service, instances, routes, affinity, rollout, change, onClose }: DialogProps) {
   const [reason, setReason] = useState('');
   const seen = change.rollout;
   const ofRollout = change.action !== 'Set the share' || seen?.state === 'running' ? seen : undefined;
@@ -63,7 +63,7 @@ function ShareDialog({ service, instances, routes, rollout, change, onClose }: D
   const actual = computeVersionShares(next, instances).get(version) ?? 0;
   const request = ofRollout
     ? patchRollout(name, { ...(state ? { state } : { share }), ...(reason && { reason }) })
-    : putRules(name, { routes: next });
+    : putRules(name, { routes: next, ...(affinity && { affinity }) });
   // A click that was meant for a running rollout must not undo its rollback.
   const isOutdated = rollout?.state !== seen?.state || rollout?.startedAt !== seen?.startedAt;
   return (

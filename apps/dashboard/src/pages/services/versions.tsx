@@ -37,7 +37,7 @@ export function Versions(props: VersionsProps) {
     return props.instances.filter((instance) => !instance.cluster || called.has(instance));
   }, [resource.data, props.instances]);
   const versions = [...new Set(instances.map(({ version = '' }) => version))];
-  if (versions.length < 2 && !resource.data?.routes.length) return null;
+  if (versions.length < 2 && !resource.data?.routes.length && !resource.data?.affinity) return null;
   versions.sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   return (
     <Loaded resource={resource} what="the traffic rules">
@@ -112,17 +112,18 @@ function VersionsCard(props: CardProps) {
           </button>
         </div>
       )}
-      {routes.length > 0 && <RoutingFacts routes={routes} rollout={rollout} />}
+      {(routes.length > 0 || props.affinity) && <RoutingFacts {...props} />}
       <Comparison {...props} version={version} />
       {change && <ChangeDialog {...props} instances={local} change={change} onClose={close} />}
     </Card>
   );
 }
 
-function RoutingFacts({ routes, rollout }: Routing) {
+function RoutingFacts({ routes, affinity, rollout }: Routing) {
   const words = routes.map((route, at) => (
     <div key={at}>{describeRoutes([route]).replace(' -> ', ' → ')}</div>
   ));
+  if (affinity) words.push(<div key="affinity">{describeRoutes([], affinity)}</div>);
   return <Facts facts={[...(rollout ? listRolloutFacts(rollout) : []), ['Rules', words]]} />;
 }
 

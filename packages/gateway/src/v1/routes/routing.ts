@@ -10,7 +10,7 @@ const parseServiceId = (request: Pick<V1Request<OperationId>, 'ns' | 'path'>) =>
 export const ROUTING_HANDLERS = {
   async getRules(context, request) {
     const { header, document } = await context.registry.rules.read(parseServiceId(request), request.call);
-    return encode(context, { header, result: { routes: document.routes } });
+    return encode(context, { header, result: { routes: document.routes, affinity: document.affinity } });
   },
   putRules: async (context, request) =>
     encode(

@@ -181,7 +181,8 @@ function isEntry([key, entry]: [string, Entry]): boolean {
 }
 
 /** It throws for routes that are not valid. */
-const isRouting = ({ routes, lanes }: Routing): boolean => parseRules({ routes }) && lanes.every(isInstance);
+const isRouting = ({ routes, affinity, lanes }: Routing): boolean =>
+  parseRules({ routes, affinity }) && lanes.every(isInstance);
 
 function isInstance({ service, id, status, health, url = '', weight, tags, metadata }: Instance): boolean {
   const hasLists = Array.isArray(tags) && metadata instanceof Object;

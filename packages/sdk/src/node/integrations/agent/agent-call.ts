@@ -1,15 +1,7 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
-import {
-  type Attempt,
-  Call,
-  isIdempotent,
-  mayBeIdleClose,
-  readHeader,
-  rewriteLocation,
-  type Scheme,
-} from '@muster/calls';
+import { type Attempt, Call, isIdempotent, mayBeIdleClose, readHeader, type Scheme } from '@muster/calls';
 import { abridgeForCloseReason } from '../../calls/close-reason.ts';
 import { bindToLane } from '../../process/lane-context.ts';
 import { failRequest } from '../../process/private-names.ts';
@@ -76,14 +68,15 @@ export class AgentCall extends Call {
     const connected = () => {
       try {
         attempt.connected();
-        addressTo(this.#request, path, connections.serviceHeader, this.addedHeaders);
+        const added = { ...this.addedHeaders, ...this.session?.headers };
+        addressTo(this.#request, path, connections.serviceHeader, added);
       } catch (error) {
         failed(error as Error);
         return false;
       }
       this.#stopWaiting();
       attempt.sent();
-      report(this.#request, attempt, connections.prefix, (error) => this.#retry(attempt, error));
+      report(this.#request, attempt, (error) => this.#retry(attempt, error));
       return true;
     };
     try {
@@ -137,9 +130,9 @@ export class AgentCall extends Call {
   /** Node keeps no table of headers that were given as a list. */
   protected readHeader(name: string): string | undefined {
     const { headers } = this.#options;
-    return Array.isArray(headers)
-      ? readHeader(headers.flat(), name)
-      : this.#original.getHeader(name)?.toString();
+    if (Array.isArray(headers)) return readHeader(headers.flat(), name);
+    const value = this.#original.getHeader(name);
+    return value === undefined ? value : readHeader([name, value], name);
   }
 }
 
@@ -147,12 +140,7 @@ export class AgentCall extends Call {
  * Reports to an attempt what becomes of its request. Listeners would not do, because Node treats a request differently
  * if it has some for `response`, `upgrade` or `error`.
  */
-function report(
-  request: ClientRequest,
-  attempt: Attempt,
-  prefix: string,
-  retry: (error: Error) => boolean,
-): void {
+function report(request: ClientRequest, attempt: Attempt, retry: (error: Error) => boolean): void {
   const emit = request.emit as (...values: unknown[]) => boolean;
   const onData = () => attempt.received();
   let response: IncomingMessage | undefined;
@@ -166,11 +154,12 @@ function report(
       response = values[0] as IncomingMessage;
       const status = response.statusCode as number;
       attempt.answered(status, response.rawHeaders);
-      if (prefix) rewriteLocation(prefix, status, response.rawHeaders, response.headers);
+      attempt.rewriteHeaders(status, response.rawHeaders, response.headers);
       request.socket?.on('data', onData);
     } else if (event === 'upgrade' || event === 'connect') {
       isOver = true;
-      const { statusCode, rawHeaders } = values[0] as IncomingMessage;
+      const { statusCode, rawHeaders, headers } = values[0] as IncomingMessage;
+      attempt.rewriteHeaders(statusCode as number, rawHeaders, headers);
       attempt.upgraded(statusCode as number, rawHeaders, values[1] as Socket, values[2] as Buffer);
     } else if (event === 'error') failure ??= values[0] as Error;
     else if (event === 'timeout') hasTimedOut = true;
