@@ -299,8 +299,13 @@ export function callsFailingSuite(startCluster: StartCluster): void {
       const { origin, server } = await service(() => {});
       server.close();
       const body = new Blob(['abc']).stream();
-      const options = { dispatcher: muster.dispatcher, method: 'POST', body };
-      await assert.rejects(request(origin, options as never), { code: 'ECONNREFUSED' });
+      const options = {
+        dispatcher: muster.dispatcher,
+        method: 'POST',
+        body,
+        signal: AbortSignal.timeout(300),
+      };
+      await assert.rejects(request(origin, options as never), { name: 'TimeoutError' });
       assert.equal(body.locked, false);
     });
 

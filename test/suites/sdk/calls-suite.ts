@@ -532,7 +532,7 @@ export function callsSuite(startCluster: StartCluster): void {
     await callEach(muster);
     // It follows those of which it has no view of their own, too.
     const last = names.at(-1) as string;
-    await fetch(at(last), { method: 'DELETE' });
+    await fetch(at(last), { ...init, method: 'PATCH', body: '{"status":"maintenance"}' });
     let answer: Response | MusterError;
     do {
       answer = await muster.fetch(`http://${last}.muster/`).catch((error) => error);

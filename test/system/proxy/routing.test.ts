@@ -232,7 +232,10 @@ describe('lanes', () => {
     assert.equal(await ask('shop.v2.alice.localhost'), 'alice muster-lane=alice');
     await registration.close();
     await awaitCallers(stage.muster, 'shop.v2');
-    assert.match(await ask('shop.v2.localhost'), /no instance of shop.v2/);
+    // The deadline shortens the wait for the instance to return.
+    const headers = { 'content-type': 'application/grpc', 'grpc-timeout': '1m' };
+    const refused = await stage.call('HTTP/2', 'shop.v2.localhost', { headers });
+    assert.match(String(refused.headers['grpc-message']), /no instance of shop.v2/);
   });
 
   test('are entered by a WebSocket and by a tunnel', async () => {

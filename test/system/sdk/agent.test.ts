@@ -308,7 +308,7 @@ describe('muster.agent', () => {
   test('fails with NO_INSTANCE, or with the last failure to connect', async () => {
     await assert.rejects(call('http://nobody.muster/'), { name: 'MusterError', code: 'NO_INSTANCE' });
     await deadInstance('dead', 'x');
-    await assert.rejects(call('http://dead.muster/'), { code: 'ECONNREFUSED' });
+    await assert.rejects(call('http://dead.muster/'), { code: 'ECONNREFUSED', message: /after waiting/ });
   });
 
   test('honours an abort and a timeout while the registry is away', async () => {

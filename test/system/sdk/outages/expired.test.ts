@@ -123,7 +123,7 @@ test('the only instance gets no call after it has been deregistered, or has died
   await until(() => view.all.length === 1);
   await rest('DELETE', 'a');
   await until(() => view.all.length === 0);
-  await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
+  assert.throws(() => view.pick(), { code: 'NO_INSTANCE' });
   kill(server);
   const removed = new Promise((resolve) => view.on('change', (diff) => diff.removed[0] && resolve(diff)));
   await rest('PUT', 'b', { url, ttl: 2 });
@@ -138,7 +138,11 @@ test('a dead instance is not kept because an unregistered program has taken its 
   kill(server);
   await rest('PUT', 'a', { url: `http://127.0.0.1:${port}`, ttl: 3 });
   const view = await client().services.discover('orders');
-  await assert.rejects(view.fetch('/'), { message: 'fetch failed' });
+  const abandoned = new AbortController();
+  const waiting = assert.rejects(view.fetch('/', { signal: abandoned.signal }), { name: 'AbortError' });
+  await until(() => /not at its address/.test(view.explain().instances[0]?.why ?? ''));
+  abandoned.abort();
+  await waiting;
   await listen((_, response) => response.end('another service'), port);
   await until(() => view.all.length === 0);
   await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
