@@ -98,7 +98,7 @@ export class StoreApi extends RefusingAdmin implements EtcdApi {
   async txn(request: TxnRequest) {
     this.#begin();
     runSteps(validateTxnSteps(request, 128));
-    if (isReadOnlyTxn(request)) return { ...this.machine.readTxn(request), ...this.#now() };
+    if (isReadOnlyTxn(request)) return { ...runSteps(this.machine.readTxnSteps(request)), ...this.#now() };
     return { ...this.#apply({ type: 'txn', txn: request }, 'txn').txn, ...this.#now() };
   }
 

@@ -25,7 +25,6 @@ export type PeerStats = {
   readonly connected: boolean;
   /** The counters are totals over all reconnects. */
   readonly sentBytes: number;
-  readonly sentMessages: number;
   readonly droppedMessages: number;
 };
 
@@ -76,7 +75,7 @@ export class Outbound {
   /** When the peer began to refuse this process because another one has the same id. */
   #duplicateSinceMs: number | undefined;
   #ping = { number: 0, sentMs: 0 };
-  readonly #totals = { sentBytes: 0, sentMessages: 0, droppedMessages: 0 };
+  readonly #totals = { sentBytes: 0, droppedMessages: 0 };
 
   constructor(peer: NodeId, urls: readonly string[], env: PeerEnv) {
     this.peer = peer;
@@ -214,7 +213,6 @@ export class Outbound {
     const bytes = frame.length - BATCH_OVERHEAD;
     queue.batchMessages = 0;
     this.#totals.sentBytes += frame.length;
-    this.#totals.sentMessages += messages;
     link.write(frame, () => {
       queue.bytes -= bytes;
       queue.messages -= messages;

@@ -55,7 +55,6 @@ describe('the peer transport', () => {
         message: { type: 'request', id: 9, body: Uint8Array.of(1, 2) },
       });
       const [stats] = (a as Station).transport.peerStats();
-      assert.equal(stats?.sentMessages, 1000);
       assert.ok((stats?.sentBytes ?? 0) < 40_000, `${stats?.sentBytes} bytes for 1000 heartbeats`);
       assert.ok((a?.transport.connectedForMs(2n) ?? -1) >= 0);
     });

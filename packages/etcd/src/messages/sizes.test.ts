@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { runSteps } from '@muster/base';
 import { Harness, op, txnRequest } from '../../../kv/test/store-harness.ts';
 import { ITEM_BYTES, txnBytes } from './sizes.ts';
 
@@ -7,7 +8,7 @@ test("the size of a transaction's long ranges is known without a look at their e
   const store = new Harness();
   for (let i = 100; i < 400; i++) store.put(`k${i}`, 'value');
   const range = op.range('k', { end: 'l' });
-  const result = store.machine.readTxn(txnRequest({ success: [range, range] }));
+  const result = runSteps(store.machine.readTxnSteps(txnRequest({ success: [range, range] })));
   for (const response of result.responses) {
     assert.ok(response.type === 'range');
     for (const kv of response.range.kvs)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { expectMarks, runSteps, utf8 } from '@muster/base';
 import { stressTimeLimit } from '../../../../test/support/stress.ts';
 import {
   compare,
@@ -281,5 +281,8 @@ test('a thousand keys are ranged over after 20,000 puts', () => {
   for (let i = 0; i < 20; i++)
     assert.equal(h.machine.range(rangeRequest('key/', { end: 'key0' })).count, 1000);
   stressTimeLimit(performance.now() - startMs, 5000);
-  assert.ok(h.machine.readTxn(txnRequest({ compare: [compare('key/1', 'version', 'equal', 20)] })).succeeded);
+  assert.ok(
+    runSteps(h.machine.readTxnSteps(txnRequest({ compare: [compare('key/1', 'version', 'equal', 20)] })))
+      .succeeded,
+  );
 });

@@ -307,15 +307,10 @@ export class StateMachine {
     return weighReads(this.#store, reads);
   }
 
-  /** Runs a read-only transaction in steps, like `rangeSteps`. */
+  /** Runs a read-only transaction in steps, like `rangeSteps`. Throws `COMPACTED` or `FUTURE_REVISION`. */
   readTxnSteps(request: TxnRequest): Steps<TxnResult> {
     assert(isReadOnlyTxn(request), 'a transaction that writes has to be applied');
     return readTxnSteps(this.#store, request);
-  }
-
-  /** Runs a read-only transaction at once. Throws `COMPACTED` or `FUTURE_REVISION`. */
-  readTxn(request: TxnRequest): TxnResult {
-    return runSteps(this.readTxnSteps(request));
   }
 
   /**

@@ -190,7 +190,9 @@ function checkCommand(h: Harness, model: StoreModel, command: Command): void {
   if (command.type === 'txn') {
     if (!isValid(command.txn)) return;
     if (isReadOnlyTxn(command.txn)) {
-      const read = outcomeOf(() => `${h.machine.currentRevision} ${txnText(h.machine.readTxn(command.txn))}`);
+      const read = outcomeOf(
+        () => `${h.machine.currentRevision} ${txnText(runSteps(h.machine.readTxnSteps(command.txn)))}`,
+      );
       const { error, answer } = model.clone().apply(command);
       assert.equal(read, error ?? tidy(answer as string));
     }

@@ -70,7 +70,6 @@ test('tables of many keys keep their order, filled upwards, downwards and emptie
   const key = (n: number): Uint8Array => Uint8Array.of(n >> 8, n & 255);
   for (let n = 1000; n < 3000; n++) table.set(key(n), key(n));
   for (let n = 999; n >= 0; n--) table.set(key(n), key(n));
-  assert.equal(table.size, 3000);
   const seen = [...table.iterate({})].map(([k]) => (k[0] as number) * 256 + (k[1] as number));
   assert.deepEqual(
     seen,
@@ -78,6 +77,6 @@ test('tables of many keys keep their order, filled upwards, downwards and emptie
   );
   assert.deepEqual([...table.iterate({ reverse: true })].length, 3000);
   for (let n = 0; n < 3000; n++) assert.ok(table.delete(key(n)));
-  assert.deepEqual([table.size, table.bytes], [0, 0]);
+  assert.equal(table.bytes, 0);
   assert.deepEqual([...table.iterate({ reverse: true })], []);
 });

@@ -10,10 +10,6 @@ export class SortedTable {
   #tree = new BTree<Uint8Array, Uint8Array>(undefined, compareBytes);
   #bytes = 0;
 
-  get size(): number {
-    return this.#tree.size;
-  }
-
   /** The total size of all keys and values. */
   get bytes(): number {
     return this.#bytes;

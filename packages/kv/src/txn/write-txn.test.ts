@@ -386,9 +386,12 @@ test('readTxn answers as apply would and changes nothing', () => {
     compare: [compare('k', 'version', 'equal', 1)],
     success: [op.range('k'), op.txn({ success: [op.range('k', { countOnly: true })] })],
   });
-  assert.deepEqual(h.machine.readTxn(request), h.txn(request));
+  assert.deepEqual(runSteps(h.machine.readTxnSteps(request)), h.txn(request));
   assert.equal(h.machine.currentRevision, 2);
-  assert.throws(() => h.machine.readTxn(txnRequest({ success: [op.put('k')] })), /has to be applied/);
+  assert.throws(
+    () => runSteps(h.machine.readTxnSteps(txnRequest({ success: [op.put('k')] }))),
+    /has to be applied/,
+  );
 });
 
 // --- what one transaction can make everybody wait for ---
