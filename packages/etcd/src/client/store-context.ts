@@ -1,5 +1,5 @@
 import { getScheduler, MemoryBudget, type Scheduler, whileWanted } from '@muster/admission';
-import type { Clock, Log, Prng, Steps } from '@muster/base';
+import { type Clock, type Log, orElse, type Prng, type Steps } from '@muster/base';
 import { isScopedToken, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
 
@@ -66,11 +66,7 @@ export class StoreContext {
 
   /** Await this before decoding a previous value. The write cannot be refused any more, so without room it does not wait. */
   yieldAfterWrite(prev: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
-    try {
-      return this.yieldToDecode(prev, call);
-    } catch {
-      return undefined;
-    }
+    return orElse(() => this.yieldToDecode(prev, call), undefined);
   }
 
   /** Await this right before parsing an instance's document or override. It never refuses. */

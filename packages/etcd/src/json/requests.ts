@@ -3,7 +3,7 @@
  * frequent calls, those fields to the API's request. The rules and error texts are those of etcd 3.4 and 3.5.
  */
 
-import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
+import { EMPTY_BYTES, orElse, runSteps, type Steps } from '@muster/base';
 import { hasInexactNumber, JSON_PARTS_MAX, KvError, LONG_JSON_NAME, passedBound } from '@muster/contract';
 import type {
   Compare,
@@ -82,12 +82,8 @@ function parseAtOnce(body: Buffer): JsonValue | undefined {
   const text = body.toString();
   const isLargeObject = body.length >= LARGE_BYTES && text[0] === '{';
   if (isLargeObject ? hasInexactNumber(body) : INEXACT.test(text)) return undefined;
-  try {
-    return JSON.parse(text) as JsonValue;
-  } catch {
-    // Either text follows the first value, or the error needs Go's wording. The scanner handles both.
-    return undefined;
-  }
+  // After an error, either text follows the first value, or the error needs Go's wording. The scanner handles both.
+  return orElse(() => JSON.parse(text) as JsonValue, undefined);
 }
 
 function* parseScanned(body: Buffer): Steps<JsonValue | undefined> {

@@ -5,7 +5,7 @@ import { ITEM_BYTES, LEASE_ID_BYTES, SHORT_BYTES, SHORT_ITEMS } from '../message
 import type { Codec } from './codec.ts';
 import { readKeyValue } from './key-value.ts';
 import { deleteRangeResponse, rangeResponse } from './kv-responses.ts';
-import { ProtoReader } from './reader.ts';
+import { ProtoReader, readId } from './reader.ts';
 import { bare, checkDepth, readResponseOp, txnResponse } from './txn.ts';
 
 /** The one list of a message that can be long. */
@@ -67,12 +67,7 @@ export function* readLongLeases<T>(bytes: Uint8Array, codec: Codec<T>): Steps<T>
 
 function readLeaseId(reader: ProtoReader): bigint {
   const end = reader.message();
-  let id = 0n;
-  while (reader.more(end)) {
-    const tag = reader.tag();
-    if (tag === 0x08) id = reader.signed();
-    else reader.unknown(tag, 1);
-  }
+  const id = readId(reader, end);
   reader.leave(end);
   return id;
 }

@@ -211,3 +211,14 @@ export class ProtoReader {
 }
 
 const GROUP_DEPTH = 32;
+
+/** Reads a message whose only field is the id of a lease or a watch. */
+export function readId(reader: ProtoReader, end: number): bigint {
+  let id = 0n;
+  while (reader.more(end)) {
+    const tag = reader.tag();
+    if (tag === 0x08) id = reader.signed();
+    else reader.unknown(tag, 1);
+  }
+  return id;
+}

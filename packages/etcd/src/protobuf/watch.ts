@@ -6,7 +6,7 @@ import { partEncoder } from '../messages/event-batches.ts';
 import { encode, encodeFramed, encodeWith, handCodec, handRequestCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeHeader } from './header.ts';
 import { readEvent, writeEvent } from './key-value.ts';
-import type { ProtoReader } from './reader.ts';
+import { type ProtoReader, readId } from './reader.ts';
 import { FRAME_BYTES, ProtoWriter } from './writer.ts';
 
 /** `watchId` 0n lets the server choose. `none` has nothing set and is ignored. */
@@ -87,20 +87,11 @@ function readRequest(reader: ProtoReader, end: number): WatchStreamRequest {
     }
     const inner = reader.message();
     if (tag === 0x0a) request = readCreate(reader, inner);
-    else request = tag === 0x12 ? readCancel(reader, inner) : readProgress(reader, inner);
+    else if (tag === 0x12) request = { type: 'cancel', watchId: readId(reader, inner) };
+    else request = readProgress(reader, inner);
     reader.leave(inner);
   }
   return request;
-}
-
-function readCancel(reader: ProtoReader, end: number): WatchStreamRequest {
-  let watchId = 0n;
-  while (reader.more(end)) {
-    const tag = reader.tag();
-    if (tag === 0x08) watchId = reader.signed();
-    else reader.unknown(tag, 1);
-  }
-  return { type: 'cancel', watchId };
 }
 
 function readProgress(reader: ProtoReader, end: number): WatchStreamRequest {

@@ -73,12 +73,8 @@ export class RatePolicy {
   }
 
   /** Charges an HTTP request. */
-  take({ address, token }: RateCaller, path: string): TightestVerdict {
-    const caller = {
-      address,
-      token,
-      user: token === undefined ? undefined : this.#options.findUser?.(token),
-    };
+  take(client: RateCaller, path: string): TightestVerdict {
+    const caller = this.#identify(client);
     const verdict = this.#charge(caller, path);
     if (!verdict.ok) this.#report(caller, verdict);
     return verdict;
@@ -90,11 +86,7 @@ export class RatePolicy {
     path: string,
   ): boolean | ((request: unknown) => boolean) {
     const certified = this.#options.authEnabled?.() ? certificateName : undefined;
-    const caller = {
-      address,
-      token,
-      user: token === undefined ? certified : this.#options.findUser?.(token),
-    };
+    const caller = this.#identify({ address, token }, certified);
     const verdict = this.#charge(caller, path);
     if (verdict.ok) return true;
     const refuse = (): false => {
@@ -111,6 +103,10 @@ export class RatePolicy {
     const verdict = this.#debit('address', who, false);
     if (!verdict.ok) this.#report({ address, token: undefined, user: undefined }, verdict);
     return verdict.ok;
+  }
+
+  #identify({ address, token }: RateCaller, certified?: string) {
+    return { address, token, user: token === undefined ? certified : this.#options.findUser?.(token) };
   }
 
   #charge({ address, token, user }: KnownCaller, path: string): TightestVerdict {
