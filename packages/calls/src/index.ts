@@ -1,12 +1,13 @@
 export { type Attempt, getErrorCode, mayBeIdleClose } from './attempt/attempt.ts';
 export { Call, type CallSpan } from './attempt/call.ts';
-export { type Connections, INSTANCE_IDLE_MS } from './attempt/connections.ts';
+export type { Connections } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
 export type { LegacyHandler } from './attempt/forwarding-handler.ts';
 export {
   copyHeaders,
   groupHeaders,
+  HOST_PARAMETER,
   MISDIRECTED,
   pairHeaders,
   parseServiceHeader,
@@ -15,10 +16,10 @@ export {
   SERVICE_HEADER,
 } from './attempt/headers.ts';
 export { HTTP2_OPTIONS, HTTP2_WINDOW } from './attempt/http2-pool.ts';
+export { dispatchWithNode, INSTANCE_IDLE_MS, needsNode } from './attempt/node-request.ts';
 export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
 export { dispatchOverTcp } from './attempt/tcp-pool.ts';
 export { TrafficMeter } from './attempt/traffic-meter.ts';
-export { dispatchWithTrailers } from './attempt/trailers.ts';
 export { closeWebSockets, GOING_AWAY, STREAMS_MS } from './attempt/websockets.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';

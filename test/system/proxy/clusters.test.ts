@@ -12,9 +12,9 @@ import { NAMES_ALONE_MAX } from '../../../packages/sdk/src/core/limits.ts';
 import { addInstance, register } from '../../support/musterd-proxy.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
-import { openSocket, setUpStage } from './stage.ts';
+import { call, echo, openSocket, setUpStage } from './stage.ts';
 
-const us = setUpStage();
+const us = setUpStage(['--upstream', 'hosted']);
 const eu = setUpStage(['--allow-host', 'edge.example.com']);
 
 /** Writes what an importer with `--via` would. */
@@ -70,6 +70,15 @@ test('views and commands show remote instances as the fallback', async () => {
   await registration.drain();
   await until(() => view.all.length === 1);
   assert.deepEqual(listClusters(), ['eu', 'eu']);
+});
+
+test('the Host of a reverse proxy passes both proxies, whatever it names', async () => {
+  await addInstance(eu.muster, 'hosted', createServer(echo));
+  await importService('hosted');
+  const ask = (host: string) => call('HTTP/1.1', us.proxy.findUpstream('hosted'), host);
+  await until(async () => (await ask('localhost')).status === 200);
+  for (const host of ['shop.example.com', 'web.muster', 'web.localhost:3000'])
+    assert.equal(JSON.parse((await ask(host)).body).headers?.host, host);
 });
 
 test('an upgrade passes both proxies', async () => {

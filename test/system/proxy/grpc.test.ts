@@ -3,11 +3,14 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
+import { connect, createServer as createTcpServer } from 'node:net';
+import { pipeline } from 'node:stream';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
 import { CertificateAuthority } from '../../support/certificates.ts';
-import { addInstance, register } from '../../support/musterd-proxy.ts';
+import { recordFrames } from '../../support/http2-frames.ts';
+import { addInstance, listen, register } from '../../support/musterd-proxy.ts';
 import { until } from '../../support/until.ts';
 import { setUpStage } from './stage.ts';
 
@@ -68,6 +71,27 @@ test('the calls of one channel are spread over the instances, with and without T
     await startInstance('orders', answerWith(`${i}`), scheme);
   const [{ call }, seen] = [openChannel(), new Set<string>()];
   await until(async () => seen.add(await call()).size === 3);
+});
+
+test('no reset follows a finished call, also if the server has finished first', async () => {
+  const server = createServer().on('stream', (stream: ServerHttp2Stream, { ':path': path }) => {
+    const respond = () => {
+      stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
+      stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 })).end(Buffer.alloc(5));
+    };
+    if (path === '/Shop/chat') respond();
+    else stream.on('end', respond);
+    stream.resume();
+  });
+  const [{ port }, frames] = [await listen(server), [] as string[]];
+  const relay = createTcpServer({ noDelay: true }, (socket) => {
+    recordFrames(socket, frames);
+    pipeline(socket, connect(port).setNoDelay().unref(), socket, () => {});
+  });
+  await addInstance(stage.muster, 'finishing', relay, 'grpc');
+  const { call, chat } = openChannel('finishing');
+  for (let i = 0; i < 10; i++) await Promise.all([call(), once(chat().resume(), 'status')]);
+  assert.deepEqual(frames, []);
 });
 
 test('streams pass in each direction, and in both at once', async () => {

@@ -335,6 +335,13 @@ test('a client that asks for the end of the connection may finish its upload aft
   await finished(socket.end(body));
 });
 
+test('a refusal arrives although the instance closes its connection under the upload', async () => {
+  const refusal = 'HTTP/1.1 413 Too Large\r\nconnection: close\r\ncontent-length: 0\r\n\r\n';
+  const host = await stage.serve(createServer(({ socket }) => socket.write(refusal, () => socket.destroy())));
+  const options = { method: 'POST', body: 'x'.repeat(2 ** 22) };
+  for (let i = 0; i < 20; i++) assert.equal((await stage.call('HTTP/1.1', host, options)).status, 413);
+});
+
 test('headers keep their case, order and bytes, up to 64 KiB and in any number', async () => {
   const fields = Array.from({ length: 2500 }, (_, i) => [i % 2 ? 'X-Odd' : 'x-EVEN', `${i}\xe9`]);
   const name = Buffer.from('attachment; filename="résumé €"').toString('latin1');

@@ -104,8 +104,8 @@ export type Exchange = Head & {
   /** Sends a part of the response's body. Returns false if nothing more should be written before `onDrain`. */
   write(chunk: Buffer): boolean;
   end(trailers: readonly string[]): void;
-  /** Cuts a response short, so that the client cannot mistake it for a complete response. */
-  destroy(): void;
+  /** Cuts a response short, so that the client cannot mistake it for a complete response. `rstCode` is an error code of HTTP/2. */
+  destroy(rstCode?: number): void;
   /** Responds to an upgrade or a CONNECT, and returns the client's socket, paused. Only such requests of HTTP/1.1 have this method. */
   readonly hijack?: ((status: number, headers: readonly string[]) => Socket) | undefined;
 };

@@ -12,10 +12,16 @@ const HEAD_BYTES_MAX = 65_536;
 const COPIED_BYTES_MAX = 4096;
 /** A client has this long to finish a head or a small body that it has begun, and to hang up after the last response. */
 const PATIENCE_MS = 60_000;
+/** A client that has closed its side after its last request may still read, so its response may be silent for this long. */
+const HALF_CLOSED_MS = 2_000;
 /** While more pipelined requests than this wait for their turn, their connection is not read. */
 const WAITING_MAX = 32;
 /** Some clients offer these upgrades with ordinary requests, and go on without them. The proxy could not check requests after one. */
 const OPTIONAL_UPGRADE = /(?:^|[\s,])(?:h2c?|HTTP|TLS)\b/i;
+/** Other servers accept such a request line, also if Node does not know its method or if its target has bytes beyond ASCII. */
+const REQUEST_LINE = /^([A-Z][A-Z\d_-]{0,63}) ((?:\/|http:\/\/)[!-~\x80-\xff]*)(?= HTTP\/1\.[01]\r\n)/;
+
+type ParseError = NodeJS.ErrnoException & { rawPacket?: Buffer; bytesParsed?: number };
 
 const hasBody = ({ headers }: IncomingMessage) =>
   headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0;
@@ -39,11 +45,12 @@ const server = createServer({
   shouldUpgradeCallback: (request) => Number.parseInt(process.versions.node, 10) <= 24 || !hasBody(request),
 })
   .on('request', receive)
+  .on('checkContinue', receive)
   .on('checkExpectation', receive)
   .on('upgrade', receiveUpgrade)
   .on('connect', receiveUpgrade)
   .on('clientError', (error, socket) => connections.get(socket)?.receiveError(error));
-server.maxHeadersCount = 0;
+Object.assign(server, { maxHeadersCount: 0, httpAllowHalfOpen: true });
 // Node enforces `headersTimeout` only after this event.
 server.emit('listening');
 
@@ -70,12 +77,19 @@ class Http1Connection {
   #isBetweenParsers = false;
   /** The reason why the parser has stopped. */
   #refusal: Refusal | undefined;
+  /** The method and the target of the connection's last request, if the parser has got substitutes for them. */
+  #replaced: { method: string; url: string } | undefined;
 
   /** Node removes its own listeners when it meets an upgrade, although earlier responses may still be under way. */
   readonly #listeners = Object.entries({
     drain: () => this.#exchange?.onDrain?.(),
-    // As in Envoy, a client that closes its side has given up its request.
-    end: () => this.#exchange?.isOver === false && this.#socket.destroy(),
+    end: () => {
+      if (this.#exchange?.isOver !== false) return;
+      // A client that wanted to keep its connection, or whose response has begun, has given up.
+      if (this.#exchange.hasResponded || this.#lastResponse?.shouldKeepAlive !== false)
+        this.#socket.destroy();
+      else this.#socket.setTimeout(HALF_CLOSED_MS);
+    },
     close: () => this.#exchange?.cancel(),
     timeout: () => this.#socket.destroy(),
     resume: () => (this.#isBetweenParsers || this.#waiting > WAITING_MAX) && this.#socket.pause(),
@@ -118,7 +132,7 @@ class Http1Connection {
       });
     }
     if (!socket.writable) return void socket.destroy();
-    const response = this.#createLastResponse(request);
+    const response = this.#createLastResponse(Object.assign(request, this.#replaced));
     const exchange = (this.#exchange = new Http1Exchange(request, response));
     exchange.hijack = (status, fields) => {
       exchange.isOver = exchange.hasResponded = true;
@@ -132,8 +146,9 @@ class Http1Connection {
   }
 
   /** Takes an error of the socket or of the parser. The parser repeats its error for all bytes that follow. */
-  receiveError({ code, message }: NodeJS.ErrnoException): void {
-    if (this.#refusal) return;
+  receiveError(error: ParseError): void {
+    const { code, message } = error;
+    if (this.#refusal || this.#replaceRequestLine(error)) return;
     if (!code?.startsWith('HPE_')) return this.#afterResponses(() => this.#socket.destroy());
     const refusal = (this.#refusal =
       code === 'HPE_HEADER_OVERFLOW'
@@ -152,12 +167,30 @@ class Http1Connection {
     }
   }
 
+  /** If the parser has refused only a method or a target, a new parser reads the request with substitutes. Returns whether it does. */
+  #replaceRequestLine({ code = '', rawPacket, bytesParsed = 0 }: ParseError): boolean {
+    const isIdle = !this.#replaced && !this.#isResponding && this.#lastResponse?.req.complete !== false;
+    if (!isIdle || !rawPacket || !/^HPE_INVALID_(?:METHOD|URL)$/.test(code)) return false;
+    const [start = '', method = '', url = ''] = REQUEST_LINE.exec(rawPacket.toString('latin1')) ?? [];
+    if (bytesParsed >= start.length) return false;
+    this.#replaced = { method, url };
+    const substitute = Buffer.from(method === 'HEAD' ? 'HEAD /' : 'POST /');
+    // A listener for `data` makes Node take the socket away from the old parser.
+    this.#socket.on('data', () => {});
+    this.#socket.pause().removeAllListeners('data');
+    this.#socket.unshift(Buffer.concat([substitute, rawPacket.subarray(start.length)]));
+    process.nextTick(startParser, this.#socket);
+    return true;
+  }
+
   #serve(request: IncomingMessage, response: ServerResponse): void {
     const socket = this.#socket;
     if (!socket.writable) return;
     if (this.#refusal && !request.complete) return refuse(response, this.#refusal);
-    const exchange = new Http1Exchange(request, response);
-    const { 'content-length': length = 0, 'transfer-encoding': coding } = exchange.parsedHeaders;
+    // Node frees a parser that has failed only with its connection.
+    if (this.#replaced) response.shouldKeepAlive = false;
+    const exchange = new Http1Exchange(Object.assign(request, this.#replaced), response);
+    const { expect, 'content-length': length = 0, 'transfer-encoding': coding } = exchange.parsedHeaders;
     if (request.httpVersionMajor !== 1)
       return refuse(response, new Refusal(400, 'BAD_REQUEST', 'expected HTTP/1.0 or HTTP/1.1'));
     // Node accepts other codings before `chunked`, but does not decode them.
@@ -167,7 +200,8 @@ class Http1Connection {
         new Refusal(400, 'BAD_REQUEST', 'expected Content-Length, or only chunked in HTTP/1.1'),
       );
     this.#exchange = exchange;
-    if (coding !== undefined || Number(length) > REPLAY_BYTES_MAX) exchange.streamBody();
+    // With `Expect`, the instance decides whether the client sends its body.
+    if (coding !== undefined || Number(length) > (expect ? 0 : REPLAY_BYTES_MAX)) exchange.streamBody();
     if (exchange.body || Number(length) === 0) return this.#handle(exchange);
     const chunks: Buffer[] = [];
     socket.setTimeout(PATIENCE_MS);
@@ -262,6 +296,7 @@ class Http1Exchange implements Exchange {
   respond(status: number, { headers, parsedHeaders }: Head, text?: string): void {
     if (this.isOver) return;
     const { socket, httpVersionMinor } = this.#request;
+    if (status === 100 && httpVersionMinor > 0) return this.#response.writeContinue();
     // Node 20 has no method for an informational response with arbitrary headers. HTTP/1.0 has no such responses.
     if (status < 200)
       return void (httpVersionMinor > 0 && socket.write(formatHead(formatStatus(status), headers), 'latin1'));
@@ -275,8 +310,10 @@ class Http1Exchange implements Exchange {
     // Node re-encodes a `Content-Disposition` that follows `Content-Length`, which garbles a file name that is not ASCII.
     if (length && disposition && /[^ -~]/.test(disposition))
       fields = [...removeHeader(fields, 'content-length'), 'content-length', length];
+    // Node 20 compares the bytes written with this very value, so a string would fail `strictContentLength`.
+    const typed = fields.map((item, i) => (i % 2 === 1 && item === length ? Number(item) : item));
     try {
-      this.#response.writeHead(status, text && /^[ -~]+$/.test(text) ? text : undefined, fields);
+      this.#response.writeHead(status, text && /^[ -~]+$/.test(text) ? text : undefined, typed);
       // Node holds the head until the first write, but a stream may be silent for long before its first event.
       if (!length) this.#response.write('', 'latin1');
     } catch {

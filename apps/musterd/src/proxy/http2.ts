@@ -62,7 +62,6 @@ class Http2Exchange implements Exchange {
     stream.on('error', cancel).on('aborted', cancel).on('close', cancel);
     // The reset of another stream can emit `drain` inside undici's parser, which must not be entered again.
     stream.on('drain', () => process.nextTick(() => this.onDrain?.()));
-    if (parsedHeaders.expect && this.body) this.respond(100, splitHeaders([]));
   }
 
   get #isGone(): boolean {
@@ -94,7 +93,8 @@ class Http2Exchange implements Exchange {
     stream.end().resume();
   }
 
-  destroy(): void {
+  destroy(rstCode?: number): void {
+    if (rstCode) this.#stream.close(rstCode);
     if (!this.#isGone) this.#stream.destroy(new Error('the response was cut short'));
   }
 
@@ -111,6 +111,8 @@ class Http2Exchange implements Exchange {
     });
     try {
       stream.respond(head as never, { endStream: isAll, waitForTrailers: !isAll, sendDate: false } as never);
+      // Node ends a response such as a 304 with its head, and the stream's closing is then no cancellation.
+      if (stream.writableEnded) this.onCancel = undefined;
     } catch (error) {
       // Node refuses some headers, such as two of `ETag`.
       stream.destroy(error as Error);

@@ -5,6 +5,7 @@ import {
   type CallOptions,
   closeWebSockets,
   DispatcherCall,
+  HOST_PARAMETER,
   type LegacyHandler,
   parseServiceHeader,
   SERVICE_HEADER,
@@ -250,13 +251,16 @@ export class ServiceProxy {
     const isOwnAddress = listener.relays && !isProxied && port === listener.port && !this.#hosts.has(name);
     checkPage(exchange, name, isOwnAddress);
     const isByName = zone === 'muster' || (zone && (!isProxied || port === listener.port));
-    const imported = isProxied || listener.service ? undefined : this.#readImported(exchange, label, zone);
+    const imported = isProxied || listener.service ? undefined : this.#readImported(exchange, zone);
     const service = listener.service ?? imported ?? (isByName ? label : undefined);
     if (isTunnel && (listener.service || !exchange.hijack))
       throw new Refusal(405, 'METHOD_NOT_ALLOWED', 'CONNECT needs HTTP/1.1, and the port for all services');
     // The check against DNS rebinding is skipped for requests that cannot come from a web page. A reverse proxy keeps its own `Host`,
-    // whose port differs from the listener's, and browsers do not speak gRPC over HTTP/2 without TLS.
-    const isFromServer = imported ? isGrpc(exchange) : service && (port ?? 80) !== listener.port;
+    // whose port differs from the listener's, and browsers do not speak gRPC over HTTP/2 without TLS. Another cluster's proxy has
+    // checked the host already, and no page can send `Via`.
+    const isFromServer = imported
+      ? isGrpc(exchange) || parsedHeaders.via?.includes(' muster-')
+      : service && (port ?? 80) !== listener.port;
     if (!isProxied && !isPrivateName(name) && !zone && !isFromServer && !this.#hosts.has(name))
       throw new Refusal(
         403,
@@ -267,12 +271,8 @@ export class ServiceProxy {
       return isProxied
         ? this.#relayTo(`${scheme ?? 'http'}://${authority}`, path, exchange, listener)
         : this.#serveRoot(exchange, port);
-    // A `.localhost` host reaches the instance unchanged, because web applications compare `Origin` with `Host` and build redirects from `Host`.
-    const how = {
-      path,
-      isSecure: scheme?.length === 5,
-      virtualHost: zone === 'localhost' ? authority : undefined,
-    };
+    // The host reaches the instance unchanged, because web applications compare `Origin` with `Host` and build redirects from `Host`.
+    const how = { path, isSecure: scheme?.length === 5, virtualHost: authority };
     if (listener.service || imported || zone !== 'localhost' || !service.includes('.'))
       return this.#forward(exchange, listener, { service, lane: listener.lane }, how);
     this.#dottedNames
@@ -283,10 +283,9 @@ export class ServiceProxy {
 
   /**
    * A caller in another cluster has this proxy's URL for an instance, and names the service in a header. Returns the name of that
-   * service's local instances, so that no request bounces between clusters. For the host `orders.muster`, `label` is `orders`
-   * and `zone` is `muster`.
+   * service's local instances, so that no request bounces between clusters. For the host `orders.muster`, `zone` is `muster`.
    */
-  #readImported(exchange: Exchange, label: string | undefined, zone: string | undefined): string | undefined {
+  #readImported(exchange: Exchange, zone: string | undefined): string | undefined {
     const { [SERVICE_HEADER]: header, host = '' } = exchange.parsedHeaders;
     // A client that has dialed `xds:///orders` sends no such header, but has that name as its authority.
     const named = header
@@ -295,8 +294,8 @@ export class ServiceProxy {
     if (!named) return undefined;
     const { namespace, service } = named;
     // A host that names a service wins over the header, which a service may have copied from its own request. The exception is a
-    // `.localhost` host of the header's service, because the other cluster's proxy passes such a host on unchanged.
-    if (zone && !(zone === 'localhost' && `.${label}.`.includes(`.${service}.`))) return undefined;
+    // host that the header repeats, which the other cluster's proxy has passed on.
+    if (zone && !header?.endsWith(HOST_PARAMETER + host)) return undefined;
     if (namespace === this.#calls.namespace) return `${service}.${LOCAL_CLUSTER}.cluster`;
     throw new Refusal(
       503,
@@ -334,7 +333,8 @@ export class ServiceProxy {
     if (parsedHeaders.via?.includes(via)) throw describeLoop(destination);
     headers.push('via', `${exchange.isHttp2 ? 2 : 1.1} ${via}`);
     const upgrade = (exchange.hijack && parsedHeaders.upgrade) || null;
-    const hasTrailers = parsedHeaders.trailer !== undefined && body !== null && !Buffer.isBuffer(body);
+    const isStreamed = body !== null && !Buffer.isBuffer(body);
+    if (isStreamed && parsedHeaders.expect) headers.push('expect', parsedHeaders.expect);
     const scheme = isGrpc(exchange) ? ('grpc' as const) : undefined;
     // The proxy sets no time limits, because the client decides how long it waits.
     const times = { headersTimeout: 0, bodyTimeout: 0 };
@@ -344,7 +344,7 @@ export class ServiceProxy {
       path,
       headers,
       body: body as never,
-      getTrailers: hasTrailers ? () => filterTrailers(exchange.trailers) : undefined,
+      getTrailers: isStreamed && !scheme ? () => filterTrailers(exchange.trailers) : undefined,
       upgrade,
       scheme,
       virtualHost: undefined as string | undefined,

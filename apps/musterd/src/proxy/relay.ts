@@ -4,9 +4,10 @@ import { orElse } from '@muster/base';
 import {
   type CallOptions,
   dispatchOverTcp,
-  dispatchWithTrailers,
+  dispatchWithNode,
   INSTANCE_IDLE_MS,
   type LegacyHandler,
+  needsNode,
 } from '@muster/calls';
 import { isLoopback, parseUrl } from '@muster/contract';
 import { Agent, type Dispatcher } from 'undici/index.js';
@@ -65,7 +66,7 @@ export class Relay {
       ...(earlier && !isIP(earlier.hostname) && { servername: earlier.hostname }),
     };
     const relayed = { ...options, ...to, path, headers };
-    if (options.getTrailers) dispatchWithTrailers(relayed, handler);
+    if (needsNode(options)) dispatchWithNode(relayed, handler);
     else this.#agent.dispatch(relayed, handler);
   }
 

@@ -108,12 +108,13 @@ export class Forwarder implements LegacyHandler {
     this.#exchange.end(toTexts(trailers));
   }
 
-  onError(error: Error): void {
+  onError(error: Error & { rstCode?: number }): void {
     const exchange = this.#exchange;
     const refusal = explainFailure(error, this.#destination, this.#wasSent);
     exchange.onCancel = undefined;
     if (exchange.isOver) return;
-    if (!exchange.hasResponded) sendRefusal(exchange, refusal);
+    if (error.rstCode && exchange.isHttp2) exchange.destroy(error.rstCode);
+    else if (!exchange.hasResponded) sendRefusal(exchange, refusal);
     // A gRPC client would report a reset of the stream as INTERNAL, and would not retry the call.
     else if (isGrpc(exchange))
       exchange.end(['grpc-status', String(GrpcCode.UNAVAILABLE), 'grpc-message', 'the instance broke off']);

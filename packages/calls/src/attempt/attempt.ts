@@ -69,6 +69,8 @@ export class Attempt {
   readonly isHttp2: boolean;
   /** Whether the instance broke connections before this request. If it breaks this connection too, the request is not the cause. */
   readonly wasCutOff: boolean;
+  /** The `Host` that a proxy has passed on. */
+  virtualHost: string | undefined;
   readonly #service: Service;
   readonly #call: ParentCall & Pick<Call, 'session'>;
   #state: 'connecting' | 'overtaken' | 'sent' | 'misdirected' = 'connecting';
@@ -131,7 +133,7 @@ export class Attempt {
     const [{ prefix }, { session }, { instance }] = [this.connections, this.#call, this.target];
     for (const headers of forms) {
       if (prefix && status >= 300 && status < 400)
-        rewriteHeader(headers, 'location', (to) => removePrefix(to, prefix));
+        rewriteHeader(headers, 'location', (to) => removePrefix(to, prefix, this.virtualHost));
       if (session)
         rewriteHeader(headers, session.responseHeader, (line) => session.addPrefix(line, instance));
     }

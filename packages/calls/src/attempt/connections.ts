@@ -1,14 +1,9 @@
 import type { Instance } from '@muster/contract';
-import { type Dispatcher, Pool } from 'undici/index.js';
+import { buildConnector, type Dispatcher, Pool } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import { qualifyName } from './headers.ts';
 import { NO_HTTP2, openHttp2Pool, REFUSED_STREAM } from './http2-pool.ts';
-
-/**
- * An idle connection is closed after this time, unless the instance has announced a timeout in `Keep-Alive`. A request fails if the
- * server closes the connection just then. gunicorn closes it unannounced after 2 s, uvicorn after 5 s, and few servers before 1 s.
- */
-export const INSTANCE_IDLE_MS = 750;
+import { INSTANCE_IDLE_MS, RESPONSE_HEAD_BYTES_MAX } from './node-request.ts';
 
 export type ConnectionOptions = {
   /** The namespace that requests name, so that a server of another service can refuse them. Default: `default`. */
@@ -73,8 +68,10 @@ export class Connections {
   getPool(isHttp2: boolean): HttpPool {
     if (isHttp2) return (this.#http2 ??= openHttp2Pool(this.origin, this.tls));
     if (this.#http1) return this.#http1;
-    const connect = { ...this.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS };
-    const options = { keepAliveTimeout: INSTANCE_IDLE_MS, connect };
+    const dial = buildConnector({ ...this.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
+    // The certificate must have the name in the instance's URL, whereas undici would expect the request's.
+    const connect: typeof dial = (to, done) => dial({ ...to, servername: '' }, done);
+    const options = { keepAliveTimeout: INSTANCE_IDLE_MS, maxHeaderSize: RESPONSE_HEAD_BYTES_MAX, connect };
     return (this.#http1 = this.#openPool?.(this.origin) ?? new Pool(this.origin, options));
   }
 

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { deferred } from '@muster/base';
-import { createFixedSource, REPLAY_BYTES_MAX, ServicePool } from '../index.ts';
+import { type CallOptions, createFixedSource, REPLAY_BYTES_MAX, readHeader, ServicePool } from '../index.ts';
 
 test('a call fails if its body outgrows the recording while it waits for a retry', async (t) => {
   const server = createServer(({ socket }) => socket.destroy()).listen(0, '127.0.0.1');
@@ -26,4 +26,24 @@ test('a call fails if its body outgrows the recording while it waits for a retry
   await assert.rejects(orders.request({ method: 'PUT', path: '/', body: generateBody() as never }), {
     code: /^(?:UND_ERR_SOCKET|ECONNRESET)$/,
   });
+});
+
+test("a proxy's Host is not sent to an instance with TLS at a domain", async () => {
+  for (const [url, expected] of [
+    ['https://api.example.com', undefined],
+    ['http://api.example.com', 'orders.muster'],
+    ['https://10.0.0.1', 'orders.muster'],
+  ] as const) {
+    const sent = deferred<unknown>();
+    const dispatch = ({ headers }: CallOptions) => {
+      sent.resolve(readHeader(headers as string[], 'host'));
+      return true;
+    };
+    const orders = new ServicePool('orders', createFixedSource('orders', [{ url }]), {
+      openPool: () => ({ dispatch, close() {} }),
+    });
+    orders.dispatch({ method: 'GET', path: '/', virtualHost: 'orders.muster' } as CallOptions, {});
+    assert.equal(await sent.promise, expected);
+    await orders.close();
+  }
 });

@@ -3,22 +3,22 @@ import type { Attempt } from './attempt.ts';
 import { Call } from './call.ts';
 import { DECODING, type Decoded } from './decompression-errors.ts';
 import { createForwardingHandler, fail } from './forwarding-handler.ts';
-import { copyHeaders, readHeader } from './headers.ts';
+import { copyHeaders, HOST_PARAMETER, readHeader } from './headers.ts';
+import { dispatchWithNode, needsNode, type ProxyOptions } from './node-request.ts';
 import { ReplayableBody } from './replayable-body.ts';
 import { dispatchOverTcp } from './tcp-pool.ts';
-import { dispatchWithTrailers, type TrailerOptions } from './trailers.ts';
 
-export type CallOptions = TrailerOptions & {
+export type CallOptions = ProxyOptions & {
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
-  /** A proxy sets this: `grpc` always uses HTTP/2, and `tcp` only connects, and reports that as an upgrade. */
-  readonly scheme?: 'grpc' | 'tcp' | undefined;
-  /** A proxy sets this to replace the instance's own host in `Host`. It does not apply over TLS. */
+  /** A proxy sets this to replace the instance's own host in `Host`, unless the instance's origin matches `HTTPS_DOMAIN`. */
   readonly virtualHost?: string | undefined;
   /** undici reads this option, although its types omit it. */
   servername?: string | undefined;
 };
 
+/** The server of such an origin may serve many sites, and then refuses a `Host` that differs from the name in the TLS handshake. */
+const HTTPS_DOMAIN = /^https:.*\.[a-z]/;
 /** These methods are idempotent (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set([
   'GET',
@@ -96,18 +96,18 @@ export class DispatcherCall extends Call {
   protected transmit(attempt: Attempt, path: string): void {
     const { connections } = attempt;
     const { origin, serviceHeader } = connections;
+    const host = (attempt.virtualHost = HTTPS_DOMAIN.test(origin) ? undefined : this.#options.virtualHost);
     const handler = createForwardingHandler(this.#handler, attempt);
     if (this.scheme === 'tcp') return dispatchOverTcp(connections.url, handler);
-    const { virtualHost } = this.#options;
     let headers = this.#headers;
-    headers[headers.length - 1] = serviceHeader;
-    if (virtualHost && !origin.startsWith('https:')) headers = ['host', virtualHost, ...headers];
+    headers[headers.length - 1] = host ? serviceHeader + HOST_PARAMETER + host : serviceHeader;
+    if (host) headers = ['host', host, ...headers];
     // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
     const options = { ...this.#options, origin, path, headers };
-    if (options.servername) options.servername = undefined;
+    // undici reconnects whenever this option changes, whose default is `Host`. The handshake does not use the value.
+    if (origin.startsWith('https:')) options.servername = 'instance';
     if (options.body) options.body = this.#body.forAttempt() ?? null;
-    if (options.getTrailers && !attempt.isHttp2)
-      return dispatchWithTrailers(options, handler, connections.tls);
+    if (needsNode(options) && !attempt.isHttp2) return dispatchWithNode(options, handler, connections.tls);
     const pool = connections.getPool(attempt.isHttp2);
     if (this.span) this.span.suppress(() => pool.dispatch(options, handler));
     else pool.dispatch(options, handler);

@@ -9,6 +9,9 @@ export const MISDIRECTED = 421;
 export const qualifyName = (namespace: string | undefined, service: string): string =>
   `${encodeURIComponent(namespace ?? DEFAULT_NAMESPACE)}/${encodeURIComponent(service)}`;
 
+/** A proxy that passes on its client's `Host` appends this text and that host to `SERVICE_HEADER`. */
+export const HOST_PARAMETER = ';host=';
+
 /** Parses the value of `SERVICE_HEADER`. Valid names need no decoding. */
 export function parseServiceHeader(value: string): { namespace: string; service: string } | undefined {
   const [, namespace, service] = /^([^/@]+)\/([^/@]+)@[^,]*$/.exec(value) ?? [];
@@ -22,7 +25,7 @@ type Given = Dispatcher.DispatchOptions['headers'];
 
 /**
  * Copies a request's headers into a list of alternating names and values, which every attempt can read. `Host` is left out, because
- * undici would expect that name in the instance's certificate. The list ends with `SERVICE_HEADER`, whose value is still empty. That
+ * it depends on the instance. The list ends with `SERVICE_HEADER`, whose value is still empty. That
  * header and the headers of `trace` replace given headers of the same names, which a proxy may have copied from its own request.
  */
 export function copyHeaders(given: Given, trace?: Readonly<Record<string, string>>): string[] {
@@ -76,6 +79,8 @@ const isNamed = (header: string | Buffer, name: string): boolean =>
 
 /** HTTP/2 forbids these headers, because they concern one connection of HTTP/1.1. */
 const OF_HTTP1 = /^(?:connection|keep-alive|proxy-connection|transfer-encoding|upgrade|http2-settings)$/;
+/** Two layers of a program often both set one of these headers. `node:http2` refuses to repeat them, so their values are joined. */
+const SINGLE = /^(?:access-control-.*|authorization|content-type|date|user-agent|x-content-type-options)$/;
 
 /** Converts a list of alternating names and values to the object of headers that `node:http2` takes. */
 export function groupHeaders(list: readonly string[]): Record<string, string | string[]> {
@@ -83,7 +88,8 @@ export function groupHeaders(list: readonly string[]): Record<string, string | s
   for (let i = 0; i < list.length; i += 2) {
     const [name, value] = [String(list[i]).toLowerCase(), list[i + 1]];
     if (value === undefined || OF_HTTP1.test(name) || (name === 'te' && value !== 'trailers')) continue;
-    grouped[name] = name in grouped ? [grouped[name] as string, value].flat() : value;
+    if (name in grouped && SINGLE.test(name)) grouped[name] += `, ${value}`;
+    else grouped[name] = name in grouped ? [grouped[name] as string, value].flat() : value;
   }
   return grouped;
 }

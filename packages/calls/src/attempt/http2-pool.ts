@@ -8,15 +8,19 @@ import { Agent, Dispatcher } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import type { LegacyHandler } from './forwarding-handler.ts';
 import { groupHeaders, toBuffers } from './headers.ts';
-import type { TrailerOptions } from './trailers.ts';
+import type { ProxyOptions } from './node-request.ts';
 
 /** The code of the error for a request that the server has not processed (RFC 9113, 8.7). */
 export const REFUSED_STREAM = 'REFUSED_STREAM';
 /** The code of the error for a server that has accepted the connection, and then not sent its settings. */
 export const NO_HTTP2 = 'NO_HTTP2';
 const IDLE_MS = 30_000;
-/** The default window of 64 KiB would limit a stream to 64 KiB for each round trip. */
-export const HTTP2_OPTIONS = { settings: { initialWindowSize: 2 ** 20 }, maxSessionMemory: 1024 };
+/** The default window of 64 KiB would limit a stream to 64 KiB for each round trip. By default, Node accepts only 128 headers. */
+export const HTTP2_OPTIONS = {
+  settings: { initialWindowSize: 2 ** 20 },
+  maxSessionMemory: 1024,
+  maxHeaderListPairs: 2048,
+};
 export const HTTP2_WINDOW = 2 ** 24;
 
 type Session = { readonly session: ClientHttp2Session; readonly ready: Promise<void>; streams: number };
@@ -94,7 +98,7 @@ function hasRoom({ session, streams }: Session): boolean {
 const createError = (code: string, message: string) => Object.assign(new Error(message), { code });
 
 /** Runs one request. Resolves when the response is complete, and rejects with the error for the handler's `onError`. */
-function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptions, handler: LegacyHandler) {
+function exchange(session: ClientHttp2Session, options: ProxyOptions, handler: LegacyHandler) {
   return new Promise<void>((resolve, reject) => {
     let stream: ClientHttp2Stream | undefined;
     let isOver = false;
@@ -102,9 +106,10 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
     const end = (error?: Error) => {
       if (isOver) return;
       isOver = true;
-      // After an error the stream is reset. `close` would end the body in order, and the instance would take a partial body for the whole.
-      if (error) cancelled.abort();
-      else stream?.close();
+      // A server of Node closes a connection with many resets, so only a failure or an unfinished upload resets its stream.
+      // `close` would end the body in order, and the instance would take a partial body for the whole.
+      if (!error && options.scheme === 'grpc' && stream?.writableLength === 0) stream.end();
+      else if (error || !stream?.writableEnded) cancelled.abort();
       stream?.removeAllListeners('readable').resume();
       error ? reject(error) : resolve();
     };
@@ -141,7 +146,13 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
     };
     const fail = () => {
       const isRefused = opened.rstCode === constants.NGHTTP2_REFUSED_STREAM;
-      end(createError(isRefused ? REFUSED_STREAM : 'UND_ERR_SOCKET', 'the instance has ended the stream'));
+      const error = createError(
+        isRefused ? REFUSED_STREAM : 'UND_ERR_SOCKET',
+        'the instance has ended the stream',
+      );
+      // Node also gives a code to the streams of a connection that broke.
+      const isReset = !session.closed && !session.destroyed && !isRefused;
+      end(Object.assign(error, isReset && { rstCode: opened.rstCode }));
     };
     const finish = () => {
       // Node also ends a stream that was reset, or whose connection broke.
@@ -159,7 +170,7 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
 /** Opens a stream, and starts to write the body to it. */
 function send(
   session: ClientHttp2Session,
-  { method, path, headers, body, upgrade, getTrailers }: TrailerOptions,
+  { method, path, headers, body, upgrade, getTrailers }: ProxyOptions,
   signal: AbortSignal,
   fail: (error: Error) => void,
 ): ClientHttp2Stream {

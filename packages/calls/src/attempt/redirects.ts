@@ -3,8 +3,10 @@
  * service's name, and the next request gets the prefix of whichever instance receives it.
  */
 
-/** Returns the location unchanged unless it is a path under the prefix. */
-export function removePrefix(location: string, prefix: string): string {
+/** Returns the location unchanged unless it is a path under the prefix, alone or in a URL of `host`. */
+export function removePrefix(location: string, prefix: string, host?: string): string {
+  const [origin, named] = /^(?:https?:)?\/\/([^/]+)/.exec(location) ?? [];
+  if (origin && named === host) return origin + removePrefix(location.slice(origin.length), prefix);
   if (!location.startsWith(prefix)) return location;
   const rest = location.slice(prefix.length);
   if (/^($|[?#])/.test(rest)) return `/${rest}`;

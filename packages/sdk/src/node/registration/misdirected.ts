@@ -4,7 +4,7 @@
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { MISDIRECTED, SERVICE_HEADER } from '@muster/calls';
+import { HOST_PARAMETER, MISDIRECTED, SERVICE_HEADER } from '@muster/calls';
 import { runInLane } from '../process/lane-context.ts';
 
 /** What a server is registered as. */
@@ -35,8 +35,8 @@ export function isMisdirected(
   const at = value.indexOf('@');
   const name = value.slice(0, at);
   if (own.names.has(name) || served.get(process)?.names.get(name)) return false;
-  const host = value.slice(at + 1);
-  const given = /:(\d+)$/.exec(host)?.[1];
+  const [address = '', host = address] = value.slice(at + 1).split(HOST_PARAMETER);
+  const given = /:(\d+)$/.exec(address)?.[1];
   const ports = given ? [Number(given)] : [80, 443];
   return host === headers.host && ports.some((port) => port === localPort || own.ports.has(port));
 }

@@ -1,0 +1,136 @@
+/**
+ * Sends those requests of a proxy over HTTP/1.1 that undici cannot pass on as they are. It sends no trailers, no `Expect` and no
+ * `OPTIONS *`, and it holds a request's head until the body begins.
+ */
+import http, { type ClientRequest, type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { Readable } from 'node:stream';
+import { type Dispatcher, errors } from 'undici/index.js';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
+import type { LegacyHandler } from './forwarding-handler.ts';
+import { pairHeaders, readHeader, toBuffers } from './headers.ts';
+
+/**
+ * An idle connection is closed after this time, unless the instance has announced a timeout in `Keep-Alive`. A request fails if the
+ * server closes the connection just then. gunicorn closes it unannounced after 2 s, uvicorn after 5 s, and few servers before 1 s.
+ */
+export const INSTANCE_IDLE_MS = 750;
+/** Chromium accepts this much. Node's default of 16 KiB is too little for the cookies of some logins. */
+export const RESPONSE_HEAD_BYTES_MAX = 256 * 1024;
+/** There is an agent for `http:`, and one for `https:`. */
+const agents: Record<string, http.Agent> = {};
+
+export type ProxyOptions = Dispatcher.DispatchOptions & {
+  /** A proxy sets this: `grpc` always uses HTTP/2, and `tcp` only connects, and reports that as an upgrade. */
+  readonly scheme?: 'grpc' | 'tcp' | undefined;
+  /** A proxy sets this for a streamed body. It is called at the body's end, and returns alternating names and values. */
+  readonly getTrailers?: (() => readonly string[]) | undefined;
+};
+
+/** Whether a request must go through `dispatchWithNode`. Only the options of a proxy have the key `getTrailers`. */
+export const needsNode = (options: ProxyOptions): boolean =>
+  options.getTrailers !== undefined || (options.path === '*' && 'getTrailers' in options);
+
+/**
+ * The request's headers must be a list of alternating names and values, and its body an iterable. The handler must be of undici's
+ * older kind, and gets every failure. `tls` has options of `tls.connect`.
+ */
+export function dispatchWithNode(
+  options: ProxyOptions,
+  given: Dispatcher.DispatchHandler,
+  tls?: object,
+): void {
+  const { body, getTrailers } = options;
+  const handler = given as LegacyHandler;
+  let request: ClientRequest | undefined;
+  let source: Readable | undefined;
+  let isOver = false;
+  const end = (error?: Error) => {
+    if (isOver) return;
+    isOver = true;
+    if (error || !request?.writableFinished) request?.destroy();
+    source?.destroy();
+    if (error) handler.onError(error);
+  };
+  /** An error that the handler throws fails the request, as in undici. */
+  const guard =
+    <T extends unknown[]>(run: (...values: T) => void) =>
+    (...values: T) => {
+      try {
+        if (!isOver) run(...values);
+      } catch (error) {
+        end(error as Error);
+      }
+    };
+  const upload = (to: ClientRequest) => {
+    handler.onConnect((reason) => end(reason ?? new errors.RequestAbortedError()));
+    if (isOver) return;
+    to.write('');
+    source = Readable.from((body ?? []) as never, { objectMode: false }).on('error', end);
+    source
+      .on(
+        'end',
+        guard(() => to.addTrailers(pairHeaders(getTrailers?.() ?? []))),
+      )
+      .pipe(to);
+  };
+  const inform = ({ statusCode, rawHeaders, statusMessage }: http.InformationEvent) =>
+    handler.onHeaders(statusCode, toBuffers(rawHeaders), () => {}, statusMessage);
+  const download = (response: IncomingMessage) => {
+    const { statusCode = 0, statusMessage = '', rawHeaders } = response.on('error', end);
+    handler.onHeaders(statusCode, toBuffers(rawHeaders), () => response.resume(), statusMessage);
+    response.on(
+      'data',
+      guard((chunk) => handler.onData(chunk) || response.pause()),
+    );
+    response.on(
+      'end',
+      guard(() => {
+        handler.onComplete(toBuffers(response.rawTrailers) as never);
+        end();
+      }),
+    );
+  };
+  guard(() => (request = openRequest(options, tls, guard(upload), end).on('response', guard(download))))();
+  request?.on('information', guard(inform)).on('upgrade', () => end(new errors.SocketError('bad upgrade')));
+}
+
+/** Begins a request. Nothing is sent before `onConnect` is called. */
+function openRequest(
+  { origin, method, path, body, headers: given }: ProxyOptions,
+  tls: object | undefined,
+  onConnect: (request: ClientRequest) => void,
+  onError: (error: Error) => void,
+): ClientRequest {
+  const [url, fields] = [new URL(origin as string), given as string[]];
+  const isSecure = url.protocol === 'https:';
+  const headers = pairHeaders(fields).flatMap((field) => (/^content-length$/i.test(field[0]) ? [] : field));
+  if (!readHeader(fields, 'host')) headers.unshift('host', url.host);
+  // Only a chunked body can have trailers. Node would re-encode a `Content-Disposition` that follows the length.
+  const length =
+    readHeader(fields, 'trailer') === undefined && (body ? readHeader(fields, 'content-length') : '0');
+  headers.push(...(length ? ['content-length', length] : ['transfer-encoding', 'chunked']));
+  const client = isSecure ? https : http;
+  const agent = (agents[url.protocol] ??= new client.Agent({ keepAlive: true, timeout: INSTANCE_IDLE_MS }));
+  const limits = { timeout: INSTANCE_CONNECT_TIMEOUT_MS, maxHeaderSize: RESPONSE_HEAD_BYTES_MAX };
+  // Node does not look for `Host` in a list of headers, so it expects the name of the URL in the certificate.
+  const request = client.request(url, { ...tls, ...limits, method, path, headers, agent });
+  request.maxHeadersCount = 0;
+  request.on('socket', (socket) => {
+    const begin = () => onConnect(request.setTimeout(0));
+    if (request.reusedSocket) return begin();
+    // Node writes a head without a body in the socket's default encoding.
+    socket.setDefaultEncoding('latin1').once(isSecure ? 'secureConnect' : 'connect', begin);
+    // A server may respond and close during the upload. A failed write would destroy the socket before that response is read.
+    const { _write, _writev } = socket;
+    socket._write = (chunk, coding, done) => _write.call(socket, chunk, coding, (error) => error || done());
+    socket._writev = (chunks, done) => _writev?.call(socket, chunks, (error) => error || done());
+  });
+  request.on('timeout', () => onError(new errors.ConnectTimeoutError()));
+  // `Connections.learnFrom` recognises a server of HTTP/2 by the bytes in undici's kind of error.
+  return request.on('error', (error: Error & { rawPacket?: Buffer }) =>
+    onError(
+      error.rawPacket ? Object.assign(error, { name: 'HTTPParserError', data: error.rawPacket }) : error,
+    ),
+  );
+}
