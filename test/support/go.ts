@@ -21,6 +21,7 @@ const PROGRAMS = {
   // etcd 3.7.5 uses this release too, so Go has compiled a part of it already.
   'grpc-xds-1.83.2': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1"',
   'proxy-caller': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" test/tools/foreign/proxy-clients',
+  'proxy-server': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" test/tools/foreign/proxy-servers',
   'shop-orders': 'go build -C apps/examples/polyglot-shop/orders -buildvcs=false -o "$1" .',
   'traced-service': 'go build -C test/tools/foreign/tracers -buildvcs=false -o "$1" .',
   h2spec:
@@ -33,6 +34,7 @@ type Name = keyof typeof PROGRAMS;
 const SOURCES: Partial<Record<Name, readonly string[]>> = {
   'grpc-xds-1.83.2': ['test/tools/foreign/xds-client/main.go'],
   'proxy-caller': ['test/tools/foreign/proxy-clients/main.go'],
+  'proxy-server': ['test/tools/foreign/proxy-servers/main.go'],
   'shop-orders': ['main.go', 'go.mod', 'go.sum'].map((file) => `apps/examples/polyglot-shop/orders/${file}`),
   'traced-service': ['main.go', 'go.mod'].map((file) => `test/tools/foreign/tracers/${file}`),
 };
