@@ -308,7 +308,9 @@ export function grpcNamesSuite(startCluster: StartCluster): void {
     await once(proxy.listen(0, '127.0.0.1'), 'listening');
     toClose.push(() => proxy.close());
     const { port } = proxy.address() as AddressInfo;
-    t.mock.property(process, 'env', { grpc_proxy: `http://127.0.0.1:${port}` });
+    const { env } = process;
+    t.after(() => (process.env = env));
+    process.env = { grpc_proxy: `http://127.0.0.1:${port}` };
     await instance('billing', 'a');
     assert.equal(await client('muster:///billing').who(), 'a');
     assert.equal(await client('muster:///billing', { 'grpc.default_authority': 'shop' }).who(), 'a');

@@ -23,6 +23,7 @@ async function readInlineCaches(setUp: string): Promise<string> {
 }
 
 test('process.nextTick stays on its fast path when a caller has been idle', async () => {
-  assert.match(await readInlineCaches(''), /MEGAMORPHIC/, 'this Node does not need keepNextTickFast');
+  if (!process.version.startsWith('v20.'))
+    assert.match(await readInlineCaches(''), /MEGAMORPHIC/, 'this Node does not need keepNextTickFast');
   assert.equal(await readInlineCaches("connect({ endpoints: ['http://127.0.0.1:1'] })"), 'MONOMORPHIC');
 });

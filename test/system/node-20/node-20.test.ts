@@ -1,0 +1,38 @@
+/** Runs other test files on the oldest Node that Muster supports. The programs that those start run on it too. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { files, ROOT } from '../../../apps/dev/src/repository.ts';
+import { Child } from '../../support/child.ts';
+import { nodeOf } from '../../support/npm.ts';
+import { IS_STRESS } from '../../support/stress.ts';
+
+/** These tests depend most on Node's own HTTP, sockets and asynchronous context. */
+const ALWAYS =
+  /^(?:test\/system\/(?:proxy\/(?!run\.)|sdk\/(?:agent|app-server|calls|http2)\.)|packages\/calls\/src\/attempt\/)/;
+const IN_STRESS =
+  /^(?:test\/(?:system\/(?:proxy|sdk)|interop\/proxy\/differential)|packages\/(?:calls|sdk|grpc-resolver)|apps\/musterd\/src\/proxy)\//;
+const RUN_FILE = fileURLToPath(new URL('run-file.mjs', import.meta.url));
+
+const node = await nodeOf('20.19.0');
+const env = {
+  NODE_OPTIONS: `--import=${new URL('preload.mjs', import.meta.url)}`,
+  NODE_TEST_CONTEXT: undefined,
+  // The time limits of the stress tier do not allow for compiling.
+  TEST_TIER: 'system',
+  PROGRAMS_UNDER_TEST:
+    process.env.PROGRAMS_UNDER_TEST ??
+    (await (await import('../../../apps/dev/src/test-runner/programs.ts')).bundlePrograms()),
+};
+
+for (const file of files) {
+  if (!file.endsWith('.test.ts') || !(ALWAYS.test(file) || (IS_STRESS && IN_STRESS.test(file)))) continue;
+  test(`${file} passes on Node 20`, async (t) => {
+    const child = new Child(node, ['--experimental-websocket', '--test-reporter=spec', RUN_FILE, file], {
+      cwd: ROOT,
+      env,
+    });
+    t.after(() => child.stop('SIGKILL'));
+    assert.equal(await child.exited, 'exit code 0', child.output);
+  });
+}
