@@ -142,3 +142,31 @@ for (const [what, id] of [
     assert.equal(refresh.mock.callCount(), 1);
   });
 }
+
+test('a session outlasts a bad request, but leaves an issuer that hangs', async (t) => {
+  const clock = new ManualClock();
+  let [hung, controller] = ['', new AbortController()];
+  const start = async (id: string) => {
+    const { url } = await listen(t, (request, response) => {
+      if (id === hung) controller.abort(new DOMException('too late', 'TimeoutError'));
+      else response.writeHead(request.url === '/bad' ? 500 : 200, { session: 'secret' }).end(id);
+    });
+    return { id, url };
+  };
+  const source = createFixedSource('orders', [await start('a'), await start('b')]);
+  const pool = new ServicePool('orders', source, { clock, prng: new Prng(1) });
+  t.after(() => pool.close());
+  pool.setRouting({ routes: [], lanes: [], affinity: { header: 'session' } });
+  const ask = async (session = '', path = '/') => {
+    clock.advance(100);
+    const { signal } = (controller = new AbortController());
+    const { headers, body } = await pool.request({ method: 'POST', path, headers: { session }, signal });
+    return { id: await body.text(), session: String(headers.session) };
+  };
+  const { id, session } = await ask();
+  for (let i = 0; i < 10; i++) await ask(session, '/bad').then(() => ask());
+  assert.equal((await ask(session)).id, id);
+  hung = id;
+  for (let i = 0; i < 10; i++) for (const given of [session, '']) await ask(given).catch(() => {});
+  assert.notEqual((await ask(session)).id, id);
+});

@@ -28,6 +28,7 @@ export type { Explanation, Scheme } from './pick/balancer.ts';
 export { instanceMatcher, splitClusterName } from './route/instance-filter.ts';
 export { buildLaneHeaders, readLane, replaceLane } from './route/lane-headers.ts';
 export type { Route, Subset } from './route/route.ts';
+export type { Session } from './route/session.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
 export { createFixedSource, ListSource } from './source/list-source.ts';
 export {

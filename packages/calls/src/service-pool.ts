@@ -78,7 +78,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   #freshUntilMs = 0;
   readonly #prng: Chance;
   #routing: Omit<Routing, 'service'> | undefined;
-  #router: Router | undefined;
+  router: Router | undefined;
   #isClosed = false;
 
   constructor(name: string, source: Source, options: ServicePoolOptions = {}) {
@@ -152,7 +152,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     const [before, lanes] = [this.#routing, routing?.lanes ?? []];
     if (routing === before) return;
     this.#routing = routing;
-    this.#router = routing && new Router(routing, this.#prng);
+    this.router = routing && new Router(routing, this.#prng);
     const kept = new Set(lanes.map(instanceIdentity));
     const gone = before?.lanes.filter((instance) => !kept.has(instanceIdentity(instance))) ?? [];
     // An ordinary instance that has expired must not pass for alive because a lane's server has its port.
@@ -163,7 +163,7 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   /** Routes a request and picks its first instance. It also gives the request its session. */
   #chooseFirst(request: RoutedRequest & Partial<Call>, nowMs?: number) {
-    const [router, { scheme, kind }] = [this.#router, request];
+    const [router, { scheme, kind }] = [this.router, request];
     const { key, issuer } = (request.session = router?.readSession?.(request)) ?? {};
     const affinity = (request.affinity ??= key);
     const subset = (this.#options.route ?? router?.route)?.(request, this.#isServing);
@@ -236,7 +236,7 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   explain(): Explanation {
     const { instances, last } = this.#balancer.explain();
-    return { instances: this.#router?.explain(instances, this.#isServing) ?? instances, last };
+    return { instances: this.router?.explain(instances, this.#isServing) ?? instances, last };
   }
 
   choose(options: ChoiceOptions): Target | undefined {

@@ -6,6 +6,8 @@ import { Channel, type Metadata, type MetadataOptions } from '@grpc/grpc-js';
 import type { Client } from '@muster/sdk';
 
 type Lanes = Pick<Client, 'getLane' | 'getLaneHeaders'>;
+/** All copies of a call's metadata share these options. The policy sets `rewrite`, which changes the response's metadata. */
+export type CallOptions = MetadataOptions & { path?: string; rewrite?: (response: Metadata) => void };
 const schemes = new Map<string, Lanes>();
 
 export function describeCalls(scheme: string, muster: Lanes): void {
@@ -22,10 +24,16 @@ function wrapCreateCall(): void {
     const [lane, start] = [muster.getLane() ?? '', call.start.bind(call)];
     call.start = (given, listener) => {
       const metadata = given.clone();
-      metadata.setOptions({ ...given.getOptions(), path } as MetadataOptions);
+      const options: CallOptions = { ...given.getOptions(), path };
+      metadata.setOptions(options);
       for (const [name, value] of Object.entries(muster.getLaneHeaders((key) => given.get(key).join(), lane)))
         if (value) metadata.set(name, value);
         else metadata.remove(name);
+      const receive = listener.onReceiveMetadata.bind(listener);
+      listener.onReceiveMetadata = (response) => {
+        options.rewrite?.(response);
+        receive(response);
+      };
       start(metadata, listener);
     };
     return call;
@@ -36,6 +44,6 @@ function wrapCreateCall(): void {
 export function toRequest(metadata: Metadata) {
   const entries = Object.entries(metadata.toHttp2Headers()).map(([name, values]) => [name, String(values)]);
   const headers: Record<string, string> = Object.fromEntries(entries);
-  const { path = '' } = metadata.getOptions() as { path?: string };
+  const { path = '' } = metadata.getOptions() as CallOptions;
   return { path, headers: { ...headers, baggage: [headers.baggage ?? [], 'muster-lane='].flat().join() } };
 }

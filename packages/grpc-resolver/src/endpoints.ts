@@ -3,6 +3,7 @@ import type { Instance, ServiceView } from '@muster/sdk';
 
 /** An instance as a load balancing policy sees it. The built-in policies of grpc-js use only the address. */
 export type MusterEndpoint = experimental.Endpoint & {
+  readonly service: string;
   readonly id: string;
   readonly weight: number;
   readonly zone?: string;
@@ -39,13 +40,14 @@ function isUrl(text: string): boolean {
   }
 }
 
-export function toEndpoint({ id, url, weight, zone, lane, cluster }: Instance): MusterEndpoint {
+export function toEndpoint({ service, id, url, weight, zone, lane, cluster }: Instance): MusterEndpoint {
   const { hostname, port, protocol } = new URL(url as string);
   // gRPC defaults to port 443.
   const usual = protocol === 'http:' ? 80 : 443;
   const address = { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? usual : Number(port) };
   return {
     addresses: [address],
+    service,
     id,
     weight,
     ...(zone !== undefined && { zone }),

@@ -1,6 +1,6 @@
 import { type ChannelOptions, connectivityState, experimental, type ServiceConfig } from '@grpc/grpc-js';
 import type { ServiceView } from '@muster/sdk';
-import { toRequest } from './describe-calls.ts';
+import { type CallOptions, toRequest } from './describe-calls.ts';
 import { type MusterEndpoint, toEndpoint } from './endpoints.ts';
 
 const { CONNECTING, IDLE, READY, TRANSIENT_FAILURE } = connectivityState;
@@ -14,7 +14,7 @@ const CONNECT_MS = 3_000;
 
 type Leaf = {
   readonly policy: experimental.LeafLoadBalancer;
-  readonly isRemote: boolean;
+  endpoint: MusterEndpoint;
   /** This runs while calls may wait for the connection. */
   timer?: NodeJS.Timeout | undefined;
 };
@@ -59,12 +59,13 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
   pick(call: experimental.PickArgs): experimental.PickResult {
     const view: ServiceView = this.#options[VIEW_OPTION];
     const { path, headers } = toRequest(call.metadata);
+    const sessionless = { ...headers, [view.readSession(headers)?.requestHeader ?? '']: '' };
     let details = `no connection to an instance: ${this.#lastError}`;
     try {
-      for (const baggage of new Set([headers.baggage, 'muster-lane='])) {
+      for (const shown of [headers, sessionless, { ...sessionless, baggage: 'muster-lane=' }]) {
         let mayWait = false;
         for (let draw = 0; draw < DRAWS; draw++) {
-          const leaf = this.#connect(toEndpoint(view.pick({ path, headers: { ...headers, baggage } })));
+          const leaf = this.#connect(toEndpoint(view.pick({ path, headers: shown })));
           if (isReady(leaf)) return this.#send(leaf, call);
           mayWait ||= leaf.timer !== undefined;
         }
@@ -88,16 +89,22 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
     ).pick(call);
   }
 
-  /** A remote instance may be behind an edge proxy, which takes the service from this header. */
-  #send({ policy, isRemote }: Leaf, call: experimental.PickArgs): experimental.PickResult {
+  #send({ policy, endpoint }: Leaf, call: experimental.PickArgs): experimental.PickResult {
     const view: ServiceView = this.#options[VIEW_OPTION];
-    if (isRemote) call.metadata.set('muster-service', `${view.namespace}/${view.all[0]?.service}@`);
+    // A remote instance may be behind an edge proxy, which takes the service from this header.
+    if (endpoint.cluster) call.metadata.set('muster-service', `${view.namespace}/${endpoint.service}@`);
+    const session = view.readSession(toRequest(call.metadata).headers);
+    for (const [name, value] of Object.entries(session?.headers ?? {})) call.metadata.set(name, value);
+    (call.metadata.getOptions() as CallOptions).rewrite = (response) =>
+      response.get(session?.responseHeader ?? '').forEach((line, at, lines) => {
+        if (session && typeof line === 'string') lines[at] = session.addPrefix(line, endpoint);
+      });
     return policy.getPicker().pick(call);
   }
 
   #connect(endpoint: MusterEndpoint): Leaf {
     const known = this.#leaves.get(toKey(endpoint));
-    if (known) return known;
+    if (known) return Object.assign(known, { endpoint });
     const endWait = () => {
       clearTimeout(leaf.timer);
       leaf.timer = undefined;
@@ -114,7 +121,7 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
       },
     });
     const policy = new experimental.LeafLoadBalancer(endpoint, helper, this.#options, '');
-    const leaf: Leaf = { policy, isRemote: endpoint.cluster !== undefined };
+    const leaf: Leaf = { policy, endpoint };
     this.#leaves.set(toKey(endpoint), leaf);
     this.#isPaused = true;
     policy.startConnecting();

@@ -24,6 +24,7 @@ class ShownView {
   stale: ServiceView['stale'] = false;
   called = true;
   routes = [];
+  readSession = () => undefined;
   refreshes = 0;
   readonly #listeners = new Map<string, (diff: Diff) => void>();
 
@@ -86,7 +87,7 @@ test('a view that is stale and empty leaves the channel with those that were the
   const view = new ShownView();
   view.all = [instance('a')];
   const settled = await resolving(t, view);
-  const endpoint = { addresses: [{ host: '::1', port: 8080 }], id: 'a', weight: 1 };
+  const endpoint = { addresses: [{ host: '::1', port: 8080 }], service: 'orders', id: 'a', weight: 1 };
   assert.deepEqual(await settled(), [{ ok: true, value: [endpoint] }]);
 
   view.stale = { since: new Date(), cause: 'away' };

@@ -139,7 +139,7 @@ export class ServiceResolver implements experimental.Resolver {
     if (endpoints.length === 0 && view.stale && this.#published !== '') return;
     const isRouted =
       view.routes.length > 0 ||
-      view.affinity !== undefined ||
+      view.readSession({}) !== undefined ||
       endpoints.some(({ lane, cluster, isLastResort }) => lane || cluster || isLastResort);
     const text = endpoints.length > 0 ? JSON.stringify([isRouted, endpoints]) : whyNoPick(view);
     // Many changes to an instance leave its endpoint as it is, and every update costs the channel work.

@@ -2,13 +2,16 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, get } from 'node:http';
+import { createServer, get, type ServerResponse } from 'node:http';
+import { createRequire } from 'node:module';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import type { Rules } from '@muster/contract';
 import { getRules, patchRollout, putLanes, putRules, send, startRollout } from '@muster/sdk/admin';
 import { listen } from '../../support/musterd-proxy.ts';
+import { projectWith } from '../../support/npm.ts';
 import { awaitCallers } from '../../support/routing.ts';
+import { stressTest } from '../../support/stress.ts';
 import { setUpStage, VERSIONS } from './stage.ts';
 
 const stage = setUpStage();
@@ -124,6 +127,44 @@ test('a session leads neither into a lane, nor past a condition, nor to an insta
   await beta.update({ status: 'maintenance' });
   await awaitCallers(stage.muster, 'shop');
   assert.equal(await askAll('shop', { ...session, 'x-beta': '1' }), 'stable: unknown');
+});
+
+test('a session leaves a version that is rolled back', async () => {
+  const service = 'undone';
+  await addInstance(service, 'new', { version: '2' });
+  await setRules(service, { routes: [], affinity: { header: 'mcp-session-id' } });
+  const { headers } = await stage.call('HTTP/1.1', 'undone.muster');
+  const session = { 'mcp-session-id': String(headers['mcp-session-id']) };
+  await addInstance(service, 'old');
+  await send(stage.muster, startRollout({ service }, { version: '2', steps: [1] }));
+  await awaitCallers(stage.muster, service);
+  assert.equal(await askAll(service, session), 'new');
+  await send(stage.muster, patchRollout({ service }, { state: 'rolled-back' }));
+  await awaitCallers(stage.muster, service);
+  assert.equal(await askAll(service, session), 'old: unknown');
+});
+
+stressTest('express-session counts the visits of each user in memory', async () => {
+  const require = createRequire(`${await projectWith('express@5.3.0', 'express-session@1.19.0')}/`);
+  for (const secret of 'abc') {
+    const app = require('express')()
+      .use(require('express-session')({ secret, resave: false, saveUninitialized: false, rolling: true }))
+      .use(({ session }: { session: { visits?: number } }, response: ServerResponse) => {
+        session.visits = (session.visits ?? 0) + 1;
+        response.end(String(session.visits));
+      });
+    const url = `http://127.0.0.1:${(await listen(createServer(app))).port}`;
+    await stage.muster.services.register({ name: 'visits', id: secret, url, ttl: '10m', shutdown: false });
+  }
+  await setRules('visits', { routes: [], affinity: { cookie: 'connect.sid' } });
+  for (let user = 0; user < 10; user++) {
+    let cookie = 'theme=dark';
+    for (const [before, call] of [...CALLERS, ...CALLERS].entries()) {
+      const { body, headers } = await call('visits.muster', { cookie });
+      assert.equal(Number(body), before + 1);
+      cookie = `theme=dark; ${String(headers['set-cookie']).split(';')[0]}`;
+    }
+  }
 });
 
 test('a key that the client has chosen has one instance, and comes back unchanged', async () => {

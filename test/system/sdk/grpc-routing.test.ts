@@ -6,7 +6,7 @@ import * as grpc from '@grpc/grpc-js';
 import { registerResolver } from '@muster/grpc-resolver';
 import { connect } from '@muster/sdk';
 import { putLanes, putRules, send } from '@muster/sdk/admin';
-import { changeRulesUnderLoad, countAnswers, setRoutes } from '../../support/routing.ts';
+import { awaitCallers, changeRulesUnderLoad, countAnswers, setRoutes } from '../../support/routing.ts';
 import { until } from '../../support/until.ts';
 import { setUpStage } from '../proxy/stage.ts';
 
@@ -23,6 +23,11 @@ async function addInstance(name: string, fields: { version?: string; lane?: stri
   const answer: grpc.handleUnaryCall<string, string> = ({ metadata }, done) =>
     done(null, [fields.lane ?? fields.version, ...metadata.get('baggage')].join(' '));
   for (const path of ['/Shop/find', '/Admin/find']) server.register(path, answer, encode, decode, 'unary');
+  const logIn: grpc.handleUnaryCall<string, string> = (call, done) => {
+    call.sendMetadata(grpc.Metadata.fromHttp2Headers({ session: 'secret' }));
+    done(null, `${fields.version} ${call.metadata.get('session')}`);
+  };
+  server.register('/Shop/session', logIn, encode, decode, 'unary');
   server.register('/Shop/hang', () => {}, encode, decode, 'unary');
   const port = await promisify(server.bindAsync).call(
     server,
@@ -43,16 +48,18 @@ async function addInstance(name: string, fields: { version?: string; lane?: stri
 function openChannel(target: string, options: grpc.ChannelOptions = {}) {
   const client = new grpc.Client(target, grpc.credentials.createInsecure(), options);
   closers.push(() => client.close());
-  return (headers = {}, path = '/Shop/find') =>
+  return (headers = {}, path = '/Shop/find', onMetadata = (_: grpc.Metadata) => {}) =>
     new Promise<string>((resolve, reject) =>
-      client.makeUnaryRequest(
-        path,
-        encode,
-        decode,
-        'x',
-        grpc.Metadata.fromHttp2Headers(headers),
-        (error, answer) => (error ? reject(error) : resolve(answer as string)),
-      ),
+      client
+        .makeUnaryRequest(
+          path,
+          encode,
+          decode,
+          'x',
+          grpc.Metadata.fromHttp2Headers(headers),
+          (error, answer) => (error ? reject(error) : resolve(answer as string)),
+        )
+        .on('metadata', onMetadata),
     );
 }
 
@@ -107,6 +114,26 @@ describe('gRPC', () => {
       await changeRulesUnderLoad(stage.muster, `changed-${way}`, open(`changed-${way}`));
     });
   }
+
+  test('keeps a session with its issuer through a promotion, until the issuer dies', async () => {
+    const [service, affinity, path] = ['issued', { header: 'session' }, '/Shop/session'];
+    const issuer = await addInstance(service, { version: '1' });
+    for (const version of ['2', '3']) await addInstance(service, { version });
+    const promote = async (version: string) => {
+      await send(stage.muster, putRules({ service }, { routes: [{ to: [{ version }] }], affinity }));
+      await awaitCallers(stage.muster, service);
+    };
+    await promote('1');
+    const ask = WAYS.resolver(service);
+    let session = '';
+    await ask({}, path, (metadata) => (session = String(metadata.get('session'))));
+    await promote('2');
+    for (const call of [ask, WAYS.proxy(service)])
+      assert.deepEqual(await countAnswers(20, () => call({ session }, path)), { '1 secret': 20 });
+    issuer.forceShutdown();
+    await until(() => ask({ session }, path));
+    assert.deepEqual(await countAnswers(20, () => ask({ session }, path)), { '2 secret': 20 });
+  });
 
   test('meets a share that the numbers of instances do not suggest', async (t) => {
     for (const version of ['1', '2', '2', '2']) await addInstance('shared', { version });

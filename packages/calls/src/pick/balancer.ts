@@ -184,11 +184,12 @@ export class Balancer {
     return this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs) ?? failing;
   }
 
-  /** Chooses the instance that has issued a session, whatever its weight and its errors, unless it is out of service. */
+  /** Chooses the instance that has issued a session, whatever its weight and its errors, unless it is out of service or ejected as down. */
   chooseIssuer(hash: number, allows: (instance: Instance) => boolean): Target | undefined {
-    const target = this.#byHash.get(hash);
+    const [target, nowMs] = [this.#byHash.get(hash), this.#options.clock.nowMs()];
     if (!target || target.instance.health === 'critical' || !allows(target.instance)) return undefined;
     if (explainExclusion({ ...target.instance, weight: 1 })) return undefined;
+    if (target.isEjected(nowMs) && target.isDown(nowMs)) return undefined;
     this.last = { target, why: () => 'it has issued the session' };
     return target;
   }

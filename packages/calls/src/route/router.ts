@@ -40,13 +40,14 @@ export class Router {
       : this.#draw(route.targets.filter(isServing), request.affinity);
   };
 
-  /** Whether a session may stay at `issuer` if its request was routed to `subset`. Lanes and conditions bind it, but shares do not. */
+  /** Whether a session may stay at `issuer` if its request was routed to `subset`. Lanes, conditions and the weight 0 bind it, but shares do not. */
   allows(issuer: Instance, subset = ORDINARY): boolean {
     if (subset.includes(issuer)) return true;
     const route = this.#routes.find(({ targets }) => targets.includes(subset as CompiledTarget));
     if (!route || !ORDINARY.includes(issuer)) return false;
     const owners = this.#routes.filter(({ all }) => all.includes(issuer));
-    return owners.length > 0 ? owners.includes(route) : route === findCatchAll(this.#routes);
+    if (owners.length > 0) return owners.includes(route);
+    return route === findCatchAll(this.#routes) && !route.listed.some(({ includes }) => includes(issuer));
   }
 
   /** Adds the lanes and the routes to a balancer's explanation of each instance. */

@@ -23,6 +23,8 @@ export type CompiledRoute = {
   matches(request: RequestHead): boolean;
   /** The targets with a weight above 0. Each target falls back to `all`. */
   readonly targets: readonly CompiledTarget[];
+  /** The targets including those with the weight 0, such as a version that was rolled back. */
+  readonly listed: readonly Subset[];
   /** The instances of all targets. This subset falls back to all ordinary instances. */
   readonly all: Subset;
 };
@@ -41,20 +43,19 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
     // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.
     const all: Subset = { name, includes, fallback: ORDINARY, tolerates: 'stalls' };
     const half = rule.to.reduce((sum, { weight = 1 }) => sum + weight, 0) / 2;
-    const targets: CompiledTarget[] = rule.to
-      .map((target, at) => ({
-        key: describeTarget(target),
-        name: `${name}, to ${describeTarget(target)}`,
-        weight: target.weight ?? 1,
-        includes: (instance: Instance) =>
-          ORDINARY.includes(instance) &&
-          (instance.cluster === undefined || target.cluster !== undefined) &&
-          (tests[at] ?? isLeftOver)(instance),
-        fallback: all,
-        ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
-      }))
-      .filter(({ weight }) => weight > 0);
-    return { rule, matches: compileConditions(rule) ?? (() => true), targets, all };
+    const listed: CompiledTarget[] = rule.to.map((target, at) => ({
+      key: describeTarget(target),
+      name: `${name}, to ${describeTarget(target)}`,
+      weight: target.weight ?? 1,
+      includes: (instance: Instance) =>
+        ORDINARY.includes(instance) &&
+        (instance.cluster === undefined || target.cluster !== undefined) &&
+        (tests[at] ?? isLeftOver)(instance),
+      fallback: all,
+      ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
+    }));
+    const targets = listed.filter(({ weight }) => weight > 0);
+    return { rule, matches: compileConditions(rule) ?? (() => true), targets, listed, all };
   });
 }
 

@@ -20,6 +20,7 @@ export function compileAffinity({ cookie, header }: NonNullable<Rules['affinity'
       issuer: issuer === undefined ? undefined : Number.parseInt(issuer, 16) | 0,
       /** The header that the instance gets in place of the client's. */
       headers: issuer ? { [name]: text.replace(inRequest, (value) => value.replace(PREFIX, '')) } : undefined,
+      requestHeader: name,
       responseHeader: header ?? 'set-cookie',
       /** Adds the prefix to a value of `responseHeader`, unless that only repeats a key which the client has chosen. */
       addPrefix: (line: string, instance: Parameters<typeof instanceIdentity>[0]) =>

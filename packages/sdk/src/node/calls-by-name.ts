@@ -127,9 +127,7 @@ export class CallsByName {
       get routes() {
         return view.routing.get(name)?.routes ?? [];
       },
-      get affinity() {
-        return view.routing.get(name)?.affinity;
-      },
+      readSession: (headers) => pool.router?.readSession?.({ getHeader: (name) => headers[name] }),
       on: (event: string, listener: (value: never) => void) => {
         checkEvent('a view', event, 'change', 'stale', 'suspects', 'routing');
         const own = listener as (value: unknown) => void;

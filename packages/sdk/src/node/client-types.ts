@@ -1,7 +1,7 @@
 /** What the client for Node offers beyond the one for browsers. */
 
-import type { Explanation } from '@muster/calls';
-import type { RouteRule, Rules } from '@muster/contract';
+import type { Explanation, Session } from '@muster/calls';
+import type { RouteRule } from '@muster/contract';
 import type { Client as CommonClient } from '../client.ts';
 import type { Off } from '../core/events.ts';
 import type { StandardSchema } from '../kv/codec.ts';
@@ -44,8 +44,8 @@ export interface ServiceView extends CommonView {
   refresh(): void;
   /** The service's traffic rules. */
   readonly routes: readonly RouteRule[];
-  /** The cookie or the header by which the rules keep a session at one instance. */
-  readonly affinity: Rules['affinity'];
+  /** Tells a caller of `pick` how to remove and add a session's prefix, if the rules have `affinity`. Names of headers are in lowercase. */
+  readSession(headers: Readonly<Record<string, string>>): Session | undefined;
   /** Explains which instances get requests and why, and where the last request went. */
   explain(): Explanation;
   /**
