@@ -17,6 +17,7 @@ import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { findEnvoy } from '../../support/python.ts';
+import { callRest } from '../../support/reports.ts';
 import { IS_STRESS, stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUsers } from '../../support/users.ts';
@@ -172,6 +173,43 @@ describe('Envoy', { skip: program === undefined }, () => {
     const callBeta = (count: number) => envoy.repeat(count, 'POST', { 'x-beta': '1' });
     await followRules(t, world, instances, [{ name: 'Envoy', call, callBeta }]);
     assert.equal(await countRejections(world.cluster.members[1] as MusterMember), 0);
+  });
+
+  stressTest('it keeps a session with its issuer, and the calls of one key together', async () => {
+    const serve = async (id: string, host: string) => {
+      const server = createServer(({ headers }, response) =>
+        response.writeHead(200, { sid: 'own', 'set-cookie': 'sid=own' }).end(`${id} ${headers.sid ?? ''}`),
+      );
+      await once(server.listen(0, host), 'listening');
+      const kill = () => server.close().closeAllConnections();
+      return { port: (server.address() as AddressInfo).port, kill, stop: async () => kill() };
+    };
+    await using world = await World.start({ flags, serve, register: { ttl: '10m' } });
+    const [issuer] = [await world.add('a'), await world.add('b'), await world.add('c')];
+    await using envoy = await startEnvoy(toUrl(world.port));
+    const ask = async (headers: object) => [...new Set(await envoy.repeat(20, 'GET', headers))];
+    const openSession = async (affinity: object, key: object) => {
+      const rules = { routes: [], affinity };
+      await callRest(`${world.member.clientUrl}/v1/services/orders/rules`, undefined, 'PUT', rules);
+      await until(async () => assert.match(String(await ask(key)), /^[abc] \w*$/));
+      return until(async () => {
+        const sent = request(toUrl(envoy.port), { headers: { host: 'orders.muster' } }).end();
+        const [response] = (await once(sent, 'response')) as [IncomingMessage];
+        assert.equal(await text(response), 'a ');
+        return response.headers;
+      });
+    };
+    const { sid } = await openSession({ header: 'sid' }, { sid: 'ann' });
+    assert.notEqual(sid, 'own');
+    assert.deepEqual(await ask({ sid }), ['a own']);
+    const issued = await openSession({ cookie: 'sid' }, { cookie: 'sid=ann' });
+    const cookie = issued['set-cookie']?.map((line) => line.split(';')[0]).join('; ');
+    await world.add('heavy', { weight: 100 });
+    await until(async () => (await envoy.call()) === 'heavy ');
+    assert.deepEqual(await ask({ cookie }), ['a ']);
+    issuer.kill();
+    assert.doesNotMatch(String(await ask({ cookie })), /!/);
+    assert.equal(await countRejections(world.member), 0);
   });
 
   test('it carries gRPC and WebSockets, ejects a failing instance, and reads a namespace over TLS', async (t) => {

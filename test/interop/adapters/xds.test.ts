@@ -18,6 +18,7 @@ import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
+import { callRest } from '../../support/reports.ts';
 import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUser, enableAuth } from '../../support/users.ts';
@@ -73,6 +74,32 @@ describe('xDS', { concurrency: 3 }, () => {
       throw error;
     });
     await untilAllSee(callers, ['edge'], named);
+    assert.equal(await metricOf(world.member.clientUrl, 'muster_xds_nacks_total'), 0);
+  });
+
+  stressTest('callers keep the calls of one key together, and share the others', { skip }, async (t) => {
+    await using world = await World.start({ flags, serve: serveGrpc, register: { ttl: '10m' } });
+    for (const version of ['1', '2']) await world.add(version, { version });
+    const keyed = `${ORDERS}#x-user`;
+    await using callers = await startCallers(urlOf(world.port), { targets: [ORDERS, keyed] });
+    const putRules = (rules: object) =>
+      callRest(`${world.member.clientUrl}/v1/services/orders/rules`, undefined, 'PUT', rules);
+    await untilAllSee(callers, ['1', '2'], keyed);
+    await putRules({ routes: [{ to: [{ weight: 3 }, { version: '2' }] }], affinity: { header: 'X-User' } });
+    const observers = `${world.member.clientUrl}/v1/services/orders/observers?wait=5s`;
+    await until(async () => (await callRest<{ allSeen: boolean }>(observers)).allSeen);
+    const check = async (caller: Caller) => {
+      const reached = caller.name === 'grpc-js' ? 2 : 1;
+      await until(async () => assert.equal(new Set(await caller.next(60, keyed)).size, reached, caller.name));
+      // 250 are expected. The product of a locality's and an endpoint's weight would give 100.
+      const count = (await caller.burst(1000)).filter((id) => id === '2').length;
+      t.diagnostic(`${caller.name}: ${count} of 1,000`);
+      assert.ok(count > 150 && count < 360);
+    };
+    await Promise.all(callers.map(check));
+    await putRules({ routes: [] });
+    await untilAllSee(callers, ['1', '2'], keyed);
+    for (const { name, failures } of callers) assert.deepEqual(failures, [], name);
     assert.equal(await metricOf(world.member.clientUrl, 'muster_xds_nacks_total'), 0);
   });
 

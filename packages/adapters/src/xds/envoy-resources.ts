@@ -11,9 +11,11 @@ import {
   ListenerSchema,
   PreviousPrioritiesConfigSchema,
   RouteConfigurationSchema,
+  SessionStateSchema,
+  StatefulSessionPerRouteSchema,
 } from './gen/xds_pb.js';
-import { EDS, encoded, HTTP_FILTERS, MANAGER, SAME_STREAM, typeUrl } from './resources.ts';
-import { type Branch, splitLabel } from './routes.ts';
+import { EDS, encoded, HTTP_FILTERS, MANAGER, RING_HASH, SAME_STREAM, typeUrl } from './resources.ts';
+import { type Branch, isHashed, splitLabel, toHashPolicy } from './routes.ts';
 
 /** The name of the listener and of its routes. */
 export const PROXY_NAME = 'muster';
@@ -28,6 +30,7 @@ const RETRY_PRIORITY = {
   },
 };
 const PROTOCOL_OPTIONS = 'extensions.upstreams.http.v3.HttpProtocolOptions';
+const SESSION = typeUrl('extensions.filters.http.stateful_session.v3.StatefulSession');
 const NO_TIMEOUT = { seconds: 0 };
 /** After these failures no instance has received the request. */
 const UNSENT = 'connect-failure,refused-stream,reset-before-request';
@@ -47,7 +50,7 @@ export function encodeProxyListener(listen: string): Uint8Array {
     statPrefix: PROXY_NAME,
     // Routes inside the listener could not change without cutting its requests.
     rds: { configSource: SAME_STREAM, routeConfigName: PROXY_NAME },
-    httpFilters: HTTP_FILTERS,
+    httpFilters: [{ name: 'session', typedConfig: { typeUrl: SESSION } }, ...HTTP_FILTERS],
     upgradeConfigs: [{ upgradeType: 'websocket' }],
     streamIdleTimeout: NO_TIMEOUT,
     stripAnyHostPort: true,
@@ -66,20 +69,33 @@ export function encodeProxyRoutes(branches: readonly (Branch & { readonly servic
   const virtualHosts = [{ name: PROXY_NAME, domains: ['*.muster'], routes: others }];
   // Envoy ignores the case of domains, and rejects one that is repeated.
   for (const [domain, own] of groupBy(branches, ({ service }) => toClusterName(service).toLowerCase())) {
-    const routes = own.flatMap(({ service, label, match }) => {
+    const routes = own.flatMap(({ service, label, match, affinity }) => {
       const host = { name: ':authority', stringMatch: { exact: toClusterName(service) } };
-      return buildRoutes(
-        { ...match, headers: [host, ...match.headers] },
-        { cluster: toClusterName(label + service) },
-      );
+      const destination = { cluster: toClusterName(label + service), hashPolicy: toHashPolicy(affinity) };
+      return buildRoutes({ ...match, headers: [host, ...match.headers] }, destination, affinity);
     });
     virtualHosts.push({ name: domain, domains: [domain], routes: [...routes, ...others] });
   }
   return encoded(RouteConfigurationSchema, { name: PROXY_NAME, virtualHosts });
 }
 
+/** Has Envoy put the instance's address into the session's header, or into a second cookie. */
+function buildSessionConfig({ header, cookie }: NonNullable<Branch['affinity']>) {
+  const [kind, type] = header ? ['envelope', 'EnvelopeSessionState'] : ['cookie', 'CookieBasedSessionState'];
+  const carrier = header ? { name: header } : { name: `muster.${cookie}`, path: '/' };
+  const state = encoded(SessionStateSchema, { carrier });
+  const typedConfig = {
+    typeUrl: typeUrl(`extensions.http.stateful_session.${kind}.v3.${type}`),
+    value: state,
+  };
+  const statefulSession = { sessionState: { name: `envoy.http.stateful_session.${kind}`, typedConfig } };
+  const value = encoded(StatefulSessionPerRouteSchema, { statefulSession });
+  return { typedPerFilterConfig: { session: { typeUrl: `${SESSION}PerRoute`, value } } };
+}
+
 /** Returns one route for the requests that may be repeated, and one for the others. */
-function buildRoutes(match: Branch['match'], destination: { cluster?: string; clusterHeader?: string }) {
+function buildRoutes(match: Branch['match'], destination: object, affinity?: Branch['affinity']) {
+  const session = affinity && buildSessionConfig(affinity);
   const buildAction = (retryOn: string) => ({
     ...destination,
     timeout: NO_TIMEOUT,
@@ -93,8 +109,8 @@ function buildRoutes(match: Branch['match'], destination: { cluster?: string; cl
   });
   const headers = [...match.headers, { name: ':method', stringMatch: { safeRegex: { regex: IDEMPOTENT } } }];
   return [
-    { match: { ...match, headers }, route: buildAction(`${UNSENT},reset`) },
-    { match, route: buildAction(UNSENT) },
+    { match: { ...match, headers }, route: buildAction(`${UNSENT},reset`), ...session },
+    { match, route: buildAction(UNSENT), ...session },
   ];
 }
 
@@ -127,6 +143,7 @@ export function encodeProxyCluster(
   return encoded(ClusterSchema, {
     name: toClusterName(service),
     type: EDS,
+    lbPolicy: isHashed(service) ? RING_HASH : 0,
     edsClusterConfig: { edsConfig: SAME_STREAM, serviceName: target },
     connectTimeout: { seconds: 3 },
     circuitBreakers: { thresholds: [{ maxConnections, maxPendingRequests, maxRequests, maxRetries }] },

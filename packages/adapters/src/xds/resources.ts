@@ -16,7 +16,7 @@ import {
   ListenerSchema,
   LocalityLbEndpointsSchema,
 } from './gen/xds_pb.js';
-import type { Branch } from './routes.ts';
+import { type Branch, isHashed, NO_BRANCHES, toHashPolicy } from './routes.ts';
 
 export const typeUrl = (name: string): string => `type.googleapis.com/envoy.${name}`;
 export const LISTENER = typeUrl('config.listener.v3.Listener');
@@ -27,6 +27,7 @@ export const MANAGER = typeUrl('extensions.filters.network.http_connection_manag
 const ROUTER = typeUrl('extensions.filters.http.router.v3.Router');
 export const HTTP_FILTERS = [{ name: 'router', typedConfig: { typeUrl: ROUTER } }];
 export const EDS = 3;
+export const RING_HASH = 2;
 const V3 = 2;
 export const SAME_STREAM = { ads: {}, resourceApiVersion: V3 };
 const GRPC_PREFIX_BYTES = 5;
@@ -50,14 +51,11 @@ export const encoded = <Schema extends DescMessage>(
  * Returns a listener that routes each call to the cluster of its branch, or else to that of the same name. No call reaches the
  * routes of the `pending` branches, but the client loads their clusters.
  */
-export function encodeListener(
-  name: string,
-  branches: readonly Branch[],
-  pending: readonly Branch[] = [],
-): Uint8Array {
-  const routes = [...branches, { label: '', match: { prefix: '' } }, ...pending].map(({ label, match }) => ({
+export function encodeListener(name: string, branches = NO_BRANCHES, pending = NO_BRANCHES): Uint8Array {
+  const rest: Branch = { label: '', match: { prefix: '', headers: [] } };
+  const routes = [...branches, rest, ...pending].map(({ label, match, affinity }) => ({
     match,
-    route: { cluster: label + name },
+    route: { cluster: label + name, hashPolicy: toHashPolicy(affinity) },
   }));
   const value = encoded(HttpConnectionManagerSchema, {
     routeConfig: { name, virtualHosts: [{ name, domains: ['*'], routes }] },
@@ -66,9 +64,11 @@ export function encodeListener(
   return encoded(ListenerSchema, { name, apiListener: { apiListener: { typeUrl: MANAGER, value } } });
 }
 
-/** Returns a cluster that takes its endpoints from the same stream. */
-export function encodeCluster(name: string): Uint8Array {
-  return encoded(ClusterSchema, { name, type: EDS, edsClusterConfig: { edsConfig: SAME_STREAM } });
+/** Returns a cluster that takes its endpoints from the assignment `serviceName` on the same stream. */
+export function encodeCluster(name: string, serviceName: string): Uint8Array {
+  const lbPolicy = isHashed(serviceName) ? RING_HASH : 0;
+  const edsClusterConfig = { edsConfig: SAME_STREAM, serviceName };
+  return encoded(ClusterSchema, { name, type: EDS, lbPolicy, edsClusterConfig });
 }
 
 type Socket = { readonly address: string; readonly portValue: number };
@@ -160,7 +160,7 @@ export function* encodeAssignment(
   }
   const shared = route && (yield* applyShares(route, best.routable));
   const called = yield* mergeEndpoints(shared ?? best.items);
-  let endpoints = yield* encodePriority(0, called);
+  let endpoints = yield* encodePriority(name, 0, called);
   const listed = new Set(called.keys());
   let priority = 0;
   // The instances of a dead cluster stay registered, so a route that has only remote instances falls back to the local ones first.
@@ -168,7 +168,7 @@ export function* encodeAssignment(
   for (const candidates of [local, best.remote]) {
     // gRPC rejects a gap in the priorities, and an address that is repeated, even at another priority.
     const fallback = yield* mergeEndpoints(candidates.filter(({ key }) => !listed.has(key)));
-    if (fallback.size > 0) endpoints = endpoints.concat(yield* encodePriority(++priority, fallback));
+    if (fallback.size > 0) endpoints = endpoints.concat(yield* encodePriority(name, ++priority, fallback));
     for (const key of fallback.keys()) listed.add(key);
   }
   const policy = priority > 0 && { policy: FALLBACK_POLICY };
@@ -194,7 +194,7 @@ function* mergeEndpoints(endpoints: readonly Encoded[]): Steps<Map<string, Encod
  * Returns the localities of one priority. gRPC's round robin ignores the weights of endpoints but honours those of localities,
  * so the instances of each weight and cluster form a locality. By default Envoy does the opposite.
  */
-function* encodePriority(priority: number, merged: ReadonlyMap<string, Encoded>): Steps<Uint8Array[]> {
+function* encodePriority(name: string, priority: number, merged: Map<string, Encoded>): Steps<Uint8Array[]> {
   const nameLocality = ({ locality, weight, instance: { cluster } }: Encoded) =>
     locality ?? (cluster ? `${weight} from ${cluster}` : weight);
   const total = [...merged.values()].reduce((sum, { weight }) => sum + weight, 0);
@@ -215,7 +215,9 @@ function* encodePriority(priority: number, merged: ReadonlyMap<string, Encoded>)
     const share = toWholeWeight((WEIGHT_SUM * weight * group.length) / total);
     endpoints.push(encodeLocality(`weight ${locality}`, share, parts, priority));
   }
-  return endpoints;
+  if (!isHashed(name) || merged.size === 0) return endpoints;
+  // gRPC's ring hash multiplies both weights, so the localities are merged into one.
+  return [Buffer.concat([...endpoints, encodeLocality(`ring ${priority}`, 1, [])])];
 }
 
 /**

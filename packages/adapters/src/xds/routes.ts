@@ -6,22 +6,29 @@
  */
 import { hash } from 'node:crypto';
 import { type CompiledRoute, findCatchAll } from '@muster/calls/rules';
-import type { RouteConditions } from '@muster/contract';
+import type { RouteConditions, Rules } from '@muster/contract';
+import type { Snapshot } from '@muster/registry';
 import type { DiscoveryRequest } from './gen/xds_pb.js';
 
 type HeaderMatcher = { readonly name: string; readonly stringMatch: { readonly exact: string } };
 type Match = { readonly prefix: string; readonly headers: HeaderMatcher[] };
 
-/** A route with conditions. `label` stands before the name of a service or a target to name those of the route. */
-export type Branch = { readonly label: string; readonly match: Match };
+/** A route with conditions or affinity. `label` stands before the name of a service or a target to name those of the route. */
+export type Branch = { readonly label: string; readonly match: Match; readonly affinity?: Rules['affinity'] };
 
 export const NO_BRANCHES: readonly Branch[] = [];
 
 /** Returns the label that a name begins with, which may be empty, and the rest. */
 export function splitLabel(name: string): [label: string, rest: string] {
-  const [label = ''] = /^[\da-f]{12}~/.exec(name) ?? [];
+  const [label = ''] = /^(?:ring~)?[\da-f]{12}~/.exec(name) ?? [];
   return [label, name.slice(label.length)];
 }
+
+/** A target's name says whether it uses ring hash, so that no cluster ever changes its policy. */
+export const isHashed = (name: string): boolean => name.startsWith('ring~');
+
+export const toHashPolicy = ({ header, cookie }: Rules['affinity'] = {}) =>
+  header ? [{ header: { headerName: header } }] : cookie ? [{ cookie: { name: cookie } }] : [];
 
 /** Each row adds one condition of a route to Envoy's `RouteMatch`. CONTRIBUTING.md shows how to add a row. */
 export const XDS_CONDITIONS: {
@@ -35,24 +42,26 @@ function requireHeader(match: Match, [name, exact]: [string, string]): Match {
   return { ...match, headers: [...match.headers, { name, stringMatch: { exact } }] };
 }
 
-function toBranch({ rule }: CompiledRoute): Branch {
+function toBranch(rule: Partial<RouteConditions>, affinity?: Rules['affinity']): Branch {
   let match: Match = { prefix: '', headers: [] };
   for (const name of Object.keys(XDS_CONDITIONS) as (keyof RouteConditions)[])
     if (rule[name] !== undefined) match = XDS_CONDITIONS[name](match, rule[name] as never);
-  return { label: `${hash('sha256', JSON.stringify(match)).slice(0, 12)}~`, match };
+  const label = `${affinity ? 'ring~' : ''}${hash('sha256', JSON.stringify(match)).slice(0, 12)}~`;
+  return { label, match, affinity };
 }
 
-/** Returns the routes before the catch-all one. It returns `before` if they are the same. */
-export function listBranches(routes: readonly CompiledRoute[] = [], before = NO_BRANCHES): readonly Branch[] {
+/** Returns the routes before the catch-all one, and with affinity that one too. It returns `before` if they are the same. */
+export function listBranches({ routes = [], affinity }: Snapshot['states'][number], before = NO_BRANCHES) {
   const last = findCatchAll(routes);
-  const branches = routes.slice(0, last && routes.indexOf(last)).map(toBranch);
+  const branches = routes.slice(0, last && routes.indexOf(last)).map(({ rule }) => toBranch(rule, affinity));
+  if (affinity) branches.push(toBranch({}, affinity));
   if (branches.length === 0) return NO_BRANCHES;
   return JSON.stringify(branches) === JSON.stringify(before) ? before : branches;
 }
 
 /** Returns the route that has a label, if there still is one. */
 export const findLabelled = (routes: readonly CompiledRoute[] | undefined, label: string) =>
-  label === '' ? undefined : routes?.find((route) => toBranch(route).label === label);
+  label === '' ? undefined : routes?.find(({ rule }) => label.endsWith(toBranch(rule).label));
 
 /** The branches of each target that has any, by its name. */
 type BranchTable = ReadonlyMap<string, readonly Branch[]>;

@@ -12,6 +12,7 @@ import {
   buildResponse,
   buildUnreachableResponse,
   CLUSTER,
+  encodeCluster,
   encodeListener,
   LISTENER,
   mergeResponses,
@@ -88,7 +89,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   readonly #routes = new SentRoutes();
   #areRoutesOutdated = false;
   #hasAskedForAssignments = false;
-  #isJava = false;
+  #library = '';
   /** Absent if the client is not Envoy. */
   #envoy: Settings | undefined;
   #wildcard: Wildcard | undefined;
@@ -157,7 +158,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   #take(request: DiscoveryRequest): string[] {
     const { typeUrl, resourceNames, node, errorDetail } = request;
     this.#observer.client ||= abridged(node?.id ?? '', 128);
-    this.#isJava ||= node?.userAgentName === 'gRPC Java';
+    this.#library ||= abridged(node?.userAgentName ?? '', 128);
     if (node?.userAgentName === 'envoy') this.#envoy ??= readSettings(node);
     if (!this.#names.has(typeUrl) && !(this.#envoy && typeUrl === ROUTES)) {
       const text =
@@ -321,12 +322,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
     if (!this.#isFull && this.#owed.delete(CLUSTER)) {
       const watches = this.#listWatches(CLUSTER);
       for (const watch of watches) watch.hasCluster = true;
-      this.#send(
-        buildResponse(
-          CLUSTER,
-          watches.map(({ target }) => target.cluster),
-        ).frame,
-      );
+      const clusters = watches.map(({ target: { name } }) => encodeCluster(name, this.#toAssignment(name)));
+      this.#send(buildResponse(CLUSTER, clusters).frame);
     }
     for (const [watch, response] of this.#takeDue()) this.#sendOffers(response, [watch]);
   }
@@ -357,10 +354,10 @@ export class AdsSession implements StreamSession<Uint8Array> {
 
   /** A client may be dropping the cluster of a route that has just come back, so only a new answer shows that it has it. */
   #offerAgain(name: string): void {
-    const watch = this.#watches.get(name);
+    const watch = this.#watches.get(this.#toAssignment(name));
     if (watch === undefined) return;
     [watch.sent, watch.accepted, watch.isUnanswered] = [undefined, undefined, false];
-    this.#due.add(name);
+    this.#due.add(watch.target.name);
   }
 
   /** Whether the client has accepted an assignment. */
@@ -377,8 +374,11 @@ export class AdsSession implements StreamSession<Uint8Array> {
     return this.#hasBranches(target) && this.#routes.isAccepted(name, branches);
   }
 
+  /** Names a cluster's assignment. grpc-js 1.14 gets no ring hash, under which it can miss that a connection is ready. */
+  #toAssignment = (name: string) => (this.#library.includes('Node') ? name.replace(/^ring~/, '') : name);
+
   #hasBranches({ name, branches }: Target): boolean {
-    return branches.every(({ label }) => this.#hasEndpoints(label + name));
+    return branches.every(({ label }) => this.#hasEndpoints(this.#toAssignment(label + name)));
   }
 
   #flushEnvoy(due: readonly Target[]): void {
@@ -445,8 +445,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
     watch.isBlank &&= version.revision === undefined;
     // Without an assignment, the calls of a forbidden target would wait for 15 s, or in grpc-js until their deadline.
     const isDenied = watch.isBlank && target.failure?.code === GrpcCode.PERMISSION_DENIED;
-    const usual = this.#isJava && target.isEmpty ? buildUnreachableResponse(target.name) : target.latest;
-    return isDenied ? buildEmptyResponse(target.name) : usual;
+    if (this.#library === 'gRPC Java' && target.isEmpty) return buildUnreachableResponse(target.name);
+    return isDenied ? buildEmptyResponse(target.name) : target.latest;
   }
 
   #sendOffers({ nonce, frame }: Response, watches: readonly Watch[]): void {

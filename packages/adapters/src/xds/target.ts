@@ -21,11 +21,10 @@ import {
   buildErrorResponse,
   buildResponse,
   encodeAssignment,
-  encodeCluster,
   encodeListener,
   type Response,
 } from './resources.ts';
-import { findLabelled, listBranches, NO_BRANCHES, splitLabel } from './routes.ts';
+import { findLabelled, isHashed, listBranches, NO_BRANCHES, splitLabel } from './routes.ts';
 
 type Service = { readonly ns: string; readonly name: string; readonly cluster?: string };
 
@@ -76,7 +75,6 @@ export class Target {
   /** Whether the route of this branch has gone. */
   isRetired = false;
   listener: Uint8Array;
-  readonly cluster: Uint8Array;
   /** The cluster for Envoy. It outlasts the instances, and is absent if there were none yet, or none that Envoy can call. */
   proxyCluster: Uint8Array | undefined;
   #protocol: Protocol | undefined;
@@ -101,8 +99,7 @@ export class Target {
     this.#credentials = credentials;
     const [label, rest] = splitLabel(name);
     [this.label, this.service] = [label, parseTarget(rest)];
-    this.listener = encodeListener(name, NO_BRANCHES);
-    this.cluster = encodeCluster(name);
+    this.listener = encodeListener(name);
   }
 
   /** The response to send. It is absent while there is none yet, or while an empty one may be out of date. */
@@ -189,7 +186,7 @@ export class Target {
 
   async #assign(snapshot: Snapshot, revision: number): Promise<void> {
     const { clock } = this.#host;
-    const routes = snapshot.states[0]?.routes;
+    const { routes, affinity } = snapshot.states[0] ?? {};
     const labelled = findLabelled(routes, this.label);
     const route = labelled ?? findCatchAll(routes);
     const steps = encodeAssignment(this.name, snapshot, route, clock.wallMs(), this.service?.cluster);
@@ -213,12 +210,12 @@ export class Target {
       this.proxyCluster = encodeProxyCluster(this.label + this.service.name, this.name, protocol);
     }
     // A service without instances has no rules here. Its routes stay, so that they hold at once when it returns.
-    if (snapshot.states.length > 0 && this.label === '') {
-      const branches = listBranches(routes, this.branches);
+    if (snapshot.states[0] && this.label === '') {
+      const branches = listBranches(snapshot.states[0], this.branches);
       if (branches !== this.branches)
         [this.branches, this.listener] = [branches, encodeListener(this.name, branches)];
     }
-    this.isRetired = this.label !== '' && labelled === undefined;
+    this.isRetired = this.label !== '' && (!labelled || isHashed(this.label) !== Boolean(affinity));
     [this.#source, this.isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
     this.#publish(buildResponse(ASSIGNMENT, [bytes]), revision);
   }

@@ -1,6 +1,5 @@
 /** Adds the traffic rules to the cache's snapshots, so that to an adapter a change of rules is a change of the service. */
 import { crc32 } from 'node:zlib';
-import type { CompiledRoute } from '@muster/calls/rules';
 import { type ServiceState, Snapshot } from '../catalog/snapshot.ts';
 import { isSameList } from '../catalog/sorted-list.ts';
 import type { ServiceId } from '../routing/keys.ts';
@@ -38,10 +37,7 @@ export class RoutedSnapshots {
   /** Returns the snapshot itself if it has no service with rules. The result is the same object while nothing changes. */
   apply(from: Snapshot): Snapshot {
     this.#lacksFrom = Number.POSITIVE_INFINITY;
-    const { ns } = this.#name;
-    const states = from.states.map((state) =>
-      addRoutes(state, this.table.getRoutes({ ns, service: state.summary.value.name })),
-    );
+    const states = from.states.map((state) => addRoutes(state, this.table, this.#name.ns));
     const { hosts } = from;
     if (isSameList(states, from.states)) this.#last = undefined;
     else if (!this.#last || this.#last.hosts !== hosts || !isSameList(states, this.#last.states))
@@ -50,12 +46,14 @@ export class RoutedSnapshots {
   }
 }
 
-function addRoutes(state: ServiceState, routes: readonly CompiledRoute[] | undefined): ServiceState {
+function addRoutes(state: ServiceState, table: RoutingTable, ns: string): ServiceState {
+  const name = { ns, service: state.summary.value.name };
+  const [routes, affinity] = [table.getRoutes(name), table.get(name)?.affinity];
   if (routes === undefined) return state;
   let last = routed.get(state);
   if (last?.routes !== routes) {
     const checksum = crc32(JSON.stringify(routes.map(({ rule }) => rule)), state.summary.checksum >>> 0) | 0;
-    routed.set(state, (last = { ...state, summary: { ...state.summary, checksum }, routes }));
+    routed.set(state, (last = { ...state, summary: { ...state.summary, checksum }, routes, affinity }));
   }
   return last;
 }

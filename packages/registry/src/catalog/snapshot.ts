@@ -10,6 +10,7 @@ import {
   type InstanceOverride,
   isServing,
   type OverrideList,
+  type Rules,
   type ServiceSummary,
 } from '@muster/contract';
 import { isSameOverride } from '../store/instances.ts';
@@ -34,6 +35,7 @@ export type ServiceState = {
   readonly bytes: number;
   /** The traffic rules. Only the cache's snapshots have rules. */
   readonly routes?: readonly CompiledRoute[];
+  readonly affinity?: Rules['affinity'];
 };
 
 /** The instances that get calls. `upTo` has the running sum of their weights under `route`. Slow start raises a weight at `untilMs`. */

@@ -115,8 +115,8 @@ export class RoutingTable {
 
   /** Returns the same array until the rules are written again, or `undefined` if there are none. */
   getRoutes(name: ServiceId): readonly CompiledRoute[] | undefined {
-    const routes = this.get(name)?.routes;
-    if (!routes?.length) return undefined;
+    const { routes = [], affinity } = this.get(name) ?? {};
+    if (routes.length === 0 && !affinity) return undefined;
     if (!compiled.has(routes)) compiled.set(routes, compileRoutes(routes));
     return compiled.get(routes);
   }

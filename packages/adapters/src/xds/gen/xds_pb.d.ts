@@ -508,6 +508,11 @@ export declare type Route = Message<"muster.xds.Route"> & {
    * @generated from field: muster.xds.Route.RouteAction route = 2;
    */
   route?: Route_RouteAction | undefined;
+
+  /**
+   * @generated from field: map<string, muster.xds.Any> typed_per_filter_config = 13;
+   */
+  typedPerFilterConfig: { [key: string]: Any };
 };
 
 /**
@@ -560,6 +565,11 @@ export declare type Route_RouteAction = Message<"muster.xds.Route.RouteAction"> 
    * @generated from field: muster.xds.RetryPolicy retry_policy = 9;
    */
   retryPolicy?: RetryPolicy | undefined;
+
+  /**
+   * @generated from field: repeated muster.xds.HashPolicy hash_policy = 15;
+   */
+  hashPolicy: HashPolicy[];
 };
 
 /**
@@ -567,6 +577,151 @@ export declare type Route_RouteAction = Message<"muster.xds.Route.RouteAction"> 
  * Use `create(Route_RouteActionSchema)` to create a new message.
  */
 export declare const Route_RouteActionSchema: GenMessage<Route_RouteAction>;
+
+/**
+ * @generated from message muster.xds.HashPolicy
+ */
+export declare type HashPolicy = Message<"muster.xds.HashPolicy"> & {
+  /**
+   * @generated from field: muster.xds.HashPolicy.Header header = 1;
+   */
+  header?: HashPolicy_Header | undefined;
+
+  /**
+   * @generated from field: muster.xds.HashPolicy.Cookie cookie = 2;
+   */
+  cookie?: HashPolicy_Cookie | undefined;
+};
+
+/**
+ * Describes the message muster.xds.HashPolicy.
+ * Use `create(HashPolicySchema)` to create a new message.
+ */
+export declare const HashPolicySchema: GenMessage<HashPolicy>;
+
+/**
+ * @generated from message muster.xds.HashPolicy.Header
+ */
+export declare type HashPolicy_Header = Message<"muster.xds.HashPolicy.Header"> & {
+  /**
+   * @generated from field: string header_name = 1;
+   */
+  headerName: string;
+};
+
+/**
+ * Describes the message muster.xds.HashPolicy.Header.
+ * Use `create(HashPolicy_HeaderSchema)` to create a new message.
+ */
+export declare const HashPolicy_HeaderSchema: GenMessage<HashPolicy_Header>;
+
+/**
+ * @generated from message muster.xds.HashPolicy.Cookie
+ */
+export declare type HashPolicy_Cookie = Message<"muster.xds.HashPolicy.Cookie"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message muster.xds.HashPolicy.Cookie.
+ * Use `create(HashPolicy_CookieSchema)` to create a new message.
+ */
+export declare const HashPolicy_CookieSchema: GenMessage<HashPolicy_Cookie>;
+
+/**
+ * @generated from message muster.xds.StatefulSessionPerRoute
+ */
+export declare type StatefulSessionPerRoute = Message<"muster.xds.StatefulSessionPerRoute"> & {
+  /**
+   * @generated from field: muster.xds.StatefulSessionPerRoute.StatefulSession stateful_session = 2;
+   */
+  statefulSession?: StatefulSessionPerRoute_StatefulSession | undefined;
+};
+
+/**
+ * Describes the message muster.xds.StatefulSessionPerRoute.
+ * Use `create(StatefulSessionPerRouteSchema)` to create a new message.
+ */
+export declare const StatefulSessionPerRouteSchema: GenMessage<StatefulSessionPerRoute>;
+
+/**
+ * @generated from message muster.xds.StatefulSessionPerRoute.TypedExtensionConfig
+ */
+export declare type StatefulSessionPerRoute_TypedExtensionConfig = Message<"muster.xds.StatefulSessionPerRoute.TypedExtensionConfig"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: muster.xds.Any typed_config = 2;
+   */
+  typedConfig?: Any | undefined;
+};
+
+/**
+ * Describes the message muster.xds.StatefulSessionPerRoute.TypedExtensionConfig.
+ * Use `create(StatefulSessionPerRoute_TypedExtensionConfigSchema)` to create a new message.
+ */
+export declare const StatefulSessionPerRoute_TypedExtensionConfigSchema: GenMessage<StatefulSessionPerRoute_TypedExtensionConfig>;
+
+/**
+ * @generated from message muster.xds.StatefulSessionPerRoute.StatefulSession
+ */
+export declare type StatefulSessionPerRoute_StatefulSession = Message<"muster.xds.StatefulSessionPerRoute.StatefulSession"> & {
+  /**
+   * @generated from field: muster.xds.StatefulSessionPerRoute.TypedExtensionConfig session_state = 1;
+   */
+  sessionState?: StatefulSessionPerRoute_TypedExtensionConfig | undefined;
+};
+
+/**
+ * Describes the message muster.xds.StatefulSessionPerRoute.StatefulSession.
+ * Use `create(StatefulSessionPerRoute_StatefulSessionSchema)` to create a new message.
+ */
+export declare const StatefulSessionPerRoute_StatefulSessionSchema: GenMessage<StatefulSessionPerRoute_StatefulSession>;
+
+/**
+ * This stands for CookieBasedSessionState and EnvelopeSessionState, which call the field `cookie` and `header`.
+ *
+ * @generated from message muster.xds.SessionState
+ */
+export declare type SessionState = Message<"muster.xds.SessionState"> & {
+  /**
+   * @generated from field: muster.xds.SessionState.Carrier carrier = 1;
+   */
+  carrier?: SessionState_Carrier | undefined;
+};
+
+/**
+ * Describes the message muster.xds.SessionState.
+ * Use `create(SessionStateSchema)` to create a new message.
+ */
+export declare const SessionStateSchema: GenMessage<SessionState>;
+
+/**
+ * @generated from message muster.xds.SessionState.Carrier
+ */
+export declare type SessionState_Carrier = Message<"muster.xds.SessionState.Carrier"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string path = 3;
+   */
+  path: string;
+};
+
+/**
+ * Describes the message muster.xds.SessionState.Carrier.
+ * Use `create(SessionState_CarrierSchema)` to create a new message.
+ */
+export declare const SessionState_CarrierSchema: GenMessage<SessionState_Carrier>;
 
 /**
  * @generated from message muster.xds.HeaderMatcher
@@ -721,8 +876,6 @@ export declare type PreviousPrioritiesConfig = Message<"muster.xds.PreviousPrior
 export declare const PreviousPrioritiesConfigSchema: GenMessage<PreviousPrioritiesConfig>;
 
 /**
- * `lb_policy` is absent, which means ROUND_ROBIN.
- *
  * @generated from message muster.xds.Cluster
  */
 export declare type Cluster = Message<"muster.xds.Cluster"> & {
@@ -747,6 +900,13 @@ export declare type Cluster = Message<"muster.xds.Cluster"> & {
    * @generated from field: muster.xds.Duration connect_timeout = 4;
    */
   connectTimeout?: Duration | undefined;
+
+  /**
+   * 0 is ROUND_ROBIN, and 2 is RING_HASH.
+   *
+   * @generated from field: int32 lb_policy = 6;
+   */
+  lbPolicy: number;
 
   /**
    * @generated from field: muster.xds.CircuitBreakers circuit_breakers = 10;

@@ -12,7 +12,7 @@ import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
  * Describes the file xds.proto.
  */
 export const file_xds = /*@__PURE__*/
-  fileDesc("Cgl4ZHMucHJvdG8SCm11c3Rlci54ZHMitAEKEERpc2NvdmVyeVJlcXVlc3QSFAoMdmVyc2lvbl9pbmZvGAEgASgJEh4KBG5vZGUYAiABKAsyEC5tdXN0ZXIueGRzLk5vZGUSFgoOcmVzb3VyY2VfbmFtZXMYAyADKAkSEAoIdHlwZV91cmwYBCABKAkSFgoOcmVzcG9uc2Vfbm9uY2UYBSABKAkSKAoMZXJyb3JfZGV0YWlsGAYgASgLMhIubXVzdGVyLnhkcy5TdGF0dXMiogEKEURpc2NvdmVyeVJlc3BvbnNlEhQKDHZlcnNpb25faW5mbxgBIAEoCRIiCglyZXNvdXJjZXMYAiADKAsyDy5tdXN0ZXIueGRzLkFueRIQCgh0eXBlX3VybBgEIAEoCRINCgVub25jZRgFIAEoCRIyCg9yZXNvdXJjZV9lcnJvcnMYByADKAsyGS5tdXN0ZXIueGRzLlJlc291cmNlRXJyb3IilgEKDVJlc291cmNlRXJyb3ISPQoNcmVzb3VyY2VfbmFtZRgBIAEoCzImLm11c3Rlci54ZHMuUmVzb3VyY2VFcnJvci5SZXNvdXJjZU5hbWUSKAoMZXJyb3JfZGV0YWlsGAIgASgLMhIubXVzdGVyLnhkcy5TdGF0dXMaHAoMUmVzb3VyY2VOYW1lEgwKBG5hbWUYASABKAkiUQoETm9kZRIKCgJpZBgBIAEoCRIkCghtZXRhZGF0YRgDIAEoCzISLm11c3Rlci54ZHMuU3RydWN0EhcKD3VzZXJfYWdlbnRfbmFtZRgGIAEoCSKgAQoGU3RydWN0Ei4KBmZpZWxkcxgBIAMoCzIeLm11c3Rlci54ZHMuU3RydWN0LkZpZWxkc0VudHJ5Gh0KBVZhbHVlEhQKDHN0cmluZ192YWx1ZRgDIAEoCRpHCgtGaWVsZHNFbnRyeRILCgNrZXkYASABKAkSJwoFdmFsdWUYAiABKAsyGC5tdXN0ZXIueGRzLlN0cnVjdC5WYWx1ZToCOAEiGwoIRHVyYXRpb24SDwoHc2Vjb25kcxgBIAEoBSInCgZTdGF0dXMSDAoEY29kZRgBIAEoBRIPCgdtZXNzYWdlGAIgASgJIiYKA0FueRIQCgh0eXBlX3VybBgBIAEoCRINCgV2YWx1ZRgCIAEoDCIcCgtVSW50MzJWYWx1ZRINCgV2YWx1ZRgBIAEoDSLhAgoITGlzdGVuZXISDAoEbmFtZRgBIAEoCRIkCgdhZGRyZXNzGAIgASgLMhMubXVzdGVyLnhkcy5BZGRyZXNzEjcKDWZpbHRlcl9jaGFpbnMYAyADKAsyIC5tdXN0ZXIueGRzLkxpc3RlbmVyLkZpbHRlckNoYWluEjYKDGFwaV9saXN0ZW5lchgTIAEoCzIgLm11c3Rlci54ZHMuTGlzdGVuZXIuQXBpTGlzdGVuZXIaNAoLQXBpTGlzdGVuZXISJQoMYXBpX2xpc3RlbmVyGAEgASgLMg8ubXVzdGVyLnhkcy5BbnkaPQoGRmlsdGVyEgwKBG5hbWUYASABKAkSJQoMdHlwZWRfY29uZmlnGAQgASgLMg8ubXVzdGVyLnhkcy5BbnkaOwoLRmlsdGVyQ2hhaW4SLAoHZmlsdGVycxgDIAMoCzIbLm11c3Rlci54ZHMuTGlzdGVuZXIuRmlsdGVyIrEEChVIdHRwQ29ubmVjdGlvbk1hbmFnZXISEwoLc3RhdF9wcmVmaXgYAiABKAkSMgoDcmRzGAMgASgLMiUubXVzdGVyLnhkcy5IdHRwQ29ubmVjdGlvbk1hbmFnZXIuUmRzEjQKDHJvdXRlX2NvbmZpZxgEIAEoCzIeLm11c3Rlci54ZHMuUm91dGVDb25maWd1cmF0aW9uEkIKDGh0dHBfZmlsdGVycxgFIAMoCzIsLm11c3Rlci54ZHMuSHR0cENvbm5lY3Rpb25NYW5hZ2VyLkh0dHBGaWx0ZXISSAoPdXBncmFkZV9jb25maWdzGBcgAygLMi8ubXVzdGVyLnhkcy5IdHRwQ29ubmVjdGlvbk1hbmFnZXIuVXBncmFkZUNvbmZpZxIxChNzdHJlYW1faWRsZV90aW1lb3V0GBggASgLMhQubXVzdGVyLnhkcy5EdXJhdGlvbhIbChNzdHJpcF9hbnlfaG9zdF9wb3J0GCogASgIGkEKCkh0dHBGaWx0ZXISDAoEbmFtZRgBIAEoCRIlCgx0eXBlZF9jb25maWcYBCABKAsyDy5tdXN0ZXIueGRzLkFueRpRCgNSZHMSLwoNY29uZmlnX3NvdXJjZRgBIAEoCzIYLm11c3Rlci54ZHMuQ29uZmlnU291cmNlEhkKEXJvdXRlX2NvbmZpZ19uYW1lGAIgASgJGiUKDVVwZ3JhZGVDb25maWcSFAoMdXBncmFkZV90eXBlGAEgASgJIlIKElJvdXRlQ29uZmlndXJhdGlvbhIMCgRuYW1lGAEgASgJEi4KDXZpcnR1YWxfaG9zdHMYAiADKAsyFy5tdXN0ZXIueGRzLlZpcnR1YWxIb3N0Ik8KC1ZpcnR1YWxIb3N0EgwKBG5hbWUYASABKAkSDwoHZG9tYWlucxgCIAMoCRIhCgZyb3V0ZXMYAyADKAsyES5tdXN0ZXIueGRzLlJvdXRlIssCCgVSb3V0ZRIrCgVtYXRjaBgBIAEoCzIcLm11c3Rlci54ZHMuUm91dGUuUm91dGVNYXRjaBIsCgVyb3V0ZRgCIAEoCzIdLm11c3Rlci54ZHMuUm91dGUuUm91dGVBY3Rpb24aWAoKUm91dGVNYXRjaBITCgZwcmVmaXgYASABKAlIAIgBARIqCgdoZWFkZXJzGAYgAygLMhkubXVzdGVyLnhkcy5IZWFkZXJNYXRjaGVyQgkKB19wcmVmaXgajAEKC1JvdXRlQWN0aW9uEg8KB2NsdXN0ZXIYASABKAkSFgoOY2x1c3Rlcl9oZWFkZXIYAiABKAkSJQoHdGltZW91dBgIIAEoCzIULm11c3Rlci54ZHMuRHVyYXRpb24SLQoMcmV0cnlfcG9saWN5GAkgASgLMhcubXVzdGVyLnhkcy5SZXRyeVBvbGljeSLXAQoNSGVhZGVyTWF0Y2hlchIMCgRuYW1lGAEgASgJEj0KDHN0cmluZ19tYXRjaBgNIAEoCzInLm11c3Rlci54ZHMuSGVhZGVyTWF0Y2hlci5TdHJpbmdNYXRjaGVyGh0KDFJlZ2V4TWF0Y2hlchINCgVyZWdleBgCIAEoCRpaCg1TdHJpbmdNYXRjaGVyEg0KBWV4YWN0GAEgASgJEjoKCnNhZmVfcmVnZXgYBSABKAsyJi5tdXN0ZXIueGRzLkhlYWRlck1hdGNoZXIuUmVnZXhNYXRjaGVyIpIDCgtSZXRyeVBvbGljeRIQCghyZXRyeV9vbhgBIAEoCRIsCgtudW1fcmV0cmllcxgCIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUSPQoOcmV0cnlfcHJpb3JpdHkYBCABKAsyJS5tdXN0ZXIueGRzLlJldHJ5UG9saWN5LlJldHJ5UHJpb3JpdHkSSAoUcmV0cnlfaG9zdF9wcmVkaWNhdGUYBSADKAsyKi5tdXN0ZXIueGRzLlJldHJ5UG9saWN5LlJldHJ5SG9zdFByZWRpY2F0ZRIpCiFob3N0X3NlbGVjdGlvbl9yZXRyeV9tYXhfYXR0ZW1wdHMYBiABKAUaSQoSUmV0cnlIb3N0UHJlZGljYXRlEgwKBG5hbWUYASABKAkSJQoMdHlwZWRfY29uZmlnGAMgASgLMg8ubXVzdGVyLnhkcy5BbnkaRAoNUmV0cnlQcmlvcml0eRIMCgRuYW1lGAEgASgJEiUKDHR5cGVkX2NvbmZpZxgDIAEoCzIPLm11c3Rlci54ZHMuQW55IjQKGFByZXZpb3VzUHJpb3JpdGllc0NvbmZpZxIYChB1cGRhdGVfZnJlcXVlbmN5GAEgASgFIr8FCgdDbHVzdGVyEgwKBG5hbWUYASABKAkSDAoEdHlwZRgCIAEoBRJAChJlZHNfY2x1c3Rlcl9jb25maWcYAyABKAsyJC5tdXN0ZXIueGRzLkNsdXN0ZXIuRWRzQ2x1c3RlckNvbmZpZxItCg9jb25uZWN0X3RpbWVvdXQYBCABKAsyFC5tdXN0ZXIueGRzLkR1cmF0aW9uEjUKEGNpcmN1aXRfYnJlYWtlcnMYCiABKAsyGy5tdXN0ZXIueGRzLkNpcmN1aXRCcmVha2VycxI3ChFvdXRsaWVyX2RldGVjdGlvbhgTIAEoCzIcLm11c3Rlci54ZHMuT3V0bGllckRldGVjdGlvbhI8ChBjb21tb25fbGJfY29uZmlnGBsgASgLMiIubXVzdGVyLnhkcy5DbHVzdGVyLkNvbW1vbkxiQ29uZmlnEmAKIHR5cGVkX2V4dGVuc2lvbl9wcm90b2NvbF9vcHRpb25zGCQgAygLMjYubXVzdGVyLnhkcy5DbHVzdGVyLlR5cGVkRXh0ZW5zaW9uUHJvdG9jb2xPcHRpb25zRW50cnkaVgoQRWRzQ2x1c3RlckNvbmZpZxIsCgplZHNfY29uZmlnGAEgASgLMhgubXVzdGVyLnhkcy5Db25maWdTb3VyY2USFAoMc2VydmljZV9uYW1lGAIgASgJGhgKB1BlcmNlbnQSDQoFdmFsdWUYASABKAEaTgoOQ29tbW9uTGJDb25maWcSPAoXaGVhbHRoeV9wYW5pY190aHJlc2hvbGQYASABKAsyGy5tdXN0ZXIueGRzLkNsdXN0ZXIuUGVyY2VudBpVCiJUeXBlZEV4dGVuc2lvblByb3RvY29sT3B0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRIeCgV2YWx1ZRgCIAEoCzIPLm11c3Rlci54ZHMuQW55OgI4ASKiAgoPQ2lyY3VpdEJyZWFrZXJzEjoKCnRocmVzaG9sZHMYASADKAsyJi5tdXN0ZXIueGRzLkNpcmN1aXRCcmVha2Vycy5UaHJlc2hvbGRzGtIBCgpUaHJlc2hvbGRzEjAKD21heF9jb25uZWN0aW9ucxgCIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUSNQoUbWF4X3BlbmRpbmdfcmVxdWVzdHMYAyABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlEi0KDG1heF9yZXF1ZXN0cxgEIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUSLAoLbWF4X3JldHJpZXMYBSABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlIoYCChBPdXRsaWVyRGV0ZWN0aW9uEjUKFG1heF9lamVjdGlvbl9wZXJjZW50GAQgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRI6ChllbmZvcmNpbmdfY29uc2VjdXRpdmVfNXh4GAUgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRI3ChZlbmZvcmNpbmdfc3VjY2Vzc19yYXRlGAYgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRJGCiVlbmZvcmNpbmdfY29uc2VjdXRpdmVfZ2F0ZXdheV9mYWlsdXJlGAsgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZSK9AwoTSHR0cFByb3RvY29sT3B0aW9ucxJQChRleHBsaWNpdF9odHRwX2NvbmZpZxgDIAEoCzIyLm11c3Rlci54ZHMuSHR0cFByb3RvY29sT3B0aW9ucy5FeHBsaWNpdEh0dHBDb25maWcSXwoedXNlX2Rvd25zdHJlYW1fcHJvdG9jb2xfY29uZmlnGAQgASgLMjcubXVzdGVyLnhkcy5IdHRwUHJvdG9jb2xPcHRpb25zLlVzZURvd25zdHJlYW1IdHRwQ29uZmlnGhYKFEh0dHAyUHJvdG9jb2xPcHRpb25zGmoKEkV4cGxpY2l0SHR0cENvbmZpZxJUChZodHRwMl9wcm90b2NvbF9vcHRpb25zGAIgASgLMjQubXVzdGVyLnhkcy5IdHRwUHJvdG9jb2xPcHRpb25zLkh0dHAyUHJvdG9jb2xPcHRpb25zGm8KF1VzZURvd25zdHJlYW1IdHRwQ29uZmlnElQKFmh0dHAyX3Byb3RvY29sX29wdGlvbnMYAiABKAsyNC5tdXN0ZXIueGRzLkh0dHBQcm90b2NvbE9wdGlvbnMuSHR0cDJQcm90b2NvbE9wdGlvbnMihAEKDENvbmZpZ1NvdXJjZRI8CgNhZHMYAyABKAsyLy5tdXN0ZXIueGRzLkNvbmZpZ1NvdXJjZS5BZ2dyZWdhdGVkQ29uZmlnU291cmNlEhwKFHJlc291cmNlX2FwaV92ZXJzaW9uGAYgASgFGhgKFkFnZ3JlZ2F0ZWRDb25maWdTb3VyY2UivgEKFUNsdXN0ZXJMb2FkQXNzaWdubWVudBIUCgxjbHVzdGVyX25hbWUYASABKAkSEQoJZW5kcG9pbnRzGAIgAygMEjgKBnBvbGljeRgEIAEoCzIoLm11c3Rlci54ZHMuQ2x1c3RlckxvYWRBc3NpZ25tZW50LlBvbGljeRpCCgZQb2xpY3kSOAoXb3ZlcnByb3Zpc2lvbmluZ19mYWN0b3IYAyABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlIucBChNMb2NhbGl0eUxiRW5kcG9pbnRzEjoKCGxvY2FsaXR5GAEgASgLMigubXVzdGVyLnhkcy5Mb2NhbGl0eUxiRW5kcG9pbnRzLkxvY2FsaXR5EiwKDGxiX2VuZHBvaW50cxgCIAMoCzIWLm11c3Rlci54ZHMuTGJFbmRwb2ludBI2ChVsb2FkX2JhbGFuY2luZ193ZWlnaHQYAyABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlEhAKCHByaW9yaXR5GAUgASgNGhwKCExvY2FsaXR5EhAKCHN1Yl96b25lGAMgASgJIqkBCgpMYkVuZHBvaW50EjEKCGVuZHBvaW50GAEgASgLMh8ubXVzdGVyLnhkcy5MYkVuZHBvaW50LkVuZHBvaW50EjYKFWxvYWRfYmFsYW5jaW5nX3dlaWdodBgEIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUaMAoIRW5kcG9pbnQSJAoHYWRkcmVzcxgBIAEoCzITLm11c3Rlci54ZHMuQWRkcmVzcyJ6CgdBZGRyZXNzEjkKDnNvY2tldF9hZGRyZXNzGAEgASgLMiEubXVzdGVyLnhkcy5BZGRyZXNzLlNvY2tldEFkZHJlc3MaNAoNU29ja2V0QWRkcmVzcxIPCgdhZGRyZXNzGAIgASgJEhIKCnBvcnRfdmFsdWUYAyABKA1iBnByb3RvMw");
+  fileDesc("Cgl4ZHMucHJvdG8SCm11c3Rlci54ZHMitAEKEERpc2NvdmVyeVJlcXVlc3QSFAoMdmVyc2lvbl9pbmZvGAEgASgJEh4KBG5vZGUYAiABKAsyEC5tdXN0ZXIueGRzLk5vZGUSFgoOcmVzb3VyY2VfbmFtZXMYAyADKAkSEAoIdHlwZV91cmwYBCABKAkSFgoOcmVzcG9uc2Vfbm9uY2UYBSABKAkSKAoMZXJyb3JfZGV0YWlsGAYgASgLMhIubXVzdGVyLnhkcy5TdGF0dXMiogEKEURpc2NvdmVyeVJlc3BvbnNlEhQKDHZlcnNpb25faW5mbxgBIAEoCRIiCglyZXNvdXJjZXMYAiADKAsyDy5tdXN0ZXIueGRzLkFueRIQCgh0eXBlX3VybBgEIAEoCRINCgVub25jZRgFIAEoCRIyCg9yZXNvdXJjZV9lcnJvcnMYByADKAsyGS5tdXN0ZXIueGRzLlJlc291cmNlRXJyb3IilgEKDVJlc291cmNlRXJyb3ISPQoNcmVzb3VyY2VfbmFtZRgBIAEoCzImLm11c3Rlci54ZHMuUmVzb3VyY2VFcnJvci5SZXNvdXJjZU5hbWUSKAoMZXJyb3JfZGV0YWlsGAIgASgLMhIubXVzdGVyLnhkcy5TdGF0dXMaHAoMUmVzb3VyY2VOYW1lEgwKBG5hbWUYASABKAkiUQoETm9kZRIKCgJpZBgBIAEoCRIkCghtZXRhZGF0YRgDIAEoCzISLm11c3Rlci54ZHMuU3RydWN0EhcKD3VzZXJfYWdlbnRfbmFtZRgGIAEoCSKgAQoGU3RydWN0Ei4KBmZpZWxkcxgBIAMoCzIeLm11c3Rlci54ZHMuU3RydWN0LkZpZWxkc0VudHJ5Gh0KBVZhbHVlEhQKDHN0cmluZ192YWx1ZRgDIAEoCRpHCgtGaWVsZHNFbnRyeRILCgNrZXkYASABKAkSJwoFdmFsdWUYAiABKAsyGC5tdXN0ZXIueGRzLlN0cnVjdC5WYWx1ZToCOAEiGwoIRHVyYXRpb24SDwoHc2Vjb25kcxgBIAEoBSInCgZTdGF0dXMSDAoEY29kZRgBIAEoBRIPCgdtZXNzYWdlGAIgASgJIiYKA0FueRIQCgh0eXBlX3VybBgBIAEoCRINCgV2YWx1ZRgCIAEoDCIcCgtVSW50MzJWYWx1ZRINCgV2YWx1ZRgBIAEoDSLhAgoITGlzdGVuZXISDAoEbmFtZRgBIAEoCRIkCgdhZGRyZXNzGAIgASgLMhMubXVzdGVyLnhkcy5BZGRyZXNzEjcKDWZpbHRlcl9jaGFpbnMYAyADKAsyIC5tdXN0ZXIueGRzLkxpc3RlbmVyLkZpbHRlckNoYWluEjYKDGFwaV9saXN0ZW5lchgTIAEoCzIgLm11c3Rlci54ZHMuTGlzdGVuZXIuQXBpTGlzdGVuZXIaNAoLQXBpTGlzdGVuZXISJQoMYXBpX2xpc3RlbmVyGAEgASgLMg8ubXVzdGVyLnhkcy5BbnkaPQoGRmlsdGVyEgwKBG5hbWUYASABKAkSJQoMdHlwZWRfY29uZmlnGAQgASgLMg8ubXVzdGVyLnhkcy5BbnkaOwoLRmlsdGVyQ2hhaW4SLAoHZmlsdGVycxgDIAMoCzIbLm11c3Rlci54ZHMuTGlzdGVuZXIuRmlsdGVyIrEEChVIdHRwQ29ubmVjdGlvbk1hbmFnZXISEwoLc3RhdF9wcmVmaXgYAiABKAkSMgoDcmRzGAMgASgLMiUubXVzdGVyLnhkcy5IdHRwQ29ubmVjdGlvbk1hbmFnZXIuUmRzEjQKDHJvdXRlX2NvbmZpZxgEIAEoCzIeLm11c3Rlci54ZHMuUm91dGVDb25maWd1cmF0aW9uEkIKDGh0dHBfZmlsdGVycxgFIAMoCzIsLm11c3Rlci54ZHMuSHR0cENvbm5lY3Rpb25NYW5hZ2VyLkh0dHBGaWx0ZXISSAoPdXBncmFkZV9jb25maWdzGBcgAygLMi8ubXVzdGVyLnhkcy5IdHRwQ29ubmVjdGlvbk1hbmFnZXIuVXBncmFkZUNvbmZpZxIxChNzdHJlYW1faWRsZV90aW1lb3V0GBggASgLMhQubXVzdGVyLnhkcy5EdXJhdGlvbhIbChNzdHJpcF9hbnlfaG9zdF9wb3J0GCogASgIGkEKCkh0dHBGaWx0ZXISDAoEbmFtZRgBIAEoCRIlCgx0eXBlZF9jb25maWcYBCABKAsyDy5tdXN0ZXIueGRzLkFueRpRCgNSZHMSLwoNY29uZmlnX3NvdXJjZRgBIAEoCzIYLm11c3Rlci54ZHMuQ29uZmlnU291cmNlEhkKEXJvdXRlX2NvbmZpZ19uYW1lGAIgASgJGiUKDVVwZ3JhZGVDb25maWcSFAoMdXBncmFkZV90eXBlGAEgASgJIlIKElJvdXRlQ29uZmlndXJhdGlvbhIMCgRuYW1lGAEgASgJEi4KDXZpcnR1YWxfaG9zdHMYAiADKAsyFy5tdXN0ZXIueGRzLlZpcnR1YWxIb3N0Ik8KC1ZpcnR1YWxIb3N0EgwKBG5hbWUYASABKAkSDwoHZG9tYWlucxgCIAMoCRIhCgZyb3V0ZXMYAyADKAsyES5tdXN0ZXIueGRzLlJvdXRlIpQECgVSb3V0ZRIrCgVtYXRjaBgBIAEoCzIcLm11c3Rlci54ZHMuUm91dGUuUm91dGVNYXRjaBIsCgVyb3V0ZRgCIAEoCzIdLm11c3Rlci54ZHMuUm91dGUuUm91dGVBY3Rpb24STAoXdHlwZWRfcGVyX2ZpbHRlcl9jb25maWcYDSADKAsyKy5tdXN0ZXIueGRzLlJvdXRlLlR5cGVkUGVyRmlsdGVyQ29uZmlnRW50cnkaWAoKUm91dGVNYXRjaBITCgZwcmVmaXgYASABKAlIAIgBARIqCgdoZWFkZXJzGAYgAygLMhkubXVzdGVyLnhkcy5IZWFkZXJNYXRjaGVyQgkKB19wcmVmaXgauQEKC1JvdXRlQWN0aW9uEg8KB2NsdXN0ZXIYASABKAkSFgoOY2x1c3Rlcl9oZWFkZXIYAiABKAkSJQoHdGltZW91dBgIIAEoCzIULm11c3Rlci54ZHMuRHVyYXRpb24SLQoMcmV0cnlfcG9saWN5GAkgASgLMhcubXVzdGVyLnhkcy5SZXRyeVBvbGljeRIrCgtoYXNoX3BvbGljeRgPIAMoCzIWLm11c3Rlci54ZHMuSGFzaFBvbGljeRpMChlUeXBlZFBlckZpbHRlckNvbmZpZ0VudHJ5EgsKA2tleRgBIAEoCRIeCgV2YWx1ZRgCIAEoCzIPLm11c3Rlci54ZHMuQW55OgI4ASKhAQoKSGFzaFBvbGljeRItCgZoZWFkZXIYASABKAsyHS5tdXN0ZXIueGRzLkhhc2hQb2xpY3kuSGVhZGVyEi0KBmNvb2tpZRgCIAEoCzIdLm11c3Rlci54ZHMuSGFzaFBvbGljeS5Db29raWUaHQoGSGVhZGVyEhMKC2hlYWRlcl9uYW1lGAEgASgJGhYKBkNvb2tpZRIMCgRuYW1lGAEgASgJIpkCChdTdGF0ZWZ1bFNlc3Npb25QZXJSb3V0ZRJNChBzdGF0ZWZ1bF9zZXNzaW9uGAIgASgLMjMubXVzdGVyLnhkcy5TdGF0ZWZ1bFNlc3Npb25QZXJSb3V0ZS5TdGF0ZWZ1bFNlc3Npb24aSwoUVHlwZWRFeHRlbnNpb25Db25maWcSDAoEbmFtZRgBIAEoCRIlCgx0eXBlZF9jb25maWcYAiABKAsyDy5tdXN0ZXIueGRzLkFueRpiCg9TdGF0ZWZ1bFNlc3Npb24STwoNc2Vzc2lvbl9zdGF0ZRgBIAEoCzI4Lm11c3Rlci54ZHMuU3RhdGVmdWxTZXNzaW9uUGVyUm91dGUuVHlwZWRFeHRlbnNpb25Db25maWciaAoMU2Vzc2lvblN0YXRlEjEKB2NhcnJpZXIYASABKAsyIC5tdXN0ZXIueGRzLlNlc3Npb25TdGF0ZS5DYXJyaWVyGiUKB0NhcnJpZXISDAoEbmFtZRgBIAEoCRIMCgRwYXRoGAMgASgJItcBCg1IZWFkZXJNYXRjaGVyEgwKBG5hbWUYASABKAkSPQoMc3RyaW5nX21hdGNoGA0gASgLMicubXVzdGVyLnhkcy5IZWFkZXJNYXRjaGVyLlN0cmluZ01hdGNoZXIaHQoMUmVnZXhNYXRjaGVyEg0KBXJlZ2V4GAIgASgJGloKDVN0cmluZ01hdGNoZXISDQoFZXhhY3QYASABKAkSOgoKc2FmZV9yZWdleBgFIAEoCzImLm11c3Rlci54ZHMuSGVhZGVyTWF0Y2hlci5SZWdleE1hdGNoZXIikgMKC1JldHJ5UG9saWN5EhAKCHJldHJ5X29uGAEgASgJEiwKC251bV9yZXRyaWVzGAIgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRI9Cg5yZXRyeV9wcmlvcml0eRgEIAEoCzIlLm11c3Rlci54ZHMuUmV0cnlQb2xpY3kuUmV0cnlQcmlvcml0eRJIChRyZXRyeV9ob3N0X3ByZWRpY2F0ZRgFIAMoCzIqLm11c3Rlci54ZHMuUmV0cnlQb2xpY3kuUmV0cnlIb3N0UHJlZGljYXRlEikKIWhvc3Rfc2VsZWN0aW9uX3JldHJ5X21heF9hdHRlbXB0cxgGIAEoBRpJChJSZXRyeUhvc3RQcmVkaWNhdGUSDAoEbmFtZRgBIAEoCRIlCgx0eXBlZF9jb25maWcYAyABKAsyDy5tdXN0ZXIueGRzLkFueRpECg1SZXRyeVByaW9yaXR5EgwKBG5hbWUYASABKAkSJQoMdHlwZWRfY29uZmlnGAMgASgLMg8ubXVzdGVyLnhkcy5BbnkiNAoYUHJldmlvdXNQcmlvcml0aWVzQ29uZmlnEhgKEHVwZGF0ZV9mcmVxdWVuY3kYASABKAUi0gUKB0NsdXN0ZXISDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgFEkAKEmVkc19jbHVzdGVyX2NvbmZpZxgDIAEoCzIkLm11c3Rlci54ZHMuQ2x1c3Rlci5FZHNDbHVzdGVyQ29uZmlnEi0KD2Nvbm5lY3RfdGltZW91dBgEIAEoCzIULm11c3Rlci54ZHMuRHVyYXRpb24SEQoJbGJfcG9saWN5GAYgASgFEjUKEGNpcmN1aXRfYnJlYWtlcnMYCiABKAsyGy5tdXN0ZXIueGRzLkNpcmN1aXRCcmVha2VycxI3ChFvdXRsaWVyX2RldGVjdGlvbhgTIAEoCzIcLm11c3Rlci54ZHMuT3V0bGllckRldGVjdGlvbhI8ChBjb21tb25fbGJfY29uZmlnGBsgASgLMiIubXVzdGVyLnhkcy5DbHVzdGVyLkNvbW1vbkxiQ29uZmlnEmAKIHR5cGVkX2V4dGVuc2lvbl9wcm90b2NvbF9vcHRpb25zGCQgAygLMjYubXVzdGVyLnhkcy5DbHVzdGVyLlR5cGVkRXh0ZW5zaW9uUHJvdG9jb2xPcHRpb25zRW50cnkaVgoQRWRzQ2x1c3RlckNvbmZpZxIsCgplZHNfY29uZmlnGAEgASgLMhgubXVzdGVyLnhkcy5Db25maWdTb3VyY2USFAoMc2VydmljZV9uYW1lGAIgASgJGhgKB1BlcmNlbnQSDQoFdmFsdWUYASABKAEaTgoOQ29tbW9uTGJDb25maWcSPAoXaGVhbHRoeV9wYW5pY190aHJlc2hvbGQYASABKAsyGy5tdXN0ZXIueGRzLkNsdXN0ZXIuUGVyY2VudBpVCiJUeXBlZEV4dGVuc2lvblByb3RvY29sT3B0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRIeCgV2YWx1ZRgCIAEoCzIPLm11c3Rlci54ZHMuQW55OgI4ASKiAgoPQ2lyY3VpdEJyZWFrZXJzEjoKCnRocmVzaG9sZHMYASADKAsyJi5tdXN0ZXIueGRzLkNpcmN1aXRCcmVha2Vycy5UaHJlc2hvbGRzGtIBCgpUaHJlc2hvbGRzEjAKD21heF9jb25uZWN0aW9ucxgCIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUSNQoUbWF4X3BlbmRpbmdfcmVxdWVzdHMYAyABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlEi0KDG1heF9yZXF1ZXN0cxgEIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUSLAoLbWF4X3JldHJpZXMYBSABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlIoYCChBPdXRsaWVyRGV0ZWN0aW9uEjUKFG1heF9lamVjdGlvbl9wZXJjZW50GAQgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRI6ChllbmZvcmNpbmdfY29uc2VjdXRpdmVfNXh4GAUgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRI3ChZlbmZvcmNpbmdfc3VjY2Vzc19yYXRlGAYgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRJGCiVlbmZvcmNpbmdfY29uc2VjdXRpdmVfZ2F0ZXdheV9mYWlsdXJlGAsgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZSK9AwoTSHR0cFByb3RvY29sT3B0aW9ucxJQChRleHBsaWNpdF9odHRwX2NvbmZpZxgDIAEoCzIyLm11c3Rlci54ZHMuSHR0cFByb3RvY29sT3B0aW9ucy5FeHBsaWNpdEh0dHBDb25maWcSXwoedXNlX2Rvd25zdHJlYW1fcHJvdG9jb2xfY29uZmlnGAQgASgLMjcubXVzdGVyLnhkcy5IdHRwUHJvdG9jb2xPcHRpb25zLlVzZURvd25zdHJlYW1IdHRwQ29uZmlnGhYKFEh0dHAyUHJvdG9jb2xPcHRpb25zGmoKEkV4cGxpY2l0SHR0cENvbmZpZxJUChZodHRwMl9wcm90b2NvbF9vcHRpb25zGAIgASgLMjQubXVzdGVyLnhkcy5IdHRwUHJvdG9jb2xPcHRpb25zLkh0dHAyUHJvdG9jb2xPcHRpb25zGm8KF1VzZURvd25zdHJlYW1IdHRwQ29uZmlnElQKFmh0dHAyX3Byb3RvY29sX29wdGlvbnMYAiABKAsyNC5tdXN0ZXIueGRzLkh0dHBQcm90b2NvbE9wdGlvbnMuSHR0cDJQcm90b2NvbE9wdGlvbnMihAEKDENvbmZpZ1NvdXJjZRI8CgNhZHMYAyABKAsyLy5tdXN0ZXIueGRzLkNvbmZpZ1NvdXJjZS5BZ2dyZWdhdGVkQ29uZmlnU291cmNlEhwKFHJlc291cmNlX2FwaV92ZXJzaW9uGAYgASgFGhgKFkFnZ3JlZ2F0ZWRDb25maWdTb3VyY2UivgEKFUNsdXN0ZXJMb2FkQXNzaWdubWVudBIUCgxjbHVzdGVyX25hbWUYASABKAkSEQoJZW5kcG9pbnRzGAIgAygMEjgKBnBvbGljeRgEIAEoCzIoLm11c3Rlci54ZHMuQ2x1c3RlckxvYWRBc3NpZ25tZW50LlBvbGljeRpCCgZQb2xpY3kSOAoXb3ZlcnByb3Zpc2lvbmluZ19mYWN0b3IYAyABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlIucBChNMb2NhbGl0eUxiRW5kcG9pbnRzEjoKCGxvY2FsaXR5GAEgASgLMigubXVzdGVyLnhkcy5Mb2NhbGl0eUxiRW5kcG9pbnRzLkxvY2FsaXR5EiwKDGxiX2VuZHBvaW50cxgCIAMoCzIWLm11c3Rlci54ZHMuTGJFbmRwb2ludBI2ChVsb2FkX2JhbGFuY2luZ193ZWlnaHQYAyABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlEhAKCHByaW9yaXR5GAUgASgNGhwKCExvY2FsaXR5EhAKCHN1Yl96b25lGAMgASgJIqkBCgpMYkVuZHBvaW50EjEKCGVuZHBvaW50GAEgASgLMh8ubXVzdGVyLnhkcy5MYkVuZHBvaW50LkVuZHBvaW50EjYKFWxvYWRfYmFsYW5jaW5nX3dlaWdodBgEIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUaMAoIRW5kcG9pbnQSJAoHYWRkcmVzcxgBIAEoCzITLm11c3Rlci54ZHMuQWRkcmVzcyJ6CgdBZGRyZXNzEjkKDnNvY2tldF9hZGRyZXNzGAEgASgLMiEubXVzdGVyLnhkcy5BZGRyZXNzLlNvY2tldEFkZHJlc3MaNAoNU29ja2V0QWRkcmVzcxIPCgdhZGRyZXNzGAIgASgJEhIKCnBvcnRfdmFsdWUYAyABKA1iBnByb3RvMw");
 
 /**
  * Describes the message muster.xds.DiscoveryRequest.
@@ -183,198 +183,254 @@ export const Route_RouteActionSchema = /*@__PURE__*/
   messageDesc(file_xds, 13, 1);
 
 /**
+ * Describes the message muster.xds.HashPolicy.
+ * Use `create(HashPolicySchema)` to create a new message.
+ */
+export const HashPolicySchema = /*@__PURE__*/
+  messageDesc(file_xds, 14);
+
+/**
+ * Describes the message muster.xds.HashPolicy.Header.
+ * Use `create(HashPolicy_HeaderSchema)` to create a new message.
+ */
+export const HashPolicy_HeaderSchema = /*@__PURE__*/
+  messageDesc(file_xds, 14, 0);
+
+/**
+ * Describes the message muster.xds.HashPolicy.Cookie.
+ * Use `create(HashPolicy_CookieSchema)` to create a new message.
+ */
+export const HashPolicy_CookieSchema = /*@__PURE__*/
+  messageDesc(file_xds, 14, 1);
+
+/**
+ * Describes the message muster.xds.StatefulSessionPerRoute.
+ * Use `create(StatefulSessionPerRouteSchema)` to create a new message.
+ */
+export const StatefulSessionPerRouteSchema = /*@__PURE__*/
+  messageDesc(file_xds, 15);
+
+/**
+ * Describes the message muster.xds.StatefulSessionPerRoute.TypedExtensionConfig.
+ * Use `create(StatefulSessionPerRoute_TypedExtensionConfigSchema)` to create a new message.
+ */
+export const StatefulSessionPerRoute_TypedExtensionConfigSchema = /*@__PURE__*/
+  messageDesc(file_xds, 15, 0);
+
+/**
+ * Describes the message muster.xds.StatefulSessionPerRoute.StatefulSession.
+ * Use `create(StatefulSessionPerRoute_StatefulSessionSchema)` to create a new message.
+ */
+export const StatefulSessionPerRoute_StatefulSessionSchema = /*@__PURE__*/
+  messageDesc(file_xds, 15, 1);
+
+/**
+ * Describes the message muster.xds.SessionState.
+ * Use `create(SessionStateSchema)` to create a new message.
+ */
+export const SessionStateSchema = /*@__PURE__*/
+  messageDesc(file_xds, 16);
+
+/**
+ * Describes the message muster.xds.SessionState.Carrier.
+ * Use `create(SessionState_CarrierSchema)` to create a new message.
+ */
+export const SessionState_CarrierSchema = /*@__PURE__*/
+  messageDesc(file_xds, 16, 0);
+
+/**
  * Describes the message muster.xds.HeaderMatcher.
  * Use `create(HeaderMatcherSchema)` to create a new message.
  */
 export const HeaderMatcherSchema = /*@__PURE__*/
-  messageDesc(file_xds, 14);
+  messageDesc(file_xds, 17);
 
 /**
  * Describes the message muster.xds.HeaderMatcher.RegexMatcher.
  * Use `create(HeaderMatcher_RegexMatcherSchema)` to create a new message.
  */
 export const HeaderMatcher_RegexMatcherSchema = /*@__PURE__*/
-  messageDesc(file_xds, 14, 0);
+  messageDesc(file_xds, 17, 0);
 
 /**
  * Describes the message muster.xds.HeaderMatcher.StringMatcher.
  * Use `create(HeaderMatcher_StringMatcherSchema)` to create a new message.
  */
 export const HeaderMatcher_StringMatcherSchema = /*@__PURE__*/
-  messageDesc(file_xds, 14, 1);
+  messageDesc(file_xds, 17, 1);
 
 /**
  * Describes the message muster.xds.RetryPolicy.
  * Use `create(RetryPolicySchema)` to create a new message.
  */
 export const RetryPolicySchema = /*@__PURE__*/
-  messageDesc(file_xds, 15);
+  messageDesc(file_xds, 18);
 
 /**
  * Describes the message muster.xds.RetryPolicy.RetryHostPredicate.
  * Use `create(RetryPolicy_RetryHostPredicateSchema)` to create a new message.
  */
 export const RetryPolicy_RetryHostPredicateSchema = /*@__PURE__*/
-  messageDesc(file_xds, 15, 0);
+  messageDesc(file_xds, 18, 0);
 
 /**
  * Describes the message muster.xds.RetryPolicy.RetryPriority.
  * Use `create(RetryPolicy_RetryPrioritySchema)` to create a new message.
  */
 export const RetryPolicy_RetryPrioritySchema = /*@__PURE__*/
-  messageDesc(file_xds, 15, 1);
+  messageDesc(file_xds, 18, 1);
 
 /**
  * Describes the message muster.xds.PreviousPrioritiesConfig.
  * Use `create(PreviousPrioritiesConfigSchema)` to create a new message.
  */
 export const PreviousPrioritiesConfigSchema = /*@__PURE__*/
-  messageDesc(file_xds, 16);
+  messageDesc(file_xds, 19);
 
 /**
  * Describes the message muster.xds.Cluster.
  * Use `create(ClusterSchema)` to create a new message.
  */
 export const ClusterSchema = /*@__PURE__*/
-  messageDesc(file_xds, 17);
+  messageDesc(file_xds, 20);
 
 /**
  * Describes the message muster.xds.Cluster.EdsClusterConfig.
  * Use `create(Cluster_EdsClusterConfigSchema)` to create a new message.
  */
 export const Cluster_EdsClusterConfigSchema = /*@__PURE__*/
-  messageDesc(file_xds, 17, 0);
+  messageDesc(file_xds, 20, 0);
 
 /**
  * Describes the message muster.xds.Cluster.Percent.
  * Use `create(Cluster_PercentSchema)` to create a new message.
  */
 export const Cluster_PercentSchema = /*@__PURE__*/
-  messageDesc(file_xds, 17, 1);
+  messageDesc(file_xds, 20, 1);
 
 /**
  * Describes the message muster.xds.Cluster.CommonLbConfig.
  * Use `create(Cluster_CommonLbConfigSchema)` to create a new message.
  */
 export const Cluster_CommonLbConfigSchema = /*@__PURE__*/
-  messageDesc(file_xds, 17, 2);
+  messageDesc(file_xds, 20, 2);
 
 /**
  * Describes the message muster.xds.CircuitBreakers.
  * Use `create(CircuitBreakersSchema)` to create a new message.
  */
 export const CircuitBreakersSchema = /*@__PURE__*/
-  messageDesc(file_xds, 18);
+  messageDesc(file_xds, 21);
 
 /**
  * Describes the message muster.xds.CircuitBreakers.Thresholds.
  * Use `create(CircuitBreakers_ThresholdsSchema)` to create a new message.
  */
 export const CircuitBreakers_ThresholdsSchema = /*@__PURE__*/
-  messageDesc(file_xds, 18, 0);
+  messageDesc(file_xds, 21, 0);
 
 /**
  * Describes the message muster.xds.OutlierDetection.
  * Use `create(OutlierDetectionSchema)` to create a new message.
  */
 export const OutlierDetectionSchema = /*@__PURE__*/
-  messageDesc(file_xds, 19);
+  messageDesc(file_xds, 22);
 
 /**
  * Describes the message muster.xds.HttpProtocolOptions.
  * Use `create(HttpProtocolOptionsSchema)` to create a new message.
  */
 export const HttpProtocolOptionsSchema = /*@__PURE__*/
-  messageDesc(file_xds, 20);
+  messageDesc(file_xds, 23);
 
 /**
  * Describes the message muster.xds.HttpProtocolOptions.Http2ProtocolOptions.
  * Use `create(HttpProtocolOptions_Http2ProtocolOptionsSchema)` to create a new message.
  */
 export const HttpProtocolOptions_Http2ProtocolOptionsSchema = /*@__PURE__*/
-  messageDesc(file_xds, 20, 0);
+  messageDesc(file_xds, 23, 0);
 
 /**
  * Describes the message muster.xds.HttpProtocolOptions.ExplicitHttpConfig.
  * Use `create(HttpProtocolOptions_ExplicitHttpConfigSchema)` to create a new message.
  */
 export const HttpProtocolOptions_ExplicitHttpConfigSchema = /*@__PURE__*/
-  messageDesc(file_xds, 20, 1);
+  messageDesc(file_xds, 23, 1);
 
 /**
  * Describes the message muster.xds.HttpProtocolOptions.UseDownstreamHttpConfig.
  * Use `create(HttpProtocolOptions_UseDownstreamHttpConfigSchema)` to create a new message.
  */
 export const HttpProtocolOptions_UseDownstreamHttpConfigSchema = /*@__PURE__*/
-  messageDesc(file_xds, 20, 2);
+  messageDesc(file_xds, 23, 2);
 
 /**
  * Describes the message muster.xds.ConfigSource.
  * Use `create(ConfigSourceSchema)` to create a new message.
  */
 export const ConfigSourceSchema = /*@__PURE__*/
-  messageDesc(file_xds, 21);
+  messageDesc(file_xds, 24);
 
 /**
  * Describes the message muster.xds.ConfigSource.AggregatedConfigSource.
  * Use `create(ConfigSource_AggregatedConfigSourceSchema)` to create a new message.
  */
 export const ConfigSource_AggregatedConfigSourceSchema = /*@__PURE__*/
-  messageDesc(file_xds, 21, 0);
+  messageDesc(file_xds, 24, 0);
 
 /**
  * Describes the message muster.xds.ClusterLoadAssignment.
  * Use `create(ClusterLoadAssignmentSchema)` to create a new message.
  */
 export const ClusterLoadAssignmentSchema = /*@__PURE__*/
-  messageDesc(file_xds, 22);
+  messageDesc(file_xds, 25);
 
 /**
  * Describes the message muster.xds.ClusterLoadAssignment.Policy.
  * Use `create(ClusterLoadAssignment_PolicySchema)` to create a new message.
  */
 export const ClusterLoadAssignment_PolicySchema = /*@__PURE__*/
-  messageDesc(file_xds, 22, 0);
+  messageDesc(file_xds, 25, 0);
 
 /**
  * Describes the message muster.xds.LocalityLbEndpoints.
  * Use `create(LocalityLbEndpointsSchema)` to create a new message.
  */
 export const LocalityLbEndpointsSchema = /*@__PURE__*/
-  messageDesc(file_xds, 23);
+  messageDesc(file_xds, 26);
 
 /**
  * Describes the message muster.xds.LocalityLbEndpoints.Locality.
  * Use `create(LocalityLbEndpoints_LocalitySchema)` to create a new message.
  */
 export const LocalityLbEndpoints_LocalitySchema = /*@__PURE__*/
-  messageDesc(file_xds, 23, 0);
+  messageDesc(file_xds, 26, 0);
 
 /**
  * Describes the message muster.xds.LbEndpoint.
  * Use `create(LbEndpointSchema)` to create a new message.
  */
 export const LbEndpointSchema = /*@__PURE__*/
-  messageDesc(file_xds, 24);
+  messageDesc(file_xds, 27);
 
 /**
  * Describes the message muster.xds.LbEndpoint.Endpoint.
  * Use `create(LbEndpoint_EndpointSchema)` to create a new message.
  */
 export const LbEndpoint_EndpointSchema = /*@__PURE__*/
-  messageDesc(file_xds, 24, 0);
+  messageDesc(file_xds, 27, 0);
 
 /**
  * Describes the message muster.xds.Address.
  * Use `create(AddressSchema)` to create a new message.
  */
 export const AddressSchema = /*@__PURE__*/
-  messageDesc(file_xds, 25);
+  messageDesc(file_xds, 28);
 
 /**
  * Describes the message muster.xds.Address.SocketAddress.
  * Use `create(Address_SocketAddressSchema)` to create a new message.
  */
 export const Address_SocketAddressSchema = /*@__PURE__*/
-  messageDesc(file_xds, 25, 0);
+  messageDesc(file_xds, 28, 0);
 
