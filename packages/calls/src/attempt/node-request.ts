@@ -67,29 +67,20 @@ export function dispatchWithNode(
     if (isOver) return;
     to.write('');
     source = Readable.from((body ?? []) as never, { objectMode: false }).on('error', end);
-    source
-      .on(
-        'end',
-        guard(() => to.addTrailers(pairHeaders(getTrailers?.() ?? []))),
-      )
-      .pipe(to);
+    const addTrailers = () => to.addTrailers(pairHeaders(getTrailers?.() ?? []));
+    source.on('end', guard(addTrailers)).pipe(to);
   };
   const inform = ({ statusCode, rawHeaders, statusMessage }: http.InformationEvent) =>
     handler.onHeaders(statusCode, toBuffers(rawHeaders), () => {}, statusMessage);
   const download = (response: IncomingMessage) => {
     const { statusCode = 0, statusMessage = '', rawHeaders } = response.on('error', end);
     handler.onHeaders(statusCode, toBuffers(rawHeaders), () => response.resume(), statusMessage);
-    response.on(
-      'data',
-      guard((chunk) => handler.onData(chunk) || response.pause()),
-    );
-    response.on(
-      'end',
-      guard(() => {
-        handler.onComplete(toBuffers(response.rawTrailers) as never);
-        end();
-      }),
-    );
+    const passOn = (chunk: Buffer) => handler.onData(chunk) || response.pause();
+    const complete = () => {
+      handler.onComplete(toBuffers(response.rawTrailers) as never);
+      end();
+    };
+    response.on('data', guard(passOn)).on('end', guard(complete));
   };
   guard(() => (request = openRequest(options, tls, guard(upload), end).on('response', guard(download))))();
   request?.on('information', guard(inform)).on('upgrade', () => end(new errors.SocketError('bad upgrade')));
