@@ -16,7 +16,7 @@ groups:
           0 * max_over_time(job_ns_service:muster_service_healthy_instances:max[1d])
           unless job_ns_service:muster_service_healthy_instances:max
 
-      # It ends the alert for a service that has had no instance for a day, since its 0 stays.
+      # It ends the alert for a service without instances that has had no healthy one for a day, since its 0 stays.
       - record: job_ns_service:muster_service_instances:max
         expr: max by (job, ns, service) (sum without (health) (muster_service_instances))
 
@@ -39,7 +39,10 @@ groups:
               and on (job, ns) (muster_catalog_current == 1 and muster_catalog_omitted_services == 0)
           )
           unless last_over_time(job_ns_service:muster_service_drained:min[1d]) == 1
-          unless max_over_time(job_ns_service:muster_service_instances:max[1d]) == 0
+          unless (
+            max_over_time(job_ns_service:muster_service_healthy_instances:max[1d]) == 0
+            unless job_ns_service:muster_service_instances:max > 0
+          )
         for: 2m
         labels: { severity: critical }
         annotations:

@@ -90,6 +90,10 @@ const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: st
   'it has had no instance for as long as the rules look back': [
     all({ healthy: ['0x35'], passing: ['0x35'] }),
   ],
+  'a program that only calls services was listed as starting for a minute': [
+    all({ healthy: ['0x35'], passing: ['1', '0x35'] }),
+  ],
+  'its instance has never been healthy': [all({ healthy: ['0x35'] }), NO_INSTANCE],
   'the whole namespace is gone': [all(NO_NAMESPACE), NO_INSTANCE],
   'it has expired, and another namespace cannot be read': [all({ ...NO_SERVICE, complete: 0 }), NO_INSTANCE],
   'it has expired, but a member that is cut off still counts it': [

@@ -92,9 +92,21 @@ describe('a request waits', { concurrency: true }, () => {
     await using view = await stage.muster.services.discover('late');
     await awaitOutput(child, /loaded/);
     await until(() => view.all.length > 0);
-    assert.deepEqual([view.all[0]?.status, view.all[0]?.url], ['starting', 'http://starting.invalid']);
+    assert.equal(view.all[0]?.status, 'starting');
+    assert.deepEqual(await (await fetch(`${stage.endpoint}/v1/sd/prometheus?service=late`)).json(), []);
     await Promise.all([postInAllWays('late'), pause(OUTAGE_MS).then(() => child.process.kill('SIGHUP'))]);
     await until(() => view.all.length === 1);
+  });
+
+  test('for a program whose failure to start does not count as a drain', async (t) => {
+    const args = [MUSTERD, 'run', 'broken', '--', 'sleep', '600'];
+    const child = new Child(process.execPath, args, { env: { MUSTER_ENDPOINTS: stage.endpoint } });
+    t.after(() => child.stop('SIGTERM'));
+    const scrape = async () => (await fetch(`${stage.endpoint}/metrics`)).text();
+    await until(async () => assert.match(await scrape(), /"broken",health="unknown"} 1/));
+    child.process.kill('SIGHUP');
+    await until(async () => assert.match(await scrape(), /"broken",health="unknown"} 0/));
+    assert.match(await scrape(), /muster_service_drained.*"broken"} 0/);
   });
 
   test('as a call of gRPC', async () => {

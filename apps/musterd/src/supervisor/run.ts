@@ -46,6 +46,7 @@ const LOGIN_TIMEOUT_MS = 5_000;
 
 /** A running program, the port on which it should listen, and a signal that fires when it stops. */
 type Started = { readonly program: Program; readonly port: number; readonly signal: AbortSignal };
+type Starting = Promise<Registration | undefined>;
 
 const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
@@ -69,8 +70,9 @@ async function run(options: RunOptions): Promise<void> {
   const program = new Program(substitutePort(options.command, port), { ...env, PORT: String(port) });
   const ended = new AbortController();
   let registration: Registration | undefined;
+  const starting = announceStart(registry, options, ended.signal).catch(() => undefined);
   // If registering fails, the program keeps running.
-  const settled = register(registry, options, { program, port, signal: ended.signal }).then(
+  const settled = register(registry, options, { program, port, signal: ended.signal }, starting).then(
     (registered) => (registration = registered),
     async (error: Error) => {
       if (ended.signal.aborted) return;
@@ -89,7 +91,8 @@ async function run(options: RunOptions): Promise<void> {
   });
   const how = await program.ended;
   ended.abort();
-  const marked = settled.then(() => (stop.isAsked || how === 0 ? undefined : markFailed(registration)));
+  const isPlanned = stop.isAsked || how === 0;
+  const marked = settled.then(async () => isPlanned || markFailed(registration ?? (await starting)));
   const leave = (left: Promise<unknown>) =>
     Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
   // The processes that the program has left running may still need the proxy.
@@ -241,23 +244,21 @@ async function waitForHost(
   );
 }
 
-/** Lists the program as `starting`, so that its callers wait. Returns a function that removes the entry. */
-function announceStart(registry: OpenRegistry, { name, scheme, fields }: RunOptions, signal: AbortSignal) {
-  const entry = { name, id: `starting-${crypto.randomUUID()}`, url: `${scheme}://starting.invalid`, signal };
+/** Lists the program as `starting`, so that its callers wait. The URL has no port, so Prometheus does not scrape it. */
+async function announceStart(registry: OpenRegistry, { name, fields }: RunOptions, signal: AbortSignal) {
+  if ((await resolveAddresses(registry)).length === 0) return undefined;
+  const { services } = registry.muster;
+  const entry = { name, id: `starting-${crypto.randomUUID()}`, url: 'tcp://starting.invalid', signal };
   const state = { status: 'starting', health: 'unknown', ...(fields.lane && { lane: fields.lane }) } as const;
-  const list = () =>
-    registry.muster.services.register({ ...entry, ...state, permanent: false, shutdown: false });
-  const listed = resolveAddresses(registry).then(({ length }) => (length > 0 ? list() : undefined));
-  const remove = () => listed.then((registration) => registration?.close()).catch(() => {});
-  listed.then(() => setTimeout(remove, STARTING_MS).unref(), remove);
-  return remove;
+  const listed = await services.register({ ...entry, ...state, permanent: false, shutdown: false });
+  setTimeout(() => markFailed(listed).then(() => listed.close()), STARTING_MS).unref();
+  return listed;
 }
 
-/** Registers the program as soon as it listens. */
-async function register(registry: OpenRegistry, options: RunOptions, started: Started) {
+/** Registers the program as soon as it listens, and then removes its `starting` entry. */
+async function register(registry: OpenRegistry, options: RunOptions, started: Started, starting: Starting) {
   const { port, signal } = started;
   const { name, id, fields, scheme, ttlSeconds } = options;
-  const endStart = announceStart(registry, options, signal);
   let host = await waitForHost(registry, options, started);
   let registration: Registration | undefined;
   const publish = (at: string) => fields.url ?? formatUrl(scheme, fields.address ?? at, fields.port ?? port);
@@ -293,7 +294,7 @@ async function register(registry: OpenRegistry, options: RunOptions, started: St
     signal,
   });
   const news = `${registration.id} is registered at ${publish(host)}${fields.lane ? ` in the lane ${fields.lane}` : ''}`;
-  void endStart().then(() => say(news));
+  void starting.then((entry) => entry?.close()).then(() => say(news));
   return registration;
 }
 
