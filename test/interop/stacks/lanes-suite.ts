@@ -154,6 +154,8 @@ export function describeLanes(getCwd: () => string): void {
 
     it('names the service that drops it, in the output of its copy and in the list', async (t) => {
       const program = `http.createServer((_, response) => response.end('copy')).listen(process.env.PORT)`;
+      const starting = spawn(process.execPath, [MUSTERD, 'run', 'late', '--lane=bob', '--', 'sleep', '600']);
+      t.after(() => starting.stop());
       const flags = ['--lane=bob', '--id=mine', '--linger=0', '--finish=0'];
       const copy = spawn(process.execPath, [
         MUSTERD,
@@ -198,6 +200,7 @@ export function describeLanes(getCwd: () => string): void {
       assert.deepEqual(await countTraffic(cluster.endpoints[0] as string, 'stock', 'service'), {
         stock: [1, 0],
       });
+      assert.doesNotMatch(starting.output, /gets no requests/);
     });
   });
 }
