@@ -32,6 +32,8 @@ export type Case = {
   readonly trailers: Fields;
   /** The client sends its body only after this: 100 Continue, the arrival of the head at the server, or the response. */
   readonly awaits?: 'continue' | 'arrival' | 'response' | undefined;
+  /** Whether the request has neither `Content-Length` nor `Transfer-Encoding`, like that of `curl -X POST`. */
+  readonly isUnframed?: boolean;
   readonly halfCloses?: boolean;
   readonly pings?: boolean;
   /** The code with which a client of HTTP/2 cancels. */
@@ -157,6 +159,7 @@ const FOR_GO: readonly Variant[] = [
 const VARIANTS: Readonly<Record<ServerName, readonly Variant[]>> = {
   express: [
     ...FOR_HTTP1,
+    { ...BODILESS, method: 'POST', isUnframed: true },
     { plan: { reason: 'Tr\xe8s bien' } },
     { trailers: field('baggage', 'a=1') },
     { listedAs: 'head before a small upload', hasLength: true, awaits: 'arrival' },

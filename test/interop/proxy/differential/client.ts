@@ -72,7 +72,7 @@ export class Client {
     );
     const headers = [...given.headers, ['x-plan', plan] as const];
     if (given.awaits === 'continue') headers.push(['Expect', '100-continue']);
-    if (given.hasLength && (given.size > 0 || given.method !== 'GET'))
+    if (given.hasLength && !given.isUnframed && (given.size > 0 || given.method !== 'GET'))
       headers.push(['Content-Length', String(given.size)]);
     const sending = await (this.#scheme === 'http'
       ? this.#sendHttp1(given, headers, seen)
@@ -122,11 +122,15 @@ export class Client {
     return socket;
   }
 
-  #sendHttp1({ method, target, hasLength, trailers, halfCloses }: Case, fields: Fields, seen: Seen): Sending {
+  #sendHttp1(given: Case, fields: Fields, seen: Seen): Sending {
+    const { method, target, hasLength, trailers, halfCloses } = given;
     const { host, form } = this.#way;
     const path = form === 'url' && target !== '*' ? `http://${host}${target}` : target;
     const headers = ['Host', host, ...fields.flat(), ...(hasLength ? [] : ['Transfer-Encoding', 'chunked'])];
-    const upload = request({ method, path, headers, agent: this.#agent, maxHeaderSize: 2 ** 17 });
+    // Node frames a POST at once if its headers are a list.
+    const head = given.isUnframed ? Object.fromEntries(pairHeaders(headers)) : headers;
+    const upload = request({ method, path, headers: head, agent: this.#agent, maxHeaderSize: 2 ** 17 });
+    if (given.isUnframed) upload.useChunkedEncodingByDefault = false;
     const response = deferred<Readable | undefined>();
     upload.addTrailers(trailers as [string, string][]);
     upload.flushHeaders();
