@@ -120,6 +120,14 @@ test('bad requests that look like good ones send at most one of those away', asy
   }
 });
 
+test('an instance that is down for one path keeps the calls to others', async (t) => {
+  const { call, ask, setMode } = await setUp(t, 1);
+  setMode('500');
+  for (let i = 0; i < 12; i++) await call({ path: '/old' });
+  setMode('well');
+  assert.deepEqual([await call({ path: '/old' }), await ask(10)], ['eu', 'local']);
+});
+
 test('streams that are quiet everywhere stay at home', async (t) => {
   const { clock, pool, edge } = await setUp(t, 1);
   for (let i = 0; i < 10; i++) {

@@ -167,7 +167,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     const { key, issuer } = (request.session = router?.readSession?.(request)) ?? {};
     const affinity = (request.affinity ??= key);
     const subset = (this.#options.route ?? router?.route)?.(request, this.#isServing);
-    const own = router && issuer && this.#balancer.chooseIssuer(issuer, (at) => router.allows(at, subset));
+    const own = issuer && this.#balancer.chooseIssuer(issuer, (at) => !!router?.allows(at, subset), kind);
     return {
       subset,
       target: own || this.#balancer.choose({ scheme, affinity, kind, subset }, nowMs),

@@ -185,11 +185,11 @@ export class Balancer {
   }
 
   /** Chooses the instance that has issued a session, whatever its weight and its errors, unless it is out of service or ejected as down. */
-  chooseIssuer(hash: number, allows: (instance: Instance) => boolean): Target | undefined {
+  chooseIssuer(hash: number, allows: (instance: Instance) => boolean, kind?: RequestKind) {
     const [target, nowMs] = [this.#byHash.get(hash), this.#options.clock.nowMs()];
     if (!target || target.instance.health === 'critical' || !allows(target.instance)) return undefined;
     if (explainExclusion({ ...target.instance, weight: 1 })) return undefined;
-    if (target.isEjected(nowMs) && target.isDown(nowMs)) return undefined;
+    if (target.isEjected(nowMs) && target.isDown(nowMs, kind)) return undefined;
     this.last = { target, why: () => 'it has issued the session' };
     return target;
   }
@@ -262,7 +262,7 @@ export class Balancer {
     kind: RequestKind = {},
   ): void {
     const log = this.#failures[outcome === 'began' || outcome === 'failed' ? 'head' : 'body'];
-    if (SUCCESSES.has(outcome)) log.addSuccess(target, kind);
+    if (SUCCESSES.has(outcome)) log.addSuccess(kind);
     const isOwn = (outcome !== 'failed' && outcome !== 'broken') || log.addFailure(target, kind);
     if (outcome === 'answered' && (latencyMs ?? Number.NaN) >= 0) {
       const sample = Math.log1p(latencyMs as number);

@@ -24,7 +24,7 @@ const ERROR_WEIGHT = 0.1;
  * A call avoids an instance whose error rate is `tolerated` above the rate of another instance, which takes two recent errors. The
  * other instance's rate must be at most `reliable`. An instance is ejected at the rate `ejected`.
  */
-export const ERROR_RATE = { tolerated: 0.15, reliable: 0.25, ejected: 0.45 } as const;
+export const ERROR_RATE = { tolerated: 0.15, reliable: 0.25, ejected: 0.4 } as const;
 /** A status from 400 to 499 counts as this fraction of an error, because it is usually the request's fault. */
 const CLIENT_ERROR_WEIGHT = 0.2;
 /**
@@ -225,9 +225,10 @@ export class Target {
     return this.#lastError.atMs < other.#failingSinceMs;
   }
 
-  /** Whether the instance is stalled, or ejected for failures in a row. An instance that is ejected for its rate of errors is not down. */
+  /** Whether the instance is stalled, or ejected for failures in a row, in requests of this kind. An instance that is ejected for its rate of errors is not down. */
   isDown(nowMs: number, kind?: RequestKind): boolean {
-    return (this.isEjected(nowMs) && !this.#isEjectedByRate) || this.isStalled(nowMs, kind);
+    const hasFailed = !this.#isEjectedByRate && mayOverlap(this.#lastError.kind, kind);
+    return (this.isEjected(nowMs) && hasFailed) || this.isStalled(nowMs, kind);
   }
 
   get isFailing(): boolean {
@@ -295,6 +296,7 @@ export class Target {
       case 'unreachable':
       case 'connectionRefused':
         this.#failures++;
+        this.#lastError.kind = {};
         return this.#eject(
           outcome === 'connectionRefused' ? 'it was not at its address' : 'no connection',
           nowMs,
