@@ -2226,7 +2226,7 @@ components:
       name: by
       in: query
       description: What a row stands for. `service` gives one row for each service.
-      schema: { type: string, enum: [service, version, instance, zone, caller], default: version }
+      schema: { type: string, enum: [service, version, instance, zone, caller, operation], default: version }
     trafficPoints:
       name: points
       in: query
@@ -3033,7 +3033,7 @@ components:
         errors:
           type: integer
           description: |
-            Calls with a status from 500 on or such a status of gRPC, a failed or broken connection, a timeout, or no instance.
+            Calls with the status 429, one from 500 on or such a status of gRPC, a failed or broken connection, a timeout, or no instance.
         p50Ms:
           type: [number, "null"]
           description: The median time until the response's headers, within 1 %. It is null if no call was sent.
@@ -3051,6 +3051,15 @@ components:
             version: { type: [string, "null"] }
             instance: { type: [string, "null"] }
             zone: { type: [string, "null"] }
+            operation:
+              type: [string, "null"]
+              description: A gRPC method, or an HTTP method with the template of a path
+            statuses:
+              type: object
+              additionalProperties: { type: integer }
+              description: |
+                The calls by status: a number of HTTP, a name of gRPC, `timeout`, `reset`, `refused`, `unreachable` or `cancelled`.
+                `pending` counts the calls that had got nothing for unusually long, and is no part of `calls`.
             caller:
               type: [string, "null"]
               description: The first service that the caller registers, or else the name of its program
@@ -3161,6 +3170,8 @@ components:
           description: Its rising shares in per cent, after which it gets all calls. The default is 5, 25 and 50.
         every:
           $ref: "#/components/schemas/Seconds"
+        deadline:
+          $ref: "#/components/schemas/Seconds"
     RolloutPatch:
       type: object
       additionalProperties: false
@@ -3180,6 +3191,12 @@ components:
         version: { type: string }
         steps: { type: array, items: { type: number } }
         every: { type: integer, description: The least seconds that a step lasts }
+        deadline:
+          type: integer
+          description: The seconds beyond `every` after which a step that cannot progress is rolled back. The default is 600.
+        capacity:
+          type: number
+          description: The version's part of the weight of the serving instances when this step began, in per cent. Instances in their warm-up do not count.
         state: { type: string, enum: [running, promoted, rolled-back] }
         share: { type: number, description: The version's share of the calls in per cent }
         reason:

@@ -1,3 +1,3 @@
 import { testRollouts } from '../tools/sim/rollouts/suite.ts';
 
-testRollouts({ rollouts: 1000, others: 100 });
+testRollouts(2000);

@@ -51,7 +51,7 @@ test('priority levels that follow changes, ejections and time equal levels that 
       if (action === 'wait') nowMs += 4_000 * id;
       else {
         if (action === 'put') target.update(createInstance(id, fields));
-        else target.record(action === 'fail' ? 'unreachable' : 'answered', nowMs, nowMs, 0);
+        else target.record({ status: action === 'fail' ? 'unreachable' : '200', sinceMs: nowMs }, nowMs);
         kept.delete(target);
         targets.set(id, target);
         if (action === 'remove') targets.delete(id);
@@ -152,7 +152,7 @@ function countReads(size: number, status: Instance['status']): number {
   source.on('change', () => {
     const target = pool.choose({ scheme: 'http' });
     if (!target) return assert.throws(() => pool.pick(), { code: 'NO_INSTANCE' });
-    pool.record(target, 'unreachable', 0);
+    pool.record(target, { status: 'unreachable', sinceMs: 0 });
     pool.choose({ scheme: 'http', not: [target] });
     pool.choose({ affinity: `${reads}`, not: [target] });
     pool.pick();

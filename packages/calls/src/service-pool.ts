@@ -15,8 +15,9 @@ import { LoopMeter } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 import { Balancer, type Choice, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
-import type { Target } from './pick/outlier-detection.ts';
+import type { Result, Target } from './pick/outlier-detection.ts';
 import { readLane } from './route/lane-headers.ts';
+import { Operations, type RequestKind } from './route/operation.ts';
 import type { Route, RoutedRequest, Subset } from './route/route.ts';
 import { Router } from './route/router.ts';
 import type { Change, Instance, Source } from './source/source.ts';
@@ -63,11 +64,13 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly budget: RetryBudget;
   readonly connectTimer: ConnectTimer;
   readonly waitQueue: WaitQueue;
+  readonly meter: TrafficMeter | undefined;
   readonly closed = new Listeners<void>();
   readonly #name: string;
   readonly #source: Source;
   readonly #options: ServicePoolOptions;
   readonly #balancer: Balancer;
+  readonly #operations = new Operations();
   readonly #probes: LoadProbes;
   /** The connection pools, by instance identity. */
   readonly #connections = new Map<string, Connections>();
@@ -94,6 +97,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#source = source;
     this.#options = options;
     this.#balancer = new Balancer({ clock, prng, zone });
+    this.meter = options.meter;
+    if (this.meter) this.meter.explainAvoidance = (target) => this.#balancer.explainAvoidance(target);
     const open = options.openProbeConnection ?? openProbeConnection;
     const connect = (target: Target, onAnswer: Parameters<typeof open>[1]) => {
       const connections = this.getConnections(target);
@@ -123,6 +128,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     let target: Target | undefined;
     try {
       if (this.#isClosed) throw closedError('the view');
+      const { method, path, scheme } = call;
+      call.kind ??= { operation: this.#operations.find(method, String(path), scheme === 'grpc'), path };
       ({ subset, target } = this.#chooseFirst(call, nowMs));
       if (target) this.budget.earn();
     } catch (error) {
@@ -137,7 +144,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       call.prepareToWait();
       const retry = () => this.start(call);
       const giveUp = (remark = '') => {
-        this.#options.meter?.record(undefined, 'connectionRefused', 0);
+        this.meter?.record(undefined, call.kind.operation.name, 'unreachable');
         const problem = this.#describeNoInstance(subset) + remark;
         const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
         void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
@@ -243,24 +250,19 @@ export class ServicePool extends Dispatcher implements Upstream {
     return this.#balancer.choose(options);
   }
 
-  /** Records an outcome, as `Balancer.record` does. */
-  record(...result: Parameters<Balancer['record']>): void {
-    const [target, outcome, sinceMs, latencyMs, nowMs] = result;
-    const { ejectedUntilMs } = target;
-    this.#balancer.record(...result);
-    // Calls to a lane are not reported, because a developer's broken copy of a service is no incident.
-    if (target.instance.lane === undefined)
-      this.#options.meter?.record(
-        target.instance,
-        outcome,
-        latencyMs ?? (nowMs ?? this.clock.nowMs()) - sinceMs,
-      );
-    if (target.ejectedUntilMs > ejectedUntilMs) this.#freshUntilMs = 0;
-    if (outcome === 'connectionRefused') this.#source.reportConnectionRefused?.(target.instance);
+  recordHead(target: Target, kind: RequestKind, nowMs: number): void {
+    this.#balancer.recordHead(target, kind, nowMs);
   }
 
-  recordLane({ instance }: Target, lane: string | undefined): void {
-    if (lane) this.#options.meter?.recordLane(instance, lane);
+  record(target: Target, result: Result, nowMs?: number): void {
+    const { ejectedUntilMs } = target;
+    this.#balancer.record(target, result, nowMs);
+    if (target.ejectedUntilMs > ejectedUntilMs) this.#freshUntilMs = 0;
+    if (result.status === 'refused') this.#source.reportConnectionRefused?.(target.instance);
+  }
+
+  recordLane(target: Target, lane: string | undefined): void {
+    if (lane) this.meter?.recordLane(target, lane);
   }
 
   getConnections(target: Target): Connections {
@@ -273,7 +275,8 @@ export class ServicePool extends Dispatcher implements Upstream {
       this.#connections.set(identity, opened);
       return opened;
     } catch (error) {
-      this.record(target, 'unreachable', this.clock.nowMs());
+      this.record(target, { status: 'unreachable', sinceMs: this.clock.nowMs() });
+      this.meter?.record(target, 'other', 'unreachable');
       throw error;
     }
   }

@@ -109,6 +109,7 @@ export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBou
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json-codec.ts';
 export { jsonDifferences } from './json-differences.ts';
 export { isQueueEntry, leaseInKey, parseLockKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
+export { type CallStatus, classifyStatus, isError, type Outcome } from './outcome.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';

@@ -30,7 +30,7 @@ export const REPORT_BYTES_MAX = 32 * 1024;
 /** Latencies are counted in the bins of a DDSketch (Masson et al., VLDB 2019). The last bin begins at eight minutes. */
 export const LATENCY_SKETCH = { relativeAccuracy: 0.01, lastBin: 1000 } as const;
 
-/** What the calls of one client to one instance have met since its last report. */
+/** What some calls of one client have met since its last report. Each call is in the row of its instance, and in that of its operation. */
 export type ReportRow = {
   readonly service: string;
   /** It is absent for calls that found no instance, and empty for the sum of several instances. */
@@ -41,8 +41,16 @@ export type ReportRow = {
   readonly remote?: boolean;
   /** A row with a lane only counts the requests of that lane, and names an instance only if that is in the lane. */
   readonly lane?: string;
+  /** Why the client avoids the instance, and whether it has ejected it. */
+  readonly avoided?: string;
+  readonly ejected?: boolean;
+  readonly operation?: string;
+  /** The calls of this operation went to their version by chance alone, so that a rollout can compare them. */
+  readonly random?: boolean;
   readonly calls: number;
   readonly errors: number;
+  /** The number of calls with each `CallStatus`. */
+  readonly statuses?: Readonly<Record<string, number>>;
   /** Pairs of a bin's index and its count. The sketch's unit is the microsecond. */
   readonly latency?: readonly number[];
 };

@@ -28,8 +28,8 @@ export const CALL_BUGS = [
     'timeout-is-no-failure',
     'unbounded',
     'attempt/attempt.ts',
-    "isLate() ? 'failed' : 'aborted'",
-    "'unclear'",
+    "isLate ? 'timeout' : 'cancelled'",
+    "'cancelled'",
   ),
   bug(
     'stall-goes-unnoticed',

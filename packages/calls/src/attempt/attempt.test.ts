@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { Balancer } from '../pick/balancer.ts';
 import { Target } from '../pick/outlier-detection.ts';
+import { Operation } from '../route/operation.ts';
 import type { Instance } from '../source/source.ts';
 import { Attempt } from './attempt.ts';
 import { Connections } from './connections.ts';
@@ -13,7 +14,9 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
   const balancer = new Balancer({ clock: clock, prng: new Prng(1) });
   const owner = {
     scheme: 'http' as const,
-    kind: {},
+    kind: { operation: new Operation('GET /'), path: '/' },
+    isRandom: false,
+    getHeader: () => undefined,
     span: undefined,
     decoding: undefined,
     hasBodyFailed: false,
@@ -23,7 +26,7 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
     settled() {},
   };
   new Attempt(
-    { clock: clock, record: balancer.record.bind(balancer) },
+    { clock: clock, record: balancer.record.bind(balancer), recordHead() {} },
     target,
     new Connections(target.instance, {}),
     owner,

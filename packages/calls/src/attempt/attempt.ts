@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import type { Instance } from '@muster/contract';
+import { type CallStatus, classifyStatus, type Instance, isError } from '@muster/contract';
 import { MusterError } from '@muster/contract/client';
-import type { Outcome, Target } from '../pick/outlier-detection.ts';
+import { isConnectFailure, type Target } from '../pick/outlier-detection.ts';
 import type { Call, Upstream } from './call.ts';
 import type { Connections } from './connections.ts';
-import { type RawHeaders, rewriteHeader } from './headers.ts';
+import { parseGrpcTimeoutMs, type RawHeaders, rewriteHeader } from './headers.ts';
 import { removePrefix } from './redirects.ts';
 import { type Ending, ResponseProgress } from './response-progress.ts';
 import { followWebSocket } from './websockets.ts';
@@ -26,6 +26,10 @@ const LOCAL_RESOURCE_CODES: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 
 const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDOUT']);
 /** `node:http` gives a request no error if its response is cut short. */
 const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
+/** An attempt that lasts this long is reported before its end. */
+const LONG_MS = 2_000;
+/** A client's deadline began before its request arrived here, so this part of it counts as all. */
+const DEADLINE_PART = 0.8;
 
 /** Returns the code of an error. If a host name has several addresses, the code is ECONNREFUSED only if every address refused. */
 export function getErrorCode(error: unknown): unknown {
@@ -48,6 +52,8 @@ export function mayBeIdleClose(error: unknown): boolean {
 type ParentCall = Pick<
   Call,
   | 'kind'
+  | 'isRandom'
+  | 'getHeader'
   | 'scheme'
   | 'span'
   | 'decoding'
@@ -59,9 +65,9 @@ type ParentCall = Pick<
 >;
 
 /** The service that an attempt reports to. */
-type Service = Pick<Upstream, 'clock' | 'record'>;
+type Service = Pick<Upstream, 'clock' | 'record' | 'recordHead' | 'meter'>;
 
-/** An attempt sends one request to one instance, and reports the outcome to the balancer. */
+/** An attempt sends one request to one instance, and reports its status to the balancer, the meter and the span. */
 export class Attempt {
   readonly target: Target;
   readonly connections: Connections;
@@ -77,6 +83,10 @@ export class Attempt {
   #response: ResponseProgress | undefined;
   #isOver = false;
   #isLong = false;
+  readonly #isRandom: boolean;
+  /** Whether the response has begun with good headers, and whether the meter has counted the attempt. */
+  #hasBegun = false;
+  #isCounted = false;
 
   constructor(service: Service, target: Target, connections: Connections, call: ParentCall, sinceMs: number) {
     this.connections = connections;
@@ -86,6 +96,8 @@ export class Attempt {
     this.#call = call;
     this.sinceMs = sinceMs;
     this.wasCutOff = target.isCutOff;
+    this.#isRandom = call.isRandom;
+    service.meter?.watch(this);
     target.requestStarted(this.sinceMs, call.kind);
   }
 
@@ -120,11 +132,12 @@ export class Attempt {
     this.target.isCutOff = false;
     // An instance can send headers and then hang, so headers count as a sign of life only for an upgrade or a stream.
     if (status === 101 || response.isLabelledStream) this.target.responded();
-    this.#record(
-      this.#state === 'misdirected' ? 'connectionRefused' : status < 500 ? 'began' : 'failed',
-      response.latencyMs,
-      nowMs,
-    );
+    this.#hasBegun = status < 500 && this.#state !== 'misdirected';
+    if (this.#hasBegun) {
+      this.#call.kind.operation.addLatency(response.latencyMs);
+      this.#service.recordHead(this.target, this.#call.kind, nowMs);
+    } else this.#record(status < 500 ? 'refused' : String(status), nowMs);
+    if (status === 101) this.#count('101', response.latencyMs);
     this.#call.settled();
   }
 
@@ -147,14 +160,36 @@ export class Attempt {
 
   /** Records that the response is complete. */
   finished(trailers: RawHeaders = null): void {
-    this.#call.span?.end();
-    this.#isOver = true;
-    this.#isLong = this.target.requestEnded(this.sinceMs, true);
+    this.#end(true);
     this.target.responded();
     this.#recordEnding(
-      this.isHttp2 ? this.#response?.classifyGrpc(trailers) : this.#response?.complete,
+      this.isHttp2 ? this.#response?.readStatus(trailers) : undefined,
+      undefined,
       this.#response?.heardMs,
     );
+  }
+
+  /** Counts a stream without waiting for its end, and a request that hangs without a deadline. Returns whether it has. */
+  reportIfLong(): boolean {
+    const [response, waitedMs] = [this.#response, this.#service.clock.nowMs() - this.sinceMs];
+    if (waitedMs < LONG_MS || !(response ? this.#hasBegun : this.#call.kind.operation.isOverdue(waitedMs)))
+      return false;
+    if (response?.hasData) this.#count(String(response.status), response.latencyMs);
+    else this.#count('pending');
+    return true;
+  }
+
+  #end(isAnswered: boolean): void {
+    this.#isOver = true;
+    this.#isLong = this.target.requestEnded(this.sinceMs, isAnswered);
+    this.#service.meter?.unwatch(this);
+  }
+
+  /** Whether an abort is really a timeout. Neither a proxy's client nor an `AbortController` says why it leaves. */
+  #isLate(nowMs: number): boolean {
+    const [{ operation }, waitedMs] = [this.#call.kind, nowMs - this.sinceMs];
+    if (waitedMs >= DEADLINE_PART * parseGrpcTimeoutMs(this.#call.getHeader('grpc-timeout'))) return true;
+    return operation.addAbort(waitedMs, nowMs) || (!this.#response && operation.isOverdue(waitedMs));
   }
 
   /** An upgraded connection counts as a request in flight until it closes. `head` was read together with the headers. */
@@ -188,8 +223,7 @@ export class Attempt {
   failed(error: unknown, isAborted: boolean, isPaused: boolean): boolean {
     // undici also calls this method with an error that the caller's handler throws at the end of a response.
     if (this.#isOver) return !this.#response;
-    this.#isOver = true;
-    this.#isLong = this.target.requestEnded(this.sinceMs, false);
+    this.#end(false);
     const nowMs = this.#service.clock.nowMs();
     const code = getErrorCode(error);
     const { name } = (error ?? {}) as { name?: unknown };
@@ -200,34 +234,34 @@ export class Attempt {
       : this.#state === 'connecting' && (code === undefined || name === 'URIError');
     const isOwn = isAborted || isMalformed || INVALID_REQUEST_CODES.has(code) || this.#call.hasBodyFailed;
     const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
-    const isLate = () => isTimeout || this.target.isTimeout(nowMs - this.sinceMs, nowMs);
-    const { span } = this.#call;
-    const reported = isAborted && !isTimeout ? undefined : (error ?? CUT);
     if (this.#response) {
-      span?.end(reported);
       const ending: Ending = isTimeout
         ? 'timeout'
         : isOwn || LOCAL_RESOURCE_CODES.has(code)
           ? 'cancelled'
           : 'cut';
-      const outcome = this.#response.incomplete(ending, isPaused, nowMs);
-      if (outcome === this.#response.complete) this.target.responded();
-      this.#recordEnding(outcome === 'bodyAborted' && isLate() ? 'broken' : outcome);
+      const status = this.#response.incomplete(ending, isPaused, nowMs);
+      if (!status) this.target.responded();
+      this.#recordEnding(status === 'cancelled' && this.#isLate(nowMs) ? 'timeout' : status, error ?? CUT);
       return false;
     }
+    const isLate =
+      isTimeout || code === 'UND_ERR_HEADERS_TIMEOUT' || (isAborted && wasSent && this.#isLate(nowMs));
+    const reported = isAborted && !isLate ? undefined : (error ?? CUT);
     if (
       !isOwn &&
       this.connections.learnFrom(error, this.isHttp2, this.#call.scheme === 'grpc') &&
       this.#call.isBodyWhole
     )
       return this.#handOver('unread', error, reported);
-    if (this.#state === 'overtaken' || (isAborted && !wasSent)) this.#record('unclear');
-    else if (isAborted) this.#record(isLate() ? 'failed' : 'aborted');
-    else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED'))
-      this.#record('connectionRefused');
-    else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code)) this.#record(wasSent ? 'failed' : 'unreachable');
+    if (this.#state === 'overtaken' || (isAborted && !wasSent))
+      this.target.measureNoFaster(nowMs - this.sinceMs, nowMs);
+    else if (isAborted) this.#record(isLate ? 'timeout' : 'cancelled');
+    else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#record('refused');
+    else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code))
+      this.#record(wasSent ? (isLate ? 'timeout' : 'reset') : 'unreachable');
     if (!isOwn && wasSent) this.target.isCutOff = true;
-    if (!isOwn && this.#state !== 'overtaken') span?.attemptFailed(this.target.instance, reported);
+    if (!isOwn && this.#state !== 'overtaken') this.#call.span?.attemptFailed(this.target.instance, reported);
     return this.#handOver(isOwn ? 'never' : wasSent ? 'sent' : 'unsent', error, reported);
   }
 
@@ -237,19 +271,40 @@ export class Attempt {
     return goesOn;
   }
 
-  #record(outcome: Outcome, latencyMs?: number, nowMs?: number): void {
-    this.#service.record(this.target, outcome, this.sinceMs, latencyMs, nowMs, this.#call.kind);
+  #record(status: CallStatus, nowMs = this.#service.clock.nowMs()): void {
+    const { sinceMs } = this;
+    const tookMs = this.#response?.latencyMs ?? nowMs - sinceMs;
+    // An aborted request gives a lower bound for the latency.
+    const latencyMs = this.#isLong ? Number.NaN : status === 'cancelled' ? undefined : tookMs;
+    const result = { status, sinceMs, latencyMs, kind: this.#call.kind, hasBegun: this.#hasBegun };
+    this.#service.record(this.target, result, nowMs);
+    this.#count(status, isConnectFailure(status) ? undefined : tookMs);
   }
 
-  #recordEnding(outcome: Outcome | undefined, nowMs?: number): void {
-    // A status of 500 or above, or a misdirected request, has been counted already.
-    if (!outcome || !this.#response || this.#response.status >= 500 || this.#state === 'misdirected') return;
-    const { status } = this.#response;
-    const latencyMs = this.#isLong ? Number.NaN : this.#response.latencyMs;
+  /** A stream that fails after it was counted as a success counts again. */
+  #count(status: CallStatus, latencyMs?: number): void {
+    if (this.#isCounted && !isError(classifyStatus(status))) return;
+    this.#isCounted = status !== 'pending';
+    this.#service.meter?.record(
+      this.target,
+      this.#call.kind.operation.name,
+      status,
+      latencyMs,
+      this.#isRandom,
+    );
+  }
+
+  /** Records the end of a response. Without a status of its own, it has that of its headers. */
+  #recordEnding(ending: CallStatus | undefined, error: unknown, nowMs?: number): void {
+    const { span, decoding } = this.#call;
+    const hasFailed = ending !== undefined && isError(classifyStatus(ending));
+    span?.end(hasFailed ? (error ?? { code: ending }) : undefined);
+    if (!this.#hasBegun || !this.#response) return;
+    const status = ending ?? String(this.#response.status);
     // The caller can report a body that does not decompress. That report is ignored for a redirect, because `fetch` returns a later body.
-    if (this.#call.decoding && outcome !== 'broken' && status < 300 && this.#response.isEncoded) {
-      void this.#call.decoding().then((isCorrupt) => this.#record(isCorrupt ? 'broken' : outcome, latencyMs));
-    } else this.#record(outcome, latencyMs, nowMs);
+    if (decoding && !hasFailed && this.#response.status < 300 && this.#response.isEncoded)
+      void decoding().then((isCorrupt) => this.#record(isCorrupt ? 'reset' : status));
+    else this.#record(status, nowMs);
   }
 }
 

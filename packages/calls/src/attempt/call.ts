@@ -5,7 +5,7 @@ import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../p
 import { REMOTE_TRIES } from '../pick/failover.ts';
 import type { Target } from '../pick/outlier-detection.ts';
 import { buildLaneHeaders, readLane } from '../route/lane-headers.ts';
-import { nameOperation, type RequestKind } from '../route/operation.ts';
+import type { Operation } from '../route/operation.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
 import type { Session } from '../route/session.ts';
 import { Attempt, getErrorCode, mayBeIdleClose } from './attempt.ts';
@@ -14,6 +14,7 @@ import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
 import type { RetryBudget } from './retry-budget.ts';
+import type { TrafficMeter } from './traffic-meter.ts';
 import type { WaitQueue } from './wait-queue.ts';
 
 /** A request that was sent is retried at most this often. */
@@ -28,7 +29,8 @@ const EJECTED_TRIED_MAX = 10;
 const REFUSALS: readonly unknown[] = ['ECONNREFUSED', 'ECONNRESET', 'REFUSED_STREAM'];
 
 /** The state that all calls to one service share. */
-export type Upstream = Pick<Balancer, 'record'> & {
+export type Upstream = Pick<Balancer, 'record' | 'recordHead'> & {
+  readonly meter?: TrafficMeter | undefined;
   readonly clock: CallClock;
   readonly budget: RetryBudget;
   readonly connectTimer: ConnectTimer;
@@ -51,7 +53,7 @@ export type CallSpan = {
   /** Records an attempt that has failed without a response. */
   attemptFailed(instance: Instance, error: unknown): void;
   answered(status: number): void;
-  /** Ends the span, without an error if the caller has cancelled the call. Calling `end` again has no effect. */
+  /** Ends the span, with an error if the call's outcome is one. Calling `end` again has no effect. */
   end(error?: unknown): void;
   /** Runs `dispatch` hidden from any instrumentation of undici, which would add a second `traceparent` header and so make both invalid. */
   suppress(dispatch: () => void): void;
@@ -73,10 +75,13 @@ export abstract class Call implements RoutedRequest {
   readonly scheme: Scheme;
   readonly method: string;
   readonly path: string;
-  readonly kind: RequestKind;
   affinity: string | undefined;
   /** The pool sets the session if the service's rules have `affinity`. A subclass sends the session's headers. */
   session?: Session | undefined;
+  /** The pool sets this before the call starts. */
+  kind!: { readonly operation: Operation; readonly path: string };
+  /** Whether the call is at its first instance, and chance alone has chosen that instance's version. */
+  isRandom = false;
   /** A tracer sets the span before the call starts. A subclass sends the span's headers, and ends the span in `fail`. */
   span: CallSpan | undefined;
   /** The caller's lane, which applies unless the request names a lane itself. Set it before the call starts. */
@@ -108,7 +113,6 @@ export abstract class Call implements RoutedRequest {
     this.scheme = scheme;
     this.method = method;
     this.path = path;
-    this.kind = { operation: nameOperation(method, String(path), scheme === 'grpc'), path };
     this.affinity = affinity;
   }
 
@@ -153,7 +157,10 @@ export abstract class Call implements RoutedRequest {
     assert(this.#tried.length === 0, 'a call starts once');
     this.#service = service;
     this.#subset = subset;
+    const isRouted = !subset || subset.includes(target.instance) || this.session?.issuer === target.hash;
+    this.isRandom = isRouted && !target.isRemote && !subset?.isPinned;
     this.#send(target, nowMs);
+    this.isRandom = false;
   }
 
   #send(target: Target, nowMs = this.#service.clock.nowMs()): void {

@@ -3,7 +3,7 @@ import type { Attempt } from './attempt.ts';
 import { Call } from './call.ts';
 import { DECODING, type Decoded } from './decompression-errors.ts';
 import { createForwardingHandler, fail } from './forwarding-handler.ts';
-import { copyHeaders, HOST_PARAMETER, readHeader } from './headers.ts';
+import { copyHeaders, HOST_PARAMETER, parseGrpcTimeoutMs, readHeader } from './headers.ts';
 import { dispatchWithNode, needsNode, type ProxyOptions } from './node-request.ts';
 import { ReplayableBody } from './replayable-body.ts';
 import { dispatchOverTcp } from './tcp-pool.ts';
@@ -31,7 +31,6 @@ const IDEMPOTENT: ReadonlySet<string> = new Set([
 ]);
 /** An idempotency key lets the server recognize a duplicate, which makes a retry safe. */
 const IDEMPOTENCY_KEYS = ['idempotency-key', 'x-idempotency-key'];
-const GRPC_UNITS_MS: Record<string, number> = { H: 3.6e6, M: 6e4, S: 1e3, m: 1, u: 1e-3, n: 1e-6 };
 
 /** Whether its method or an idempotency key makes a request safe to send twice. */
 export const isIdempotent = (call: Call): boolean =>
@@ -116,8 +115,7 @@ export class DispatcherCall extends Call {
   /** Whether the caller's deadline has passed during a wait. `undici.request` acts on its signal only once it has a connection. */
   isOverdue(waitedMs: number): boolean {
     if (this.scheme !== 'grpc') return (this.#options as RequestInit).signal?.aborted === true;
-    const timeout = this.readHeader('grpc-timeout') ?? '';
-    return waitedMs > Number.parseInt(timeout, 10) * (GRPC_UNITS_MS[timeout.slice(-1)] ?? Number.NaN);
+    return waitedMs > parseGrpcTimeoutMs(this.readHeader('grpc-timeout'));
   }
 
   fail(error: Error): void {

@@ -101,3 +101,8 @@ export const pairHeaders = (list: readonly string[]): [string, string][] =>
 /** Converts a list of alternating names and values to the bytes that undici's handlers expect. */
 export const toBuffers = (list: readonly string[]): Buffer[] =>
   list.map((text) => Buffer.from(text, 'latin1'));
+
+const GRPC_UNITS_MS: Record<string, number> = { H: 3.6e6, M: 6e4, S: 1e3, m: 1, u: 1e-3, n: 1e-6 };
+/** Returns `NaN` if there is no valid `grpc-timeout`. */
+export const parseGrpcTimeoutMs = (value = ''): number =>
+  Number.parseInt(value, 10) * (GRPC_UNITS_MS[value.slice(-1)] ?? Number.NaN);

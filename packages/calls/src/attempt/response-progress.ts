@@ -1,4 +1,4 @@
-import type { Outcome } from '../pick/outlier-detection.ts';
+import { type CallStatus, GrpcCode } from '@muster/contract';
 import { MISDIRECTED, type RawHeaders, readHeader, SERVICE_HEADER } from './headers.ts';
 
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
@@ -13,15 +13,8 @@ export type Ending = 'cancelled' | 'timeout' | 'cut';
 const STREAM_TYPES =
   /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace|application\/grpc/i;
 
-/** The gRPC statuses that correspond to HTTP's 5xx or 429. Any other status except 0 is a client error. */
-const GRPC_OUTCOMES: Readonly<Record<string, Outcome>> = {
-  2: 'broken',
-  4: 'broken',
-  8: 'throttled',
-  13: 'broken',
-  14: 'broken',
-  15: 'broken',
-};
+/** The names of gRPC's statuses, by number. */
+const GRPC_STATUSES = Object.keys(GrpcCode);
 
 /** Servers compress a body once, and a proxy at most once more. */
 const CODINGS_MAX = 2;
@@ -45,7 +38,7 @@ export class ResponseProgress {
   readonly #beganMs: number;
   /** The time at which the last part arrived. */
   heardMs: number;
-  #hasData = false;
+  hasData = false;
 
   constructor(status: number, headers: RawHeaders, sinceMs: number, nowMs: number) {
     this.status = status;
@@ -56,18 +49,15 @@ export class ResponseProgress {
 
   received(nowMs: number): void {
     this.heardMs = nowMs;
-    this.#hasData = true;
+    this.hasData = true;
   }
 
-  get complete(): Outcome {
-    if (this.status < 300 || this.status === 304) return 'answered';
-    return this.status < 400 ? 'redirected' : this.status === 429 ? 'throttled' : 'clientError';
-  }
-
-  /** Returns the outcome like `complete`, but reads `grpc-status`, because gRPC sends its failures with the HTTP status 200. */
-  classifyGrpc(trailers: RawHeaders): Outcome {
-    const status = readHeader(trailers, 'grpc-status') ?? this.#header('grpc-status') ?? '0';
-    return status === '0' ? this.complete : (GRPC_OUTCOMES[Number(status)] ?? 'clientError');
+  /** Returns the status of a response that has ended well. gRPC sends its failures with the HTTP status 200, and without `grpc-status` it has failed. */
+  readStatus(trailers: RawHeaders): CallStatus {
+    const code = readHeader(trailers, 'grpc-status') ?? this.#header('grpc-status');
+    if (code === undefined && !/^application\/grpc(?!-)/.test(this.#header('content-type') ?? ''))
+      return String(this.status);
+    return GRPC_STATUSES[Number(code)] ?? 'UNKNOWN';
   }
 
   /** Whether a server of another service has refused the request unread. */
@@ -92,21 +82,24 @@ export class ResponseProgress {
     return this.heardMs - this.#beganMs > AT_ONCE_MS;
   }
 
-  /** Classifies a response that did not complete. `isPaused` means that the caller was not reading, so the instance could not send more. */
-  incomplete(ending: Ending, isPaused: boolean, nowMs: number): Outcome {
+  /**
+   * Returns the status of a response that did not complete, or `undefined` if that is no fault of the instance. `isPaused` means that
+   * the caller was not reading, so the instance could not send more.
+   */
+  incomplete(ending: Ending, isPaused: boolean, nowMs: number): CallStatus | undefined {
     const hasLength = this.#header('content-length') !== undefined;
     const flowedMs = this.heardMs - this.#beganMs;
     const silentMs = nowMs - this.heardMs;
     const isStream = !hasLength && (this.isLabelledStream || flowedMs >= STREAM_STABLE_MS);
     // The end of a stream is no failure: a caller leaves when it has got enough, and proxies often cut streams that have lasted long.
-    if (isStream && (ending === 'cut' ? nowMs - this.#beganMs >= STREAM_STABLE_MS : this.#hasData))
-      return this.complete;
+    if (isStream && (ending === 'cut' ? nowMs - this.#beganMs >= STREAM_STABLE_MS : this.hasData))
+      return undefined;
     if (ending === 'cancelled') {
       const wasWaiting = !isPaused && silentMs > Math.min(this.latencyMs, AT_ONCE_MS) + flowedMs;
-      return wasWaiting ? 'bodyAborted' : this.complete;
+      return wasWaiting ? 'cancelled' : undefined;
     }
-    if (isPaused) return 'unclear';
-    return ending === 'cut' || silentMs > flowedMs ? 'broken' : 'unclear';
+    if (isPaused) return undefined;
+    return ending === 'cut' ? 'reset' : silentMs > flowedMs ? 'timeout' : undefined;
   }
 
   #header(name: string): string | undefined {

@@ -1,89 +1,137 @@
-import { LATENCY_SKETCH, type ReportRow } from '@muster/contract';
-import type { Outcome } from '../pick/outlier-detection.ts';
-import type { Instance } from '../source/source.ts';
+import { type CallStatus, classifyStatus, isError, LATENCY_SKETCH, type ReportRow } from '@muster/contract';
+import type { Target } from '../pick/outlier-detection.ts';
 
 const { relativeAccuracy, lastBin } = LATENCY_SKETCH;
 const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy));
 /** This many instances get a row each, or twice as many if they have errors. Further instances share a row for each version and zone. */
 const ROWS_MAX = 250;
 
-/** A response counts when its headers arrive, so that a stream need not end first. It may become an error later. */
-const COUNTS: Partial<Record<Outcome, { calls: number; errors: number; hasLatency: boolean }>> = {
-  began: { calls: 1, errors: 0, hasLatency: true },
-  aborted: { calls: 1, errors: 0, hasLatency: true },
-  failed: { calls: 1, errors: 1, hasLatency: true },
-  unreachable: { calls: 1, errors: 1, hasLatency: false },
-  connectionRefused: { calls: 1, errors: 1, hasLatency: false },
-  broken: { calls: 0, errors: 1, hasLatency: false },
-};
+type Labels = Omit<ReportRow, 'service' | 'calls' | 'errors'>;
+type Running = { reportIfLong(): boolean };
 
-type Counters = {
-  readonly labels: Pick<ReportRow, 'instance' | 'version' | 'zone' | 'remote' | 'lane'>;
-  calls: number;
-  errors: number;
-  readonly bins: Map<number, number>;
-};
+class Row {
+  readonly #labels: Labels;
+  readonly #statuses = new Map<CallStatus, number>();
+  readonly #bins = new Map<number, number>();
 
-/** Counts the attempts, errors and latencies of one service for each instance, until they are reported. */
+  constructor(labels: Labels) {
+    this.#labels = labels;
+  }
+
+  add(status: CallStatus, bin?: number): void {
+    this.#statuses.set(status, (this.#statuses.get(status) ?? 0) + 1);
+    if (bin !== undefined) this.#bins.set(bin, (this.#bins.get(bin) ?? 0) + 1);
+  }
+
+  toReport(service: string): ReportRow {
+    let [calls, errors] = [0, 0];
+    for (const [status, count] of this.#statuses) {
+      if (status !== 'pending') calls += count;
+      if (isError(classifyStatus(status))) errors += count;
+    }
+    const latency: number[] = [];
+    for (const [bin, count] of this.#bins) latency.push(bin, count);
+    const statuses = Object.fromEntries(this.#statuses);
+    return { service, ...this.#labels, calls, errors, statuses, latency };
+  }
+}
+
+/** Counts the statuses and latencies of one service's attempts, by instance and by operation, until they are reported. */
 export class TrafficMeter {
+  /** The pool sets this. */
+  explainAvoidance = (_target: Target): string | undefined => undefined;
   readonly #service: string;
   readonly #onFirst: () => void;
-  readonly #rows = new Map<Instance | string | undefined, Counters>();
+  readonly #rows = new Map<Target | string | undefined, Row>();
+  readonly #operations = new Map<string, Row>();
+  readonly #running = new Set<Running>();
+  #isDue = false;
 
-  /** `onFirst` is called whenever the meter ceases to be empty. */
+  /** `onFirst` is called whenever the meter begins to need a `take`. */
   constructor(service: string, onFirst: () => void) {
     this.#service = service;
     this.#onFirst = onFirst;
   }
 
-  /** Counts an attempt. `instance` is `undefined` if the call has found no instance. */
-  record(instance: Instance | undefined, outcome: Outcome, latencyMs: number): void {
-    const counts = COUNTS[outcome];
-    if (!counts) return;
-    const counters = this.#rows.get(instance) ?? this.#add(instance, counts.errors);
-    counters.calls += counts.calls;
-    counters.errors += counts.errors;
-    if (!counts.hasLatency) return;
-    const bin = Math.min(Math.ceil(Math.log(Math.max(1, latencyMs * 1000)) * BINS_PER_LOG), lastBin);
-    counters.bins.set(bin, (counters.bins.get(bin) ?? 0) + 1);
+  watch(attempt: Running): void {
+    this.#running.add(attempt);
+    this.#markDue();
   }
 
   /** Counts a request of a lane that has reached an instance. Requests choose their lanes freely, so these rows get only half the room. */
-  recordLane(instance: Instance, lane: string): void {
+  recordLane({ instance }: Target, lane: string): void {
     const labels = { lane, instance: instance.lane === undefined ? '' : instance.id };
     const key = JSON.stringify(labels);
-    if (this.#rows.size === 0) this.#onFirst();
-    const counters = this.#rows.get(key) ?? { labels, calls: 0, errors: 0, bins: new Map() };
-    if (this.#rows.size < ROWS_MAX / 2 || instance.lane !== undefined) this.#rows.set(key, counters);
-    counters.calls++;
+    this.#markDue();
+    const row = this.#rows.get(key) ?? new Row(labels);
+    if (this.#rows.size < ROWS_MAX / 2 || instance.lane !== undefined) this.#rows.set(key, row);
+    row.add('OK');
   }
 
-  /** Returns the rows of a report, and empties the meter. */
+  unwatch(attempt: Running): void {
+    this.#running.delete(attempt);
+  }
+
+  /** Counts an attempt. `target` is `undefined` if the call has found no instance. For `random`, see `ReportRow`. */
+  record(
+    target: Target | undefined,
+    operation: string,
+    status: CallStatus,
+    latencyMs?: number,
+    random = false,
+  ): void {
+    // Calls to a lane are not reported, because a developer's broken copy of a service is no incident.
+    if (target?.instance.lane !== undefined) return;
+    this.#markDue();
+    const bin =
+      latencyMs && Math.min(Math.ceil(Math.log(Math.max(1, latencyMs * 1000)) * BINS_PER_LOG), lastBin);
+    (this.#rows.get(target) ?? this.#add(target, isError(classifyStatus(status)))).add(status, bin);
+    const version = random ? (target?.instance.version ?? '') : undefined;
+    const key = version === undefined ? operation : `${operation}\n${version}`;
+    if (!this.#operations.has(key) && this.#operations.size < 4 * ROWS_MAX)
+      this.#operations.set(
+        key,
+        new Row({ operation, ...(random && { random, version: cut(version ?? '', 64) }) }),
+      );
+    this.#operations.get(key)?.add(status, bin);
+  }
+
+  /** Returns the rows of a report, and empties the meter. An instance that is avoided stays, because no call may bring it back. */
   take(): ReportRow[] {
-    const rows = [...this.#rows.values()].map(({ labels, calls, errors, bins }) => {
-      const latency: number[] = [];
-      for (const [bin, count] of bins) latency.push(bin, count);
-      return { service: this.#service, ...labels, calls, errors, latency };
-    });
+    for (const attempt of this.#running) if (attempt.reportIfLong()) this.#running.delete(attempt);
+    const taken = [...this.#rows, ...this.#operations];
     this.#rows.clear();
-    return rows;
+    this.#operations.clear();
+    this.#isDue = false;
+    if (this.#running.size > 0) this.#markDue();
+    return taken.map(([key, row]) => {
+      const avoided = typeof key === 'object' && this.explainAvoidance(key);
+      if (avoided) this.#add(key, false);
+      return { ...row.toReport(this.#service), ...(avoided && { avoided, ejected: key.wasEjected }) };
+    });
   }
 
-  #add(instance: Instance | undefined, errors: number): Counters {
+  #markDue(): void {
+    if (!this.#isDue) this.#onFirst();
+    this.#isDue = true;
+  }
+
+  #add(target: Target | undefined, hasError: boolean): Row {
     const { size } = this.#rows;
-    if (size === 0) this.#onFirst();
-    const hasRoom = size < ROWS_MAX * (1 + errors);
-    const { id = '', version, zone } = (size < 3 * ROWS_MAX && instance) || {};
-    // A direct write to the store may have given the instance longer labels than a report takes.
-    const labels = instance && {
+    const hasRoom = size < ROWS_MAX * (hasError ? 2 : 1);
+    const { id = '', version, zone } = (size < 3 * ROWS_MAX && target?.instance) || {};
+    const labels = target && {
       instance: hasRoom ? id : '',
-      ...(version && { version: [...version].slice(0, 64).join('') }),
-      ...(zone && { zone: [...zone].slice(0, 128).join('') }),
-      ...(instance.cluster !== undefined && { remote: true }),
+      ...(version && { version: cut(version, 64) }),
+      ...(zone && { zone: cut(zone, 128) }),
+      ...(target.isRemote && { remote: true }),
     };
-    const key = instance && (hasRoom ? instance : JSON.stringify(labels));
-    const counters = this.#rows.get(key) ?? { labels: labels ?? {}, calls: 0, errors: 0, bins: new Map() };
-    this.#rows.set(key, counters);
-    return counters;
+    const key = target && (hasRoom ? target : JSON.stringify(labels));
+    const row = this.#rows.get(key) ?? new Row(labels ?? {});
+    this.#rows.set(key, row);
+    return row;
   }
 }
+
+/** A direct write to the store may have given an instance longer labels than a report takes. */
+const cut = (label: string, length: number) => [...label].slice(0, length).join('');

@@ -106,7 +106,7 @@ test('those probes go elsewhere when their instance is ejected', () => {
   const [sampled] = run(30).probes;
   const targets = Array.from({ length: 200 }, () => pool.choose({}));
   const target = targets.find((one) => one?.instance.id === `i${sampled}`) ?? assert.fail();
-  pool.record(target, 'unreachable', clock.nowMs());
+  pool.record(target, { status: 'unreachable', sinceMs: clock.nowMs() });
   const { probes } = run(50);
   assert.ok(probes.length > 0 && probes.every((one) => one !== sampled), String(probes));
 });

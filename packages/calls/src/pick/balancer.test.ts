@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { RetryBudget } from '../attempt/retry-budget.ts';
+import { Operation } from '../route/operation.ts';
 import type { Instance } from '../source/source.ts';
 import { Balancer } from './balancer.ts';
 import { CONSECUTIVE_FAILURES, EJECTION, type Target } from './outlier-detection.ts';
@@ -44,10 +45,10 @@ function balancerWith(zone?: string) {
     }
     return counts;
   };
-  const hear = (target: Target, outcome: Parameters<Balancer['record']>[1], tookMs = 0) => {
+  const hear = (target: Target, outcome: string, tookMs = 0) => {
     const sinceMs = clock.nowMs();
     clock.advance(tookMs);
-    balancer.record(target, outcome, sinceMs);
+    balancer.record(target, { status: outcome, sinceMs });
   };
   /** Returns the balancer's record of this instance. */
   const findTarget = (view: readonly Instance[], id: string) => {
@@ -85,8 +86,8 @@ test('a balancer gives a slow instance less', () => {
   const slow = findTarget(two, 'i-0');
   const quick = findTarget(two, 'i-1');
   for (let i = 0; i < 2; i++) {
-    hear(slow, 'answered', 500);
-    hear(quick, 'answered', 5);
+    hear(slow, '200', 500);
+    hear(quick, '200', 5);
   }
   for (let i = 0; i < 20; i++) assert.equal(choose(two), quick);
 });
@@ -106,7 +107,11 @@ function measureShare(
     clock.schedule(getTookMs(target.instance.id, sent++), () => {
       const isLong = target.requestEnded(sinceMs, true);
       target.responded();
-      balancer.record(target, 'answered', sinceMs, isLong ? Number.NaN : clock.nowMs() - sinceMs);
+      balancer.record(target, {
+        status: '200',
+        sinceMs,
+        latencyMs: isLong ? Number.NaN : clock.nowMs() - sinceMs,
+      });
       if (sent < calls) send();
     });
   };
@@ -166,7 +171,7 @@ test('a warming instance gets more and more calls, and all if it is the only one
 test('a slow first request does not starve an instance', () => {
   const two = many(2);
   const { choose, hear, spread } = balancerWith();
-  for (let i = 0; i < 50; i++) hear(choose(two), 'answered', i === 0 ? 100 : 1);
+  for (let i = 0; i < 50; i++) hear(choose(two), '200', i === 0 ? 100 : 1);
   near(spread(two)['i-0'], 1_000);
 });
 
@@ -174,11 +179,11 @@ test('an instance that turns to quick refusals does not attract calls', () => {
   const view = many(2);
   const { clock, choose, hear, spread, findTarget } = balancerWith();
   const refusing = findTarget(view, 'i-0');
-  for (const target of [refusing, findTarget(view, 'i-1')]) hear(target, 'answered', 50);
+  for (const target of [refusing, findTarget(view, 'i-1')]) hear(target, '200', 50);
   for (let i = 0; i < 2_000; i++) {
     const target = choose(view);
-    if (target === refusing) hear(target, 'clientError', 1);
-    else hear(target, 'answered', 50);
+    if (target === refusing) hear(target, '404', 1);
+    else hear(target, '200', 50);
   }
   assert.ok((spread(view)['i-0'] ?? 0) < 1_100);
   clock.advance(5_000);
@@ -189,13 +194,13 @@ test('a balancer tries one that was slow again after a while', () => {
   const view = many(2);
   const { clock, choose, hear, findTarget } = balancerWith();
   const [slow, quick] = [findTarget(view, 'i-0'), findTarget(view, 'i-1')];
-  for (const target of [slow, slow, quick, quick]) hear(target, 'answered', target === slow ? 500 : 5);
+  for (const target of [slow, slow, quick, quick]) hear(target, '200', target === slow ? 500 : 5);
   let last = '';
   for (let i = 0; i < 60 && last !== 'i-0'; i++) {
     clock.advance(1_000);
     const target = choose(view);
     last = target.instance.id;
-    hear(target, 'answered', 5);
+    hear(target, '200', 5);
   }
   assert.equal(last, 'i-0');
 });
@@ -217,14 +222,14 @@ test('a balancer leaves out at once whoever cannot be reached, and after failure
   hear(findTarget(view, 'i-0'), 'unreachable');
   const failing = findTarget(view, 'i-1');
   for (let i = 1; i < CONSECUTIVE_FAILURES; i++) {
-    hear(failing, 'failed');
-    hear(findTarget(view, 'i-2'), 'began');
+    hear(failing, '500');
+    hear(findTarget(view, 'i-2'), '200');
   }
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
   // Errors alone are forgotten sooner than an ejection ends.
   clock.advance(10_000);
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-1', 'i-2', 'i-3']);
-  hear(failing, 'failed');
+  hear(failing, '500');
   assert.ok(failing.isEjected(clock.nowMs()));
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
   clock.advance(EJECTION.firstMs);
@@ -242,10 +247,10 @@ test('a balancer takes back whoever was registered anew, and forgives for an ans
   const longAgo = clock.nowMs();
   clock.advance(100);
   hear(target, 'unreachable');
-  balancer.record(target, 'answered', longAgo);
+  balancer.record(target, { status: '200', sinceMs: longAgo });
   clock.advance(15_000);
   assert.equal(spread(view)['i-0'], undefined);
-  hear(target, 'answered');
+  hear(target, '200');
   assert.ok(spread(view)['i-0']);
   hear(target, 'unreachable');
   assert.equal(spread(view)['i-0'], undefined);
@@ -316,7 +321,7 @@ test('whatever fails, somebody is called as long as anybody can be, and at most 
     fc.property(
       instances,
       fc.integer(),
-      fc.array(fc.constantFrom('answered', 'failed', 'unreachable', 'aborted'), { maxLength: 200 }),
+      fc.array(fc.constantFrom('200', '500', 'unreachable', 'cancelled'), { maxLength: 200 }),
       (described, seed, outcomes) => {
         const view = described.map(({ id, ...more }) => instance(id, more as Partial<Instance>));
         const clock = new ManualClock();
@@ -334,7 +339,7 @@ test('whatever fails, somebody is called as long as anybody can be, and at most 
           assert.ok(second !== target);
           assert.equal(second !== undefined, callable.length > 1);
           clock.advance(10);
-          balancer.record(target, outcome, clock.nowMs() - 10);
+          balancer.record(target, { status: outcome, sinceMs: clock.nowMs() - 10 });
           const out = balancer.explain().instances.filter(({ why }) => why.startsWith('left out'));
           assert.ok(out.length <= up.length / 2);
         }
@@ -414,16 +419,16 @@ test('one instance gets all calls if all others fail, although half of those are
 test('the first instance to recover from a common outage does not get all calls', () => {
   const view = many(10);
   const { choose, hear, spread } = balancerWith();
-  for (let i = 0; i < 200; i++) hear(choose(view), 'failed');
-  for (let i = 0; i < 200; i++) hear(choose(view), 'answered', 1);
+  for (let i = 0; i < 200; i++) hear(choose(view), '500');
+  for (let i = 0; i < 200; i++) hear(choose(view), '200', 1);
   assert.ok(Math.max(...Object.values(spread(view))) < 700);
 });
 
 test('errors that all instances have alike leave the calls spread', () => {
   for (const [outcome, chance] of [
-    ['failed', 0.1],
-    ['clientError', 0.5],
-    ['throttled', 0.3],
+    ['500', 0.1],
+    ['404', 0.5],
+    ['429', 0.3],
   ] as const) {
     const view = many(5);
     const { choose, hear } = balancerWith();
@@ -432,7 +437,7 @@ test('errors that all instances have alike leave the calls spread', () => {
     for (let i = 0; i < 20_000; i++) {
       const target = choose(view);
       counts.set(target, (counts.get(target) ?? 0) + 1);
-      hear(target, prng.chance(chance) ? outcome : 'answered', 5);
+      hear(target, prng.chance(chance) ? outcome : '200', 5);
     }
     for (const count of counts.values())
       assert.ok(count > 2_000 && count < 6_000, `${outcome}: ${[...counts.values()]}`);
@@ -471,8 +476,8 @@ test('the explanation is for the scheme of the last request', () => {
 
 test('aborts count as timeouts only if they come one after another, after the same wait', () => {
   const countTimeouts = (waitsMs: readonly number[], pauseMs: number) => {
-    const target = balancerWith().choose(many(1));
-    return waitsMs.filter((waitedMs, i) => target.isTimeout(waitedMs, i * pauseMs)).length;
+    const operation = new Operation('GET /');
+    return waitsMs.filter((waitedMs, i) => operation.addAbort(waitedMs, i * pauseMs)).length;
   };
   assert.equal(countTimeouts([200, 203, 201, 206, 200, 202], 200), 5);
   assert.equal(countTimeouts([1000, 1900, 1300, 1700, 1100, 1500, 2000], 2000), 0);

@@ -1,12 +1,12 @@
 import type { Chance, Clock } from '@muster/base';
-import { computeSlowStart, instanceIdentity } from '@muster/contract';
+import { classifyStatus, computeSlowStart, instanceIdentity, isError } from '@muster/contract';
 import type { RequestKind } from '../route/operation.ts';
 import { ORDINARY, type Subset } from '../route/route.ts';
 import type { Instance } from '../source/source.ts';
 import { listStandIns, orderForRetry, Trials } from './failover.ts';
 import { FailureLog } from './failure-log.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
-import { ERROR_RATE, type Outcome, Target } from './outlier-detection.ts';
+import { ERROR_RATE, isConnectFailure, type Result, Target } from './outlier-detection.ts';
 import { explainExclusion, getPriority, type Priority, PrioritySet } from './priority-set.ts';
 import type { Accepts, WeightedSet } from './weighted-set.ts';
 
@@ -58,10 +58,12 @@ const REWEIGH_MS = 100;
 /** The weight of one latency in the average of the service. */
 const LATENCY_WEIGHT = 0.1;
 
+/** An instance is reported as slow if it takes this much longer than the average of its service. */
+const SLOW = { times: 4, plusMs: 50 } as const;
+
 /** The priority levels for each scheme. `seen` is the value of `Balancer.#changes` when the levels were last updated. */
 type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; seen: number }>;
 
-const SUCCESSES: ReadonlySet<Outcome> = new Set(['began', 'answered', 'redirected', 'clientError']);
 const IN_LANES: Subset = { name: 'lanes', includes: ({ lane }) => lane !== undefined };
 
 /** Explains why each instance does or does not get requests. */
@@ -163,7 +165,7 @@ export class Balancer {
     if (first.needsComparison && !(isDown && first.wasEjected) && first.errorRate(nowMs, kind) > 0)
       return this.#compare(first, subset, affinity, nowMs);
     const target = isDown ? this.#widen(first, subset, affinity, nowMs) : first;
-    if (target !== first && subset.tolerates && first.isEjected(nowMs) && this.#trials.admit(first, nowMs))
+    if (target !== first && !first.isRemote && first.isEjected(nowMs) && this.#trials.admit(first, nowMs))
       return this.#try(first);
     if (this.#remote.size === 0) return target;
     const chosen = isDown && target === first ? this.#failOver(target, subset, affinity, nowMs) : target;
@@ -252,32 +254,28 @@ export class Balancer {
     return target;
   }
 
-  /** Records the outcome of a request that began at `sinceMs`. `latencyMs` is the time until its headers, if they came earlier. */
-  record(
-    target: Target,
-    outcome: Outcome,
-    sinceMs: number,
-    latencyMs?: number,
-    nowMs = this.#options.clock.nowMs(),
-    kind: RequestKind = {},
-  ): void {
-    const log = this.#failures[outcome === 'began' || outcome === 'failed' ? 'head' : 'body'];
-    if (SUCCESSES.has(outcome)) log.addSuccess(kind);
-    const isOwn = (outcome !== 'failed' && outcome !== 'broken') || log.addFailure(target, kind);
-    if (outcome === 'answered' && (latencyMs ?? Number.NaN) >= 0) {
+  /** Records that a response has begun with good headers. */
+  recordHead(target: Target, kind: RequestKind, nowMs: number): void {
+    this.#failures.head.addSuccess(kind);
+    target.recordHead(nowMs);
+  }
+
+  record(target: Target, result: Result, nowMs = this.#options.clock.nowMs()): void {
+    const { status, latencyMs, kind = {}, hasBegun } = result;
+    const outcome = classifyStatus(status);
+    const log = this.#failures[hasBegun ? 'body' : 'head'];
+    if (outcome === 'success' || outcome === 'clientError') log.addSuccess(kind);
+    const isOwn = !isError(outcome) || isConnectFailure(status) || log.addFailure(target, kind);
+    if (outcome === 'success' && (latencyMs ?? Number.NaN) >= 0) {
       const sample = Math.log1p(latencyMs as number);
       this.#logLatency = sample + ((this.#logLatency ?? sample) - sample) * (1 - LATENCY_WEIGHT);
     }
-    if (!target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs, kind, isOwn)) return;
+    if (!target.record(result, nowMs, isOwn)) return;
     this.#logChange(target);
-    if (!target.isRemote || (outcome !== 'connectionRefused' && outcome !== 'unreachable')) return;
+    if (!target.isRemote || !isConnectFailure(status)) return;
     // All instances behind the same edge proxy share its URL, so they become unreachable together.
     for (const other of this.#remote)
-      if (
-        other !== target &&
-        other.instance.url === target.instance.url &&
-        other.record(outcome, sinceMs, nowMs, 0)
-      )
+      if (other !== target && other.instance.url === target.instance.url && other.record(result, nowMs))
         this.#logChange(other);
   }
 
@@ -311,6 +309,21 @@ export class Balancer {
         ...(this.#subset !== ORDINARY && { route: this.#subset.name }),
       },
     };
+  }
+
+  /** Says why an instance gets fewer calls than its weight asks for, if it does. */
+  explainAvoidance(target: Target, nowMs = this.#options.clock.nowMs()): string | undefined {
+    if (!this.has(target)) return undefined;
+    if (target.wasEjected) return `ejected after ${target.ejectionReason}`;
+    if (target.isStalled(nowMs)) return `called less while its ${target.inFlight} calls get no response`;
+    const [errorRate, latencyMs = 0] = [target.errorRate(nowMs), target.latencyMs];
+    if (errorRate > ERROR_RATE.tolerated)
+      return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
+    const isSlow =
+      this.size > 1 && target.isMeasured && latencyMs > SLOW.times * this.latencyMs + SLOW.plusMs;
+    return isSlow && this.latencyMs > 0
+      ? `called less because it takes ${Math.round(latencyMs)} ms`
+      : undefined;
   }
 
   #weigh(target: Target): void {
@@ -424,10 +437,8 @@ export class Balancer {
     if (priority.endsWith('failing')) return `left out after ${ejectionReason}`;
     if (priority !== 'serving' && priority !== 'remote') return `${priority}: called when no other is left`;
     if (target.isEjected(nowMs)) return `called less after ${ejectionReason}: half are left out already`;
-    if (target.isStalled(nowMs)) return `called less while its ${target.inFlight} calls get no response`;
-    const errorRate = target.errorRate(nowMs);
-    if (errorRate > ERROR_RATE.tolerated)
-      return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
+    const avoidance = !target.wasEjected && this.explainAvoidance(target, nowMs);
+    if (avoidance) return avoidance;
     if (target.isRemote)
       return `serving in the cluster ${target.instance.cluster}, as a fallback for the local ones`;
     if (this.#warming.has(target))

@@ -31,7 +31,7 @@ export class Trials {
 
   /** Counts a call that has failed over, and returns whether it is to try the ejected instance instead. */
   admit({ instance, lastFailure }: Target, nowMs: number): boolean {
-    const isAffordable = ++this.#calls > TRIAL.calls || lastFailure === 'connectionRefused';
+    const isAffordable = ++this.#calls > TRIAL.calls || lastFailure === 'refused';
     if (!isAffordable || nowMs < this.#nextMs || !isServing(instance)) return false;
     this.#calls = 0;
     this.#nextMs = nowMs + TRIAL.pauseMs;

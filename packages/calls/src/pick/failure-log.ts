@@ -24,4 +24,8 @@ export class FailureLog {
   }
 }
 
-const listKeys = ({ operation, path }: RequestKind) => ['', `${operation}`, `${operation} ${path}`];
+const listKeys = ({ operation, path }: RequestKind) => [
+  '',
+  `${operation?.name}`,
+  `${operation?.name} ${path}`,
+];

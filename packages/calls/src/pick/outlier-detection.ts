@@ -1,5 +1,11 @@
 import { assert } from '@muster/base';
-import { instanceIdentity, REGISTRATION_TTL_MS } from '@muster/contract';
+import {
+  type CallStatus,
+  classifyStatus,
+  instanceIdentity,
+  isError,
+  REGISTRATION_TTL_MS,
+} from '@muster/contract';
 import { Listeners, type Off } from '@muster/contract/client';
 import { hashText } from '../route/hash.ts';
 import { mayOverlap, mergeKinds, type RequestKind } from '../route/operation.ts';
@@ -32,49 +38,22 @@ const CLIENT_ERROR_WEIGHT = 0.2;
  * stalled instance gets a trial request after `trialMs`, and further trial requests after doubling pauses.
  */
 const STALL = { requests: 3, ms: 250, latencies: 4, trialMs: 1_000 } as const;
-/** Two aborts count as timeouts if both waited at least `leastMs`, their waits differ by at most `part`, and they ended `apartMs` apart. */
-const TIMED_ABORT = { leastMs: 50, part: 0.1, apartMs: 10 } as const;
 /** The duration of an ejection. The first ejection outlasts a dead instance's default ttl, and each further ejection lasts twice as long. */
 export const EJECTION = { firstMs: 2 * REGISTRATION_TTL_MS, maxMs: 300_000 } as const;
 
-/** The result of one attempt, as far as it tells something about the instance. */
-export type Outcome =
-  /** Headers arrived with a status below 500. Another outcome follows when the response ends. */
-  | 'began'
-  /** A response with a status below 300, or 304, was complete, or went on for as long as the application wanted it. */
-  | 'answered'
-  /** A redirect was complete, or went on for as long as the application wanted it. */
-  | 'redirected'
-  /** A response with a status from 400 to 499, except 429, was complete, or went on for as long as the application wanted it. */
-  | 'clientError'
-  /** The response had the status 429, by which an instance asks for fewer requests. */
-  | 'throttled'
-  /** The instance cut or stalled a response that had begun, or its body could not be decompressed. */
-  | 'broken'
-  /** A response that had begun did not complete, and the instance may or may not be at fault. */
-  | 'unclear'
-  /** A response arrived with status 500 or above, or the connection broke or the caller's time ran out before a response. */
-  | 'failed'
-  /** No connection could be made. */
-  | 'unreachable'
-  /** The instance's port is closed, or a server of another service has it. */
-  | 'connectionRefused'
-  /** The application aborted the request while it was waiting for the instance. */
-  | 'aborted'
-  /** The application aborted the request while it was waiting for the rest of the response's body. */
-  | 'bodyAborted';
-
-/** The amount that each outcome adds to the error rate. Outcomes that are not listed leave the rate unchanged. */
-const ERRORS: Partial<Record<Outcome, number>> = {
-  answered: 0,
-  redirected: 0,
-  clientError: CLIENT_ERROR_WEIGHT,
-  throttled: 1,
-  broken: 1,
-  failed: 1,
-  unreachable: 1,
-  connectionRefused: 1,
+/** The result of one attempt. */
+export type Result = {
+  readonly status: CallStatus;
+  readonly sinceMs: number;
+  /** The time until the headers, or `NaN` for a long request. Default: the time until now. */
+  readonly latencyMs?: number | undefined;
+  readonly kind?: RequestKind;
+  /** Whether the response began with good headers. */
+  readonly hasBegun?: boolean;
 };
+
+export const isConnectFailure = (status: CallStatus): boolean =>
+  status === 'refused' || status === 'unreachable';
 
 let targetsMade = 0;
 
@@ -95,8 +74,8 @@ export class Target {
   ejectedUntilMs = 0;
   /** Whether a connection broke before its response, and no response has begun since. The instance's process may be dead. */
   isCutOff = false;
-  /** The outcome of the latest failed request. A good response clears it. */
-  lastFailure: Outcome | undefined;
+  /** The status of the latest failed request. A good response clears it. */
+  lastFailure: CallStatus | undefined;
   /** Whether the next request like the failed ones is to go elsewhere, to show whether they fail everywhere. */
   needsComparison = false;
   /** The number of requests since the last response, and the times of the first and the last of these requests. */
@@ -107,7 +86,6 @@ export class Target {
   #asked: RequestKind = {};
   /** The start times of the requests in flight, except for requests that have turned out to be long. */
   readonly #queued: number[] = [];
-  #lastAbort = { waitedMs: 0, atMs: 0 };
   /** The moving average of errors per request, now and at the last error. It holds for the `kind` of the recent errors. */
   #errorRate = 0;
   readonly #lastError = { rate: 0, atMs: 0, kind: {} as RequestKind };
@@ -254,70 +232,31 @@ export class Target {
     return this.#samples > 1;
   }
 
-  /**
-   * Records the outcome of a request that began at `sinceMs`. Returns whether that started or ended an ejection.
-   * `latencyMs` is `NaN` for a long request. `isOwn` says whether a failure counts against the instance.
-   */
-  record(
-    outcome: Outcome,
-    sinceMs: number,
-    nowMs: number,
-    latencyMs: number,
-    kind = {},
-    isOwn = true,
-  ): boolean {
-    const error = ERRORS[outcome];
-    this.#count(error, nowMs, kind, isOwn);
-    if (error === 1) this.lastFailure = outcome;
-    switch (outcome) {
-      case 'began':
-        if (!this.isEjected(nowMs)) this.#failures = 0;
-        return false;
-      case 'answered':
-        this.#measure(latencyMs, nowMs);
-        return this.#recover(sinceMs, nowMs);
-      case 'redirected':
-      case 'clientError':
-      case 'throttled':
-        this.#measureNoFaster(latencyMs, nowMs);
-        return this.#recover(sinceMs, nowMs);
-      case 'unclear':
-        this.#measureNoFaster(latencyMs, nowMs);
-        return false;
-      case 'aborted':
-      case 'bodyAborted':
-        // An aborted request gives a lower bound for the latency.
-        this.#measure(nowMs - sinceMs, nowMs);
-        return false;
-      case 'broken':
-        return this.#ejectIfFailing(++this.#broken, 'broken responses', isOwn, nowMs);
-      case 'failed':
-        return this.#ejectIfFailing(++this.#failures, 'failures', isOwn, nowMs);
-      case 'unreachable':
-      case 'connectionRefused':
-        this.#failures++;
-        this.#lastError.kind = {};
-        return this.#eject(
-          outcome === 'connectionRefused' ? 'it was not at its address' : 'no connection',
-          nowMs,
-        );
-    }
+  /** Records good headers. Their response may be a stream that never ends. */
+  recordHead(nowMs: number): void {
+    if (!this.isEjected(nowMs)) this.#failures = 0;
   }
 
-  /** Whether an abort is really a timeout. An application's timer that aborts looks like a user who cancels, but it always waits equally long. */
-  isTimeout(waitedMs: number, atMs: number): boolean {
-    const last = this.#lastAbort;
-    this.#lastAbort = { waitedMs, atMs };
-    const { leastMs, part, apartMs } = TIMED_ABORT;
-    return (
-      waitedMs >= leastMs &&
-      Math.abs(waitedMs - last.waitedMs) <= part * waitedMs &&
-      atMs - last.atMs >= apartMs
-    );
+  /** Returns whether the result has started or ended an ejection. `isOwn` says whether an error counts against the instance. */
+  record(result: Result, nowMs: number, isOwn = true): boolean {
+    const { status, sinceMs, latencyMs = nowMs - sinceMs, kind = {}, hasBegun } = result;
+    const outcome = classifyStatus(status);
+    if (/^(?:[12]|304|OK|cancelled)/.test(status)) this.#measure(latencyMs, nowMs);
+    else if (!isError(outcome)) this.measureNoFaster(latencyMs, nowMs);
+    if (outcome === 'unfinished') return false;
+    this.#count(isError(outcome) ? 1 : outcome === 'success' ? 0 : CLIENT_ERROR_WEIGHT, nowMs, kind, isOwn);
+    // An instance that asks for fewer requests is avoided, but it is alive.
+    if (!isError(outcome) || status === '429' || status === 'RESOURCE_EXHAUSTED')
+      return this.#recover(sinceMs, nowMs);
+    this.lastFailure = status;
+    if (hasBegun) return this.#ejectIfFailing(++this.#broken, 'broken responses', isOwn, nowMs);
+    this.#failures++;
+    if (!isConnectFailure(status)) return this.#ejectIfFailing(this.#failures, 'failures', isOwn, nowMs);
+    this.#lastError.kind = {};
+    return this.#eject(status === 'refused' ? 'it was not at its address' : 'no connection', nowMs);
   }
 
-  #count(error: number | undefined, nowMs: number, kind: RequestKind, isOwn: boolean): void {
-    if (error === undefined) return;
+  #count(error: number, nowMs: number, kind: RequestKind, isOwn: boolean): void {
     // Failures that may be the request's can make calls look elsewhere, but leave the instance reliable.
     const most = isOwn ? 1 : Math.max(this.#errorRate, ERROR_RATE.reliable);
     this.#errorRate = Math.min(most, this.#errorRate + (error - this.#errorRate) * ERROR_WEIGHT);
@@ -378,10 +317,10 @@ export class Target {
   }
 
   /**
-   * Measures a redirect or an error as no faster than the average. Such responses take no work, and their speed must not attract
+   * Measures a redirect or a client error as no faster than the average. They take no work, and their speed must not attract
    * requests. Skipping the sample would let the average decay to zero.
    */
-  #measureNoFaster(tookMs: number, nowMs: number): void {
+  measureNoFaster(tookMs: number, nowMs: number): void {
     if (this.latencyMs !== undefined) this.#measure(Math.max(tookMs, this.latencyMs), nowMs);
   }
 }

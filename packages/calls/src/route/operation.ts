@@ -1,12 +1,70 @@
-/** A segment of a path that has a digit is taken for an id, unless it names a version, as `v2` does. */
-const ID = /\/(?!v\d+(?:\/|$))[^/\d]*\d[^/]*/g;
+/** A segment of a path is taken for an id if it is long, or has a digit or an unusual character. A version such as `v2` is no id. */
+const ID = /\/(?!(?:v\d{1,3}|[A-Za-z_.:-]{0,32})(?:\/|$))[^/]*/g;
+/** A service has at most `all` operations, whose names have at most `length` characters. A path continues in at most `branches` ways. */
+const NAMES_MAX = { all: 200, length: 128, branches: 32 } as const;
+/** A request is overdue after `leastMs`, and after `latencies` times the longest recent latency of its operation. */
+const OVERDUE = { leastMs: 250, latencies: 4, decay: 0.99 } as const;
+/** Two aborts count as timeouts if both waited at least `leastMs`, their waits differ by at most `part`, and they ended `apartMs` apart. */
+const TIMED_ABORT = { leastMs: 50, part: 0.1, apartMs: 10 } as const;
 
-/** Names what a request does: a gRPC method such as `/shop.Cart/Add`, or an HTTP method with a path's template, such as `GET /orders/{id}`. */
-export const nameOperation = (method: string, path: string, isGrpc: boolean): string =>
-  isGrpc ? path : `${method} ${path.split('?', 1)[0]?.replace(ID, '/{id}')}`;
+/** What a request does: a gRPC method such as `/shop.Cart/Add`, or an HTTP method with a path's template, such as `GET /orders/{id}`. */
+export class Operation {
+  readonly name: string;
+  #peakMs: number | undefined;
+  #lastAbort = { waitedMs: 0, atMs: 0 };
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  addLatency(latencyMs: number): void {
+    this.#peakMs = Math.max(latencyMs, (this.#peakMs ?? 0) * OVERDUE.decay);
+  }
+
+  isOverdue(waitedMs: number): boolean {
+    return (
+      this.#peakMs !== undefined && waitedMs > Math.max(OVERDUE.leastMs, OVERDUE.latencies * this.#peakMs)
+    );
+  }
+
+  /** Returns whether an abort comes from a timer. A timer looks like a user who cancels, but it always waits equally long. */
+  addAbort(waitedMs: number, atMs: number): boolean {
+    const { leastMs, part, apartMs } = TIMED_ABORT;
+    if (Math.abs(waitedMs - this.#lastAbort.waitedMs) > part * waitedMs) this.#lastAbort = { waitedMs, atMs };
+    return waitedMs >= leastMs && atMs - this.#lastAbort.atMs >= apartMs;
+  }
+}
+
+/** The operations of one service. Those that find no room share the name `other`. */
+export class Operations {
+  readonly #known = new Map<string, Operation>();
+  /** The segments that have followed each beginning of a name. */
+  readonly #branches = new Map<string, Set<string>>();
+  readonly #other = new Operation('other');
+
+  find(method: string, path: string, isGrpc: boolean): Operation {
+    const template = isGrpc ? path : `${method} ${path.split('?', 1)[0]?.replace(ID, '/{id}')}`;
+    return this.#known.get(template) ?? this.#add(template.trim(), isGrpc);
+  }
+
+  #add(template: string, isGrpc: boolean): Operation {
+    if (template.length > NAMES_MAX.length || !/^[ -~]+$/.test(template)) return this.#other;
+    const hasRoom = this.#known.size < NAMES_MAX.all;
+    // Names of users or articles look like fixed segments, but there are many of them.
+    const extend = (prefix: string, segment: string) => {
+      const seen = this.#branches.get(prefix) ?? new Set();
+      if (hasRoom && seen.size < NAMES_MAX.branches) this.#branches.set(prefix, seen.add(segment));
+      return `${prefix}/${seen.has(segment) ? segment : '{id}'}`;
+    };
+    const name = isGrpc ? template : template.split('/').reduce(extend);
+    if (hasRoom && !this.#known.has(name))
+      this.#known.set(name, new Operation(name.slice(0, NAMES_MAX.length)));
+    return this.#known.get(name) ?? this.#other;
+  }
+}
 
 /** Describes some requests by what they have in common. `path` includes the query. An empty kind stands for all requests. */
-export type RequestKind = { readonly operation?: string | undefined; readonly path?: string | undefined };
+export type RequestKind = { readonly operation?: Operation | undefined; readonly path?: string | undefined };
 
 /** Returns the narrowest kind that includes both kinds. */
 export const mergeKinds = (a: RequestKind, { operation, path }: RequestKind): RequestKind =>

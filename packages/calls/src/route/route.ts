@@ -19,6 +19,8 @@ export type Subset = {
   readonly fallback?: Subset | undefined;
   /** The kind of trouble despite which a first attempt stays in this subset. A retry may always go to `fallback`. */
   readonly tolerates?: 'stalls' | 'anything';
+  /** Whether a request's conditions, and not chance, have led it to this subset's version. */
+  readonly isPinned?: boolean;
 };
 
 /** The ordinary instances are the instances without a lane. Only the requests in a lane can reach that lane's instances. */

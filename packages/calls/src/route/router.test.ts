@@ -107,9 +107,10 @@ test('an empty target gives its share to the others, and an empty route to all i
   assert.equal(reach(), '3');
 });
 
-test('a dead canary gets no calls until its ejection ends', () => {
+test('a dead canary gets only trials until its ejection ends', () => {
   const { pool, time, reach, findTarget } = createPool('123', split(50));
-  pool.record(findTarget('2'), 'connectionRefused', 1);
+  pool.record(findTarget('2'), { status: 'refused', sinceMs: 1 });
+  assert.equal(reach(), '12');
   assert.equal(reach(), '1');
   time.nowMs += 60_000;
   assert.equal(reach(), '12');
@@ -137,8 +138,8 @@ test('a version that was rolled back gets no calls because the old one is slow, 
   time.nowMs += 500;
   assert.equal(reach(), '1');
   for (let i = 0; i < 5; i++) {
-    pool.record(old, 'failed', 1);
-    pool.record(findTarget('2'), 'began', 1);
+    pool.record(old, { status: '500', sinceMs: 1 });
+    pool.record(findTarget('2'), { status: '200', sinceMs: 1 });
   }
   assert.equal(pick(100).filter((version) => version === '1').length, 1, 'one call is a trial');
   time.nowMs += 60_000;
@@ -151,7 +152,7 @@ test('only requests in a lane reach its instance, even if all others are dead or
   assert.equal(reach(IN_LANE), 'a');
   assert.equal(reach(withHeaders({ baggage: 'muster-lane=bob' })), '1');
   const ordinary = findTarget('1');
-  pool.record(ordinary, 'connectionRefused', 1);
+  pool.record(ordinary, { status: 'refused', sinceMs: 1 });
   assert.equal(reach(), '1');
   assert.equal(pool.choose({ not: [ordinary] }), undefined);
   source.apply({ removed: [{ instance: ordinary.instance, reason: 'deregistered' }] });
@@ -164,8 +165,8 @@ test('a lane keeps its requests while its instance waits at a breakpoint, fails,
   for (let i = 0; i < 3; i++) copy.requestStarted((time.nowMs += 200));
   time.nowMs += 500;
   assert.equal(reach(IN_LANE), 'a');
-  for (const outcome of ['failed', 'connectionRefused'] as const) {
-    for (let i = 0; i < 5; i++) pool.record(copy, outcome, 1);
+  for (const outcome of ['500', 'refused'] as const) {
+    for (let i = 0; i < 5; i++) pool.record(copy, { status: outcome, sinceMs: 1 });
     assert.equal(reach(IN_LANE), 'a');
   }
 });

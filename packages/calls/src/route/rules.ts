@@ -52,6 +52,7 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
         (instance.cluster === undefined || target.cluster !== undefined) &&
         (tests[at] ?? isLeftOver)(instance),
       fallback: all,
+      isPinned: !isCatchAll(rule) && rule.to.length === 1 && target.version !== undefined,
       ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
     }));
     const targets = listed.filter(({ weight }) => weight > 0);

@@ -1434,7 +1434,7 @@ export interface components {
         };
         TrafficCounts: {
             calls: number;
-            /** @description Calls with a status from 500 on or such a status of gRPC, a failed or broken connection, a timeout, or no instance. */
+            /** @description Calls with the status 429, one from 500 on or such a status of gRPC, a failed or broken connection, a timeout, or no instance. */
             errors: number;
             /** @description The median time until the response's headers, within 1 %. It is null if no call was sent. */
             p50Ms: number | null;
@@ -1450,6 +1450,15 @@ export interface components {
             version?: string | null;
             instance?: string | null;
             zone?: string | null;
+            /** @description A gRPC method, or an HTTP method with the template of a path */
+            operation?: string | null;
+            /**
+             * @description The calls by status: a number of HTTP, a name of gRPC, `timeout`, `reset`, `refused`, `unreachable` or `cancelled`.
+             *     `pending` counts the calls that had got nothing for unusually long, and is no part of `calls`.
+             */
+            statuses?: {
+                [key: string]: number;
+            };
             /** @description The first service that the caller registers, or else the name of its program */
             caller?: string | null;
             /** @description True if `caller` names a program. Otherwise it is absent. */
@@ -1528,6 +1537,7 @@ export interface components {
             /** @description Its rising shares in per cent, after which it gets all calls. The default is 5, 25 and 50. */
             steps?: number[];
             every?: components["schemas"]["Seconds"];
+            deadline?: components["schemas"]["Seconds"];
         };
         RolloutPatch: {
             /** @enum {string} */
@@ -1541,6 +1551,10 @@ export interface components {
             steps: number[];
             /** @description The least seconds that a step lasts */
             every: number;
+            /** @description The seconds beyond `every` after which a step that cannot progress is rolled back. The default is 600. */
+            deadline?: number;
+            /** @description The version's part of the weight of the serving instances when this step began, in per cent. Instances in their warm-up do not count. */
+            capacity?: number;
             /** @enum {string} */
             state: "running" | "promoted" | "rolled-back";
             /** @description The version's share of the calls in per cent */
@@ -1898,7 +1912,7 @@ export interface components {
         /** @description The instances in this lane, instead of the ordinary ones. */
         lane: components["schemas"]["LaneName"];
         /** @description What a row stands for. `service` gives one row for each service. */
-        trafficBy: "service" | "version" | "instance" | "zone" | "caller";
+        trafficBy: "service" | "version" | "instance" | "zone" | "caller" | "operation";
         /** @description Adds `points` to the first 20 rows. */
         trafficPoints: boolean;
         /** @description How far to look back, up to the default of `5m`. It is rounded up to the start of ten seconds. */

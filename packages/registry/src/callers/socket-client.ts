@@ -102,7 +102,7 @@ export class SocketClient implements ObserverClient {
       this.#traffic.reporters++;
     }
     const [{ from, program } = {}] = listCallers(this, ns, login?.user);
-    this.#traffic.add(ns, from ?? PROGRAM + program, rows, mayReport, this, login?.user);
+    this.#traffic.add(ns, from ?? PROGRAM + program, rows, mayReport, login?.user);
   }
 
   /** Returns the sorted names of the client's services in a namespace. */

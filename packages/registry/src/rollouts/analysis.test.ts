@@ -1,37 +1,114 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ManualClock } from '@muster/base';
 import type { Rollout } from '@muster/contract';
-import { Analysis, decide } from './analysis.ts';
+import { Analysis } from './analysis.ts';
+import { decide } from './verdict.ts';
 
-const ROLLOUT = { version: '2', share: 50, every: 10, steps: [50] } as Rollout;
+const ROLLOUT = {
+  version: '2',
+  share: 50,
+  every: 10,
+  steps: [25, 50],
+  capacity: 50,
+  changedAt: 'b',
+} as Rollout;
+type Statuses = Record<string, number>;
 
-/** Each socket has a user, and the errors in each 50 calls to the new version. The sockets alternate between two servers. */
-function decideFor(sockets: readonly (readonly [string, number])[]) {
-  const servers = [new Analysis(ROLLOUT), new Analysis(ROLLOUT)];
-  for (const [at, [user, errors]] of sockets.entries()) {
-    const [socket, row] = [{}, { service: 'orders', instance: 'a', calls: 50 }];
-    const rows = [
-      { ...row, version: '1', errors: 1 },
-      { ...row, version: '2', errors },
-    ];
-    for (let report = 0; report < 5; report++) servers[at % 2]?.add(socket, rows, user);
-  }
-  return decide(
-    ROLLOUT,
-    servers.map((server) => server.report(1000)),
-    60_000,
-  ).action;
+/** Begins with a step in which a busy caller has found nothing wrong. */
+function createRig(step = ROLLOUT) {
+  const clock = new ManualClock();
+  const analysis = new Analysis(step, clock);
+  const report = (caller: string, operation: string, old: Statuses, fresh: Statuses, bins = [400, 400]) => {
+    const rows = [old, fresh].map((statuses, i) => {
+      const calls = Object.values(statuses).reduce((a, b) => a + b, 0);
+      const latency = [bins[i] as number, calls];
+      return {
+        service: 'orders',
+        operation,
+        random: true,
+        version: `${i + 1}`,
+        calls,
+        errors: 0,
+        statuses,
+        latency,
+      };
+    });
+    analysis.add(caller, rows, caller);
+  };
+  const browse = () => report('web', 'GET /', { 200: 5000 }, { 200: 5000 });
+  const judge = (afterSeconds = 30, capacity = {}) => {
+    clock.advance(afterSeconds * 1000);
+    const { action, reason } = decide(analysis.step, [analysis.report()], {
+      warm: 1,
+      warming: 0,
+      percent: 50,
+      ...capacity,
+    });
+    return `${action}: ${reason}`;
+  };
+  browse();
+  return { analysis, report, browse, judge };
 }
 
-test('the sockets of one user neither outvote nor crowd out other users', () => {
-  for (const sockets of [3, 100]) {
-    const claim = (errors: number) => Array(sockets).fill(['cart', errors]);
-    assert.equal(decideFor([...claim(0), ['shop', 15]]), 'wait');
-    assert.equal(decideFor([...claim(0), ['shop', 15], ['web', 15]]), 'roll back');
-    assert.equal(decideFor([...claim(15), ['shop', 0], ['web', 0]]), 'advance');
-  }
+for (const status of ['UNIMPLEMENTED', '404', 'timeout', 'reset', 'cancelled', 'pending'])
+  test(`busy callers do not outvote one whose calls get ${status}`, () => {
+    const { report, judge } = createRig();
+    report('checkout', 'GET /', { OK: 8 }, { [status]: 8 });
+    assert.match(
+      judge(),
+      new RegExp(`^roll back: .*GET / from checkout got ${status} in 8 of 8 calls, against 0 of 8`),
+    );
+  });
+
+test('the failures of the old version do not excuse those of another class', () => {
+  const { report, judge } = createRig();
+  report('shop', 'GET /a', { 200: 500, 404: 500 }, { 200: 500, 404: 480, 500: 20 });
+  assert.match(judge(), /^roll back: .* got 500/);
 });
 
-test('the processes of an only user outvote one of their own', () => {
-  assert.equal(decideFor([0, 0, 0, 15].map((errors) => ['shop', errors])), 'advance');
+test('an operation that is untried holds up the promotion until the deadline', () => {
+  const { report, judge } = createRig();
+  report('checkout', 'POST /pay', { 200: 10 }, {});
+  assert.match(judge(), /^wait: .*POST \/pay has not succeeded on 2/);
+  assert.match(judge(600), /^roll back: the deadline of 600 s has passed, and POST \/pay/);
+});
+
+test('the failures of a rare operation add up over the steps', () => {
+  const { analysis, report, browse, judge } = createRig({ ...ROLLOUT, share: 25, changedAt: 'a' });
+  report('checkout', 'POST /pay', { 200: 9 }, { 500: 2 });
+  assert.match(judge(), /^advance/);
+  analysis.enter(ROLLOUT);
+  browse();
+  assert.match(judge(), /^wait: .*POST \/pay from checkout got 500/);
+  report('checkout', 'POST /pay', { 200: 5 }, { 500: 5 });
+  assert.match(judge(), /^roll back/);
+});
+
+test('a version does not advance while a caller has ejected one of its instances', () => {
+  const { analysis, judge } = createRig();
+  assert.match(judge(), /^advance/);
+  const row = { service: 'orders', instance: 'b', version: '2', calls: 0, errors: 0, statuses: {} };
+  analysis.add('web', [{ ...row, ejected: true, avoided: 'ejected after no connection' }]);
+  assert.match(judge(1), /^wait: .*web reports b as ejected after no connection/);
+});
+
+test('slowness counts unless it is one pause, a warm-up, or the load of too few instances', () => {
+  const { report, judge } = createRig();
+  for (let second = 1; second <= 5; second++) {
+    assert.match(judge(1), /^wait: comparing/);
+    report('shop', 'GET /a', { 200: 100 }, { 200: 100 }, [400, 600]);
+  }
+  assert.match(judge(), /^roll back: 2 is slower: GET \/a from shop took over/);
+  assert.match(judge(0, { warming: 1 }), /^wait: .*warming up/);
+  assert.match(judge(0, { percent: 20 }), /^wait: .*2 needs 4 instances for 50 % of the calls, and has 1/);
+  assert.match(judge(0, { percent: 60 }), /^repeat/);
+});
+
+test('a login with endless operations neither fills the memory nor crowds out another', () => {
+  const { analysis, report, judge } = createRig();
+  for (let i = 0; i < 3000; i++) report('scanner', `GET /${i}`, { 200: 1 }, {});
+  assert.ok(analysis.report().samples.length < 600);
+  report('checkout', 'POST /pay', { 200: 10 }, { 500: 10 });
+  assert.match(judge(), /^roll back: .*POST \/pay from checkout/);
 });

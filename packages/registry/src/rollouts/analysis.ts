@@ -1,168 +1,137 @@
-/** Collects the callers' reports during one step of a rollout, and decides the next step from the findings of all servers. */
-import { groupBy } from '@muster/base';
-import type { ReportRow, Rollout, TrafficCounts } from '@muster/contract';
+/** Collects what one server's callers report during a rollout, by step, caller and operation. */
+import type { Clock } from '@muster/base';
+import { classifyStatus, type Outcome, type ReportRow, type Rollout } from '@muster/contract';
 import { Counters, type Counts } from '../traffic/counters.ts';
-import { CallerSample, type Evidence } from './caller-sample.ts';
-import { addLogRatios, mixLogRatios, NO_LOG_RATIOS } from './sequential-test.ts';
 
-/** A server keeps separate samples for this many callers. Further callers share a sample with callers of the same user. */
-const SAMPLES_MAX = 32;
-/** The upper bound for the chance that a version is rolled back although it is no worse. */
-const ALPHA = 0.01;
-/**
- * Thresholds for the likelihood ratio. Without the caller that has the strongest evidence against the new version, the ratio must
- * still reach `corroborated`. A step lasts up to twice as long if the ratio reaches `suspicious`.
- */
-const EVIDENCE = { corroborated: 100, suspicious: 3 };
-/** A step needs this many calls to the new version, and as many to the other versions. */
-const CALLS_MIN = 30;
-/**
- * The evidence of a single caller decides if the other callers have compared fewer `calls` than this. The other callers get `ms` to
- * report, and the whole step if they make enough `callsPerSecond` to be expected to reach the new version.
- */
-const SINGLE_CALLER = { calls: 5, ms: 2500, callsPerSecond: 2 };
-const NO_REPORTS =
-  'no caller has reported any (with users on, only a service that lists this one under calls in the access file counts)';
+/** A step has at most this many samples, and each login at most half of them. A login's further calls share one sample. */
+const SAMPLES_MAX = 1000;
+const STEPS_KEPT = 4;
+/** Samples join this many bins of a report, so that each bin is 22 % longer than the one before. */
+export const BINS_JOINED = 10;
+/** A latency is no single pause if it has been reached in this many seconds. */
+export const RECURRING_SECONDS = 5;
+/** A caller names the instances that it has ejected in each report, and reports are at most this far apart. */
+const EJECTION_KEPT_MS = 11_000;
 
-/** The findings of one server. `intervalMs` is how often the server's callers report. */
-export type Findings = {
-  readonly canary: Counts;
-  readonly baseline: Counts;
-  readonly callers: readonly Evidence[];
-  readonly intervalMs: number;
+export type Sides<T> = Record<'canary' | 'baseline', T>;
+export type Tally = {
+  calls: number;
+  /** The number of calls with each outcome, and the status of the latest of them. */
+  outcomes: Partial<Record<Outcome, { count: number; status: string }>>;
+  /** For each bin of latency, the number of calls in it or above it. */
+  latency: number[];
+  /** The highest bins of the slowest seconds, and last that of the latest `second`. */
+  peaks: number[];
+  second: number;
+};
+export type Sample = Sides<Tally> &
+  Pick<Rollout, 'changedAt' | 'share'> &
+  Record<'user' | 'caller' | 'operation', string>;
+
+/** The findings of one server. It has followed the present step for `elapsedMs`, and the counts are those of that step. */
+export type Findings = Sides<Counts> & {
+  readonly samples: readonly Sample[];
+  readonly ejections: Partial<Sides<string>>;
+  readonly elapsedMs: number;
 };
 
-export class Analysis {
-  readonly #step: Pick<Rollout, 'version' | 'share'>;
-  readonly #totals = { canary: new Counters(), baseline: new Counters() };
-  readonly #samples = new Map<string, CallerSample>();
-  readonly #places = new WeakMap<object, number>();
-  #callersSeen = 0;
+const createTally = (): Tally => ({ calls: 0, outcomes: {}, latency: [], peaks: [], second: 0 });
 
-  constructor(step: Pick<Rollout, 'version' | 'share'>) {
-    this.#step = step;
+const createStep = (sinceMs: number) => ({
+  sinceMs,
+  canary: new Counters(),
+  baseline: new Counters(),
+  samples: new Map<string, Sample>(),
+  perUser: new Map<string, number>(),
+});
+
+export class Analysis {
+  step: Rollout;
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #ejections = new Map<string, { readonly text: string; readonly atMs: number }>();
+  #earlier: Sample[][] = [];
+  #present;
+
+  constructor(step: Rollout, clock: Pick<Clock, 'nowMs'>) {
+    this.step = step;
+    this.#clock = clock;
+    this.#present = createStep(clock.nowMs());
+  }
+
+  /** Begins a step, unless it has begun. Of the earlier steps, only the statuses stay. */
+  enter(step: Rollout): this {
+    if (step.changedAt === this.step.changedAt) return this;
+    const samples = [...this.#present.samples.values()];
+    for (const { canary, baseline } of samples) canary.latency = baseline.latency = [];
+    this.#earlier = [...this.#earlier, samples].slice(-STEPS_KEPT);
+    this.#present = createStep(this.#clock.nowMs());
+    this.step = step;
+    return this;
   }
 
   /** Adds the rows of one service from one report. */
-  add(caller: object, rows: readonly ReportRow[], user = ''): void {
-    const place = this.#places.get(caller) ?? this.#callersSeen++ % SAMPLES_MAX;
-    this.#places.set(caller, place);
-    const own = `${place} ${user}`;
-    const key = this.#samples.has(own) || this.#samples.size < SAMPLES_MAX ? own : `0 ${user}`;
-    const sample = this.#samples.get(key) ?? new CallerSample(this.#step.share / 100);
-    this.#samples.set(key, sample);
-    sample.evidence.user = user;
-    for (const { instance, version, remote, calls, errors, latency = [] } of rows) {
-      if (instance === undefined || remote) continue;
-      const side = version === this.#step.version ? 'canary' : 'baseline';
-      const counts = { calls, errors, noInstance: 0, latency };
-      sample.add(side, counts);
-      this.#totals[side].add(counts);
+  add(caller: string, rows: readonly ReportRow[], user = ''): void {
+    const atMs = this.#clock.nowMs();
+    for (const row of rows) {
+      const { instance, operation = 'other', calls, errors, latency = [] } = row;
+      const side = row.version === this.step.version ? 'canary' : 'baseline';
+      if (row.remote) continue;
+      if (row.ejected)
+        this.#ejections.set(side, { text: `${caller} reports ${instance} as ${row.avoided}`, atMs });
+      if (instance !== undefined) this.#present[side].add({ calls, errors, noInstance: 0, latency });
+      // An older client reports neither operations nor statuses.
+      if (!row.random && (row.statuses || instance === undefined)) continue;
+      const tally = this.#findSample(user, caller, operation)[side];
+      const { statuses = { OK: Math.max(0, calls - errors), UNKNOWN: errors } } = row;
+      for (const [status, count] of Object.entries(statuses)) {
+        const outcome = classifyStatus(status);
+        tally.outcomes[outcome] = { count: count + (tally.outcomes[outcome]?.count ?? 0), status };
+        tally.calls += count;
+      }
+      addLatencies(tally, latency, Math.floor(atMs / 1000));
     }
-    sample.endReport();
   }
 
-  report(intervalMs: number): Findings {
-    const { canary, baseline } = this.#totals;
-    const callers = [...this.#samples.values()].map(({ evidence }) => ({ ...evidence }));
-    return { canary: canary.toCounts(), baseline: baseline.toCounts(), callers, intervalMs };
+  report(): Findings {
+    const [{ canary, baseline, samples, sinceMs }, nowMs] = [this.#present, this.#clock.nowMs()];
+    const recent = [...this.#ejections].filter(([, { atMs }]) => nowMs - atMs < EJECTION_KEPT_MS);
+    return {
+      canary: canary.toCounts(),
+      baseline: baseline.toCounts(),
+      samples: [...this.#earlier.flat(), ...samples.values()],
+      ejections: Object.fromEntries(recent.map(([side, { text }]) => [side, text])),
+      elapsedMs: nowMs - sinceMs,
+    };
+  }
+
+  #findSample(user: string, caller: string, operation: string): Sample {
+    const [{ samples, perUser }, { changedAt, share }] = [this.#present, this.step];
+    const [key, own] = [[user, caller, operation].join('\n'), perUser.get(user) ?? 0];
+    const known = samples.get(key);
+    if (known) return known;
+    if (samples.size + own >= SAMPLES_MAX && caller) return this.#findSample(user, '', 'other');
+    const sample = {
+      changedAt,
+      share,
+      user,
+      caller,
+      operation,
+      canary: createTally(),
+      baseline: createTally(),
+    };
+    perUser.set(user, own + 1);
+    samples.set(key, sample);
+    return sample;
   }
 }
 
-export type Verdict = Required<Pick<Rollout, 'reason' | 'canary' | 'baseline'>> & {
-  readonly action: 'wait' | 'advance' | 'roll back';
-};
-
-/** Decides on a running rollout whose step began `elapsedMs` ago. */
-export function decide(rollout: Rollout, findings: readonly Findings[], elapsedMs: number): Verdict {
-  const { version, share, every, steps } = rollout;
-  const [canary, baseline] = (['canary', 'baseline'] as const).map((side) =>
-    findings.reduce((sum, finding) => sum.add(finding[side]), new Counters()).summarize(),
-  ) as [TrafficCounts, TrafficCounts];
-  const conclude = (action: Verdict['action'], finding: string): Verdict => {
-    const figures = `${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;
-    return { action, reason: `${finding}: at ${share} %, ${figures}`, canary, baseline };
-  };
-  const reportsDueMs = SINGLE_CALLER.ms + Math.max(0, ...findings.map(({ intervalMs }) => intervalMs - 1000));
-  const callers = mergeByUser(findings.flatMap((finding) => finding.callers));
-  const areSilent = (others: readonly Evidence[]) => {
-    const areBusy = count(others, 'reported') >= (SINGLE_CALLER.callsPerSecond * elapsedMs) / 1000;
-    return (
-      count(others, 'compared') < SINGLE_CALLER.calls &&
-      elapsedMs >= reportsDueMs + (areBusy ? every * 1000 : 0)
-    );
-  };
-  const { verdict, of, ratio } = testCallers(callers, steps.length / ALPHA, areSilent);
-  if (verdict === 'worse')
-    return conclude('roll back', `${version} ${of === 'errors' ? 'fails more often' : 'is slower'}`);
-  if (verdict === 'disputed')
-    return conclude('wait', `one caller finds ${version} worse, and the others have not confirmed that`);
-  if (Math.min(canary.calls, baseline.calls) < CALLS_MIN)
-    return conclude(
-      'wait',
-      `waiting, because there are too few calls to compare (${CALLS_MIN} on each side are needed)${callers.length > 0 ? '' : `, and ${NO_REPORTS}`}`,
-    );
-  if (count(callers, 'compared') < CALLS_MIN)
-    return conclude(
-      'wait',
-      'waiting, because too few calls come from callers that steadily reach both sides',
-    );
-  if (elapsedMs < every * 1000)
-    return conclude('wait', `comparing for ${Math.ceil(every - elapsedMs / 1000)} s more`);
-  if (ratio >= EVIDENCE.suspicious && elapsedMs < 2 * every * 1000)
-    return conclude('wait', `comparing for longer, because ${version} may be worse`);
-  return conclude(
-    'advance',
-    `${version} is no worse${verdict === 'outvoted' ? ' for all callers but one' : ''}`,
-  );
-}
-
-const count = (callers: readonly Evidence[], calls: 'reported' | 'compared') =>
-  callers.reduce((sum, caller) => sum + caller[calls], 0);
-
-/** Makes one caller of all sockets of a user, so that they cannot outvote other users. The sockets of an only user check each other. */
-function mergeByUser(sockets: readonly Evidence[]): readonly Evidence[] {
-  const users = [...groupBy(sockets, ({ user }) => user).values()].map((own) => ({
-    reported: count(own, 'reported'),
-    compared: count(own, 'compared'),
-    logRatios: own.reduce((sum, { logRatios }) => addLogRatios(sum, logRatios), NO_LOG_RATIOS),
-  }));
-  return users.length > 1 ? users : sockets;
-}
-
-/** Combines the callers' evidence. For each caller, `without` has the likelihood ratio that remains if that caller is left out. */
-function weigh(callers: readonly Evidence[]) {
-  const sum = callers.reduce((total, { logRatios }) => addLogRatios(total, logRatios), NO_LOG_RATIOS);
-  const without = callers.map(({ logRatios }) => mixLogRatios(addLogRatios(sum, logRatios, -1)).ratio);
-  return { ...mixLogRatios(sum), without, isCorroborated: Math.min(...without) >= EVIDENCE.corroborated };
-}
-
-/** No single caller decides while other callers report: it can neither cause a rollback, nor mask the evidence of the other callers. */
-function testCallers(
-  callers: readonly Evidence[],
-  threshold: number,
-  areSilent: (others: readonly Evidence[]) => boolean,
-) {
-  const all = weigh(callers);
-  const leaveOut = (ratio: number) => callers.toSpliced(all.without.indexOf(ratio), 1);
-  const [least, most] = [Math.min(...all.without), Math.max(...all.without)];
-  const isSignificant = all.ratio >= threshold;
-  // Each choice of a caller to leave out is a further test of the same calls, so the threshold grows with the number of callers.
-  const isMasked = most >= threshold * callers.length;
-  if (!isSignificant && !isMasked) return { ...all, verdict: 'fine' };
-  const others = leaveOut(least);
-  if (isSignificant && (all.isCorroborated || areSilent(others))) return { ...all, verdict: 'worse' };
-  const rest = weigh(leaveOut(most));
-  if (isMasked && rest.isCorroborated) return { ...rest, verdict: 'worse' };
-  // A single caller is outvoted if the other callers have made enough calls and found nothing, whichever of them is left out.
-  const { ratio, without } = weigh(others);
-  const calls = count(others, 'compared') - Math.max(0, ...others.map(({ compared }) => compared));
-  const isOutvoted = calls >= CALLS_MIN && Math.max(ratio, ...without) < 1;
-  return { ...all, ratio, verdict: isOutvoted ? 'outvoted' : 'disputed' };
-}
-
-function describeCounts({ calls, errors, p50Ms, p99Ms }: TrafficCounts): string {
-  if (calls === 0) return 'no calls';
-  const latency = p50Ms === null ? '' : `, p50 ${p50Ms} ms, p99 ${p99Ms} ms`;
-  return `${errors} errors in ${calls} calls (${Number(((100 * errors) / calls).toFixed(1))} %${latency})`;
+function addLatencies(tally: Tally, pairs: readonly number[], second: number): void {
+  if (second !== tally.second)
+    tally.peaks = [...tally.peaks.sort((a, b) => b - a).slice(0, RECURRING_SECONDS), 0];
+  tally.second = second;
+  for (let at = 0; at < pairs.length; at += 2) {
+    const bin = Math.floor((pairs[at] as number) / BINS_JOINED);
+    for (let i = 0; i <= bin; i++) tally.latency[i] = (tally.latency[i] ?? 0) + (pairs[at + 1] as number);
+    tally.peaks.push(Math.max(tally.peaks.pop() ?? 0, bin));
+  }
 }

@@ -7,7 +7,7 @@ import { planShare, planStart, planUnpin } from './plan.ts';
 
 test('a rollout divides the local calls, and another cluster keeps its share', () => {
   const to = [{ cluster: 'local', weight: 4 }, { cluster: 'eu' }];
-  const started = planStart([{ to }], { version: '2' }, new Set(['1', '2']), '');
+  const started = planStart([{ to }], { version: '2' }, [], '');
   const move = (share: number) => planShare(started.routes, { ...(started.rollout as Rollout), share });
   assert.deepEqual(
     [started, move(0), move(100), planUnpin(move(100))].map(({ routes }) =>
@@ -25,9 +25,9 @@ test('a rollout divides the local calls, and another cluster keeps its share', (
 test('calls to remote instances are not compared, however many rows they fill', () => {
   const meter = new TrafficMeter('orders', () => {});
   const remote = Array.from({ length: 600 }, (_, i) => ({ url: `${i}`, version: '2', cluster: 'eu' }));
-  for (const one of createFixedSource('orders', [...remote, { url: 'a', version: '2' }]).all)
-    meter.record(one, 'failed', 1);
-  const analysis = new Analysis({ version: '2', share: 5 });
-  analysis.add({}, meter.take());
-  assert.equal(analysis.report(0).canary.calls, 1);
+  for (const instance of createFixedSource('orders', [...remote, { url: 'a', version: '2' }]).all)
+    meter.record({ instance, isRemote: 'cluster' in instance } as never, 'GET /', '500', 1);
+  const analysis = new Analysis({ version: '2', share: 5 } as Rollout, { nowMs: () => 0 });
+  analysis.add('shop', meter.take());
+  assert.equal(analysis.report().canary.calls, 1);
 });

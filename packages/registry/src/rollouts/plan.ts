@@ -4,6 +4,7 @@ import {
   FieldError,
   INSTANCE_FIELDS,
   INSTANCE_FILTERS,
+  type Instance,
   isCatchAll,
   parseSeconds,
   type Rollout,
@@ -15,26 +16,33 @@ import {
   splitCatchAll,
 } from '@muster/contract';
 import type { RulesDocument } from '../routing/keys.ts';
-import type { Verdict } from './analysis.ts';
+import { DEADLINE_SECONDS, findNextShare, measureCapacity, type Verdict } from './verdict.ts';
 
 const DEFAULTS = { steps: [5, 25, 50], every: 60 };
 /** A route has at most eight targets. The new version needs one target, and all unlisted versions need another. */
 const KEPT_TARGETS_MAX = 6;
 
 /**
- * Returns the rules with which a rollout begins. `versions` are the versions that have instances. Their targets in the rules stay, so
+ * Returns the rules with which a rollout begins. The targets of the versions that have instances stay, so
  * that a version which was rolled back or replaced does not get calls again. Throws a `FieldError`.
  */
 export function planStart(
   routes: readonly RouteRule[],
   start: RolloutStart,
-  versions: ReadonlySet<string>,
+  instances: readonly Instance[],
   time: string,
 ) {
-  const { version, steps: given = DEFAULTS.steps, every = DEFAULTS.every } = start;
+  const {
+    version,
+    steps: given = DEFAULTS.steps,
+    every = DEFAULTS.every,
+    deadline = DEADLINE_SECONDS,
+  } = start;
+  const versions = new Set(instances.map((instance) => instance.version));
   checkValue('version', INSTANCE_FILTERS.version, version);
   if (version.startsWith('^')) throw new FieldError('version', `an exact version, got ${version}`);
   checkValue('every', INSTANCE_FIELDS.warmup, every);
+  checkValue('deadline', INSTANCE_FIELDS.warmup, deadline);
   // With all calls on the new version there is nothing to compare, so a last step of 100 is the promotion.
   const steps = given.at(-1) === 100 ? given.slice(0, -1) : given;
   const [share] = steps;
@@ -55,6 +63,8 @@ export function planStart(
   const reason = `started at ${share} %`;
   return planShare(replaceCatchAll(routes, old), {
     ...rollout,
+    deadline: parseSeconds(deadline) as number,
+    capacity: measureCapacity(version, instances, Date.parse(time)).percent,
     state: 'running',
     share,
     reason,
@@ -62,9 +72,9 @@ export function planStart(
   });
 }
 
-/** Returns the rollout after a verdict to advance or to roll back. */
+/** Returns the rollout after a verdict other than to wait. */
 export function planNextStep(rollout: Rollout, { action, ...found }: Verdict, time: string): Rollout {
-  const share = action === 'roll back' ? 0 : (rollout.steps.find((step) => step > rollout.share) ?? 100);
+  const share = action === 'roll back' ? 0 : action === 'repeat' ? rollout.share : findNextShare(rollout);
   const state = share === 0 ? 'rolled-back' : share === 100 ? 'promoted' : 'running';
   return { ...rollout, ...found, state, share, changedAt: time };
 }

@@ -3,7 +3,6 @@ import { groupBy, type Steps, sleep } from '@muster/base';
 import {
   FieldError,
   type Instance,
-  isServing,
   KvError,
   type ReportRow,
   type Rollout,
@@ -20,12 +19,13 @@ import { explainRulesDenial, type RulesStore, refuseIfRunning, updateRules } fro
 import { decodeInstance, serviceSpan } from '../store/instances.ts';
 import { identify, type PeerQueries } from '../store/peer-queries.ts';
 import type { TrafficTable } from '../traffic/traffic-table.ts';
-import { Analysis, decide, type Findings } from './analysis.ts';
+import { Analysis, type Findings } from './analysis.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
+import { decide, measureCapacity } from './verdict.ts';
 
-const EVALUATE_EVERY_MS = 500;
-/** Only every so many rounds check whether a promoted version's route can go. That check reads all instances, and is not urgent. */
-const UNPIN_EVERY_ROUNDS = 10;
+const EVALUATE_EVERY_MS = 1000;
+/** Only every so many rounds read all instances of a service. */
+const SCAN_EVERY_ROUNDS = 3;
 
 /** Rollouts ignore remote instances, because another cluster has rollouts of its own. */
 const isLocal = ({ cluster }: Instance) => cluster === undefined;
@@ -46,8 +46,9 @@ type RolloutHost = {
 export class Rollouts {
   readonly #host: RolloutHost;
   readonly #query;
-  /** The analyses of the running steps, by `<ns>/<service>`. */
-  #analyses = new Map<string, { readonly changedAt: string; readonly analysis: Analysis }>();
+  /** The analyses of the running rollouts, by `<ns>/<service>`. */
+  #analyses = new Map<string, Analysis>();
+  readonly #instances = new WeakMap<Rollout, readonly Instance[]>();
   #isDriving = false;
 
   constructor(host: RolloutHost) {
@@ -72,10 +73,11 @@ export class Rollouts {
         hasWork() && !signal.aborted;
         await sleep(context.clock, EVALUATE_EVERY_MS, signal)
       ) {
-        const pinned = ++round % UNPIN_EVERY_ROUNDS === 0 ? table.listPinned() : [];
+        const isDue = ++round % SCAN_EVERY_ROUNDS === 0;
+        const pinned = isDue ? table.listPinned() : [];
         const evaluations = isElected()
           ? [
-              ...table.listRunningRollouts().map((entry) => this.#evaluate(entry, entry.rollout)),
+              ...table.listRunningRollouts().map((entry) => this.#evaluate(entry, entry.rollout, isDue)),
               ...pinned.map((entry) => this.#unpin(entry, entry.rollout)),
             ]
           : [];
@@ -89,13 +91,11 @@ export class Rollouts {
     };
     table.onChange = () => {
       const running = table.listRunningRollouts().map(({ ns, service, rollout }) => {
-        const { changedAt } = rollout;
         const key = `${ns}/${service}`;
         const known = this.#analyses.get(key);
-        return [
-          key,
-          known?.changedAt === changedAt ? known : { changedAt, analysis: new Analysis(rollout) },
-        ] as const;
+        const analysis =
+          known?.step.startedAt === rollout.startedAt ? known : new Analysis(rollout, context.clock);
+        return [key, analysis.enter(rollout)] as const;
       });
       this.#analyses = new Map(running);
       hasPinned = table.listPinned().length > 0;
@@ -110,18 +110,21 @@ export class Rollouts {
     const { header, document } = await rules.read(name, call);
     const rollout = requireRollout(name, document);
     if (rollout.state !== 'running') return { header, result: rollout };
-    const { action: _, ...found } = await this.#decide(name, rollout, call);
-    const lack = await this.#findLack(name, rollout, call);
-    return { header, result: { ...rollout, ...found, ...(lack && { reason: `${lack}; ${found.reason}` }) } };
+    const { reason, canary, baseline } = await this.#decide(
+      name,
+      rollout,
+      await this.#listInstances(name, call),
+      call,
+    );
+    return { header, result: { ...rollout, reason, canary, baseline } };
   }
 
   /** Starts a rollout. Rejects with a `FieldError`, or with CONFLICT if another rollout is running. */
   async start(name: ServiceId, start: RolloutStart, call: CallOptions) {
     const instances = await this.#listInstances(name, call).catch((error) => explainRulesDenial(error, name));
-    const versions = new Set(instances.map(({ version = '' }) => version));
     return this.#change(name, call, undefined, (before) => {
       refuseIfRunning(before);
-      return planStart(before.routes, start, versions, this.#now());
+      return planStart(before.routes, start, instances, this.#now());
     });
   }
 
@@ -156,10 +159,15 @@ export class Rollouts {
     return { header, result: document.rollout as Rollout };
   }
 
-  async #evaluate(name: ServiceId, rollout: Rollout): Promise<void> {
+  /** Reads the instances if that `isDue`, and before it acts. */
+  async #evaluate(name: ServiceId, rollout: Rollout, isDue: boolean): Promise<void> {
     const { session } = this.#host;
-    const verdict = await this.#decide(name, rollout, {});
+    const known = isDue ? undefined : this.#instances.get(rollout);
+    const instances = known ?? (await this.#scanInstances(name));
+    this.#instances.set(rollout, instances);
+    const verdict = await this.#decide(name, rollout, instances, {});
     if (verdict.action === 'wait') return;
+    if (known) return this.#evaluate(name, rollout, true);
     const next = planNextStep(rollout, verdict, this.#now());
     // An operator, or a server that was elected before, may have changed the rollout meanwhile.
     const change = (before: RulesDocument) =>
@@ -178,41 +186,44 @@ export class Rollouts {
   /** Removes the route of a promoted version once all instances have that version. */
   async #unpin(name: ServiceId, { version, changedAt }: Rollout): Promise<void> {
     const { session } = this.#host;
-    const { api } = session.context;
-    await session.call(async (call) => {
-      let count = 0;
+    const instances = await this.#scanInstances(name);
+    if (instances.length === 0 || instances.some((instance) => instance.version !== version)) return;
+    const change = (before: RulesDocument) =>
+      before.isPinned && before.rollout?.changedAt === changedAt ? planUnpin(before) : before;
+    await session.call((call) => updateRules(session.context.api, name, call, change));
+  }
+
+  #scanInstances({ ns, service }: ServiceId): Promise<Instance[]> {
+    const { session } = this.#host;
+    return session.call(async (call) => {
+      const instances = [];
       for await (const { kvs } of scan(
-        api,
-        { span: serviceSpan(name.ns, name.service) },
+        session.context.api,
+        { span: serviceSpan(ns, service) },
         SCAN_LIMITS,
         call,
-      )) {
-        const instances = kvs.flatMap((kv) => decodeInstance(kv, name.ns) ?? []).filter(isLocal);
-        if (instances.some((instance) => instance.version !== version)) return;
-        count += instances.length;
-      }
-      const change = (before: RulesDocument) =>
-        before.isPinned && before.rollout?.changedAt === changedAt ? planUnpin(before) : before;
-      if (count > 0) await updateRules(api, name, call, change);
+      ))
+        instances.push(...kvs.flatMap((kv) => decodeInstance(kv, ns) ?? []));
+      return instances.filter(isLocal);
     });
   }
 
-  async #decide({ ns, service }: ServiceId, rollout: Rollout, call: CallOptions) {
+  async #decide(
+    { ns, service }: ServiceId,
+    rollout: Rollout,
+    instances: readonly Instance[],
+    call: CallOptions,
+  ) {
     const step = { ns, service, changedAt: rollout.changedAt };
     const answers = (await this.#query.ask(step, identify(call))) ?? [];
     const findings = [this.#find(step), ...answers.map(({ report }) => report)].filter(
       (finding) => finding != null,
     );
-    return decide(rollout, findings, this.#host.context.clock.wallMs() - Date.parse(rollout.changedAt));
-  }
-
-  async #findLack(name: ServiceId, { version }: Rollout, call: CallOptions): Promise<string | undefined> {
-    const serving = (await this.#listInstances(name, call)).filter(isServing);
-    if (!serving.some((instance) => instance.version === version))
-      return `no instance of ${version} is serving`;
-    return serving.every((instance) => instance.version === version)
-      ? 'no instance of another version is serving'
-      : undefined;
+    return decide(
+      rollout,
+      findings,
+      measureCapacity(rollout.version, instances, this.#host.context.clock.wallMs()),
+    );
   }
 
   async #listInstances(name: ServiceId, call: CallOptions) {
@@ -220,15 +231,15 @@ export class Rollouts {
     return snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value)).filter(isLocal);
   }
 
-  #take(ns: string, caller: object, rows: readonly ReportRow[], user?: string): void {
+  #take(ns: string, caller: string, rows: readonly ReportRow[], user?: string): void {
     if (this.#analyses.size === 0) return;
     for (const [service, own] of groupBy(rows, (row) => row.service))
-      this.#analyses.get(`${ns}/${service}`)?.analysis.add(caller, own, user);
+      this.#analyses.get(`${ns}/${service}`)?.add(caller, own, user);
   }
 
   #find({ ns, service, changedAt }: StepId): Findings | null {
     const known = this.#analyses.get(`${ns}/${service}`);
-    return known?.changedAt === changedAt ? known.analysis.report(this.#host.traffic.intervalMs ?? 0) : null;
+    return known?.step.changedAt === changedAt ? known.report() : null;
   }
 
   *#report(steps: readonly StepId[]): Steps<(Findings | null)[]> {

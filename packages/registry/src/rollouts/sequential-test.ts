@@ -1,88 +1,48 @@
-/**
- * Compares two versions by Wald's sequential test for two proportions (Sequential Analysis, 1947, chapter 6), with a mixture of
- * alternatives (Robbins, 1970). It may be looked at as often as one likes: if the new version is no worse, the evidence ever
- * reaches `x` with a probability of at most `1 / x`.
- *
- * The calls of one caller in a short time (`CallerSample`) form a stratum, in which the test asks only on which side the failures fell. So an
- * outage that hits both versions, a slow network at one caller and a changing share are no evidence.
- */
-import { LATENCY_SKETCH } from '@muster/contract';
-import type { Counts } from '../traffic/counters.ts';
+/** The statistics by which two versions are compared. Decision 0061 gives the reasons and the sources. */
+import type { Sides } from './analysis.ts';
+
+/** The numbers of bad calls and of all calls, on each side. */
+export type Table = Sides<{ readonly bad: number; readonly all: number }>;
 
 /** How many times the odds of a bad call may be those of the old version. */
-const ODDS_RATIOS = [3, 10, 100];
-/** A call is slow if it lies above these quantiles of its stratum, after the new version was allowed `TOLERANCE`. */
-const QUANTILES = [0.5, 0.9];
-const TOLERANCE = { factor: 1.5, microseconds: 2000 };
-/** Larger strata are scaled down, which bounds both the work and what one report can claim. */
-const STRATUM_CALLS_MAX = 2000;
-const LOG_GAMMA = Math.log((1 + LATENCY_SKETCH.relativeAccuracy) / (1 - LATENCY_SKETCH.relativeAccuracy));
+const ODDS_RATIOS = [3, 10, 100, 1000];
+/** Tables with more bad calls are scaled down, which bounds the work. */
+const BAD_MAX = 200;
+/** The width of a confidence interval, in standard deviations. */
+const Z = 3.5;
 
-/** The logarithms of the likelihood ratios, first for errors and then for each quantile. Those of several strata add up. */
-export type LogRatios = readonly number[];
-
-export const NO_LOG_RATIOS: LogRatios = Array((1 + QUANTILES.length) * ODDS_RATIOS.length).fill(0);
-
-export const addLogRatios = (a: LogRatios, b: LogRatios, sign = 1): LogRatios =>
-  a.map((logRatio, at) => logRatio + sign * (b[at] ?? 0));
-
-/** Returns how much likelier the calls are if the new version is worse, and in what it most likely is. */
-export function mixLogRatios(logRatios: LogRatios): {
-  readonly ratio: number;
-  readonly of: 'errors' | 'latency';
-} {
-  const ratio = logRatios.reduce((sum, logRatio) => sum + Math.exp(logRatio), 0) / logRatios.length;
-  return { ratio, of: logRatios.indexOf(Math.max(...logRatios)) < ODDS_RATIOS.length ? 'errors' : 'latency' };
-}
-
-export function testStratum(canary: Counts, baseline: Counts): LogRatios {
-  const [fresh, old] = [listLatencies(canary, true), listLatencies(baseline, false)];
-  const countAbove = (latencies: Latencies, least: number) =>
-    latencies.reduce((sum, [microseconds, count]) => sum + (microseconds > least ? count : 0), 0);
-  const [freshCount, oldCount] = [
-    countAbove(fresh, Number.NEGATIVE_INFINITY),
-    countAbove(old, Number.NEGATIVE_INFINITY),
-  ];
-  const pooled = [...fresh, ...old].sort(([a], [b]) => a - b);
-  const slowness = QUANTILES.flatMap((quantile) => {
-    let left = quantile * (freshCount + oldCount);
-    const [threshold = 0] = pooled.find(([, count]) => (left -= count) <= 0) ?? [];
-    return testTable(countAbove(fresh, threshold), freshCount, countAbove(old, threshold), oldCount);
-  });
-  return [...testTable(canary.errors, canary.calls, baseline.errors, baseline.calls), ...slowness];
-}
-
-type Latencies = readonly (readonly [microseconds: number, count: number])[];
-
-function listLatencies({ latency }: Counts, isTolerated: boolean): Latencies {
-  return Array.from({ length: latency.length / 2 }, (_, at) => {
-    const microseconds = Math.exp((latency[2 * at] as number) * LOG_GAMMA);
-    const counted = isTolerated ? (microseconds - TOLERANCE.microseconds) / TOLERANCE.factor : microseconds;
-    return [counted, latency[2 * at + 1] as number];
-  });
-}
+export const computeRate = ({ bad, all }: Table['canary']): number => bad / (all || 1);
 
 /**
- * Given the number of bad calls on both sides, those of the new version follow Fisher's noncentral hypergeometric distribution.
- * Returns the log-likelihood of each odds ratio against 1.
+ * Returns the logarithm of how much likelier a table is if the new version is worse than if it is equal. Given the number of bad calls
+ * on both sides, those of the new version follow Fisher's noncentral hypergeometric distribution.
  */
-function testTable(freshBad: number, freshAll: number, oldBad: number, oldAll: number): number[] {
-  const scale = (bad: number, all: number) => {
-    const kept = Math.min(all, STRATUM_CALLS_MAX);
-    return [all === 0 ? 0 : Math.round((Math.min(bad, all) * kept) / all), kept] as const;
-  };
-  const [[seen, fresh], [others, old]] = [scale(freshBad, freshAll), scale(oldBad, oldAll)];
-  const bad = seen + others;
+export function weighEvidence({ canary, baseline }: Table): number {
+  const scale = (count: number) => Math.round(count * Math.min(1, BAD_MAX / (canary.bad + baseline.bad)));
+  const [seen, fresh, old] = [scale(canary.bad), scale(canary.all), scale(baseline.all)];
+  const bad = seen + scale(baseline.bad);
   const least = Math.max(0, bad - old);
   const logWays = [0];
   for (let x = least; x < Math.min(bad, fresh); x++)
     logWays.push(
       (logWays.at(-1) as number) + Math.log(((fresh - x) * (bad - x)) / ((x + 1) * (old - bad + x + 1))),
     );
-  return ODDS_RATIOS.map((ratio) => {
-    const tilted = logWays.map((ways, at) => ways + (least + at - seen) * Math.log(ratio));
-    return sumLogs(logWays) - sumLogs(tilted);
-  });
+  const logRatios = ODDS_RATIOS.map(
+    (ratio) => -sumLogs(logWays.map((ways, at) => ways + (least + at - seen) * Math.log(ratio))),
+  );
+  return sumLogs(logWays) + sumLogs(logRatios) - Math.log(ODDS_RATIOS.length);
+}
+
+/** Returns the largest part of the old version's good calls that the new version may fail, by Newcombe's interval for a difference. */
+export function boundExcess({ canary, baseline }: Table): number {
+  const [fresh, old] = [computeRate(canary), computeRate(baseline)];
+  return (fresh - old + Math.hypot(boundRate(canary, Z) - fresh, old - boundRate(baseline, -Z))) / (1 - old);
+}
+
+/** Returns one end of Wilson's score interval. */
+function boundRate(side: Table['canary'], z: number): number {
+  const spread = Math.sqrt(side.bad * (1 - computeRate(side)) + z ** 2 / 4);
+  return (side.bad + z ** 2 / 2 + z * spread) / (side.all + z ** 2);
 }
 
 function sumLogs(logs: readonly number[]): number {

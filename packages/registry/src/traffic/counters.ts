@@ -7,6 +7,7 @@ export type Counts = {
   readonly errors: number;
   readonly noInstance: number;
   readonly latency: readonly number[];
+  readonly statuses?: Readonly<Record<string, number>> | undefined;
 };
 
 /** Adds up counts, and merges their latencies in a DDSketch. */
@@ -14,15 +15,23 @@ export class Counters implements Counts {
   calls = 0;
   errors = 0;
   noInstance = 0;
+  /** In an object, V8 would keep the status 500 as the 500th item of an array. */
+  readonly #statuses = new Map<string, number>();
   /** A sketch takes more than a kilobyte, although most sketches use few bins. So compressed counters keep only a list of the used bins. */
   #latency: DDSketch | readonly number[] = [];
 
-  add({ calls, errors, noInstance, latency }: Counts): this {
+  add({ calls, errors, noInstance, latency, statuses = {} }: Counts): this {
+    for (const [status, count] of Object.entries(statuses))
+      this.#statuses.set(status, (this.#statuses.get(status) ?? 0) + count);
     this.calls += calls;
     this.errors += errors;
     this.noInstance += noInstance;
     if (latency.length > 0) addBins(this.#open(), latency);
     return this;
+  }
+
+  get statuses(): Record<string, number> {
+    return Object.fromEntries(this.#statuses);
   }
 
   get latency(): readonly number[] {
@@ -39,7 +48,8 @@ export class Counters implements Counts {
   }
 
   toCounts(): Counts {
-    return { calls: this.calls, errors: this.errors, noInstance: this.noInstance, latency: this.latency };
+    const { calls, errors, noInstance, latency, statuses } = this;
+    return { calls, errors, noInstance, latency, statuses };
   }
 
   summarize(): TrafficCounts {

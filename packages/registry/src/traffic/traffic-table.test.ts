@@ -7,7 +7,7 @@ import { LATENCY_SKETCH, type ReportRow, type TrafficBy } from '@muster/contract
 import { Counters } from './counters.ts';
 import { SLOT_MS, TrafficTable, WINDOW_MS } from './traffic-table.ts';
 
-type Instance = Parameters<TrafficMeter['record']>[0];
+type Target = Parameters<TrafficMeter['record']>[0];
 
 function setup(cellsMax = 10_000) {
   const clock = new ManualClock();
@@ -33,7 +33,7 @@ test("a meter's bins are those of the library, so merged percentiles are within 
   const meter = new TrafficMeter('orders', () => {});
   const latencies = Array.from({ length: 1001 }, () => 10 ** (prng.float() * 8 - 3)).sort((a, b) => a - b);
   for (const ms of latencies) {
-    meter.record({ id: 'a' } as Instance, 'began', ms);
+    meter.record({ instance: { id: 'a' } } as Target, 'GET /', '200', ms);
     const { latency = [] } = meter.take()[0] ?? {};
     assert.deepEqual(latency, [mapping.key(ms * 1000), 1]);
     sum.add({ calls: 1, errors: 0, noInstance: 0, latency }).compress();
@@ -41,17 +41,15 @@ test("a meter's bins are those of the library, so merged percentiles are within 
   const { p50Ms, p99Ms } = sum.summarize();
   for (const ratio of [Number(p50Ms) / Number(latencies[500]), Number(p99Ms) / Number(latencies[990])])
     assert.ok(Math.abs(ratio - 1) < 0.0105, String(ratio));
-  for (const ms of [0, 1e9]) meter.record({ id: 'a' } as Instance, 'began', ms);
-  assert.deepEqual(
-    meter.take().flatMap(({ latency }) => latency),
-    [0, 1, LATENCY_SKETCH.lastBin, 1],
-  );
+  for (const ms of [0, 1e9]) meter.record({ instance: { id: 'a' } } as Target, 'GET /', '200', ms);
+  assert.deepEqual(meter.take()[0]?.latency, [0, 1, LATENCY_SKETCH.lastBin, 1]);
 });
 
 test("a meter's rows are bounded, and still count every call", () => {
   const meter = new TrafficMeter('orders', () => {});
-  for (let at = 0; at < 5000; at++) meter.record({ id: `i${at}`, version: `${at}` } as Instance, 'began', 1);
-  const rows = meter.take();
+  for (let at = 0; at < 5000; at++)
+    meter.record({ instance: { id: `i${at}`, version: `${at}` } } as Target, 'GET /', '200', 1);
+  const rows = meter.take().filter(({ operation }) => !operation);
   assert.ok(rows.length < 1000, String(rows.length));
   assert.equal(sumCalls(rows), 5000);
 });

@@ -67,8 +67,8 @@ export class TrafficTable {
   readonly totals = new Map<string, VersionTotal>();
   /** The number of open sockets that have sent a report. */
   reporters = 0;
-  /** Gets the permitted rows of each report. `client` is the same object for all reports on one socket. */
-  onReport = (_ns: string, _client: object, _rows: readonly ReportRow[], _user?: string): void => {};
+  /** Gets the permitted rows of each report. */
+  onReport = (_ns: string, _caller: string, _rows: readonly ReportRow[], _user?: string): void => {};
   readonly #clock: Clock;
   readonly #cellsMax: number;
   /** Oldest first. Slots without calls are left out. */
@@ -93,7 +93,6 @@ export class TrafficTable {
     caller: string,
     rows: readonly ReportRow[],
     mayReport: (service: string) => boolean,
-    client: object = {},
     user?: string,
   ): void {
     if (!rows.every(hasValidBins)) return void this.reports.malformed++;
@@ -106,7 +105,7 @@ export class TrafficTable {
     }
     this.reports[result]++;
     const permitted = rows.filter(({ service, lane }) => !lane && mayReport(service));
-    this.onReport(ns, client, permitted, user);
+    this.onReport(ns, caller, permitted, user);
   }
 
   /** Adds up the slots from `fromMs` on. */
@@ -151,11 +150,13 @@ export class TrafficTable {
         zone: new Map(),
         caller: new Map(),
         lane: new Map(),
+        operation: new Map(),
       };
       slot.services.set(name, cells);
     }
     const isFound = instance !== undefined;
-    const counts = { calls, errors, noInstance: isFound ? 0 : calls, latency };
+    const noInstance = isFound || row.operation ? 0 : calls;
+    const counts = { calls, errors, noInstance, latency, statuses: row.statuses };
     const count = (by: Kind, wanted: Label): void => {
       const table = cells[by];
       // A quarter of the room is reserved for versions and errors, which matter most, and another quarter for further services.
@@ -171,6 +172,10 @@ export class TrafficTable {
     };
     if (lane) {
       if (instance || cells.lane.size < LANE_LABELS_MAX) count('lane', `${lane} ${instance} ${caller}`);
+      return true;
+    }
+    if (row.operation) {
+      count('operation', row.operation);
       return true;
     }
     count('service', null);

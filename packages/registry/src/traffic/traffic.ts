@@ -131,6 +131,7 @@ function mergeRow(parts: readonly PartialRow[], by: TrafficQuestion['by']): Traf
     ...(by !== 'service' && { [by]: label?.slice(isProgram ? PROGRAM.length : 0).toWellFormed() ?? null }),
     ...(isProgram && { isProgram }),
     ...sum.summarize(),
+    statuses: sum.statuses,
     ...(sum.noInstance > 0 && { noInstance: sum.noInstance }),
     ...(Number.isFinite(sinceMs) && { failingSince: formatTime(sinceMs) }),
   };

@@ -39,7 +39,7 @@ export class TrafficReporter {
   flush(meters: Iterable<TrafficMeter> = this.#pending.keys()): void {
     const link = this.#connection.link();
     const rows: ReportRow[] = [];
-    for (const meter of meters) {
+    for (const meter of [...meters]) {
       const pending = this.#pending.get(meter);
       if (!pending) continue;
       const isTooOld = performance.now() - pending.sinceMs > KEPT_MS;

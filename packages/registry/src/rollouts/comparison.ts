@@ -1,0 +1,147 @@
+/** Compares like with like: the calls of one operation and one caller, in one class of status or in latency. */
+import { groupBy } from '@muster/base';
+import { LATENCY_SKETCH, type Outcome } from '@muster/contract';
+import { BINS_JOINED, RECURRING_SECONDS, type Sample, type Tally } from './analysis.ts';
+import { computeRate, type Table, weighEvidence } from './sequential-test.ts';
+
+/** To be worse, the new version must have `times` as many bad calls. To be slow, a call must take `times` as long, plus `ms`. */
+const TOLERANCE = { times: 1.5, ms: 5 };
+/** The part of all calls by which the new version's bad calls must exceed the old version's. */
+const EXCESS_MIN = {
+  serverError: 0,
+  timeout: 0,
+  connectionError: 0,
+  clientError: 0.02,
+  unfinished: 0.04,
+  slow: 0.05,
+};
+const LOG_GROWTH =
+  BINS_JOINED * Math.log((1 + LATENCY_SKETCH.relativeAccuracy) / (1 - LATENCY_SKETCH.relativeAccuracy));
+
+export type Comparison = {
+  /** The counts of the present step. */
+  readonly table: Table;
+  /** How much likelier the calls are if the new version is worse. */
+  readonly evidence: number;
+  /** Whether the difference is large and lasting enough for a rollback. */
+  readonly isClear: boolean;
+  /** Whether a warm-up or too much load could explain the difference. */
+  readonly isAboutSpeed: boolean;
+  /** Names the operation, the status and the caller. */
+  describe(): string;
+};
+
+export const sum = <T>(items: readonly T[], count: (item: T) => number): number =>
+  items.reduce((total, item) => total + count(item), 0);
+const findMost = <T>(items: readonly T[], count: (item: T) => number) =>
+  items.reduce((a, b) => (count(b) > count(a) ? b : a));
+
+export const countCalls = ({ calls, outcomes }: Tally, outcome?: Outcome): number =>
+  outcome ? (outcomes[outcome]?.count ?? 0) : calls;
+
+const tabulate = (
+  samples: readonly Sample[],
+  countBad: (tally: Tally) => number,
+  countOld = countBad,
+): Table => ({
+  canary: {
+    bad: sum(samples, ({ canary }) => countBad(canary)),
+    all: sum(samples, ({ canary }) => countCalls(canary)),
+  },
+  baseline: {
+    bad: sum(samples, ({ baseline }) => countOld(baseline)),
+    all: sum(samples, ({ baseline }) => countCalls(baseline)),
+  },
+});
+
+const exceeds = ({ canary, baseline }: Table, excess: number, times = TOLERANCE.times) =>
+  computeRate(canary) > Math.max(times * computeRate(baseline), computeRate(baseline) + excess);
+
+function describeWorst(
+  samples: readonly Sample[],
+  countBad: (tally: Tally) => number,
+  name: (tally: Tally) => string,
+) {
+  const { canary, baseline } = tabulate(samples, countBad);
+  const worst = findMost(samples, (sample) => countBad(sample.canary) / (1 + countBad(sample.baseline)));
+  const others = samples.some(
+    ({ caller, operation }) => caller !== worst.caller || operation !== worst.operation,
+  );
+  const calls = `${worst.operation} from ${worst.caller || 'further callers'}${others ? ' and other calls' : ''}`;
+  return `${calls} ${name(worst.canary)} in ${canary.bad} of ${canary.all} calls, against ${baseline.bad} of ${baseline.all}`;
+}
+
+/** Compares a group of samples in each class of failure that occurs, and in latency. `changedAt` names the present step. */
+export function compare(samples: readonly Sample[], changedAt: string): Comparison[] {
+  const bySteps = groupBy(samples, (sample) => sample.changedAt);
+  const present = bySteps.get(changedAt) ?? [];
+  const earlier = [...bySteps.keys()]
+    .filter((time) => time !== changedAt)
+    .sort()
+    .map((time) => bySteps.get(time) ?? []);
+  const outcomes = new Set(samples.flatMap(({ canary }) => Object.keys(canary.outcomes) as Outcome[]));
+  const failures = [...outcomes].flatMap((outcome) =>
+    outcome === 'success'
+      ? []
+      : compareFailures(outcome === 'unfinished' ? [present] : [...earlier, present], outcome),
+  );
+  return [...failures, compareLatency(present)];
+}
+
+/** Evidence against the new version carries over from step to step. Evidence for it does not, because it may fail only under load. */
+function compareFailures(
+  steps: readonly (readonly Sample[])[],
+  outcome: Exclude<Outcome, 'success'>,
+): Comparison {
+  const countBad = (tally: Tally) => countCalls(tally, outcome);
+  let [logEvidence, isClear, table] = [0, false, tabulate([], countBad)];
+  for (const samples of steps) {
+    table = tabulate(samples, countBad);
+    const fair = restoreShare(table, samples[0]?.share ?? 0);
+    isClear = exceeds(fair, EXCESS_MIN[outcome]);
+    const most = isClear || exceeds(fair, EXCESS_MIN.slow, 1) ? Number.POSITIVE_INFINITY : 0;
+    logEvidence = Math.max(0, logEvidence) + Math.min(most, weighEvidence(fair));
+  }
+  const name = ({ outcomes }: Tally) => `got ${outcomes[outcome]?.status}`;
+  const describe = () => describeWorst(steps.flat(), countBad, name);
+  return {
+    table,
+    evidence: Math.exp(logEvidence),
+    isClear,
+    isAboutSpeed: outcome === 'unfinished',
+    describe,
+  };
+}
+
+/**
+ * A version that callers have ejected gets no good calls that would dilute its bad ones, so an ejection is evidence. But if the old
+ * version has failed too, the ejection may be left over from a common outage. The calls that the new version has missed then count as good.
+ */
+function restoreShare({ canary, baseline }: Table, share: number): Table {
+  const odds = share / (100 - share);
+  const due = baseline.bad * odds > canary.bad / 10 ? Math.round(baseline.all * odds) : 0;
+  return { canary: { bad: canary.bad, all: Math.max(canary.all, due) }, baseline };
+}
+
+/** Looks for the latency at which the two distributions are furthest apart, as the test of Kolmogorov and Smirnov does. */
+function compareLatency(samples: readonly Sample[]): Comparison {
+  const countFrom = (bin: number) => (tally: Tally) => tally.latency[bin] ?? 0;
+  const cutAt = (bin: number) => {
+    const ms = (TOLERANCE.times * Math.exp(bin * LOG_GROWTH)) / 1000 + TOLERANCE.ms;
+    const slowBin = Math.round(Math.log(ms * 1000) / LOG_GROWTH);
+    const table = tabulate(samples, countFrom(slowBin), countFrom(bin));
+    return { bin, ms, slowBin, table, allowed: TOLERANCE.times * computeRate(table.baseline) };
+  };
+  const cuts = [cutAt(Math.max(0, ...samples.map(({ baseline }) => baseline.latency.length)))];
+  for (const { bin, allowed } of cuts) if (bin > 0 && allowed < 1) cuts.push(cutAt(bin - 1));
+  const { ms, slowBin, table } = findMost(cuts, (cut) => computeRate(cut.table.canary) - cut.allowed);
+  return {
+    table,
+    evidence: exceeds(table, EXCESS_MIN.slow) ? Math.exp(weighEvidence(table)) : 0,
+    isClear: samples.some(
+      ({ canary }) => canary.peaks.filter((peak) => peak >= slowBin).length >= RECURRING_SECONDS,
+    ),
+    isAboutSpeed: true,
+    describe: () => describeWorst(samples, countFrom(slowBin), () => `took over ${Math.round(ms)} ms`),
+  };
+}

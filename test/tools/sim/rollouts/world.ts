@@ -1,0 +1,80 @@
+/** Draws the callers, instances and faults of one rollout. */
+import { Prng } from '@muster/base';
+
+/** A status, no response, no body after the headers, a broken connection, or twenty times the latency. Only an outage also refuses connections. */
+const FAULTS = [500, 503, 501, 429, 404, 400, 'hang', 'stall', 'reset', 'slow'] as const;
+export type Fault = (typeof FAULTS)[number] | 'refuse';
+
+/** `background` strikes this part of the operation's calls on all versions. */
+export type Operation = {
+  readonly method: string;
+  readonly name: string;
+  readonly medianMs: number;
+  readonly background: { readonly fault: Fault; readonly part: number };
+};
+
+export type Caller = {
+  readonly perSecond: number;
+  /** An operation that is listed twice is called twice as often. */
+  readonly operations: readonly Operation[];
+  readonly timeoutMs: number;
+  /** Whether it leaves without saying that its time ran out, as a client of the proxy does. */
+  readonly hangsUp: boolean;
+};
+
+export type World = {
+  readonly callers: readonly Caller[];
+  readonly instances: { readonly old: number; readonly fresh: number };
+  /** If instances queue their requests, the old ones would be busy for this part of the time with all calls. */
+  readonly utilization: number | undefined;
+  readonly outage:
+    | { readonly fault: Fault; readonly part: number; readonly fromMs: number; readonly forMs: number }
+    | undefined;
+  /** Without an `operation`, the defect strikes all. */
+  readonly defect:
+    | { readonly fault: Fault; readonly part: number; readonly operation?: Operation | undefined }
+    | undefined;
+  readonly every: number;
+  readonly steps: number[];
+};
+
+export function drawWorld(seed: number, isBroken: boolean): World {
+  const prng = new Prng(`world ${seed} ${isBroken}`);
+  const operations = [...'abcdef'].slice(0, prng.int(1, 6)).map((name) => ({
+    method: prng.pick(['GET', 'POST']),
+    name,
+    medianMs: prng.pick([3, 10, 30]),
+    background: { fault: prng.pick(FAULTS), part: prng.pick([0, 0, 0.001, 0.01, 0.05]) },
+  }));
+  const callers = Array.from({ length: prng.int(1, 8) }, (_, i) => ({
+    perSecond: prng.pick(i === 0 ? [10, 20, 60] : [0.2, 1, 3, 10]),
+    operations: Array.from({ length: prng.int(1, 6) }, () => prng.pick(operations)),
+    timeoutMs: prng.pick([1_000, 3_000, 60_000]),
+    hangsUp: prng.chance(0.5),
+  }));
+  const every = prng.pick([10, 20]);
+  const outage = {
+    fault: prng.pick<Fault>([...FAULTS, 'refuse', 'refuse']),
+    part: prng.pick([0.3, 0.7, 1, 1]),
+    fromMs: prng.float() * 4_000 * every,
+    forMs: prng.pick([300, 1_000, 5_000, 20_000]),
+  };
+  const defect = {
+    fault: prng.pick(FAULTS),
+    part: prng.pick([0.1, 0.1 + 0.9 * prng.float(), 1]),
+    operation: prng.chance(0.75) ? prng.pick(prng.pick(callers).operations) : undefined,
+  };
+  return {
+    callers,
+    instances: { old: prng.int(1, prng.pick([2, 20])), fresh: prng.int(1, prng.pick([2, 20])) },
+    utilization: prng.pick([undefined, undefined, 0.3, 0.7]),
+    outage: prng.chance(0.4) ? outage : undefined,
+    defect: isBroken ? defect : undefined,
+    every,
+    steps: prng.pick([
+      [5, 25, 50],
+      [5, 25, 50],
+      [25, 50],
+    ]),
+  };
+}
