@@ -80,7 +80,7 @@ test('the failures of a rare operation add up over the steps', () => {
   assert.match(judge(), /^advance/);
   analysis.enter(ROLLOUT);
   browse();
-  assert.match(judge(), /^wait: .*POST \/pay from checkout got 500/);
+  assert.match(judge(), /^wait: .*POST \/pay/);
   report('checkout', 'POST /pay', { 200: 5 }, { 500: 5 });
   assert.match(judge(), /^roll back/);
 });
@@ -111,4 +111,16 @@ test('a login with endless operations neither fills the memory nor crowds out an
   assert.ok(analysis.report().samples.length < 600);
   report('checkout', 'POST /pay', { 200: 10 }, { 500: 10 });
   assert.match(judge(), /^roll back: .*POST \/pay from checkout/);
+});
+
+test('a server that misses an answer keeps its figures', () => {
+  const [own, other] = [createRig().analysis, createRig().analysis];
+  own.gather([{ server: 'b', report: other.report() }]);
+  assert.deepEqual(own.gather([{ server: 'b' }])[1], other.report());
+});
+
+test('a rare operation that has only failed holds up the promotion', () => {
+  const { report, judge } = createRig();
+  report('checkout', 'POST /pay', { 200: 1 }, { 500: 2 });
+  assert.match(judge(), /^wait: .*POST \/pay has not succeeded/);
 });

@@ -43,6 +43,7 @@ const createStep = (sinceMs: number) => ({
   baseline: new Counters(),
   samples: new Map<string, Sample>(),
   perUser: new Map<string, number>(),
+  others: new Map<string, Findings>(),
 });
 
 export class Analysis {
@@ -102,6 +103,14 @@ export class Analysis {
       ejections: Object.fromEntries(recent.map(([side, { text }]) => [side, text])),
       elapsedMs: nowMs - sinceMs,
     };
+  }
+
+  /** Returns the findings of all servers. One that does not answer keeps its last figures, so that its silence promotes nothing. */
+  gather(answers: readonly { server: string; report?: Findings | undefined }[]): Findings[] {
+    const { others } = this.#present;
+    for (const [server, last] of others) others.set(server, { ...last, ejections: {} });
+    for (const { server, report } of answers) if (report?.samples) others.set(server, report);
+    return [this.report(), ...others.values()];
   }
 
   #findSample(user: string, caller: string, operation: string): Sample {

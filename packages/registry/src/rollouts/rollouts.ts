@@ -53,11 +53,7 @@ export class Rollouts {
 
   constructor(host: RolloutHost) {
     this.#host = host;
-    this.#query = host.peerQueries.add({
-      name: 'rollouts',
-      questionsMax: 8,
-      report: this.#report.bind(this),
-    });
+    this.#query = host.peerQueries.addSingle('rollouts', this.#report.bind(this));
     host.traffic.onReport = this.#take.bind(this);
   }
 
@@ -216,9 +212,7 @@ export class Rollouts {
   ) {
     const step = { ns, service, changedAt: rollout.changedAt };
     const answers = (await this.#query.ask(step, identify(call))) ?? [];
-    const findings = [this.#find(step), ...answers.map(({ report }) => report)].filter(
-      (finding) => finding != null,
-    );
+    const findings = this.#find(step)?.gather(answers) ?? [];
     return decide(
       rollout,
       findings,
@@ -237,14 +231,14 @@ export class Rollouts {
       this.#analyses.get(`${ns}/${service}`)?.add(caller, own, user);
   }
 
-  #find({ ns, service, changedAt }: StepId): Findings | null {
+  #find({ ns, service, changedAt }: StepId): Analysis | undefined {
     const known = this.#analyses.get(`${ns}/${service}`);
-    return known?.step.changedAt === changedAt ? known.report() : null;
+    return known?.step.changedAt === changedAt ? known : undefined;
   }
 
-  *#report(steps: readonly StepId[]): Steps<(Findings | null)[]> {
+  *#report(step: StepId): Steps<Findings | undefined> {
     yield;
-    return steps.map((step) => this.#find(step));
+    return this.#find(step)?.report();
   }
 
   #now(): string {

@@ -20,7 +20,7 @@ const ALPHA = 0.01;
 const EVIDENCE = { suspicious: 3, seconds: 10, strong: 100 };
 /**
  * A step needs `step` calls on each side. Before a promotion, an operation that the old version has served `regular` times must have
- * succeeded on the new one. One with `frequent` calls must be shown to lose less than `MARGIN` of them.
+ * succeeded on the new one, and so must one that has failed there twice. One with `frequent` calls must be shown to lose less than `MARGIN` of them.
  */
 const CALLS = { step: 30, regular: 10, frequent: 200 };
 const MARGIN = 0.1;
@@ -167,10 +167,10 @@ function findLack({ changedAt }: Rollout, findings: readonly Findings[], samples
 }
 
 function findUntried(samples: readonly Sample[]): string | undefined {
-  return [...groupBy(samples, ({ operation }) => operation)].find(
-    ([, group]) =>
-      countSide(group, 'baseline', 'success') >= CALLS.regular && countSide(group, 'canary', 'success') === 0,
-  )?.[0];
+  return [...groupBy(samples, ({ operation }) => operation)].find(([, group]) => {
+    const needed = countSide(group, 'canary') > 1 ? 1 : CALLS.regular;
+    return countSide(group, 'baseline', 'success') >= needed && countSide(group, 'canary', 'success') === 0;
+  })?.[0];
 }
 
 function describeCounts({ calls, errors, p50Ms, p99Ms }: TrafficCounts): string {
