@@ -65,7 +65,9 @@ export async function followRules(
   };
 
   for (const version of ['one', 'nine'] as const) {
-    await putRules(toBeta(version), toCanary(version, 5));
+    // In the second round, the measured calls of gRPC take a route that names no version.
+    const older = version === 'nine' ? [{ pathPrefix: '/shop.', to: [{}] }] : [];
+    await putRules(toBeta(version), ...older, toCanary(version, 5));
     await untilOnly('callBeta', version);
     const measure = async (caller: RoutedCaller) => {
       const count = (await check(caller, 'call', SHARE_CALLS)).filter((id) => id.startsWith(version)).length;
@@ -92,6 +94,8 @@ export async function followRules(
     await putRules(byPath, toBeta('nine'), toCanary('nine', 25));
     await putRules(toBeta('nine'), byPath, toCanary('nine', 0));
     await Promise.all([untilOnly('callBeta', 'nine'), untilOnly('call', 'one')]);
+    await putRules({ ...toBeta(''), to: [{}] }, toCanary('nine', 0));
+    await untilOnly('callBeta', 'one');
     await putRules(toCanary('one', 0));
     await Promise.all([untilOnly('callBeta', 'nine'), untilOnly('call', 'nine')]);
     await putRules(toBeta('one'), toCanary('one', 100));

@@ -231,8 +231,9 @@ function* applyShares(route: CompiledRoute, endpoints: readonly Encoded[]): Step
   const shares = computeShares(route, [...byInstance.keys()], weigh);
   if (shares === undefined) return undefined;
   const shared: Encoded[] = [];
+  const dividers = route.targets.concat(route.fallback?.targets ?? []);
   for (const [instance, share] of shares) {
-    const targets = route.targets.flatMap(({ key, includes }) => (includes(instance) ? key : [])).join();
+    const targets = dividers.flatMap(({ key, includes }) => (includes(instance) ? key : [])).join();
     const own = byInstance.get(instance) ?? [];
     for (const encoded of own) {
       const endpoint = {

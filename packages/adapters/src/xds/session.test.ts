@@ -690,7 +690,10 @@ test('a route with conditions has a cluster that outlasts it, and is seen once g
   await fresh.ask(['orders'], [LISTENER]);
   assert.deepEqual(listRoutes(fresh.last), routes.toReversed());
 
-  const moved = await putRules({ ...BETA, pathPrefix: '/shop.', to: [{ version: '3' }] }, split(0));
+  const moved = await putRules(
+    { ...BETA, pathPrefix: '/shop.', to: [{ version: '1' }, { version: '2' }] },
+    split(0),
+  );
   assert.deepEqual(await client.news(), [`${branch}=10.0.0.1:1,10.0.0.1:2`]);
   assert.ok(findSeen() < moved);
   await client.answer();

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { longTimers, Prng } from '@muster/base';
-import { isCatchAll, type RouteRule } from '@muster/contract';
+import { isCatchAll, type RouteRule, setVersionShare } from '@muster/contract';
 import type { Target } from '../pick/outlier-detection.ts';
 import { ServicePool } from '../service-pool.ts';
 import { createFixedSource } from '../source/list-source.ts';
 import type { Instance } from '../source/source.ts';
 import { readLane, replaceLane } from './lane-headers.ts';
 import type { RoutedRequest } from './route.ts';
+import { compileRoutes, computeShares } from './rules.ts';
 
 const split = (share: number): RouteRule[] => [
   {
@@ -67,6 +68,48 @@ test('a client takes no route with a condition that it does not know, not even a
   const { reach } = createPool('12', [newer, { to: [{ version: '1' }] }]);
   assert.equal(reach(), '1');
   assert.equal(isCatchAll(newer), false);
+});
+
+test('a route that does not name a version follows its rollout, in callers and in adapters', () => {
+  const versions = ['1.0', '1.1', '1.0', '1.1', '1.0'];
+  const source = createFixedSource(
+    'orders',
+    versions.map((version, i) => ({ url: `http://i${i}`, version, zone: 'aabcd'.charAt(i) })),
+  );
+  const pool = new ServicePool('orders', source, { prng: new Prng(1) });
+  /** The route's targets, and the per cent of its calls that 1.1 gets at the shares 0, 20 and 100. */
+  const cases: [RouteRule['to'], number[]][] = [
+    [[{}], [0, 20, 100]],
+    [[{ zone: 'a' }], [0, 20, 100]],
+    [[{ version: '^1' }], [0, 20, 100]],
+    [[{ version: 'gone' }], [0, 20, 100]],
+    [
+      [{ zone: 'a' }, { zone: 'b' }],
+      [0, 10, 50],
+    ],
+    [[{ zone: 'b' }], [0, 0, 0]],
+    [[{ zone: 'c' }], [0, 100, 100]],
+    [
+      [{ version: '1.1' }, { weight: 9 }],
+      [10, 10, 10],
+    ],
+  ];
+  for (const [to, expected] of cases) {
+    const found = [0, 20, 100].map((share) => {
+      const routes = setVersionShare([{ pathPrefix: '/pay', to }], '1.1', share);
+      pool.setRouting({ routes, lanes: [] });
+      const shares = [...(computeShares(compileRoutes(routes)[0], source.all) ?? [])];
+      const part = shares.reduce((sum, [{ version }, own]) => sum + (version === '1.1' ? own : 0), 0);
+      const picks = Array.from({ length: 500 }, () => pool.pick({ path: '/pay' }).version);
+      const { length } = picks.filter((version) => version === '1.1');
+      assert.ok(
+        Math.abs(length - 500 * part) <= (part && 35),
+        `${length} calls by ${JSON.stringify(routes)}`,
+      );
+      return Math.round(100 * part);
+    });
+    assert.deepEqual(found, expected, JSON.stringify(to));
+  }
 });
 
 test('a share does not depend on the number of instances', () => {

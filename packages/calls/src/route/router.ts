@@ -34,16 +34,16 @@ export class Router {
     if (lane && isServing(lane)) return lane;
     const route = this.#routes.find(({ matches }) => matches(request));
     if (!route) return undefined;
-    const target = this.#draw(route.targets, request.affinity);
-    return target && isServing(target)
-      ? target
-      : this.#draw(route.targets.filter(isServing), request.affinity);
+    const draw = (to?: readonly CompiledTarget[]) => this.#draw(to?.filter(isServing), request.affinity);
+    const target = draw(route.targets) ?? draw(route.fallback?.targets);
+    return draw(target?.targets) ?? target;
   };
 
   /** Whether a session may stay at `issuer` if its request was routed to `subset`. Lanes, conditions and the weight 0 bind it, but shares do not. */
   allows(issuer: Instance, subset = ORDINARY): boolean {
     if (subset.includes(issuer)) return true;
-    const route = this.#routes.find(({ targets }) => targets.includes(subset as CompiledTarget));
+    const isChosen = (target: Subset) => target === subset || target === subset.fallback;
+    const route = this.#routes.find(({ targets }) => targets.some(isChosen));
     if (!route || !ORDINARY.includes(issuer)) return false;
     const owners = this.#routes.filter(({ all }) => all.includes(issuer));
     if (owners.length > 0) return owners.includes(route);
@@ -75,12 +75,14 @@ export class Router {
   #listWays(instance: Instance, isServing: (subset: Subset) => boolean): string[] | undefined {
     if (instance.lane !== undefined) return [`lane ${instance.lane}`];
     const last = findCatchAll(this.#routes);
-    const ways = this.#routes.slice(0, last && this.#routes.indexOf(last) + 1).flatMap(({ targets, all }) => {
-      const serving = targets.filter(isServing);
-      if (serving.length === 0) return `${all.name}, whose targets have no serving instance`;
+    const hasInstance = (subset: Subset) => subset.includes(instance);
+    const ways = this.#routes.slice(0, last && this.#routes.indexOf(last) + 1).flatMap((route) => {
+      const serving = route.targets.filter(isServing);
+      if (serving.length === 0 && !route.fallback)
+        return `${route.all.name}, whose targets have no serving instance`;
       const total = serving.reduce((sum, { weight }) => sum + weight, 0);
       return serving
-        .filter(({ includes }) => includes(instance))
+        .filter((to) => (to.targets?.some(isServing) ? to.targets.some(hasInstance) : hasInstance(to)))
         .map(({ name, weight }) => `${name}, with ${Number(((100 * weight) / total).toFixed(2))} %`);
     });
     return last || ways.length > 0 ? ways : undefined;
@@ -91,7 +93,7 @@ export class Router {
    * wins. With an affinity key, a hash replaces the random number (weighted rendezvous hashing). A key then moves only to a target
    * whose share has grown, whatever the order of the targets.
    */
-  #draw(targets: readonly CompiledTarget[], affinity: string | undefined): CompiledTarget | undefined {
+  #draw(targets: readonly CompiledTarget[] = [], affinity?: string): CompiledTarget | undefined {
     if (targets.length < 2) return targets[0];
     let [first, soonest] = [targets[0], Number.POSITIVE_INFINITY];
     for (const target of targets) {

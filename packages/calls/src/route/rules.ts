@@ -16,7 +16,12 @@ import { instanceMatcher } from './instance-filter.ts';
 import { ORDINARY, type Subset } from './route.ts';
 
 /** A target's `key` describes the target's filters, so the key stays the same while shares change. */
-export type CompiledTarget = Subset & { readonly key: string; readonly weight: number };
+export type CompiledTarget = Subset & {
+  readonly key: string;
+  readonly weight: number;
+  /** The targets of the route's `fallback`, narrowed to this target. They divide its calls among the versions, if any is serving. */
+  targets?: readonly CompiledTarget[] | undefined;
+};
 
 export type CompiledRoute = {
   readonly rule: RouteRule;
@@ -25,39 +30,54 @@ export type CompiledRoute = {
   readonly targets: readonly CompiledTarget[];
   /** The targets including those with the weight 0, such as a version that was rolled back. */
   readonly listed: readonly Subset[];
-  /** The instances of all targets. This subset falls back to all ordinary instances. */
+  /** The instances of all targets. This subset falls back to those of `fallback`, and then to all ordinary instances. */
   readonly all: Subset;
+  /** The catch-all route, if it names versions. It takes this route's calls while no target is serving. */
+  readonly fallback?: CompiledRoute | undefined;
 };
 
 /** Compiles routes that `parseRules` has accepted. A target has remote instances only if the target names their cluster. */
 export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
-  return rules.map((rule, at) => {
-    const name = `route ${rule.name ?? at + 1}`;
-    const tests = rule.to.map(({ weight: _, ...filter }) =>
-      Object.values(filter).some((value) => Object.keys(value).length > 0)
-        ? instanceMatcher(filter)
-        : undefined,
-    );
-    const isLeftOver = (instance: Instance) => !tests.some((test) => test?.(instance));
-    const includes = (instance: Instance) => targets.some((target) => target.includes(instance));
-    // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.
-    const all: Subset = { name, includes, fallback: ORDINARY, tolerates: 'stalls' };
-    const half = rule.to.reduce((sum, { weight = 1 }) => sum + weight, 0) / 2;
-    const listed: CompiledTarget[] = rule.to.map((target, at) => ({
-      key: describeTarget(target),
-      name: `${name}, to ${describeTarget(target)}`,
-      weight: target.weight ?? 1,
-      includes: (instance: Instance) =>
-        ORDINARY.includes(instance) &&
-        (instance.cluster === undefined || target.cluster !== undefined) &&
-        (tests[at] ?? isLeftOver)(instance),
-      fallback: all,
-      isPinned: !isCatchAll(rule) && rule.to.length === 1 && target.version !== undefined,
-      ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
+  const last = rules.findIndex(isCatchAll);
+  const fallback = rules[last]?.to.some((to) => to.version) ? compileRoute(rules[last], last) : undefined;
+  return rules.map((rule, at) => (at === last && fallback) || compileRoute(rule, at, fallback));
+}
+
+function compileRoute(rule: RouteRule, at: number, fallback?: CompiledRoute): CompiledRoute {
+  const name = `route ${rule.name ?? at + 1}`;
+  const tests = rule.to.map(({ weight: _, ...filter }) =>
+    Object.values(filter).some((value) => Object.keys(value).length > 0)
+      ? instanceMatcher(filter)
+      : undefined,
+  );
+  const isLeftOver = (instance: Instance) => !tests.some((test) => test?.(instance));
+  const includes = (instance: Instance) => targets.some((target) => target.includes(instance));
+  // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.
+  const all: Subset = { name, includes, fallback: fallback?.all ?? ORDINARY, tolerates: 'stalls' };
+  const half = rule.to.reduce((sum, { weight = 1 }) => sum + weight, 0) / 2;
+  const rolledBack = fallback?.rule.to.flatMap(({ version, weight }) => (weight === 0 && version) || []);
+  const listed: CompiledTarget[] = rule.to.map((target, at) => ({
+    key: describeTarget(target),
+    name: `${name}, to ${describeTarget(target)}`,
+    weight: target.weight ?? 1,
+    includes: (instance: Instance) =>
+      ORDINARY.includes(instance) &&
+      (instance.cluster === undefined || target.cluster !== undefined) &&
+      (instance.version === target.version || !rolledBack?.includes(instance.version ?? '')) &&
+      (tests[at] ?? isLeftOver)(instance),
+    fallback: all,
+    isPinned: !isCatchAll(rule) && rule.to.length === 1 && /^[^^]/.test(target.version ?? ''),
+    ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
+  }));
+  const targets = listed.filter(({ weight }) => weight > 0);
+  for (const target of targets.filter(({ isPinned }) => !isPinned))
+    target.targets = fallback?.targets.map((share) => ({
+      ...share,
+      name: target.name,
+      includes: (instance) => target.includes(instance) && share.includes(instance),
+      fallback: target,
     }));
-    const targets = listed.filter(({ weight }) => weight > 0);
-    return { rule, matches: compileConditions(rule) ?? (() => true), targets, listed, all };
-  });
+  return { rule, matches: compileConditions(rule) ?? (() => true), targets, listed, all, fallback };
 }
 
 /** Returns the first route that takes every request. Adapters that see no requests, such as DNS, follow only this route. */
@@ -70,21 +90,22 @@ export const findCatchAll = (routes: readonly CompiledRoute[] = []): CompiledRou
  * their usual share. Pass the remote instances too, because a target may name their cluster.
  */
 export function computeShares<T extends Instance>(
-  route: CompiledRoute | undefined,
+  route: Pick<CompiledRoute, 'targets' | 'fallback'> | undefined,
   instances: readonly T[],
   weigh = (instance: T) => instance.weight,
 ): Map<T, number> | undefined {
   const serving = instances.filter(isServing);
   const sides = (route?.targets ?? [])
-    .map(({ weight, includes }) => ({ weight, members: serving.filter(includes) }))
+    .map(({ weight, includes, targets = [] }) => ({ weight, targets, members: serving.filter(includes) }))
     .filter(({ members }) => members.length > 0);
-  if (sides.length === 0) return undefined;
+  if (sides.length === 0) return route?.fallback && computeShares(route.fallback, serving, weigh);
   const total = sides.reduce((sum, { weight }) => sum + weight, 0);
   const shares = new Map<T, number>();
-  for (const { weight, members } of sides) {
+  for (const { weight, targets, members } of sides) {
     const sum = members.reduce((sum, instance) => sum + weigh(instance), 0);
-    for (const instance of members)
-      shares.set(instance, (shares.get(instance) ?? 0) + (weight / total) * (weigh(instance) / sum));
+    const parts = computeShares({ targets }, members, weigh);
+    for (const [instance, part] of parts ?? members.map((member) => [member, weigh(member) / sum] as const))
+      shares.set(instance, (shares.get(instance) ?? 0) + (weight / total) * part);
   }
   return shares;
 }
