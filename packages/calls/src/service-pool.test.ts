@@ -6,6 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { longTimers, Prng } from '@muster/base';
+import { DispatcherCall } from './attempt/dispatcher-call.ts';
+import { TrafficMeter } from './attempt/traffic-meter.ts';
 import { createFixedSource, type Route, ServicePool, type Subset } from './index.ts';
 
 const STABLE: Subset = { name: 'stable', includes: ({ version }) => version === '1' };
@@ -153,4 +155,41 @@ test('a handler that throws at the end of a response ends its request once', asy
     pool.explain().instances.map(({ inFlight }) => inFlight),
     [0, 0, 0, 0],
   );
+});
+
+test('the span and the meter agree on whether an abort is a timeout', async (t) => {
+  let [nowMs, onHang] = [1, () => {}];
+  const { url } = await listen(t, ({ url }, response) => (url === '/?hang' ? onHang() : response.end()));
+  const clock = {
+    ...longTimers<NodeJS.Timeout>(setTimeout, clearTimeout),
+    nowMs: () => nowMs,
+    wallMs: Date.now,
+  };
+  const meter = new TrafficMeter('orders', () => {});
+  const pool = new ServicePool('orders', createFixedSource('orders', [{ url }]), { clock, meter });
+  t.after(() => pool.close());
+  await (await pool.request({ method: 'GET', path: '/' })).body.dump();
+  meter.take();
+  for (const [status, waitMs] of Object.entries({ cancelled: 10, timeout: 1000 })) {
+    const ended = Promise.withResolvers();
+    const onConnect = (abort: () => void) => {
+      onHang = () => {
+        nowMs += waitMs;
+        abort();
+      };
+    };
+    const call = new DispatcherCall({ method: 'GET', path: '/?hang' }, { onConnect, onError() {} });
+    call.span = {
+      headers: {},
+      tried() {},
+      goesTo() {},
+      attemptFailed() {},
+      answered() {},
+      end: ended.resolve,
+      suppress: (dispatch) => dispatch(),
+    };
+    pool.start(call);
+    assert.equal((await ended.promise) !== undefined, status === 'timeout');
+    assert.deepEqual(meter.take()[0]?.statuses, { [status]: 1 });
+  }
 });

@@ -99,7 +99,9 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
       response.get(session?.responseHeader ?? '').forEach((line, at, lines) => {
         if (session && typeof line === 'string') lines[at] = session.addPrefix(line, endpoint);
       });
-    return policy.getPicker().pick(call);
+    let end: ((status: number) => void) | undefined;
+    const onCallStarted = () => (end = view.track(endpoint, toRequest(call.metadata)));
+    return { ...policy.getPicker().pick(call), onCallStarted, onCallEnded: (status) => end?.(status) };
   }
 
   #connect(endpoint: MusterEndpoint): Leaf {

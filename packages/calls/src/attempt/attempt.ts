@@ -27,7 +27,7 @@ const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDO
 /** `node:http` gives a request no error if its response is cut short. */
 const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
 /** An attempt that lasts this long is reported before its end. */
-const LONG_MS = 2_000;
+export const LONG_MS = 2_000;
 /** A client's deadline began before its request arrived here, so this part of it counts as all. */
 const DEADLINE_PART = 0.8;
 
@@ -84,6 +84,7 @@ export class Attempt {
   #isOver = false;
   #isLong = false;
   readonly #isRandom: boolean;
+  readonly #unwatch: (() => void) | undefined;
   /** Whether the response has begun with good headers, and whether the meter has counted the attempt. */
   #hasBegun = false;
   #isCounted = false;
@@ -97,7 +98,7 @@ export class Attempt {
     this.sinceMs = sinceMs;
     this.wasCutOff = target.isCutOff;
     this.#isRandom = call.isRandom;
-    service.meter?.watch(this);
+    this.#unwatch = service.meter?.watch(() => this.#reportIfLong());
     target.requestStarted(this.sinceMs, call.kind);
   }
 
@@ -170,7 +171,7 @@ export class Attempt {
   }
 
   /** Counts a stream without waiting for its end, and a request that hangs without a deadline. Returns whether it has. */
-  reportIfLong(): boolean {
+  #reportIfLong(): boolean {
     const [response, waitedMs] = [this.#response, this.#service.clock.nowMs() - this.sinceMs];
     if (waitedMs < LONG_MS || !(response ? this.#hasBegun : this.#call.kind.operation.isOverdue(waitedMs)))
       return false;
@@ -182,7 +183,7 @@ export class Attempt {
   #end(isAnswered: boolean): void {
     this.#isOver = true;
     this.#isLong = this.target.requestEnded(this.sinceMs, isAnswered);
-    this.#service.meter?.unwatch(this);
+    this.#unwatch?.();
   }
 
   /** Whether an abort is really a timeout. Neither a proxy's client nor an `AbortController` says why it leaves. */
@@ -285,13 +286,8 @@ export class Attempt {
   #count(status: CallStatus, latencyMs?: number): void {
     if (this.#isCounted && !isError(classifyStatus(status))) return;
     this.#isCounted = status !== 'pending';
-    this.#service.meter?.record(
-      this.target,
-      this.#call.kind.operation.name,
-      status,
-      latencyMs,
-      this.#isRandom,
-    );
+    const { name } = this.#call.kind.operation;
+    this.#service.meter?.record(this.target, name, status, latencyMs, this.#isRandom);
   }
 
   /** Records the end of a response. Without a status of its own, it has that of its headers. */

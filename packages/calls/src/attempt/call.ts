@@ -157,7 +157,8 @@ export abstract class Call implements RoutedRequest {
     assert(this.#tried.length === 0, 'a call starts once');
     this.#service = service;
     this.#subset = subset;
-    const isRouted = !subset || subset.includes(target.instance) || this.session?.issuer === target.hash;
+    const isRouted =
+      !subset?.fallback || subset.includes(target.instance) || this.session?.issuer === target.hash;
     this.isRandom = isRouted && !target.isRemote && !subset?.isPinned;
     this.#send(target, nowMs);
     this.isRandom = false;

@@ -14,7 +14,7 @@ const STREAM_TYPES =
   /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace|application\/grpc/i;
 
 /** The names of gRPC's statuses, by number. */
-const GRPC_STATUSES = Object.keys(GrpcCode);
+export const GRPC_STATUSES = Object.keys(GrpcCode);
 
 /** Servers compress a body once, and a proxy at most once more. */
 const CODINGS_MAX = 2;

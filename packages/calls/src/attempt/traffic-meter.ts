@@ -7,7 +7,6 @@ const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy
 const ROWS_MAX = 250;
 
 type Labels = Omit<ReportRow, 'service' | 'calls' | 'errors'>;
-type Running = { reportIfLong(): boolean };
 
 class Row {
   readonly #labels: Labels;
@@ -44,7 +43,7 @@ export class TrafficMeter {
   readonly #onFirst: () => void;
   readonly #rows = new Map<Target | string | undefined, Row>();
   readonly #operations = new Map<string, Row>();
-  readonly #running = new Set<Running>();
+  readonly #running = new Set<() => boolean>();
   #isDue = false;
 
   /** `onFirst` is called whenever the meter begins to need a `take`. */
@@ -53,9 +52,11 @@ export class TrafficMeter {
     this.#onFirst = onFirst;
   }
 
-  watch(attempt: Running): void {
-    this.#running.add(attempt);
+  /** Calls `reportIfLong` before each report, until it returns true or the result is called. */
+  watch(reportIfLong: () => boolean): () => void {
+    this.#running.add(reportIfLong);
     this.#markDue();
+    return () => this.#running.delete(reportIfLong);
   }
 
   /** Counts a request of a lane that has reached an instance. Requests choose their lanes freely, so these rows get only half the room. */
@@ -66,10 +67,6 @@ export class TrafficMeter {
     const row = this.#rows.get(key) ?? new Row(labels);
     if (this.#rows.size < ROWS_MAX / 2 || instance.lane !== undefined) this.#rows.set(key, row);
     row.add('OK');
-  }
-
-  unwatch(attempt: Running): void {
-    this.#running.delete(attempt);
   }
 
   /** Counts an attempt. `target` is `undefined` if the call has found no instance. For `random`, see `ReportRow`. */
@@ -98,7 +95,7 @@ export class TrafficMeter {
 
   /** Returns the rows of a report, and empties the meter. An instance that is avoided stays, because no call may bring it back. */
   take(): ReportRow[] {
-    for (const attempt of this.#running) if (attempt.reportIfLong()) this.#running.delete(attempt);
+    for (const reportIfLong of this.#running) if (reportIfLong()) this.#running.delete(reportIfLong);
     const taken = [...this.#rows, ...this.#operations];
     this.#rows.clear();
     this.#operations.clear();

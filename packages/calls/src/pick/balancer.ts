@@ -127,6 +127,8 @@ export class Balancer {
     return this.#targets.get(target.identity) === target;
   }
 
+  readonly get = (identity: string): Target | undefined => this.#targets.get(identity);
+
   /** Adds an instance, or updates the known instance with the same id. */
   set(instance: Instance): void {
     const known = this.#targets.get(instanceIdentity(instance));

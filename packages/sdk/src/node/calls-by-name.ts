@@ -141,6 +141,7 @@ export class CallsByName {
         const added = new Map(Object.entries(this.getLaneHeaders((name) => readHeader(given, name))));
         return pool.pick({ ...request, getHeader: (name) => added.get(name) ?? readHeader(given, name) });
       },
+      track: (to, { path, headers }) => pool.track(to, path, (name) => Reflect.get(headers, name)),
       refresh: () => void pool.refresh(),
       explain: () => pool.explain(),
       close: () => pool.close(),

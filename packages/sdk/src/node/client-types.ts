@@ -37,6 +37,8 @@ export interface ServiceView extends CommonView {
   pick(
     options?: Affinity & { readonly path?: string; readonly headers?: Readonly<Record<string, string>> },
   ): Instance;
+  /** Counts a gRPC call as traffic. Call the result with the number of the call's status when it ends. Names of headers are in lowercase. */
+  track(to: Pick<Instance, 'id' | 'lane'>, call: { path: string; headers: object }): (status: number) => void;
   /**
    * Has the client check in the background that its member is up to date, and move to another if not. Call it when you cannot
    * reach the instances that `pick` gave you. `fetch` does so by itself.
