@@ -145,6 +145,11 @@ test('rollout start --wait exits with 6 for a version that fails', async (t) => 
   assert.match(await ctl('rollout status orders'), /^2, rolled-back, 0 %/);
 });
 
+test('rollout start --deadline ends a rollout whose version never comes', async () => {
+  await assert.rejects(ctl('rollout start absent 2 --every 1s --deadline 1s --wait'), { code: 6 });
+  assert.match(await ctl('rollout status absent'), /the deadline of 1 s has passed, and no instance of 2/);
+});
+
 test('rollout status --wait outlasts an outage, and exits with 0 at a promotion', async (t) => {
   assert.match(await ctl('rollout start mail 2'), /^2, running, 5 %/);
   assert.match(await ctl('rollout start mail 2'), /^2, running, 5 %/);

@@ -212,7 +212,7 @@ export function putRules(service: ServiceName, body: Rules): ApiRequest<Rules> {
 export const getRollout = (service: ServiceName): ApiRequest<Rollout> => locate(service, 'rollout');
 
 /**
- * Moves a service's calls to a version in steps, and back if that does worse.
+ * Moves a service's calls to a version in steps, and back if that does worse, or if a step still waits `deadline` (10m) after `every`.
  *
  * @example
  * await send(muster, startRollout({ service: 'orders' }, { version: '2.4.0', steps: [5, 25, 50], every: '1m' }));

@@ -62,6 +62,7 @@ export const START_FLAGS = {
     '50',
   ]),
   every: string('The least time that a step lasts', '1m'),
+  deadline: string('How much longer a step may wait before the version is rolled back', '10m'),
 };
 export const END_FLAGS = { ...SERVICE_FLAGS, reason: string('Why, for the event') };
 

@@ -30,18 +30,17 @@ export const beginRollout: Run<typeof START_FLAGS> = async (call) => {
     throw badArgs(`--steps ${call.flags.steps}: expected numbers such as 5,25,50`);
   checkValues(NAME_FIELDS, { name: service });
   const registry = await openRegistry(call);
-  const rollout = await registry
-    .send(startRollout({ service }, { version, steps, every: call.flags.every }))
-    .then(
-      ({ body }) => body,
-      async (error) => {
-        // The response to an earlier attempt may have been lost, or a pipeline runs its job again.
-        const running = isRefusedWith(error, 'CONFLICT') && (await readRollout(registry, service));
-        if (!running || running.version !== version) throw error;
-        call.io.err(`Warning: ${version} is being rolled out already, and keeps its steps\n`);
-        return running;
-      },
-    );
+  const { every, deadline } = call.flags;
+  const rollout = await registry.send(startRollout({ service }, { version, steps, every, deadline })).then(
+    ({ body }) => body,
+    async (error) => {
+      // The response to an earlier attempt may have been lost, or a pipeline runs its job again.
+      const running = isRefusedWith(error, 'CONFLICT') && (await readRollout(registry, service));
+      if (!running || running.version !== version) throw error;
+      call.io.err(`Warning: ${version} is being rolled out already, and keeps its steps\n`);
+      return running;
+    },
+  );
   return call.flags.wait ? follow(call, registry, service, rollout) : toView(rollout);
 };
 

@@ -32,9 +32,10 @@ function StartDialog({ service, change, onClose }: DialogProps) {
   const [version, setVersion] = useState(change.version);
   const [steps, setSteps] = useState('5, 25, 50');
   const [every, setEvery] = useState('1m');
+  const [deadline, setDeadline] = useState('10m');
   const body = { version: version.trim(), steps: steps.split(',').map(Number), every: every.trim() };
   const request = body.steps.every(Number.isFinite)
-    ? startRollout({ ns: namespace.value, service }, body)
+    ? startRollout({ ns: namespace.value, service }, { ...body, deadline: deadline.trim() })
     : new Error('The steps must be numbers with commas between them, such as 5, 25, 50.');
   return (
     <ActionDialog title={`Start a rollout of ${service}`} verb="Start" request={request} onClose={onClose}>
@@ -45,6 +46,7 @@ function StartDialog({ service, change, onClose }: DialogProps) {
       <Field label="Version" required value={version} onText={setVersion} />
       <Field label="Steps, in per cent" required value={steps} onText={setSteps} />
       <Field label="Least duration of a step" required value={every} onText={setEvery} />
+      <Field label="Deadline of a step that waits" required value={deadline} onText={setDeadline} />
     </ActionDialog>
   );
 }
