@@ -82,6 +82,10 @@ export function testGrants(getSetup: () => Setup): void {
     // A gateway learns of a new file within a second, or when a token needs its rules.
     await ask(await issuer.sign({ sub: 'pod' }), 'GET /v1/auth/user');
     await ask(boss, ['PUT /v1/services/ledger/instances/a', { url: 'http://10.0.0.3', permanent: true }]);
+    await ask(boss, [
+      'PUT /v1/services/ledger/instances/b',
+      { url: 'http://10.0.0.4', version: '2', permanent: true },
+    ]);
     await ask(boss, ['POST /v1/services/ledger/rollout', { version: '2', every: '10m' }]);
     const report = {
       t: 'report',

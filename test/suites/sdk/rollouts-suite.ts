@@ -25,8 +25,9 @@ async function startTraffic(t: TestContext, clients: readonly Client[], name: st
   for (const version of ['1', '2']) {
     let served = 0;
     // An even latency keeps a busy machine from making one version look slower.
-    const server = createServer((_, response) => {
-      response.statusCode = version === '2' && (served++ * failing) % 10 < failing ? 500 : 200;
+    const server = createServer(({ method }, response) => {
+      response.statusCode =
+        version === '2' && method === 'GET' && (served++ * failing) % 10 < failing ? 500 : 200;
       setTimeout(() => response.end(version), 20);
     });
     t.after(() => server.close().closeAllConnections());
@@ -121,7 +122,10 @@ export function rolloutsSuite(startCluster: (size: number) => Promise<Cluster>):
         `${traffic.failed} calls failed, the last after ${(tookMs / 1000).toFixed(1)} s: ${reason}`,
       );
       assert.equal(state, 'rolled-back');
-      assert.match(reason, /^2 fails more often: at 5 %, 2 had \d+ errors in \d+ calls/);
+      assert.match(
+        reason,
+        /^2 fails more often: GET \/ from .* got 500 in .*: at 5 %, 2 had \d+ errors in \d+ calls/,
+      );
       stressTimeLimit(tookMs, 15_000);
       // Three calls fail in each second, so their number is a time too.
       if (IS_STRESS) assert.ok(traffic.failed < 100, `${traffic.failed} calls failed`);
