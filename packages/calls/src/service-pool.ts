@@ -226,7 +226,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     const [{ clock }, sinceMs] = [this, this.clock.nowMs()];
     const target = this.#balancer.get(instanceIdentity({ ...to, service: this.#name }));
     const [meter, operation] = [target && this.meter, this.#operations.find('POST', path, true)];
-    const subset = this.#router?.route({ method: '', path, affinity: undefined, getHeader }, this.#isServing);
+    const subset = this.router?.route({ method: '', path, affinity: undefined, getHeader }, this.#isServing);
     const isRandom = !target?.isRemote && !subset?.isPinned;
     const unwatch = meter?.watch(() => {
       const isLong = operation.isOverdue(clock.nowMs() - sinceMs - LONG_MS);

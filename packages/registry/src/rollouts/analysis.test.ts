@@ -124,3 +124,9 @@ test('a rare operation that has only failed holds up the promotion', () => {
   report('checkout', 'POST /pay', { 200: 1 }, { 500: 2 });
   assert.match(judge(), /^wait: .*POST \/pay has not succeeded/);
 });
+
+test('a port that was closed for a moment is no reason for a rollback', () => {
+  const { report, judge } = createRig();
+  report('shop', 'GET /a', { 200: 500 }, { refused: 2 });
+  assert.match(judge(), /^wait/);
+});

@@ -14,7 +14,7 @@ export const RECURRING_SECONDS = 5;
 const EJECTION_KEPT_MS = 11_000;
 
 export type Sides<T> = Record<'canary' | 'baseline', T>;
-export type Tally = {
+export type Results = {
   calls: number;
   /** The number of calls with each outcome, and the status of the latest of them. */
   outcomes: Partial<Record<Outcome, { count: number; status: string }>>;
@@ -24,7 +24,7 @@ export type Tally = {
   peaks: number[];
   second: number;
 };
-export type Sample = Sides<Tally> &
+export type Sample = Sides<Results> &
   Pick<Rollout, 'changedAt' | 'share'> &
   Record<'user' | 'caller' | 'operation', string>;
 
@@ -35,7 +35,7 @@ export type Findings = Sides<Counts> & {
   readonly elapsedMs: number;
 };
 
-const createTally = (): Tally => ({ calls: 0, outcomes: {}, latency: [], peaks: [], second: 0 });
+const createResults = (): Results => ({ calls: 0, outcomes: {}, latency: [], peaks: [], second: 0 });
 
 const createStep = (sinceMs: number) => ({
   sinceMs,
@@ -82,14 +82,14 @@ export class Analysis {
       if (instance !== undefined) this.#present[side].add({ calls, errors, noInstance: 0, latency });
       // An older client reports neither operations nor statuses.
       if (!row.random && (row.statuses || instance === undefined)) continue;
-      const tally = this.#findSample(user, caller, operation)[side];
+      const results = this.#findSample(user, caller, operation)[side];
       const { statuses = { OK: Math.max(0, calls - errors), UNKNOWN: errors } } = row;
       for (const [status, count] of Object.entries(statuses)) {
         const outcome = classifyStatus(status);
-        tally.outcomes[outcome] = { count: count + (tally.outcomes[outcome]?.count ?? 0), status };
-        tally.calls += count;
+        results.outcomes[outcome] = { count: count + (results.outcomes[outcome]?.count ?? 0), status };
+        results.calls += count;
       }
-      addLatencies(tally, latency, Math.floor(atMs / 1000));
+      addLatencies(results, latency, Math.floor(atMs / 1000));
     }
   }
 
@@ -125,8 +125,8 @@ export class Analysis {
       user,
       caller,
       operation,
-      canary: createTally(),
-      baseline: createTally(),
+      canary: createResults(),
+      baseline: createResults(),
     };
     perUser.set(user, own + 1);
     samples.set(key, sample);
@@ -134,13 +134,13 @@ export class Analysis {
   }
 }
 
-function addLatencies(tally: Tally, pairs: readonly number[], second: number): void {
-  if (second !== tally.second)
-    tally.peaks = [...tally.peaks.sort((a, b) => b - a).slice(0, RECURRING_SECONDS), 0];
-  tally.second = second;
+function addLatencies(results: Results, pairs: readonly number[], second: number): void {
+  if (second !== results.second)
+    results.peaks = [...results.peaks.sort((a, b) => b - a).slice(0, RECURRING_SECONDS), 0];
+  results.second = second;
   for (let at = 0; at < pairs.length; at += 2) {
     const bin = Math.floor((pairs[at] as number) / BINS_JOINED);
-    for (let i = 0; i <= bin; i++) tally.latency[i] = (tally.latency[i] ?? 0) + (pairs[at + 1] as number);
-    tally.peaks.push(Math.max(tally.peaks.pop() ?? 0, bin));
+    for (let i = 0; i <= bin; i++) results.latency[i] = (results.latency[i] ?? 0) + (pairs[at + 1] as number);
+    results.peaks.push(Math.max(results.peaks.pop() ?? 0, bin));
   }
 }

@@ -1,7 +1,7 @@
 /** Compares like with like: the calls of one operation and one caller, in one class of status or in latency. */
 import { groupBy } from '@muster/base';
 import { LATENCY_SKETCH, type Outcome } from '@muster/contract';
-import { BINS_JOINED, RECURRING_SECONDS, type Sample, type Tally } from './analysis.ts';
+import { BINS_JOINED, RECURRING_SECONDS, type Results, type Sample } from './analysis.ts';
 import { computeRate, type Table, weighEvidence } from './sequential-test.ts';
 
 /** To be worse, the new version must have `times` as many bad calls. To be slow, a call must take `times` as long, plus `ms`. */
@@ -15,6 +15,8 @@ const EXCESS_MIN = {
   unfinished: 0.04,
   slow: 0.05,
 };
+/** Fewer failures may come from one restart. */
+const FAILURES_MIN = 4;
 const LOG_GROWTH =
   BINS_JOINED * Math.log((1 + LATENCY_SKETCH.relativeAccuracy) / (1 - LATENCY_SKETCH.relativeAccuracy));
 
@@ -36,12 +38,12 @@ export const sum = <T>(items: readonly T[], count: (item: T) => number): number 
 const findMost = <T>(items: readonly T[], count: (item: T) => number) =>
   items.reduce((a, b) => (count(b) > count(a) ? b : a));
 
-export const countCalls = ({ calls, outcomes }: Tally, outcome?: Outcome): number =>
+export const countCalls = ({ calls, outcomes }: Results, outcome?: Outcome): number =>
   outcome ? (outcomes[outcome]?.count ?? 0) : calls;
 
 const tabulate = (
   samples: readonly Sample[],
-  countBad: (tally: Tally) => number,
+  countBad: (results: Results) => number,
   countOld = countBad,
 ): Table => ({
   canary: {
@@ -59,8 +61,8 @@ const exceeds = ({ canary, baseline }: Table, excess: number, times = TOLERANCE.
 
 function describeWorst(
   samples: readonly Sample[],
-  countBad: (tally: Tally) => number,
-  name: (tally: Tally) => string,
+  countBad: (results: Results) => number,
+  name: (results: Results) => string,
 ) {
   const { canary, baseline } = tabulate(samples, countBad);
   const worst = findMost(samples, (sample) => countBad(sample.canary) / (1 + countBad(sample.baseline)));
@@ -93,7 +95,7 @@ function compareFailures(
   steps: readonly (readonly Sample[])[],
   outcome: Exclude<Outcome, 'success'>,
 ): Comparison {
-  const countBad = (tally: Tally) => countCalls(tally, outcome);
+  const countBad = (results: Results) => countCalls(results, outcome);
   let [logEvidence, isClear, table] = [0, false, tabulate([], countBad)];
   for (const samples of steps) {
     table = tabulate(samples, countBad);
@@ -102,7 +104,8 @@ function compareFailures(
     const most = isClear || exceeds(fair, EXCESS_MIN.slow, 1) ? Number.POSITIVE_INFINITY : 0;
     logEvidence = Math.max(0, logEvidence) + Math.min(most, weighEvidence(fair));
   }
-  const name = ({ outcomes }: Tally) => `got ${outcomes[outcome]?.status}`;
+  isClear &&= sum(steps.flat(), ({ canary }) => countBad(canary)) >= FAILURES_MIN;
+  const name = ({ outcomes }: Results) => `got ${outcomes[outcome]?.status}`;
   const describe = () => describeWorst(steps.flat(), countBad, name);
   return {
     table,
@@ -125,7 +128,7 @@ function restoreShare({ canary, baseline }: Table, share: number): Table {
 
 /** Looks for the latency at which the two distributions are furthest apart, as the test of Kolmogorov and Smirnov does. */
 function compareLatency(samples: readonly Sample[]): Comparison {
-  const countFrom = (bin: number) => (tally: Tally) => tally.latency[bin] ?? 0;
+  const countFrom = (bin: number) => (results: Results) => results.latency[bin] ?? 0;
   const cutAt = (bin: number) => {
     const ms = (TOLERANCE.times * Math.exp(bin * LOG_GROWTH)) / 1000 + TOLERANCE.ms;
     const slowBin = Math.round(Math.log(ms * 1000) / LOG_GROWTH);
