@@ -7,6 +7,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { readEvents } from '../../support/reports.ts';
 import { until } from '../../support/until.ts';
 
 /** Finishes its response 6 s after the signal that its argument names. Any further signal kills it. */
@@ -107,6 +108,22 @@ describe('a long request finishes', { concurrency: true }, () => {
     await assert.rejects(response.text());
     await run.exited;
   });
+});
+
+it('the events have the signal or exit status of a crash, also before the program listens', async () => {
+  const [url = ''] = cluster.endpoints;
+  const crash = async (name: string, program: string, signal: string, reason: string) => {
+    const script = `process.on('SIGUSR2', () => process.exit(3)); console.log('pid', String(process.pid)); ${program}`;
+    const args = [MUSTERD, 'run', name, '--', process.execPath, '-e', script];
+    const run = new Child(process.execPath, args, { cwd, env: { MUSTER_ENDPOINTS: url } });
+    const read = async () => (await readEvents(url, `service=${name}`)).join('\n');
+    await until(async () => (name === 'early' ? await read() : run.output).includes('registered'));
+    process.kill(Number(await until(() => /pid (\d+)\n/.exec(run.output)?.[1] ?? false)), signal);
+    await run.exited;
+    assert.match(await read(), new RegExp(`^status .* ${reason}$`, 'm'));
+  };
+  await crash('killed', `require('node:net').createServer().listen(process.env.PORT)`, 'SIGKILL', 'SIGKILL');
+  await crash('early', 'setInterval(() => {}, 1000)', 'SIGUSR2', 'exit status 3');
 });
 
 it('a program that fails leaves its service missing, and one that is stopped leaves it drained', async () => {

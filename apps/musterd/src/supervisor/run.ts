@@ -92,7 +92,8 @@ async function run(options: RunOptions): Promise<void> {
   const how = await program.ended;
   ended.abort();
   const isPlanned = stop.isAsked || how === 0;
-  const marked = settled.then(async () => isPlanned || markFailed(registration ?? (await starting)));
+  const reason = `the program ended with ${typeof how === 'number' ? `exit status ${how}` : how}`;
+  const marked = settled.then(async () => isPlanned || markFailed(registration ?? (await starting), reason));
   const leave = (left: Promise<unknown>) =>
     Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
   // The processes that the program has left running may still need the proxy.
@@ -138,8 +139,9 @@ async function startProxy(
 }
 
 /** Otherwise the deregistration would look like a drain, for which no alert fires. It never rejects. */
-async function markFailed(registration: Registration | undefined): Promise<void> {
-  await Promise.race([registration?.update({ status: 'down' }).catch(() => {}), pause(MARK_TIMEOUT_MS)]);
+async function markFailed(registration: Registration | undefined, healthReason: string): Promise<void> {
+  const marked = registration?.update({ status: 'down', healthReason });
+  await Promise.race([marked?.catch(() => {}), pause(MARK_TIMEOUT_MS)]);
 }
 
 /** Substitutes `$PORT`. An argument with spaces is taken to be a script that expands the variable itself. */
@@ -251,7 +253,7 @@ async function announceStart(registry: OpenRegistry, { name, fields }: RunOption
   const entry = { name, id: `starting-${crypto.randomUUID()}`, url: 'tcp://starting.invalid', signal };
   const state = { status: 'starting', health: 'unknown', ...(fields.lane && { lane: fields.lane }) } as const;
   const listed = await services.register({ ...entry, ...state, permanent: false, shutdown: false });
-  setTimeout(() => markFailed(listed).then(() => listed.close()), STARTING_MS).unref();
+  setTimeout(() => markFailed(listed, 'it opened no port').then(() => listed.close()), STARTING_MS).unref();
   return listed;
 }
 

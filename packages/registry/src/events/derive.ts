@@ -105,8 +105,9 @@ function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undef
   const format = (stored: StoredInstance) => formatFields(changed.map((name) => [name, stored[name] ?? '']));
   if (changed.length > 0)
     events.push({ type: 'updated', ...common, from: format(before), to: format(after) });
+  const why = after.healthReason === before.healthReason ? undefined : abridge(after.healthReason);
   if (before.status !== after.status)
-    events.push({ type: 'status', ...common, from: before.status, to: after.status });
+    events.push({ type: 'status', ...common, from: before.status, to: after.status, reason: why });
   const [was, is] = [findHealth(before), findHealth(after)];
   if (was.health !== is.health)
     events.push({ type: 'health', ...common, from: was.health, to: is.health, reason: abridge(is.reason) });
