@@ -58,7 +58,7 @@ const REWEIGH_MS = 100;
 /** The weight of one latency in the average of the service. */
 const LATENCY_WEIGHT = 0.1;
 
-/** An instance is reported as slow if it takes this much longer than the average of its service. */
+/** An instance is reported as slow if its latest calls all took this much longer than the average of its service. */
 const SLOW = { times: 4, plusMs: 50 } as const;
 
 /** The priority levels for each scheme. `seen` is the value of `Balancer.#changes` when the levels were last updated. */
@@ -313,18 +313,19 @@ export class Balancer {
     };
   }
 
-  /** Says why an instance gets fewer calls than its weight asks for, if it does. */
-  explainAvoidance(target: Target, nowMs = this.#options.clock.nowMs()): string | undefined {
-    if (!this.has(target)) return undefined;
+  /** Says why an instance gets fewer calls than its weight asks for, if it does. Client errors alone stay below the default of `tolerated`. */
+  explainAvoidance(target: Target, tolerated: number = ERROR_RATE.reliable): string | undefined {
+    const nowMs = this.#options.clock.nowMs();
+    if (!this.has(target) || target.instance.status !== 'up' || target.isUnused(nowMs)) return undefined;
     if (target.wasEjected) return `ejected after ${target.ejectionReason}`;
     if (target.isStalled(nowMs)) return `called less while its ${target.inFlight} calls get no response`;
     const [errorRate, latencyMs = 0] = [target.errorRate(nowMs), target.latencyMs];
-    if (errorRate > ERROR_RATE.tolerated)
+    if (errorRate > tolerated)
       return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
-    const isSlow =
-      this.size > 1 && target.isMeasured && latencyMs > SLOW.times * this.latencyMs + SLOW.plusMs;
-    return isSlow && this.latencyMs > 0
-      ? `called less because it takes ${Math.round(latencyMs)} ms`
+    const [tookMs, usualMs] = [Math.min(...target.latestMs), this.latencyMs];
+    const isSlow = usualMs > 0 && latencyMs > 2 * usualMs && tookMs > SLOW.times * usualMs + SLOW.plusMs;
+    return isSlow && target.isMeasured && this.size > 1
+      ? `called less because it takes ${Math.round(tookMs)} ms`
       : undefined;
   }
 
@@ -439,7 +440,7 @@ export class Balancer {
     if (priority.endsWith('failing')) return `left out after ${ejectionReason}`;
     if (priority !== 'serving' && priority !== 'remote') return `${priority}: called when no other is left`;
     if (target.isEjected(nowMs)) return `called less after ${ejectionReason}: half are left out already`;
-    const avoidance = !target.wasEjected && this.explainAvoidance(target, nowMs);
+    const avoidance = !target.wasEjected && this.explainAvoidance(target, ERROR_RATE.tolerated);
     if (avoidance) return avoidance;
     if (target.isRemote)
       return `serving in the cluster ${target.instance.cluster}, as a fallback for the local ones`;

@@ -102,6 +102,8 @@ export class Target {
   latencyMs: number | undefined;
   #latencyAtMs = 0;
   #samples = 0;
+  /** The last three latencies. The average takes minutes to reach those of an instance that is avoided. */
+  readonly latestMs: number[] = [];
 
   constructor(instance: Instance) {
     this.instance = instance;
@@ -222,6 +224,11 @@ export class Target {
     return nowMs < this.ejectedUntilMs;
   }
 
+  /** Whether the instance would have been tried again by now, if this client had calls for it. */
+  isUnused(nowMs: number): boolean {
+    return nowMs - Math.max(this.#lastAskedMs, this.ejectedUntilMs) > 10 * LATENCY_DECAY_MS;
+  }
+
   /** Returns how much the last latency still counts, from 1 to 0. */
   fade(nowMs: number): number {
     return Math.exp((this.#latencyAtMs - nowMs) / LATENCY_DECAY_MS);
@@ -306,6 +313,7 @@ export class Target {
   #measure(tookMs: number, nowMs: number): void {
     if (Number.isNaN(tookMs)) return;
     const average = this.latencyMs ?? tookMs;
+    this.latestMs[this.#samples % 3] = tookMs;
     // The first samples may include connecting, and code that runs for the first time.
     if (++this.#samples <= 2) this.latencyMs = Math.min(average, tookMs);
     else {
