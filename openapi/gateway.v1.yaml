@@ -3070,8 +3070,18 @@ components:
               type: string
               format: date-time
               description: |
-                Present if at least 5 % of the calls failed in some ten seconds of the window. It is the time since when that
-                has gone on without a pause of more than a minute, which may lie before the window.
+                Present while more than 5 % of the latest calls fail, whatever the window. It is the time at which that began.
+            failingShare:
+              {
+                type: number,
+                description: "With `failingSince`, the share of the latest calls that failed, up to 1",
+              }
+            avoided:
+              { type: string, description: "Why callers have ejected or avoid this instance, while they do" }
+            problems:
+              type: array
+              description: With `by=service`, up to three parts of the service that fail or are avoided now, if any
+              items: { $ref: "#/components/schemas/TrafficProblem" }
             points:
               type: array
               description: The counts for each ten seconds that had calls, oldest first. The last may be incomplete.
@@ -3083,6 +3093,16 @@ components:
                       required: [time],
                       properties: { time: { type: string, format: date-time } },
                     }
+    TrafficProblem:
+      type: object
+      description: Names a row of the traffic, and repeats what is wrong with it.
+      required: [by, label]
+      properties:
+        by: { type: string, enum: [service, version, operation, instance] }
+        label: { type: string }
+        failingSince: { type: string, format: date-time }
+        failingShare: { type: number }
+        avoided: { type: string }
     Traffic:
       type: object
       required: [from, to, rows, unknown]

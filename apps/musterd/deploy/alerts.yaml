@@ -67,15 +67,13 @@ groups:
         annotations:
           summary: "Half or more of the instances of {{ $labels.service }} in the namespace {{ $labels.ns }} are critical."
 
-      # Each caller reports to one server. A burst of errors stays in the window for five minutes, which is too short to fire.
+      # Each server judges the reports of its own callers, as it does for the console. A short pause does not end the alert.
       - alert: MusterServiceCallsAreFailing
-        expr: |
-          sum by (job, ns, service) (rate(muster_traffic_errors_total[5m]))
-          / sum by (job, ns, service) (rate(muster_traffic_calls_total[5m])) >= 0.05
+        expr: max by (job, ns, service) (max_over_time(muster_traffic_problem[2m]))
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.service }} in the namespace {{ $labels.ns }} fail."
+          summary: "Calls to {{ $labels.service }} in the namespace {{ $labels.ns }} fail, or avoid an instance. `musterd ctl service status` says why."
 
       - alert: MusterOriginIsOutOfSync
         expr: |

@@ -31,6 +31,7 @@ export {
   unless,
 } from './auth.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
+export * from './condition.ts';
 export {
   CONFIG_PREFIX,
   type ConfigVersion,

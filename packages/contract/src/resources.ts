@@ -35,6 +35,7 @@ export type Call = Schemas['Call'];
 export type CallList = Schemas['CallList'];
 export type TrafficCounts = Schemas['TrafficCounts'];
 export type TrafficRow = Schemas['TrafficRow'];
+export type TrafficProblem = Schemas['TrafficProblem'];
 export type Traffic = Schemas['Traffic'];
 export type TrafficBy = components['parameters']['trafficBy'];
 export type RouteTarget = Schemas['RouteTarget'];

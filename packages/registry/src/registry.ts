@@ -347,7 +347,7 @@ export class Registry {
    *
    * @example
    * const { result } = await registry.readTraffic({ ns, service: 'orders', by: 'version' }, call);
-   * const failing = result.rows.filter(({ errors, calls }) => errors > 0.05 * calls);
+   * const failing = result.rows.filter(({ failingSince }) => failingSince);
    */
   readTraffic(query: TrafficQuery, call: CallOptions) {
     return this.#trafficReader.read(query, call);

@@ -35,8 +35,7 @@ const USUAL = {
   checked: ['muster_service_checked_instances', 'ns="default",service="orders"', 0],
   drained: ['muster_service_drained', 'ns="default",service="orders"', 0],
   stale: ['muster_sync_stale_since_seconds', 'ns="default",origin="eu"', 0],
-  calls: ['muster_traffic_calls_total', 'ns="default",service="payments",version=""', 0],
-  errors: ['muster_traffic_errors_total', 'ns="default",service="payments",version=""', 0],
+  problem: ['muster_traffic_problem', 'ns="default",service="payments",state="unavailable"', '_'],
   backup: ['muster_last_backup_timestamp_seconds', '', 1],
   own: [EXPIRY, OWN, LATE],
   client: [EXPIRY, 'port="client",kind="client",subject="orders"', LATE],
@@ -68,8 +67,6 @@ const CRITICAL: Changes = { healthy: 0, passing: 0, critical: 1 };
 
 const DATABASE: Changes = { checked: ['3x35'], critical: ['2x35'] };
 const TWO_THEN_ONE = ['2x8', '1x30'];
-/** A hundred calls a minute, of which so many fail. */
-const failing = (errors: number): Changes => ({ calls: ['0+100x35'], errors: [`0+${errors}x35`] });
 
 const all = (changes: Changes) => [changes, changes, changes];
 const ORDERS = 'ns="default",service="orders"';
@@ -129,9 +126,9 @@ const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: st
     [{ healthy: 0, drained: 1 }, { healthy: 0 }, { healthy: 0 }],
     NO_INSTANCE,
   ],
-  'a tenth of the calls fail': [all(failing(10)), CALLS_FAIL],
-  "a tenth of one member's calls fail, which are few of all": [[failing(10), failing(0), failing(0)]],
-  'all calls fail for two minutes': [all({ ...failing(0), errors: ['0x8', '100', '200x30'] })],
+  'calls fail': [all({ problem: 1 }), CALLS_FAIL],
+  "the calls of one member's callers fail": [[{ problem: 1 }, {}, {}], CALLS_FAIL],
+  'calls fail for two minutes': [all({ problem: ['_x8', '1', '1', 'stale'] })],
   'an origin is out of sync, which a member that is cut off does not know': [
     [CUT_OFF, { stale: 300 }, { stale: 301 }],
     'alertname="MusterOriginIsOutOfSync",ns="default",origin="eu"',
@@ -202,12 +199,10 @@ test('a member exports every metric that the rules name, with the labels of the 
   await fetch(`${url}/v1/services/orders/instances/a`, { method: 'PUT', headers, body });
   await putOrigin(url as string, 'eu');
   await using caller = connect({ endpoints: muster.endpoints });
-  await assert.rejects(caller.fetch('http://payments.muster/'));
+  await Promise.all(Array.from({ length: 5 }, () => assert.rejects(caller.fetch('http://payments.muster/'))));
   const text = await until(async () => {
     const text = await (await fetch(`${url}/metrics`)).text();
-    return (
-      text.includes('\nmuster_catalog_complete 1') && text.includes('\nmuster_traffic_calls_total') && text
-    );
+    return text.includes('\nmuster_catalog_complete 1') && text.includes('\nmuster_traffic_problem') && text;
   });
   const { groups } = parse(readFileSync(RULES, 'utf8')) as { groups: { rules: { expr: string }[] }[] };
   const expressions = groups.flatMap(({ rules }) => rules.map(({ expr }) => expr)).join('\n');

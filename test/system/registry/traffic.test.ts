@@ -134,6 +134,7 @@ test('a call through musterd proxy is counted', async (t) => {
   await until(async () =>
     assert.deepEqual(await countTraffic(getMember(2), 'stock', 'instance'), { [registration.id]: [1, 0] }),
   );
+  assert.deepEqual(await countTraffic(getMember(2), 'stock', 'operation'), { 'GET /': [1, 0] });
 });
 
 test('calls that find no instance are errors of their caller, unless it has turned reports off', async (t) => {
@@ -143,9 +144,9 @@ test('calls that find no instance are errors of their caller, unless it has turn
   await callInVain(silent);
   // A client reports what is left when it closes.
   await silent.close();
-  await Promise.all([shop, shop, shop].map(callInVain));
+  await Promise.all(Array(5).fill(shop).map(callInVain));
   const read = () => callRest<Traffic>(`${getMember(0)}/v1/services/payments/traffic?by=caller`);
-  await until(async () => ((await read()).rows[0]?.calls ?? 0) >= 3);
+  await until(async () => ((await read()).rows[0]?.calls ?? 0) >= 5);
   const { rows } = await read();
   assert.deepEqual(
     rows.map(({ failingSince, ...row }) => ({ ...row, isFailing: failingSince !== undefined })),
@@ -153,14 +154,16 @@ test('calls that find no instance are errors of their caller, unless it has turn
       {
         service: 'payments',
         caller: 'shop',
-        calls: 3,
-        errors: 3,
-        noInstance: 3,
+        calls: 5,
+        errors: 5,
+        noInstance: 5,
         p50Ms: null,
         p99Ms: null,
+        statuses: { unreachable: 5 },
+        failingShare: 1,
         isFailing: true,
       },
     ],
   );
-  assert.deepEqual(await countTraffic(getMember(2), 'payments', 'version'), { null: [3, 3] });
+  assert.deepEqual(await countTraffic(getMember(2), 'payments', 'version'), { null: [5, 5] });
 });

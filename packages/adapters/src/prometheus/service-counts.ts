@@ -63,15 +63,13 @@ export class ServiceCounts {
     }
     // For named namespaces, this would tell any client whether they exist.
     const isAll = isConfirmed && this.#isAll && !namespaces && shown.length === this.#names.length;
-    const readable = new Set(shown.map(({ ns }) => ns));
-    const totals = [...this.#registry.traffic.totals.values()].filter(({ ns }) => readable.has(ns));
     const origins = shown.flatMap(({ ns }) =>
       this.#registry.routing.origins.list(ns).map((origin) => ({ ns, ...origin })),
     );
     return [
       ...formatCounts(shown, isAll),
       ...formatOrigins(origins),
-      ...(totals.length > 0 ? [formatTraffic(totals)] : []),
+      ...formatTraffic(this.#registry.traffic, shown),
     ];
   }
 

@@ -1,9 +1,12 @@
 /** What this server's callers have reported since it started, in Prometheus' text format. */
 import { utf8 } from '@muster/base';
-import type { VersionTotal } from '@muster/registry';
+import { judgeService } from '@muster/contract';
+import type { Registry, VersionTotal } from '@muster/registry';
+import type { NamespaceState } from './counts.ts';
 
 const BUCKETS_SECONDS = [0.001, 0.005, 0.025, 0.1, 0.25, 1, 2.5, 10];
 const LATENCY = 'muster_traffic_latency_seconds';
+const PROBLEM = 'muster_traffic_problem';
 const COUNTERS = {
   calls: ['muster_traffic_calls_total', 'Calls that callers have reported to this server.'],
   errors: ['muster_traffic_errors_total', 'Those of the calls that failed.'],
@@ -15,8 +18,18 @@ function formatLabels({ ns, service, version }: VersionTotal): string {
   return `ns="${ns}",service="${service}",version="${version.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`;
 }
 
-export function formatTraffic(totals: readonly VersionTotal[]): Uint8Array {
-  const lines: string[] = [];
+export function formatTraffic(table: Registry['traffic'], shown: readonly NamespaceState[]): Uint8Array[] {
+  const totals = [...table.totals.values()].filter((total) => shown.some(({ ns }) => ns === total.ns));
+  if (totals.length === 0) return [];
+  const lines = [`# HELP ${PROBLEM} 1 while calls fail or avoid an instance.`, `# TYPE ${PROBLEM} gauge`];
+  for (const { ns, known } of shown)
+    for (const service of new Set(totals.flatMap((total) => (total.ns === ns ? total.service : [])))) {
+      const problems = table.listProblems(ns, service);
+      if (problems.length === 0) continue;
+      const listed = known.registered.states.find(({ summary }) => summary.value.name === service);
+      const { state } = judgeService(listed?.summary.value, { traffic: { problems } });
+      lines.push(`${PROBLEM}{ns="${ns}",service="${service}",state="${state}"} 1`);
+    }
   for (const [field, [name, help]] of Object.entries(COUNTERS)) {
     lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} counter`);
     for (const total of totals) {
@@ -40,5 +53,5 @@ export function formatTraffic(totals: readonly VersionTotal[]): Uint8Array {
       `${LATENCY}_count{${labels}} ${all}`,
     );
   }
-  return utf8(`${lines.join('\n')}\n`);
+  return [utf8(`${lines.join('\n')}\n`)];
 }

@@ -1467,15 +1467,30 @@ export interface components {
             noInstance?: number;
             /**
              * Format: date-time
-             * @description Present if at least 5 % of the calls failed in some ten seconds of the window. It is the time since when that
-             *     has gone on without a pause of more than a minute, which may lie before the window.
+             * @description Present while more than 5 % of the latest calls fail, whatever the window. It is the time at which that began.
              */
             failingSince?: string;
+            /** @description With `failingSince`, the share of the latest calls that failed, up to 1 */
+            failingShare?: number;
+            /** @description Why callers have ejected or avoid this instance, while they do */
+            avoided?: string;
+            /** @description With `by=service`, up to three parts of the service that fail or are avoided now, if any */
+            problems?: components["schemas"]["TrafficProblem"][];
             /** @description The counts for each ten seconds that had calls, oldest first. The last may be incomplete. */
             points?: (components["schemas"]["TrafficCounts"] & {
                 /** Format: date-time */
                 time: string;
             })[];
+        };
+        /** @description Names a row of the traffic, and repeats what is wrong with it. */
+        TrafficProblem: {
+            /** @enum {string} */
+            by: "service" | "version" | "operation" | "instance";
+            label: string;
+            /** Format: date-time */
+            failingSince?: string;
+            failingShare?: number;
+            avoided?: string;
         };
         Traffic: {
             /**

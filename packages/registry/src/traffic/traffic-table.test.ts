@@ -41,7 +41,8 @@ test("a meter's bins are those of the library, so merged percentiles are within 
   const { p50Ms, p99Ms } = sum.summarize();
   for (const ratio of [Number(p50Ms) / Number(latencies[500]), Number(p99Ms) / Number(latencies[990])])
     assert.ok(Math.abs(ratio - 1) < 0.0105, String(ratio));
-  for (const ms of [0, 1e9]) meter.record({ instance: { id: 'a' } } as Target, 'GET /', '200', ms);
+  const target = { instance: { id: 'a' } } as Target;
+  for (const ms of [0, 1e9]) meter.record(target, 'GET /', '200', ms);
   assert.deepEqual(meter.take()[0]?.latency, [0, 1, LATENCY_SKETCH.lastBin, 1]);
 });
 
@@ -80,19 +81,58 @@ test('the series of /metrics are bounded, and idle ones make room', () => {
   );
 });
 
-test('failingSince outlasts the window and short pauses, ignores rare errors, and begins anew after a minute', () => {
+test('failingSince outlasts the window, ignores rare errors, ends at a recovery, and begins anew after a minute', () => {
   const { clock, add, read } = setup();
-  const pass = (slots: number, errors: number) => {
+  const pass = (slots: number, row: Partial<ReportRow>) => {
     for (let left = slots; left > 0; left--) {
-      add({ errors });
+      add(row);
       clock.advance(SLOT_MS);
     }
-    return read('instance')[0]?.failingSinceMs;
+    return read('instance')[0]?.symptoms.failingSince;
   };
-  assert.equal(pass(3, 4), undefined);
-  const firstMs = clock.wallMs();
-  assert.deepEqual([pass(40, 30), pass(5, 0), pass(1, 30), pass(7, 0)], [firstMs, firstMs, firstMs, firstMs]);
-  const secondMs = clock.wallMs();
-  assert.deepEqual([pass(1, 5), pass(32, 0)], [secondMs, undefined]);
+  const readTime = () => new Date(clock.wallMs()).toISOString();
+  assert.equal(pass(3, { errors: 4 }), undefined);
+  const first = readTime();
+  assert.deepEqual(
+    [pass(40, { errors: 100 }), pass(1, {}), pass(1, { errors: 30 }), pass(7, {})],
+    [first, undefined, first, undefined],
+  );
   assert.equal(read('instance')[0]?.calls, 100 * (WINDOW_MS / SLOT_MS + 1));
+  const second = readTime();
+  assert.deepEqual(
+    [pass(1, { errors: 30 }), pass(20, { calls: 0, ejected: true }), pass(7, { calls: 0 })],
+    [second, second, undefined],
+  );
+});
+
+test('a rare operation and a small canary are named, unless everything fails', () => {
+  const { clock, table, add } = setup();
+  const list = () => table.listProblems('default', 'orders').map(({ label }) => label);
+  for (let slot = 0; slot < 5; slot++) {
+    clock.advance(SLOT_MS);
+    add({ version: '1' });
+    add({ operation: 'Get' });
+    add({ version: '2', instance: 'b', calls: 2, errors: 1 });
+    add({ operation: 'Pay', calls: 1, errors: 1 });
+  }
+  assert.deepEqual(list(), ['Pay', '2']);
+  add({ version: '1', errors: 100 });
+  add({ operation: 'Get', errors: 100 });
+  assert.deepEqual(list(), ['orders']);
+});
+
+test('an instance is avoided while a quarter of the reports say so', () => {
+  const { add, read } = setup();
+  add({ calls: 0, avoided: 'slow' });
+  assert.deepEqual(read('service')[0]?.problems, [{ by: 'instance', label: 'a', avoided: 'slow' }]);
+  for (let at = 0; at < 4; at++) add({});
+  assert.deepEqual(read('service')[0]?.problems, []);
+});
+
+test('operations are bounded, and take no room from instances', () => {
+  const { add, read } = setup(100);
+  for (let at = 0; at < 1000; at++) add({ operation: `GET /${at}`, errors: 1 });
+  add({ instance: 'late' });
+  assert.equal(read('instance')[0]?.label, 'late');
+  assert.ok(read('operation').length < 100);
 });

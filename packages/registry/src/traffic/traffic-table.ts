@@ -1,7 +1,8 @@
 /** Keeps the reports of this server's clients on their calls in the last five minutes, in time slots of `SLOT_MS`. */
 import { type Clock, type Steps, sortInSteps } from '@muster/base';
-import { LATENCY_SKETCH, type ReportRow, type TrafficBy } from '@muster/contract';
+import { LATENCY_SKETCH, type ReportRow, type TrafficBy, type TrafficProblem } from '@muster/contract';
 import { Counters, type Counts } from './counters.ts';
+import { Cell, FAILING, findSymptoms, type Symptoms, selectProblems } from './symptoms.ts';
 
 export const SLOT_MS = 10_000;
 export const WINDOW_MS = 300_000;
@@ -10,8 +11,6 @@ export const ROWS_MAX = { counts: 5000, points: 20 };
 /** The prefix of the label of a caller that registers no service. It cannot clash with a service's name, which has no space. */
 export const PROGRAM = 'program ';
 
-/** A slot counts as failing if at least `share` of its calls are errors. An incident ends when no slot has failed for `pauseMs`. */
-const FAILING = { share: 0.05, pauseMs: 60_000 };
 /** The limits on one service's rows of one kind, such as instances or callers, in a slot. Any request can make up a lane. */
 const LABELS_MAX = 2000;
 const LANE_LABELS_MAX = 200;
@@ -22,12 +21,11 @@ const PACE = { intervalsMs: [1000, 2000, 5000, 10_000], perSecond: 50 };
 
 /** The label `null` collects the calls that found no instance, and the calls whose own label found no room. */
 type Label = string | null;
-/** The counters of one label in one slot. The first error sets `failingSinceMs`. */
-type Cell = Counters & { failingSinceMs?: number };
 /** The label of a `lane` row is the lane, the instance and the caller, with spaces between them. */
 type Kind = TrafficBy | 'lane';
 type ServiceCells = Readonly<Record<Kind, Map<Label, Cell>>>;
-type Slot = { readonly timeMs: number; readonly services: Map<string, ServiceCells>; cells: number };
+/** The cells of operations are counted apart, so that they take no room from the others. */
+type Slot = { timeMs: number; services: Map<string, ServiceCells>; cells: number; operations: number };
 
 /** `service` may be `*`. `fromMs` is the start of a slot. */
 export type TrafficQuestion = {
@@ -42,7 +40,8 @@ export type TrafficQuestion = {
 export type PartialRow = Counts & {
   readonly service: string;
   readonly label: Label;
-  readonly failingSinceMs?: number | undefined;
+  readonly symptoms: Symptoms;
+  readonly problems: readonly TrafficProblem[];
   readonly points?: readonly (Counts & { readonly timeMs: number })[];
 };
 
@@ -54,9 +53,6 @@ export type VersionTotal = {
   readonly counters: Counters;
   usedAtMs: number;
 };
-
-const isFailing = (cell: Cell | undefined): cell is Cell =>
-  cell !== undefined && cell.errors > 0 && cell.errors >= FAILING.share * cell.calls;
 
 export const compareRows = (a: Pick<Counts, 'calls' | 'errors'>, b: typeof a): number =>
   b.errors - a.errors || b.calls - a.calls;
@@ -74,7 +70,7 @@ export class TrafficTable {
   /** Oldest first. Slots without calls are left out. */
   readonly #slots: Slot[] = [];
 
-  /** `cellsMax` bounds the rows of all kinds in one slot. With 0 the server takes no reports. */
+  /** `cellsMax` bounds the rows of operations in one slot, and also all other rows. With 0 the server takes no reports. */
   constructor(clock: Clock, cellsMax: number) {
     this.#clock = clock;
     this.#cellsMax = cellsMax;
@@ -124,9 +120,10 @@ export class TrafficTable {
     }
     const sums = [];
     for (const { cells, ...name } of rows.values()) {
-      const { failingSinceMs } = cells.findLast(([, cell]) => isFailing(cell))?.[1] ?? {};
+      const symptoms = findSymptoms(this.#listCells(`${ns}/${name.service}`, by, name.label));
+      const problems = by === 'service' ? this.listProblems(ns, name.service) : [];
       const sum = cells.reduce((counters, [, cell]) => counters.add(cell), new Counters());
-      sums.push({ ...name, ...sum.toCounts(), failingSinceMs, cells });
+      sums.push({ ...name, ...sum.toCounts(), symptoms, problems, cells });
       yield;
     }
     const sorted = yield* sortInSteps(sums, compareRows);
@@ -137,11 +134,36 @@ export class TrafficTable {
     });
   }
 
+  /** Lists the parts of a service that fail or are avoided now. */
+  listProblems(ns: string, service: string): TrafficProblem[] {
+    const name = `${ns}/${service}`;
+    const problems: TrafficProblem[] = [];
+    for (const by of ['service', 'version', 'operation', 'instance'] as const) {
+      const isSuspect = new Map<Label, unknown>();
+      for (const { services } of this.#slots.slice(-FAILING.slots))
+        for (const [label, cell] of services.get(name)?.[by] ?? [])
+          if (label !== null || by === 'service')
+            isSuspect.set(label, isSuspect.get(label) || cell.failingSince || cell.avoided);
+      const found = [...isSuspect.keys()]
+        .filter((label) => isSuspect.get(label))
+        .map((label) => ({
+          by,
+          label: label?.toWellFormed() ?? service,
+          ...findSymptoms(this.#listCells(name, by, label)),
+        }))
+        .filter(({ failingShare, avoided }) => failingShare || avoided);
+      // If all versions, operations or instances fail, none of them is the cause.
+      if (problems.length === 0 || found.length < isSuspect.size) problems.push(...found);
+    }
+    return selectProblems(problems);
+  }
+
   #addRow(slot: Slot, ns: string, caller: string, row: ReportRow, nowMs: number): boolean {
     const { service, instance, lane, version = '', zone = '', calls, errors, latency = [] } = row;
     const name = `${ns}/${service}`;
     let cells = slot.services.get(name);
-    if (!cells && slot.cells >= this.#cellsMax) return false;
+    const used = row.operation ? 'operations' : 'cells';
+    if (!cells && slot[used] >= this.#cellsMax) return false;
     if (!cells) {
       cells = {
         service: new Map(),
@@ -160,15 +182,19 @@ export class TrafficTable {
     const count = (by: Kind, wanted: Label): void => {
       const table = cells[by];
       // A quarter of the room is reserved for versions and errors, which matter most, and another quarter for further services.
-      const room = this.#cellsMax * (errors > 0 || by === 'version' ? 0.75 : 0.5);
-      const label = table.has(wanted) || (slot.cells < room && table.size < LABELS_MAX) ? wanted : null;
+      const room = this.#cellsMax * (errors > 0 || row.avoided || by === 'version' ? 0.75 : 0.5);
+      const label = table.has(wanted) || (slot[used] < room && table.size < LABELS_MAX) ? wanted : null;
       let cell = table.get(label);
       if (!cell) {
-        table.set(label, (cell = new Counters()));
-        slot.cells++;
+        table.set(label, (cell = new Cell()));
+        slot[used]++;
       }
-      cell.add(counts);
-      if (errors > 0) cell.failingSinceMs ??= this.#findIncident(slot, name, by, label) ?? nowMs;
+      cell.add(counts).reports++;
+      if (row.avoided && by === 'instance')
+        [cell.avoided, cell.avoidances] = [row.avoided, cell.avoidances + 1];
+      // An ejected instance gets no calls that could fail, which is no recovery.
+      if (errors > 0 || row.ejected)
+        cell.failingSince ??= this.#findIncident(name, by, label) ?? new Date(nowMs).toISOString();
     };
     if (lane) {
       if (instance || cells.lane.size < LANE_LABELS_MAX) count('lane', `${lane} ${instance} ${caller}`);
@@ -187,12 +213,20 @@ export class TrafficTable {
     return true;
   }
 
-  /** Returns the time since which the slots before `current` have been failing, if a slot has failed within `FAILING.pauseMs`. */
-  #findIncident(current: Slot, name: string, by: Kind, label: Label): number | undefined {
-    return this.#slots
-      .filter(({ timeMs }) => timeMs < current.timeMs && timeMs >= current.timeMs - FAILING.pauseMs)
-      .map(({ services }) => services.get(name)?.[by].get(label))
-      .findLast(isFailing)?.failingSinceMs;
+  /** Returns the time since which the slots before this one have been failing, if one has failed within the last minute. */
+  #findIncident(name: string, by: Kind, label: Label): string | undefined {
+    return this.#listCells(name, by, label)
+      .slice(1, FAILING.slots)
+      .find((cell) => cell?.failingSince && cell.errors >= FAILING.share * cell.calls)?.failingSince;
+  }
+
+  /** Lists the cells of a row by their age in slots. */
+  #listCells(name: string, by: Kind, label: Label): (Cell | undefined)[] {
+    const [cells, nowMs]: [(Cell | undefined)[], number] = [[], this.#clock.wallMs()];
+    for (const { timeMs, services } of this.#slots)
+      if (nowMs - timeMs < WINDOW_MS)
+        cells[Math.trunc((nowMs - timeMs) / SLOT_MS)] = services.get(name)?.[by].get(label);
+    return cells;
   }
 
   #findTotal(ns: string, service: string, version: string, nowMs: number): Counters | undefined {
@@ -223,7 +257,7 @@ export class TrafficTable {
     if (this.totals.size > 0.8 * TOTALS.max)
       for (const [key, { usedAtMs }] of this.totals)
         if (nowMs - usedAtMs > TOTALS.idleMs) this.totals.delete(key);
-    const slot = { timeMs, services: new Map(), cells: 0 };
+    const slot = { timeMs, services: new Map(), cells: 0, operations: 0 };
     slots.push(slot);
     return slot;
   }

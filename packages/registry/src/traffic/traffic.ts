@@ -6,6 +6,7 @@ import type { CallOptions } from '@muster/kv';
 import { describeUnknown, identify, type PeerQueries } from '../store/peer-queries.ts';
 import { ReadAccess } from '../store/read-access.ts';
 import { Counters } from './counters.ts';
+import { selectProblems } from './symptoms.ts';
 import {
   compareRows,
   type PartialRow,
@@ -125,7 +126,11 @@ function mergeRow(parts: readonly PartialRow[], by: TrafficQuestion['by']): Traf
   const { service, label } = parts[0] as PartialRow;
   const isProgram = by === 'caller' && label?.startsWith(PROGRAM);
   const sum = parts.reduce((counters, part) => counters.add(part), new Counters());
-  const sinceMs = Math.min(...parts.flatMap(({ failingSinceMs }) => failingSinceMs ?? []));
+  const problems = selectProblems(parts.flatMap((part) => part.problems));
+  // The callers of one server do not outvote those of another, so the worst symptoms count.
+  const symptoms = parts
+    .map((part) => part.symptoms)
+    .sort((a, b) => (a.failingShare ?? 0) - (b.failingShare ?? 0));
   return {
     service,
     ...(by !== 'service' && { [by]: label?.slice(isProgram ? PROGRAM.length : 0).toWellFormed() ?? null }),
@@ -133,7 +138,8 @@ function mergeRow(parts: readonly PartialRow[], by: TrafficQuestion['by']): Traf
     ...sum.summarize(),
     statuses: sum.statuses,
     ...(sum.noInstance > 0 && { noInstance: sum.noInstance }),
-    ...(Number.isFinite(sinceMs) && { failingSince: formatTime(sinceMs) }),
+    ...Object.assign({}, ...symptoms),
+    ...(problems.length > 0 && { problems }),
   };
 }
 

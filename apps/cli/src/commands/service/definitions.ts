@@ -174,6 +174,14 @@ export const SERVICE: Group = {
       run: async (call) => (await import('./service.ts')).serviceShow(call),
     }),
     verb({
+      name: 'status',
+      summary: 'Says how all services or the instances of one are doing, as the console does',
+      usage: '[SERVICE]',
+      flags: SERVICE_FLAGS,
+      formats: FORMATS,
+      run: async (call) => (await import('./reports.ts')).printStatus(call),
+    }),
+    verb({
       name: 'traffic',
       summary: 'Counts the recent calls to a service or to all, with their errors and latency',
       usage: '[SERVICE]',

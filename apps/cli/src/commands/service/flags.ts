@@ -34,7 +34,7 @@ export const EVENTS_FLAGS = {
 
 export const TRAFFIC_FLAGS = {
   ...SERVICE_FLAGS,
-  by: string('What a row stands for: service, version, instance, zone or caller', 'version'),
+  by: string('What a row stands for: service, version, instance, zone, caller or operation', 'version'),
   window: string('How far to look back', '5m'),
 };
 

@@ -1,13 +1,14 @@
 /** What the servers have seen of services: their events and their traffic. */
 import type { EventType, RegistryEvent, TrafficBy } from '@muster/contract';
-import { getTraffic, listEvents } from '@muster/sdk/admin';
+import { describeProblem, formatStatuses, judgeInstance, judgeService } from '@muster/contract';
+import { getTraffic, listEvents, listServices } from '@muster/sdk/admin';
 import { isOutage } from '../../client/registry.ts';
 import type { Run } from '../../parser/command.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
-import type { EVENTS_FLAGS, TRAFFIC_FLAGS } from './flags.ts';
-import { openRegistry, readServiceName } from './service.ts';
+import type { EVENTS_FLAGS, SERVICE_FLAGS, TRAFFIC_FLAGS } from './flags.ts';
+import { openRegistry, readServiceName, requireInstances } from './service.ts';
 
 const EVENT_COLUMNS = ['TIME', 'TYPE', 'SERVICE', 'INSTANCE', 'CHANGE', 'USER', 'REASON'];
 const PAGE_MAX = 1000;
@@ -98,11 +99,40 @@ export const serviceTraffic: Run<typeof TRAFFIC_FLAGS> = async (call) => {
     row.service,
     ...label.map((name) => row[name] ?? (row.noInstance === row.calls ? '(no instance)' : '(others)')),
     ...[row.calls, row.errors, row.p50Ms, row.p99Ms, row.failingSince].map((value) => String(value ?? '')),
+    formatStatuses(row),
   ]);
-  const head = ['SERVICE', ...label, 'CALLS', 'ERRORS', 'P50 MS', 'P99 MS', 'FAILING SINCE'];
+  const head = ['SERVICE', ...label, 'CALLS', 'ERRORS', 'P50 MS', 'P99 MS', 'FAILING SINCE', 'STATUSES'];
   return listView(
     head.map((name) => name.toUpperCase()),
     cells,
     () => rows,
   );
+};
+
+export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
+  const selection = call.args.length > 0 && { service: readServiceName(call.args, 'status') };
+  const [by, registry] = [selection ? 'instance' : 'service', await openRegistry(call)] as const;
+  const { rows, unknown } = (await registry.send(getTraffic({ ...selection, by, window: '30s' }))).body;
+  for (const text of unknown) call.io.err(`Warning: this lacks ${text}\n`);
+  const [traffics, isComplete] = [new Map(rows.map((row) => [row[by], row])), unknown.length === 0];
+  const judged: { name: string; state: string; why: string }[] = [];
+  if (selection) {
+    for (const instance of await requireInstances(call, registry, selection)) {
+      const [name, traffic] = [instance.id, traffics.get(instance.id)];
+      const why =
+        traffic?.failingShare || traffic?.avoided ? describeProblem({ ...traffic, by, label: name }) : '';
+      judged.push({ name, state: judgeInstance(instance, { traffic, isComplete }).state, why });
+    }
+  } else {
+    const listed = new Map((await registry.send(listServices())).body.services.map((row) => [row.name, row]));
+    for (const name of new Set([
+      ...rows.flatMap((row) => (row.errors ? row.service : [])),
+      ...listed.keys(),
+    ])) {
+      const traffic = traffics.get(name);
+      const why = traffic?.problems?.map(describeProblem).join('. ') ?? '';
+      judged.push({ name, state: judgeService(listed.get(name), { traffic, isComplete }).state, why });
+    }
+  }
+  return listView([by.toUpperCase(), 'STATE', 'WHY'], judged.map(Object.values), () => judged);
 };
