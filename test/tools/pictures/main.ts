@@ -15,6 +15,7 @@ await admin.call('PATCH', '/v1/services/mail/instances/mail-2', {
   status: 'maintenance',
   reason: 'a new kernel',
 });
+shop.delay('accounts-2', 900);
 shop.breakVersion('orders', '2.2.0');
 await setTimeout(30_000);
 await shop.kill('payments');

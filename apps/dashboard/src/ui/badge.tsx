@@ -1,6 +1,7 @@
+import type { Condition } from '@muster/contract';
 import type { ComponentChildren } from 'preact';
 
-export type Tone = 'good' | 'warn' | 'bad' | 'neutral';
+export type Tone = Condition['tone'];
 
 /** A state in a word or two. The colour only repeats what the words say. */
 export function Badge({ tone, children }: { readonly tone: Tone; readonly children: ComponentChildren }) {

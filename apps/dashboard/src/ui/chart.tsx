@@ -45,11 +45,11 @@ const SPAN_MIN_SECONDS = 30;
 const FONT = '11px system-ui, sans-serif';
 const dark = matchMedia('(prefers-color-scheme: dark)');
 
-/** A label near the right edge would be cut off. */
-const timeLabels = (plot: uPlot, ticks: number[]) =>
-  ticks.map((tick) =>
-    plot.valToPos(tick, 'x') > plot.bbox.width / uPlot.pxRatio - 22 ? '' : clockTime(tick),
-  );
+/** Three labels fit at any width, and none of them is cut off at an edge. */
+const TIME_AXIS: uPlot.Axis = {
+  splits: (_, _axis, min, max) => [0.1, 0.5, 0.9].map((part) => min + part * (max - min)),
+  values: (_, ticks) => ticks.map(clockTime),
+};
 
 /** A value between two gaps is part of no line, so it gets a dot. */
 function isolated(plot: uPlot, series: number): number[] {
@@ -78,7 +78,7 @@ function optionsFor({ lines, format, steps }: ChartProps, box: HTMLElement): uPl
       y: { range: (_, _min, max) => [0, top(max)] },
     },
     axes: [
-      { ...axis, size: 24, space: 80, grid: { show: false }, values: timeLabels },
+      { ...axis, ...TIME_AXIS, size: 24, grid: { show: false } },
       {
         ...axis,
         size: 58,

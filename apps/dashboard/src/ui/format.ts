@@ -17,7 +17,8 @@ export function duration(ms: number): string {
 export const rounded = (value: number): string =>
   value.toLocaleString('en-US', { maximumFractionDigits: value < 10 ? 2 : value < 100 ? 1 : 0 });
 
-export const milliseconds = (ms: number): string => `${rounded(ms)} ms`;
+export const milliseconds = (ms: number): string =>
+  ms < 1000 ? `${rounded(ms)} ms` : `${rounded(ms / 1000)} s`;
 
 /** Returns `31 %` or `0.04 %` for a share between 0 and 1. */
 export const percent = (share: number): string =>

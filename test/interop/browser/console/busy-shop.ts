@@ -26,8 +26,12 @@ const getVersion = (index: number) => (index > 2 ? '2.2.0' : '2.1.4');
 
 /** Callers pause `pauseMs(callee)` between their calls. */
 export async function openShop({ admin, cluster }: Console, shop: Shop, pauseMs: (callee: string) => number) {
-  const auth = admin.token === undefined ? {} : { auth: { token: admin.token } };
+  const logins = new Map<string, { auth: { token: string } }>();
+  for (const [name, [, callee]] of Object.entries(shop))
+    if (admin.token && callee) logins.set(name, { auth: await admin.addService(name) });
   const broken = new Set<string>();
+  const delays = new Map<string, number>();
+  const stopped = new Set<string>();
   const running: { name: string; server: Server; leaseId?: string }[] = [];
   const clients: ReturnType<typeof connect>[] = [];
   const callers: (() => Promise<void>)[] = [];
@@ -35,7 +39,9 @@ export async function openShop({ admin, cluster }: Console, shop: Shop, pauseMs:
   const start = async (name: string, index: number, callees: readonly string[]) => {
     const [id, version] = [`${name}-${index}`, getVersion(index)];
     let served = 0;
-    const server = createServer(async (_, response) => {
+    const server = createServer(async ({ url }, response) => {
+      if (broken.has(`${name} ${url}`)) return void response.writeHead(501).end();
+      if (delays.get(id)) await setTimeout(delays.get(id));
       const fails = broken.has(`${name} ${version}`) && [0, 3, 6].includes(served++ % 10);
       await setTimeout(name.length * (fails ? 6 : 1 + Math.random()));
       response.writeHead(fails ? 500 : 200).end();
@@ -49,15 +55,21 @@ export async function openShop({ admin, cluster }: Console, shop: Shop, pauseMs:
       const { leaseId } = await admin.call<{ leaseId: string }>('PUT', path, { ...fields, ttl: '30m' });
       return void running.push({ name, server, leaseId });
     }
-    const muster = connect({ endpoints: cluster.endpoints, clientName: `${name} on node-${index}`, ...auth });
+    const muster = connect({
+      endpoints: cluster.endpoints,
+      clientName: `${name} on node-${index}`,
+      ...logins.get(name),
+    });
     clients.push(muster);
     await muster.services.register({ name, id, ttl: '5m', ...fields });
     const keepCalling = async (callee: string) => {
-      for (; isOpen; await setTimeout(pauseMs(callee)))
-        await muster.fetch(`http://${callee}.muster/`, { method: 'POST' }).then(
-          (response) => response.text(),
-          () => {},
-        );
+      for (let calls = 0; isOpen && !stopped.has(callee); await setTimeout(pauseMs(callee)))
+        await muster
+          .fetch(`http://${callee}.muster${++calls % 30 ? '/items' : '/refunds'}`, { method: 'POST' })
+          .then(
+            (response) => response.text(),
+            () => {},
+          );
     };
     running.push({ name, server });
     callers.push(...callees.map((callee) => () => keepCalling(callee)));
@@ -68,6 +80,11 @@ export async function openShop({ admin, cluster }: Console, shop: Shop, pauseMs:
   return {
     /** From now on this version answers three calls of ten with 500. */
     breakVersion: (name: string, version: string) => void broken.add(`${name} ${version}`),
+    /** From now on the service answers `POST /refunds`, which is one call in thirty, with 501. */
+    breakOperation: (name: string) => void broken.add(`${name} /refunds`),
+    delay: (id: string, ms: number) => void delays.set(id, ms),
+    /** The callers go on following the service. */
+    stopCalling: (name: string) => void stopped.add(name),
     /** Ends all instances of a service that calls nobody, as a crash and the end of their leases would. */
     async kill(service: string) {
       for (const { server, leaseId } of running.filter(({ name }) => name === service)) {

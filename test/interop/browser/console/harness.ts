@@ -8,7 +8,7 @@ import { debianProgram } from '../../../support/debian.ts';
 import { startMuster } from '../../../support/muster.ts';
 
 const CHROMIUM = debianProgram('chromium-headless-shell');
-export const DESKTOP = { width: 1280, height: 800 };
+export const DESKTOP = { width: 1400, height: 800 };
 export const PHONE = { width: 390, height: 844 };
 const PASSWORD = 'secret';
 
@@ -106,6 +106,13 @@ export class Admin {
         .map(([key, value]) => ({ requestPut: { key: base64(key), value: base64(value) } }));
       await this.call('POST', '/v3/kv/txn', { success });
     }
+  }
+
+  /** Adds a user for a service, because a caller has the name of its login. Returns the SDK's option `auth`. */
+  async addService(name: string): Promise<{ token: string }> {
+    await this.addUser(name, { '/muster/': 'READWRITE' });
+    const login = { name, password: PASSWORD };
+    return { token: (await this.call<{ token: string }>('POST', '/v3/auth/authenticate', login)).token };
   }
 
   /** Adds a user with permissions on prefixes. The first call adds `root` and enables authentication. */

@@ -64,6 +64,16 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await world.admin.call('DELETE', at('torn/t1'));
   });
 
+  test('nothing is green while the traffic cannot be read', async (t) => {
+    await page.route('**/v1/traffic?*', (route) => route.fulfill({ status: 429, json: {} }));
+    t.after(() => page.unrouteAll());
+    await page.reload();
+    await page.getByText('Failing calls may be missing here.').waitFor();
+    assert.equal(await page.locator(':is(.totals, tbody) [data-tone=good]').count(), 0);
+    await row('billing').getByText('unknown').waitFor();
+    await page.getByText('≥ 1 service needs attention').waitFor();
+  });
+
   test('a namespace is chosen, and stays in every link and action', async () => {
     await world.admin.call('PUT', `${at('orders/s1')}?ns=staging`, { url: 'http://10.1.0.1', ttl: '10m' });
     await page.reload();

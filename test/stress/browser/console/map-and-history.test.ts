@@ -112,7 +112,7 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
       run({ calls: ['payments'], clientName: MARKUP }),
     ]);
     await hasRows(page, 'Calls', [
-      'orders mail no instance 1',
+      'orders mail unavailable 1',
       'report.js (program) orders 1 of 1 serving 1',
       'payments orders 1 of 1 serving 1',
       'storefront orders 1 of 1 serving 2',
@@ -136,7 +136,7 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
     await page.close();
   });
 
-  test('among 40 services the map opens at the trouble, zooms, and fits all at one click', async () => {
+  test('among 40 services the map opens whole, zooms to the trouble, and fits all at one click', async () => {
     await using server = createServer((_, response) => response.writeHead(500).end()).listen(0, '127.0.0.1');
     await once(server, 'listening');
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -164,10 +164,12 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
         .locator('.edge[data-tone=bad]')
         .getByText(/^[\d.]+\/s · 100\s%$/)
         .waitFor();
+      await until(async () => (await measureMap(page)).seen.length === 40);
+      await page.getByRole('button', { name: 'service-39 unavailable' }).click();
       await showsLegibly(page, 'service-39');
       await page.getByRole('button', { name: 'Fit all' }).click();
       assert.equal((await measureMap(page)).seen.length, 40);
-      await page.getByRole('button', { name: 'service-30 100 % of calls fail' }).click();
+      await page.getByRole('button', { name: 'service-30 failing' }).click();
       await showsLegibly(page, 'service-30');
       if (viewport === DESKTOP) break;
       await page.setViewportSize(DESKTOP);
@@ -186,6 +188,7 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
     await page.route('**/v1/traffic?*', (route) => route.fulfill({ status: 429, json: {} }));
     await page.reload();
     await page.getByText('Rates and errors are missing.').waitFor();
+    await page.getByRole('button', { name: 'service-39 unavailable' }).click();
     await showsLegibly(page, 'service-39');
     await checkView(page, 'map-of-40');
     await Promise.all([page, ...fleet].map((one) => one.close()));
@@ -265,9 +268,8 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
   test('a user who may read a part sees that part, and learns of a member that is down', async () => {
     await Promise.all(clients.map((client) => client.close()));
     await world.admin.addUser('ann', { [servicesPrefix('default', 'search')]: 'READ' });
-    const auth = { token: world.admin.token as string };
-    await run({ name: 'storefront', calls: ['search', 'orders'], auth });
-    await run({ name: 'search', calls: ['search', 'orders'], auth });
+    for (const name of ['storefront', 'search'])
+      await run({ name, calls: ['search', 'orders'], auth: await world.admin.addService(name) });
     const page = await world.open('#/map', { user: 'ann' });
     await hasRows(page, 'Calls', [
       'search search 1 of 1 serving 1',

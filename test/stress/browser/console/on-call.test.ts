@@ -88,11 +88,7 @@ test('among 40 services, a dead one and a failing version lead the overview', NE
   await checkView(page, 'service-failing');
 
   await page.evaluate(() => location.assign('#/map'));
-  await page
-    .locator('svg')
-    .getByText(/2\.2\.0 fails|of calls fail/)
-    .first()
-    .waitFor();
+  await page.getByRole('button', { name: 'orders 2.2.0 fails' }).waitFor();
   await page.goBack();
 
   await card('Deployment').getByRole('link', { name: '2.2.0' }).click();

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { count, percent, rounded } from '../../ui/format.ts';
 import { href } from '../../ui/location.ts';
-import { isFailing } from '../services/trouble.ts';
+import { needsAttention } from '../services/trouble.ts';
 import type { Edge, Graph, Node } from './graph.ts';
 import { type Box, type Layout, type Line, layOut, NODE_HEIGHT } from './layout.ts';
 import type { GetState } from './state.ts';
@@ -54,11 +54,7 @@ export function Diagram({ graph, getState, focus, troubled }: Props) {
   const { frame, viewport, width = 0, height } = useViewport();
   const shape = JSON.stringify([graph.nodes, graph.edges.map(({ id }) => id)]);
   const layout = useMemo(() => viewport && fitting(graph, width), [shape, viewport, width < NARROW]);
-  // Two services that fail alike would otherwise make the picture jump to and fro.
-  const watched = useRef<string>(undefined);
-  if (!troubled.some(({ name }) => name === watched.current)) watched.current = troubled[0]?.name;
-  const target = layout?.boxes.get(`service ${focus ?? watched.current ?? ''}`);
-  useLayoutEffect(() => layout && viewport?.frame(layout, target), [layout, target, width, height]);
+  useLayoutEffect(() => layout && viewport?.frame(layout), [layout, width, height]);
   const show = ({ id }: Node) => viewport?.show(layout?.boxes.get(id) as Box);
   const onKeyDown = (event: KeyboardEvent) => {
     if (!event.ctrlKey && !event.metaKey && !event.altKey && viewport?.press(event.key))
@@ -74,7 +70,7 @@ export function Diagram({ graph, getState, focus, troubled }: Props) {
     <div class="diagram" onKeyDown={onKeyDown}>
       <div class="troubles">
         {troubled.map((node) => (
-          <button key={node.id} type="button" onClick={() => show(node)}>
+          <button key={node.id} type="button" data-tone={getState(node).tone} onClick={() => show(node)}>
             <strong>{shortened(node.name)}</strong> {getState(node).text}
           </button>
         ))}
@@ -120,11 +116,12 @@ function Picture({ graph: { nodes, edges }, layout, getState, focus, onTab }: Pi
   // What comes later is drawn on top: failures over other arrows, and labels over all.
   const arrows = edges
     .map((edge) => {
-      const isBroken = getState(edge.to).trouble > 1;
+      // Callers avoid what fails, which keeps the errors on their arrows low.
+      const called = getState(edge.to);
       return {
         edge,
-        'data-tone': isBroken || (edge.traffic && isFailing(edge.traffic)) ? 'bad' : undefined,
-        'data-broken': isBroken || undefined,
+        'data-tone': edge.traffic?.failingShare ? 'bad' : needsAttention(called) ? called.tone : undefined,
+        'data-broken': called.isDead || undefined,
         'data-faint': isFaint(edge.id) || undefined,
       };
     })

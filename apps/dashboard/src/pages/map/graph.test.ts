@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Call } from '@muster/contract';
+import { assessServices } from '../services/trouble.ts';
 import { DRAWN_MAX, drawnGraph, listEdges } from './graph.ts';
 import { layOut, NODE_HEIGHT } from './layout.ts';
 import { describeNodes, listTroubled } from './state.ts';
@@ -65,10 +66,13 @@ test('traffic joins the arrow of its caller, or gets its own', () => {
 test('a service without instances is the worst trouble, and a failing version counts although callers avoid it', () => {
   const services = ['b', 'fine'].map((name) => ({ name, instances: 2, serving: 2, status: {}, health: {} }));
   const edges = listEdges([call('a', 'fine'), call('a', 'gone')], [{ ...row, caller: 'a', calls: 6000 }]);
-  const getState = describeNodes(services, edges, [{ ...row, version: '2.0', calls: 20 }]);
+  const rows = [{ ...row, problems: [{ by: 'version' as const, label: '2.0', failingShare: 1 }] }];
+  const getState = describeNodes(
+    assessServices(services, { rows, calls: [call('a', 'gone')], isComplete: true }),
+  );
   assert.deepEqual(
     listTroubled(edges, getState).map((node) => `${node.name}: ${getState(node).text}`),
-    ['gone: no instance', 'b: 2.0 fails'],
+    ['gone: unavailable', 'b: 2.0 fails'],
   );
 });
 

@@ -6,13 +6,14 @@ import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { ServiceChoice } from '../../ui/choice.tsx';
-import { number, percent, rounded } from '../../ui/format.ts';
+import { number, rounded } from '../../ui/format.ts';
 import { Card, PageTitle } from '../../ui/layout.tsx';
 import { href, namespace, route } from '../../ui/location.ts';
 import { EmptyCard, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
-import { useServices, useTraffic } from '../services/data.ts';
-import { isFailing, type RatedRow } from '../services/trouble.ts';
+import { useAssessed, useServices, useTraffic } from '../services/data.ts';
+import { showErrors } from '../services/traffic.tsx';
+import { needsAttention, type RatedRow } from '../services/trouble.ts';
 import { Diagram } from './diagram.tsx';
 import { drawnGraph, type Edge, listEdges, type Node } from './graph.ts';
 import { describeNodes, type GetState, listTroubled } from './state.ts';
@@ -94,18 +95,14 @@ type MapProps = Omit<CallsProps, 'isPart'> & {
 };
 
 function MapAndTable({ list, byCaller, services, focus }: MapProps) {
-  const byVersion = useTraffic(namespace.value, 'version').data?.rows;
   const edges = useMemo(() => listEdges(list.calls, byCaller, focus), [list, byCaller, focus]);
-  const getState = useMemo(
-    () => describeNodes(services, edges, byVersion ?? []),
-    [services, edges, byVersion],
-  );
+  const getState = describeNodes(useAssessed(namespace.value, services, list).services);
   const troubled = listTroubled(edges, getState).slice(0, TROUBLED_MAX);
   const first = [...(focus ? [focus] : []), ...troubled.map(({ name }) => name).sort()];
   const graph = useMemo(() => drawnGraph(edges, first), [edges, first.join()]);
   if (edges.length === 0) return <NoCalls focus={focus} />;
   const search = route.value.query.get('q')?.trim().toLowerCase() ?? '';
-  const rank = (edge: Edge) => Number(getState(edge.to).trouble === 0);
+  const rank = (edge: Edge) => Number(!needsAttention(getState(edge.to)));
   const rows = edges
     .filter(({ from, to }) => `${from.name} ${to.name}`.toLowerCase().includes(search))
     .sort((a, b) => rank(a) - rank(b));
@@ -143,17 +140,17 @@ function buildColumns(getState: GetState): Column<Edge>[] {
     const { tone, text } = getState(to);
     return <Badge tone={tone}>{text}</Badge>;
   };
-  const errors = ({ traffic }: Edge) => {
-    const share = traffic && percent(traffic.errors / traffic.calls);
-    return traffic && isFailing(traffic) ? <Badge tone="bad">{share}</Badge> : share;
-  };
   return [
-    { title: 'Caller', cell: ({ from }) => <Name node={from} /> },
-    { title: 'Called service', cell: ({ to }) => <Name node={to} /> },
+    { title: 'Caller', class: 'name', cell: ({ from }) => <Name node={from} /> },
+    { title: 'Called service', class: 'name', cell: ({ to }) => <Name node={to} /> },
     { title: 'Its state', class: 'wide-only', cell: state },
     { title: 'Clients', class: 'number wide-only', cell: ({ clients }) => number(clients) },
-    { title: 'Rate', class: 'number', cell: ({ traffic }) => traffic && `${rounded(traffic.perSecond)}/s` },
-    { title: 'Errors', class: 'number', cell: errors },
+    {
+      title: 'Rate',
+      class: 'number wide-only',
+      cell: ({ traffic }) => traffic && `${rounded(traffic.perSecond)}/s`,
+    },
+    { title: 'Errors', class: 'number', cell: ({ traffic }) => traffic && showErrors(traffic) },
   ];
 }
 

@@ -1,48 +1,26 @@
 /** Says how the nodes of the map are doing. */
-import type { ServiceSummary, TrafficRow } from '@muster/contract';
 import type { Tone } from '../../ui/badge.tsx';
-import { number, percent } from '../../ui/format.ts';
-import { countCallable, isOnFallback, toneOfService } from '../services/condition.ts';
-import { getErrorShare, isFailing } from '../services/trouble.ts';
+import { number } from '../../ui/format.ts';
+import { SEVERITY } from '../services/condition.ts';
+import { type AssessedService, needsAttention } from '../services/trouble.ts';
 import type { Edge, Node } from './graph.ts';
 
-/** `trouble` is 2 for a service without a serving instance, else the share of its calls that fail if that is high, else 0. */
-type State = { readonly tone: Tone; readonly text: string; readonly trouble: number };
+type State = { readonly tone: Tone; readonly text: string; readonly isDead?: boolean };
 export type GetState = (node: Node) => State;
 
-const OTHERS = { program: 'program', unnamed: 'no name is known', any: 'all are followed' };
+const OTHERS = { service: 'gone', program: 'program', unnamed: 'no name is known', any: 'all are followed' };
 
-/** Callers avoid a version that fails, which keeps the errors on the arrows low. So versions are looked at too. */
-export function describeNodes(
-  services: readonly ServiceSummary[],
-  edges: readonly Edge[],
-  byVersion: readonly TrafficRow[],
-): GetState {
-  const summaries = new Map(services.map((summary) => [summary.name, summary]));
-  const rows = [
-    ...byVersion.filter(({ version }) => version),
-    ...edges.flatMap(({ traffic }) => traffic ?? []),
-  ];
-  const failing = Map.groupBy(rows.filter(isFailing), ({ service }) => service);
+export function describeNodes(services: readonly AssessedService[]): GetState {
+  const byName = new Map(services.map((service) => [service.name, service]));
   return ({ kind, name }) => {
-    if (kind !== 'service') return { tone: 'neutral', text: OTHERS[kind], trouble: 0 };
-    const summary = summaries.get(name);
-    if (summary === undefined) return { tone: 'bad', text: 'no instance', trouble: 2 };
-    const { serving, instances, health } = summary;
-    const [row] = failing.get(name) ?? [];
-    if (countCallable(summary) > 0 && row) {
-      const share = getErrorShare(row);
-      return {
-        tone: 'bad',
-        text: row.version ? `${row.version} fails` : `${percent(share)} of calls fail`,
-        trouble: share,
-      };
-    }
-    if (isOnFallback(summary)) return { tone: 'warn', text: 'on fallback', trouble: 0 };
-    if (serving === instances && health.warning)
-      return { tone: 'warn', text: `${number(health.warning)} of ${number(instances)} warning`, trouble: 0 };
-    const text = `${number(serving)} of ${number(instances)} serving`;
-    return { tone: toneOfService(summary), text, trouble: serving === 0 ? 2 : 0 };
+    const service = kind === 'service' && byName.get(name);
+    if (!service) return { tone: 'neutral', text: OTHERS[kind] };
+    const { tone, state, serving, instances, traffic } = service;
+    const [worst] = traffic?.problems ?? [];
+    if (state === 'failing' && worst?.by === 'version') return { tone, text: `${worst.label} fails` };
+    const isUsual = state === 'healthy' || state === 'no reports';
+    const text = isUsual ? `${number(serving)} of ${number(instances)} serving` : state;
+    return { tone, text, isDead: state === 'unavailable' };
   };
 }
 
@@ -50,7 +28,7 @@ export function describeNodes(
 export function listTroubled(edges: readonly Edge[], getState: GetState): Node[] {
   return [...new Map(edges.map(({ to }) => [to.id, to])).values()]
     .map((node) => ({ node, ...getState(node) }))
-    .filter(({ trouble }) => trouble > 0)
-    .sort((a, b) => b.trouble - a.trouble)
+    .filter(needsAttention)
+    .sort((a, b) => SEVERITY[a.tone] - SEVERITY[b.tone] || Number(!a.isDead) - Number(!b.isDead))
     .map(({ node }) => node);
 }

@@ -28,8 +28,8 @@ export class Viewport {
     this.#frame = select(frame).call(this.#zoom);
   }
 
-  /** Adapts to a new layout or size. It shows everything, unless that would leave `target` too small to read. */
-  frame({ width, height }: Layout, target: Box | undefined): void {
+  /** Adapts to a new layout or size. It shows everything, unless the reader has moved the picture. */
+  frame({ width, height }: Layout): void {
     const { clientWidth, clientHeight } = this.#frame.node() as SVGSVGElement;
     const fitted = Math.min(SCALE_FITTED_MAX, clientWidth / width, clientHeight / height);
     this.#zoom.scaleExtent([fitted, SCALE_MAX]).translateExtent([
@@ -38,7 +38,6 @@ export class Viewport {
     ]);
     if (this.#isMoved) return void this.#zoom.scaleBy(this.#frame, 1);
     this.press('0');
-    if (target) this.show(target);
     this.#isMoved = false;
   }
 

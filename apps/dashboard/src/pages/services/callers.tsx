@@ -19,6 +19,7 @@ type Caller = { name: string; isService: boolean; clients?: number; traffic?: Ra
 const COLUMNS: readonly Column<Caller>[] = [
   {
     title: 'Caller',
+    class: 'name',
     cell: ({ name, isService, clients }) => (
       <>
         {isService ? <a href={href(['services', name])}>{name}</a> : name}

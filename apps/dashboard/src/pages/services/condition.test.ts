@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Instance } from '@muster/contract';
-import { sortedServices, summarizeService } from './condition.ts';
+import { sortedInstances, summarizeService } from './condition.ts';
+import { assessServices } from './trouble.ts';
 
 const instance = (fields: Partial<Instance> = {}): Instance => ({
   service: 'orders',
@@ -24,14 +25,24 @@ test('services are ordered by their worst trouble, and then by the share that is
       Array.from({ length: 10 }, (_, i) => instance(i < count ? odd : {})),
     );
   const sorted = [
-    service('all in maintenance', { status: 'maintenance' }, 10),
-    service('seven critical', { health: 'critical' }, 7),
-    service('one down', { status: 'down' }, 1),
-    service('nine draining', { status: 'draining' }, 9),
-    service('one warning', { health: 'warning' }, 1),
-    service('one without weight', { weight: 0 }, 1),
-    service('healthy', {}, 0),
+    service('unavailable', { status: 'starting', health: 'critical' }, 10),
+    service('degraded', { health: 'critical' }, 7),
+    service('degraded', { health: 'warning' }, 1),
+    service('stopped', { status: 'maintenance' }, 10),
+    service('unknown', { status: 'draining' }, 9),
   ];
-  assert.deepEqual(sortedServices(sorted.toReversed()), sorted);
-  assert.equal(sorted[1]?.serving, 3);
+  const assessed = assessServices(sorted.toReversed(), { rows: [], calls: [], isComplete: false });
+  assert.deepEqual(
+    assessed.map(({ state, serving }) => [state, serving]),
+    sorted.map(({ name, serving }) => [name, serving]),
+  );
+});
+
+test('instances that fail, are avoided or have errors come first', () => {
+  const rows = [{}, { errors: 3 }, { avoided: 'slow' }, { failingShare: 0.27 }];
+  const instances = rows.map((_, at) => instance({ id: String(at) }));
+  assert.deepEqual(
+    sortedInstances(instances, ({ id }) => ({ traffic: rows[Number(id)] })),
+    instances.toReversed(),
+  );
 });

@@ -1,21 +1,13 @@
-/** Says in words how an instance or a service is doing, and orders them with trouble first. */
-import { type Instance, isServing, type ServiceSummary } from '@muster/contract';
-import type { Tone } from '../../ui/badge.tsx';
+/** Counts, explains and orders instances. */
+import {
+  type Evidence,
+  type Instance,
+  isServing,
+  judgeInstance,
+  type ServiceSummary,
+} from '@muster/contract';
 
-type Condition = { readonly tone: Tone; readonly word: string };
-
-const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, warn: 1, neutral: 2, good: 3 };
-
-/** The one word that matters most. An instance that gets no calls is never `good`. */
-export function getCondition(instance: Instance): Condition {
-  const { status, health, weight, malformed } = instance;
-  if (malformed) return { tone: 'bad', word: 'malformed' };
-  if (status === 'down') return { tone: 'bad', word: status };
-  if (status !== 'up') return { tone: status === 'draining' ? 'warn' : 'neutral', word: status };
-  if (health === 'critical') return { tone: 'bad', word: health };
-  if (!isServing(instance)) return { tone: 'neutral', word: weight === 0 ? 'weight 0' : 'no address' };
-  return health === 'warning' ? { tone: 'warn', word: health } : { tone: 'good', word: 'serving' };
-}
+export const SEVERITY = { bad: 0, warn: 1, neutral: 2, good: 3 };
 
 /** Says where the health comes from. */
 export function explainHealth({ health, healthReason, verdict, malformed }: Instance): string {
@@ -25,18 +17,21 @@ export function explainHealth({ health, healthReason, verdict, malformed }: Inst
   return health === 'unknown' ? 'The instance reports no health.' : 'The instance gives no reason.';
 }
 
-/** `failing` has the ids of those whose calls fail. Remote instances come last. */
-export function sortedInstances(instances: readonly Instance[], failing: ReadonlySet<unknown>): Instance[] {
-  // An instance that is sick stays at the top while it is drained.
-  const rank = (instance: Instance) =>
-    instance.health === 'critical' || failing.has(instance.id) ? 0 : SEVERITY[getCondition(instance).tone];
+/** Trouble comes first, and remote instances come last. */
+export function sortedInstances(instances: readonly Instance[], find: (instance: Instance) => Evidence) {
+  const rank = (instance: Instance) => {
+    const evidence = find(instance);
+    // An instance that is sick stays at the top while it is drained.
+    if (instance.health === 'critical' || evidence.traffic?.failingShare) return -1;
+    return SEVERITY[judgeInstance(instance, evidence).tone] - (evidence.traffic?.errors ? 0.5 : 0);
+  };
   return instances.toSorted(
     (a, b) => Number(Boolean(a.cluster)) - Number(Boolean(b.cluster)) || rank(a) - rank(b),
   );
 }
 
 /** What is unusual about a service, the worst first, each with the number of instances. */
-export function listFindings({ status, health }: ServiceSummary): (Condition & { readonly count: number })[] {
+export function listFindings({ status, health }: ServiceSummary) {
   const all = [
     ['bad', 'critical', health.critical],
     ['bad', 'down', status.down],
@@ -52,27 +47,6 @@ export function listFindings({ status, health }: ServiceSummary): (Condition & {
 /** Counts the serving instances, also those of other clusters. */
 export const countCallable = ({ serving, remote }: ServiceSummary): number =>
   serving + (remote?.serving ?? 0);
-
-export const isOnFallback = (service: ServiceSummary): boolean =>
-  service.serving === 0 && countCallable(service) > 0;
-
-export function toneOfService(service: ServiceSummary): Tone {
-  // Many imported services are not meant to run here.
-  if (service.instances === 0 && service.remote) return 'neutral';
-  if (service.serving === 0) return 'bad';
-  return listFindings(service)[0]?.tone ?? (service.serving < service.instances ? 'neutral' : 'good');
-}
-
-/** Among services with the same kind of trouble, the one with the smallest serving share comes first. */
-export function sortedServices(services: readonly ServiceSummary[]): ServiceSummary[] {
-  return services
-    .map((service) => ({
-      service,
-      rank: 2 * SEVERITY[toneOfService(service)] + service.serving / (service.instances || 1),
-    }))
-    .sort((a, b) => a.rank - b.rank)
-    .map(({ service }) => service);
-}
 
 /** Counts as `GET /v1/services` does. */
 export function summarizeService(name: string, all: readonly Instance[]): ServiceSummary {

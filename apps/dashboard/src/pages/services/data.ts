@@ -14,13 +14,14 @@ import {
   type TrafficBy,
 } from '@muster/contract';
 import { getTraffic, listEvents } from '@muster/sdk/admin';
+import { useMemo } from 'preact/hooks';
 import { clientFor } from '../../api/connection.ts';
 import { getErrorStatus } from '../../api/errors.ts';
 import { may, permissions, UNKNOWN } from '../../api/permissions.ts';
 import { pause, type Resource, useLive, usePolled } from '../../api/resource.ts';
 import { call, json } from '../../api/session.ts';
-import { summarizeService } from './condition.ts';
-import type { RatedRow, Reports } from './trouble.ts';
+import { countCallable, summarizeService } from './condition.ts';
+import { assessServices, findOutageStart, type RatedRow } from './trouble.ts';
 
 /** A view that changes all the time is drawn at most this often. */
 const REDRAW_MS = 300;
@@ -28,6 +29,8 @@ const REDRAW_MS = 300;
 const POLL_MS = 500;
 /** A user who may not read the whole namespace costs one request for each service. */
 const SINGLE_SERVICES_MAX = 100;
+/** Each of these services without an instance costs one request for its events. */
+const OUTAGES_MAX = 25;
 
 /** It is short, so that an incident shows soon, and is gone soon after its end. */
 const RECENT = '30s';
@@ -124,7 +127,7 @@ export type RecentTraffic = { readonly rows: readonly RatedRow[]; readonly unkno
 /** Reads the recent calls to a service, or to all. After a failure it has no data, because old rates would mislead. */
 export function useTraffic(ns: string, by: TrafficBy, service?: string): Resource<RecentTraffic> {
   const load = async (signal: AbortSignal) => {
-    const request = getTraffic({ ns, by, window: RECENT, points: true, ...(service && { service }) });
+    const request = getTraffic({ ns, by, window: RECENT, ...(service && { service }) });
     const { rows, unknown, from, to } = await json(request, signal);
     const seconds = (Date.parse(to) - Date.parse(from)) / 1000;
     return { rows: rows.map((row) => ({ ...row, perSecond: row.calls / seconds })), unknown };
@@ -142,19 +145,39 @@ export function useCalls(ns: string, service?: string): Resource<CallList> {
   return usePolled((signal) => json<CallList>(request, signal), [ns, service], service ? 2_000 : 5_000);
 }
 
-/** Reads what `assessServices` needs. `traffic` tells what is missing. */
-export function useReports(ns: string, service?: string): Reports & { traffic: Resource<RecentTraffic> } {
+/** Judges services, all of a namespace or only `service`. `traffic` tells what is missing. */
+export function useAssessed(
+  ns: string,
+  listed: readonly ServiceSummary[],
+  calls: CallList | undefined,
+  service?: string,
+) {
   const traffic = useTraffic(ns, 'service', service);
-  const byVersion = useTraffic(ns, 'version', service).data?.rows ?? [];
-  const calls = useCalls(ns, service).data?.calls ?? [];
-  return { traffic, byService: traffic.data?.rows ?? [], byVersion, calls };
+  const isComplete = traffic.data?.unknown.length === 0;
+  const reports = { rows: traffic.data?.rows ?? [], isComplete, calls: calls?.calls ?? [] };
+  const empty = assessServices(listed, reports).flatMap((row) => (countCallable(row) ? [] : row.name));
+  const load = async (signal: AbortSignal) => {
+    const found = new Map<string, RegistryEvent | undefined>();
+    for (const name of service ? empty.filter((other) => other === service) : empty.slice(0, OUTAGES_MAX))
+      found.set(name, findOutageStart((await json(listEvents({ ns, service: name }), signal)).events));
+    return found;
+  };
+  const outages = usePolled(load, [ns], 5_000, [empty.join()]).data;
+  return { services: assessServices(listed, { ...reports, outages }), traffic, isComplete };
+}
+
+/** Returns a function that finds what callers report of an instance. */
+export function useEvidence(ns: string, service?: string) {
+  const { data } = useTraffic(ns, 'instance', service);
+  return useMemo(() => {
+    const rows = new Map(data?.rows.map((row) => [`${row.service}/${row.instance}`, row]));
+    const isComplete = data?.unknown.length === 0;
+    return ({ service, id }: Instance) => ({ traffic: rows.get(`${service}/${id}`), isComplete });
+  }, [data]);
 }
 
 /** Reads the newest events. */
-export function useEvents(
-  query: { ns: string; service?: string; instance?: string; limit?: number },
-  everyMs?: number,
-): Resource<readonly RegistryEvent[]> {
+export function useEvents(query: { ns: string; service?: string; instance?: string; limit?: number }) {
   const load = async (signal: AbortSignal) => (await json(listEvents(query), signal)).events;
-  return usePolled(load, Object.values(query), everyMs);
+  return usePolled(load, Object.values(query));
 }

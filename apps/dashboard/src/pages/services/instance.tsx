@@ -14,7 +14,7 @@ import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { ActionButtons, PendingAction } from './actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
 import { countCallable, explainHealth, summarizeService } from './condition.ts';
-import { useEvents, useInstances } from './data.ts';
+import { useEvents, useEvidence, useInstances } from './data.ts';
 import { EVENTS_SHOWN, InstanceBadges, RecentEvents, trailTo } from './parts.tsx';
 
 const HEALTH_TONES = { passing: 'good', warning: 'warn', critical: 'bad', unknown: 'neutral' } as const;
@@ -27,13 +27,14 @@ export function InstancePage({ service, id }: { readonly service: string; readon
   const resource = useInstances(namespace.value, service);
   const instance = resource.data?.find((candidate) => candidate.id === id);
   const events = useEvents({ ns: namespace.value, service, instance: id, limit: EVENTS_SHOWN });
+  const find = useEvidence(namespace.value, service);
   const summary = summarizeService(service, resource.data ?? []);
   return (
     <>
       <PageTitle
         title={id}
         trail={trailTo(service)}
-        note={instance && <InstanceBadges instance={instance} />}
+        note={instance && <InstanceBadges instance={instance} {...find(instance)} />}
       >
         {instance && <ActionButtons instance={instance} />}
       </PageTitle>
@@ -79,7 +80,7 @@ function Details({ instance }: { readonly instance: Instance }) {
       <Card title="Health">
         <Facts
           facts={[
-            ['Gets calls', describeCalls(instance)],
+            ['Can be called', describeCalls(instance)],
             ['Status', overridden('status', instance.status)],
             ["Operator's reason", override.reason && <q key="reason">{override.reason}</q>],
             [

@@ -11,39 +11,39 @@ import { PageTitle } from '../../ui/layout.tsx';
 import { href, namespace, route, setQuery } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
-import { type Services, useEvents, useReports, useServices } from './data.ts';
+import { countCallable } from './condition.ts';
+import { type Services, useAssessed, useCalls, useEvents, useServices } from './data.ts';
 import { StaleOrigins } from './origins.tsx';
-import { EVENTS_SHOWN, RecentEvents, ServiceBadges, ServingBar } from './parts.tsx';
+import { EVENTS_SHOWN, RecentEvents, ServiceBadges } from './parts.tsx';
 import { hasProxy, ProxyLink } from './proxy-link.tsx';
 import { FoundInstances } from './search.tsx';
 import { Diagnosis, listTrafficColumns, TrafficGaps } from './traffic.tsx';
-import { type AssessedService, assessServices, needsAttention } from './trouble.ts';
+import { type AssessedService, needsAttention } from './trouble.ts';
 
 const NAMESPACES_EVERY_MS = 15_000;
 const VERSIONS_SHOWN = 3;
 
 const COLUMNS: readonly Column<AssessedService>[] = [
-  { title: 'Service', class: 'service', cell: ({ name }) => <a href={href(['services', name])}>{name}</a> },
+  { title: 'Service', class: 'name', cell: ({ name }) => <a href={href(['services', name])}>{name}</a> },
   {
     title: 'State',
     cell: (service) => (
       <>
         <ServiceBadges service={service} />
-        <span class="detail diagnosis">
+        <span class="detail" data-tone={service.tone}>
           <Diagnosis service={service} />
         </span>
       </>
     ),
   },
-  { title: 'Versions', class: 'wide-only', cell: (service) => <Versions service={service} /> },
+  { title: 'Versions', class: 'wide-only label', cell: (service) => <Versions service={service} /> },
   ...listTrafficColumns<AssessedService>(({ traffic }) => traffic),
   {
     title: 'Serving',
-    class: 'number',
+    class: 'number wide-only',
     cell: (service) => (
       <>
         {number(service.serving)} of {number(service.instances)}
-        <ServingBar service={service} />
         {service.remote && <span class="detail">+ {number(service.remote.serving)} remote</span>}
       </>
     ),
@@ -56,8 +56,8 @@ const LINK: Column<AssessedService> = {
   cell: ({ name }) => <ProxyLink service={name} />,
 };
 
-function Versions({ service: { versions = {}, failing } }: { readonly service: AssessedService }) {
-  const bad = failing.flatMap(({ version }) => (version && Object.hasOwn(versions, version) ? version : []));
+function Versions({ service: { versions = {}, traffic } }: { readonly service: AssessedService }) {
+  const bad = traffic?.problems?.flatMap(({ by, label }) => (by === 'version' ? label : [])) ?? [];
   const names = [...new Set([...bad, ...Object.keys(versions)])];
   return (
     <span class="versions">
@@ -99,16 +99,16 @@ export function Overview() {
 
 function ServiceTable(props: Services) {
   const search = route.value.query.get('q')?.trim().toLowerCase() ?? '';
-  const reports = useReports(namespace.value);
-  const services = assessServices(props.services, reports);
+  const ns = namespace.value;
+  const { services, traffic, isComplete } = useAssessed(ns, props.services, useCalls(ns).data);
   const rows = services.filter(({ name }) => name.toLowerCase().includes(search));
   // The benchmark reads the time at which the rows were painted.
   useEffect(() => void performance.mark('services-shown'), []);
   if (services.length === 0) return <NoServices />;
   return (
     <div class="stack">
-      <Totals services={services} />
-      <TrafficGaps resource={reports.traffic} />
+      <Totals services={services} isComplete={isComplete} />
+      <TrafficGaps resource={traffic} />
       {rows.length > 0 && (
         <div class="card">
           <Table
@@ -125,23 +125,20 @@ function ServiceTable(props: Services) {
   );
 }
 
-function Totals({ services }: { readonly services: readonly AssessedService[] }) {
-  const sum = (field: 'serving' | 'instances') =>
-    services.reduce((total, summary) => total + summary[field], 0);
+function Totals({ services, isComplete }: Omit<ReturnType<typeof useAssessed>, 'traffic'>) {
   const troubled = services.filter(needsAttention).length;
+  const worst = services.find(({ tone }) => tone !== 'neutral');
   return (
     <div class="totals">
       <p class="card">
         <strong>{number(services.length)}</strong> {services.length === 1 ? 'service' : 'services'}
       </p>
       <p class="card">
-        <strong>
-          {number(sum('serving'))} <small>of {number(sum('instances'))}</small>
-        </strong>{' '}
-        {services.some(({ remote }) => remote) && 'local '}instances can be called
+        <strong>{number(services.filter(countCallable).length)}</strong> of them can be called
       </p>
-      <p class="card" data-tone={troubled > 0 ? 'bad' : 'good'}>
-        <strong>{number(troubled)}</strong> {troubled === 1 ? 'service needs' : 'services need'} attention
+      <p class="card" data-tone={worst?.tone}>
+        <strong>{isComplete ? number(troubled) : troubled ? `≥ ${number(troubled)}` : '?'}</strong>{' '}
+        {troubled === 1 ? 'service needs' : 'services need'} attention
       </p>
     </div>
   );

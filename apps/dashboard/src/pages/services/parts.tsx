@@ -1,5 +1,11 @@
 /** Small things that the pages of the registry share. */
-import { DEFAULT_NAMESPACE, type Instance, type RegistryEvent, type ServiceSummary } from '@muster/contract';
+import {
+  DEFAULT_NAMESPACE,
+  type Evidence,
+  type Instance,
+  judgeInstance,
+  type RegistryEvent,
+} from '@muster/contract';
 import type { Resource } from '../../api/resource.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { EventList } from '../../ui/event-list.tsx';
@@ -7,14 +13,7 @@ import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { href, namespace } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
-import {
-  countCallable,
-  formatAddress,
-  getCondition,
-  isOnFallback,
-  listFindings,
-  toneOfService,
-} from './condition.ts';
+import { formatAddress, listFindings } from './condition.ts';
 import type { AssessedService } from './trouble.ts';
 
 export const EVENTS_SHOWN = 10;
@@ -29,48 +28,32 @@ export function InstanceName({ instance }: { readonly instance: Instance }) {
 }
 
 /** An instance that is out of service and also sick gets both words. */
-export function InstanceBadges({ instance }: { readonly instance: Instance }) {
-  const { tone, word } = getCondition(instance);
+export function InstanceBadges({ instance, ...evidence }: Evidence & { readonly instance: Instance }) {
+  const { tone, state } = judgeInstance(instance, evidence);
   return (
     <span class="badges">
-      <Badge tone={tone}>{word}</Badge>
-      {instance.health === 'critical' && word !== 'critical' && <Badge tone="bad">critical</Badge>}
+      <Badge tone={tone}>{state}</Badge>
+      {instance.health === 'critical' && state !== 'critical' && <Badge tone="bad">critical</Badge>}
       {instance.cluster && <Badge tone="neutral">fallback</Badge>}
+      {evidence.traffic?.avoided && <span class="detail">{evidence.traffic.avoided}</span>}
     </span>
   );
 }
 
 export function ServiceBadges({ service }: { readonly service: AssessedService }) {
-  const isFailing = countCallable(service) > 0 && service.failing.length > 0;
   const findings = listFindings(service);
   const idle = service.instances - service.serving;
   return (
     <span class="badges">
-      {countCallable(service) === 0 && <Badge tone="bad">unavailable</Badge>}
-      {isOnFallback(service) && <Badge tone="warn">on fallback</Badge>}
-      {isFailing && <Badge tone="bad">failing</Badge>}
-      {findings.map(({ tone, word, count }) => (
-        <Badge key={word} tone={tone}>
-          {number(count)} {word}
-        </Badge>
-      ))}
+      <Badge tone={service.tone}>{service.state}</Badge>
+      {findings
+        .filter(({ word }) => word !== service.state)
+        .map(({ tone, word, count }) => (
+          <Badge key={word} tone={tone}>
+            {number(count)} {word}
+          </Badge>
+        ))}
       {findings.length === 0 && idle > 0 && <Badge tone="neutral">{number(idle)} without calls</Badge>}
-      {toneOfService(service) === 'good' && !isFailing && <Badge tone="good">healthy</Badge>}
-    </span>
-  );
-}
-
-/** The share of a service that can be called, as a bar. */
-export function ServingBar({ service }: { readonly service: ServiceSummary }) {
-  const tone = toneOfService(service);
-  // A single instance among thousands must still show.
-  const share = Math.min(
-    service.serving < service.instances ? 0.94 : 1,
-    service.serving / (service.instances || 1),
-  );
-  return (
-    <span class="meter" data-tone={tone} aria-hidden="true">
-      <span style={{ width: `${100 * share}%` }} />
     </span>
   );
 }

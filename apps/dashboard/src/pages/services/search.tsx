@@ -8,7 +8,7 @@ import { href, hrefWith, namespace } from '../../ui/location.ts';
 import { Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { BulkActions } from './bulk-actions.tsx';
-import type { Services } from './data.ts';
+import { type Services, useEvidence } from './data.ts';
 import { InstanceBadges, InstanceName } from './parts.tsx';
 
 /** The server looks at every instance, so it is asked once the typing pauses, and seldom after that. */
@@ -25,10 +25,14 @@ const linkColumn = (title: string, read: (instance: Instance) => string | undefi
     ),
 });
 
-const COLUMNS: readonly Column<Instance>[] = [
-  { title: 'Instance', cell: (instance) => <InstanceName instance={instance} /> },
-  { title: 'Service', cell: ({ service }) => <a href={href(['services', service])}>{service}</a> },
-  { title: 'State', cell: (instance) => <InstanceBadges instance={instance} /> },
+const listColumns = (find: ReturnType<typeof useEvidence>): Column<Instance>[] => [
+  { title: 'Instance', class: 'name', cell: (instance) => <InstanceName instance={instance} /> },
+  {
+    title: 'Service',
+    class: 'label',
+    cell: ({ service }) => <a href={href(['services', service])}>{service}</a>,
+  },
+  { title: 'State', cell: (instance) => <InstanceBadges instance={instance} {...find(instance)} /> },
   linkColumn('Version', ({ version }) => version),
   linkColumn('Zone', ({ zone }) => zone),
   linkColumn('Host', (instance) => hostAndPort(instance)?.host),
@@ -41,6 +45,7 @@ export function FoundInstances({ search, services, instances: all }: Services & 
     await pause(TYPING_MS, signal);
     return json<InstancesAtUrls>({ path: '/v1/instances', query }, signal);
   };
+  const find = useEvidence(query.ns);
   const found = usePolled(load, [query.ns, search], SEARCH_EVERY_MS, [all]);
   const { instances = [], more } = found.data ?? {};
   return (
@@ -57,7 +62,7 @@ export function FoundInstances({ search, services, instances: all }: Services & 
             <Table
               key={search}
               label="Instances"
-              columns={COLUMNS}
+              columns={listColumns(find)}
               rows={instances}
               getKey={({ service, id }) => `${service}/${id}`}
               empty="No instance matches the search"

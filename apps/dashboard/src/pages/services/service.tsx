@@ -9,26 +9,25 @@ import { ActionButtons, mayChange, PendingAction } from './actions.tsx';
 import { BulkActions } from './bulk-actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
 import { countBy, countCallable, explainHealth, sortedInstances, summarizeService } from './condition.ts';
-import { useEvents, useInstances, useReports, useTraffic } from './data.ts';
+import { useAssessed, useCalls, useEvents, useEvidence, useInstances } from './data.ts';
 import { Lanes } from './lanes.tsx';
 import { StaleOrigins } from './origins.tsx';
 import { InstanceBadges, InstanceName, RecentEvents, ServiceBadges, trailTo } from './parts.tsx';
 import { ProxyLink } from './proxy-link.tsx';
-import { Diagnosis, listTrafficColumns, TrafficCharts, TrafficGaps } from './traffic.tsx';
-import { assessServices, isFailing } from './trouble.ts';
+import { Diagnosis, listTrafficColumns, Operations, TrafficCharts, TrafficGaps } from './traffic.tsx';
 import { Versions } from './versions.tsx';
 
 /** Each of these asks all members for their callers. The page of an instance always shows its drain. */
 const DRAINS_SHOWN = 2;
 const VALUES_SHOWN = 8;
 
-const COLUMNS: readonly Column<Instance>[] = [
+const listColumns = (find: ReturnType<typeof useEvidence>): Column<Instance>[] => [
   { title: 'Instance', class: 'name', cell: (instance) => <InstanceName instance={instance} /> },
   {
     title: 'State',
     cell: (instance) => (
       <>
-        <InstanceBadges instance={instance} />
+        <InstanceBadges instance={instance} {...find(instance)} />
         {(instance.verdict ?? instance.healthReason) && instance.health !== 'passing' && (
           <span class="detail">{explainHealth(instance)}</span>
         )}
@@ -52,9 +51,10 @@ const ACTION: Column<Instance> = {
 export function ServicePage({ service }: { readonly service: string }) {
   const resource = useInstances(namespace.value, service);
   const counted = useMemo(() => resource.data && summarizeService(service, resource.data), [resource.data]);
-  const reports = useReports(namespace.value, service);
+  const calls = useCalls(namespace.value, service).data;
+  const { services, traffic } = useAssessed(namespace.value, counted ? [counted] : [], calls, service);
   const events = useEvents({ ns: namespace.value, service });
-  const summary = counted && assessServices([counted], reports).find(({ name }) => name === service);
+  const summary = counted && services.find(({ name }) => name === service);
   const serving = summary?.serving ?? 0;
   const origins = useMemo(() => countBy(resource.data ?? [], ({ origin }) => origin), [resource.data]);
   const note = summary && (
@@ -74,15 +74,16 @@ export function ServicePage({ service }: { readonly service: string }) {
       <Loaded resource={resource} what={`the service ${service}`}>
         {(instances) => (
           <>
-            {summary && (serving === 0 || summary.failing.length > 0) && (
-              <Notice tone="bad">
-                <strong>
-                  <Diagnosis service={summary} />
-                </strong>
-              </Notice>
-            )}
+            {summary &&
+              (['unavailable', 'on fallback'].includes(summary.state) || summary.traffic?.problems) && (
+                <Notice tone={summary.tone}>
+                  <strong>
+                    <Diagnosis service={summary} />
+                  </strong>
+                </Notice>
+              )}
             {origins.length > 0 && <StaleOrigins names={origins.map(([name]) => name)} />}
-            <TrafficGaps resource={reports.traffic} />
+            <TrafficGaps resource={traffic} />
             <TrafficCharts service={service} events={events.data ?? []} />
             <div class="columns">
               <div class="stack">
@@ -93,9 +94,10 @@ export function ServicePage({ service }: { readonly service: string }) {
                     serving={counted ? countCallable(counted) : 0}
                   />
                 ))}
-                <Versions service={service} instances={instances} traffic={reports.byVersion} />
+                <Versions service={service} instances={instances} />
                 {instances.length > 0 && <Spread instances={instances} />}
                 {summary && <Instances summary={summary} instances={instances} />}
+                <Operations service={service} />
                 <Lanes service={service} />
               </div>
               <div class="stack">
@@ -121,16 +123,13 @@ type InstancesProps = { readonly summary: ServiceSummary; readonly instances: re
 
 function Instances({ summary, instances }: InstancesProps) {
   const search = route.value.query.get('q')?.trim() ?? '';
-  const traffic = useTraffic(namespace.value, 'instance', summary.name).data?.rows;
-  const byId = useMemo(() => new Map(traffic?.map((row) => [row.instance, row])), [traffic]);
+  const find = useEvidence(namespace.value, summary.name);
   const matching = useMemo(() => instances.filter(compileSearch(search)), [instances, search]);
-  const rows = useMemo(
-    () => sortedInstances(matching, new Set(traffic?.filter(isFailing).map(({ instance }) => instance))),
-    [matching, traffic],
-  );
+  const rows = useMemo(() => sortedInstances(matching, find), [matching, find]);
+  const findTraffic = (instance: Instance) => find(instance).traffic;
   const columns = [
-    ...COLUMNS,
-    ...(byId.size > 0 ? listTrafficColumns<Instance>(({ id }) => byId.get(id)) : []),
+    ...listColumns(find),
+    ...(instances.some(findTraffic) ? listTrafficColumns(findTraffic) : []),
     ...(mayChange(summary.name) ? [ACTION] : []),
   ];
   const controls = (

@@ -1,22 +1,29 @@
 /** Shows what callers report: as columns of a table, as a sentence, and as charts. */
 import type { RegistryEvent, Traffic, TrafficCounts, TrafficRow } from '@muster/contract';
+import { describeProblem, formatStatuses } from '@muster/contract';
 import { getErrorMessage } from '../../api/errors.ts';
 import type { Resource } from '../../api/resource.ts';
 import { Chart, FRACTIONS } from '../../ui/chart.tsx';
 import { wordEvent } from '../../ui/describe-event.ts';
 import { clockTime, duration, milliseconds, percent, rounded } from '../../ui/format.ts';
+import { Card } from '../../ui/layout.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
-import type { Column } from '../../ui/table.tsx';
-import { countCallable, isOnFallback } from './condition.ts';
-import { type RecentTraffic, useEvents, useTrafficPoints } from './data.ts';
-import { type AssessedService, findOutageStart, getErrorShare, isFailing, type RatedRow } from './trouble.ts';
+import { type Column, Table } from '../../ui/table.tsx';
+import { type RecentTraffic, useTraffic, useTrafficPoints } from './data.ts';
+import type { AssessedService, RatedRow } from './trouble.ts';
 
 const SLOT_SECONDS = 10;
 const LINES_MAX = 7;
 const NAMES_SHOWN = 3;
-const OUTAGE_EVERY_MS = 5_000;
 const LIST = new Intl.ListFormat('en-GB');
+
+/** Errors that are too few to count as a failure still get a colour. */
+export const showErrors = ({ calls, errors, failingShare }: TrafficRow) => (
+  <span class="errors" data-tone={failingShare ? 'bad' : errors > 0 ? 'warn' : 'neutral'}>
+    {percent(errors / (calls || 1))}
+  </span>
+);
 
 /** Returns the columns for the rate, the errors and the latency. A phone has room only for the errors. */
 export function listTrafficColumns<T>(find: (row: T) => RatedRow | undefined): Column<T>[] {
@@ -32,11 +39,6 @@ export function listTrafficColumns<T>(find: (row: T) => RatedRow | undefined): C
       return (found?.calls && show(found)) || <span class="muted">–</span>;
     },
   });
-  const showErrors = (row: RatedRow) => (
-    <span class={isFailing(row) ? 'failing' : row.errors === 0 ? 'muted' : undefined}>
-      {percent(row.errors / row.calls)}
-    </span>
-  );
   return [
     column('Calls/s', ({ perSecond }) => rounded(perSecond)),
     column('Errors', showErrors, ''),
@@ -71,32 +73,40 @@ function Since({ time }: { readonly time: string | undefined }) {
   );
 }
 
-/** Says in one sentence what is failing and since when, or nothing. */
+/** Says what is wrong and since when, or nothing. */
 export function Diagnosis({ service }: { readonly service: AssessedService }) {
-  if (countCallable(service) === 0) return <Outage service={service} />;
-  const [worst, ...others] = service.failing;
-  if (worst === undefined)
-    return isOnFallback(service) ? 'No local instance serves, so calls go to another cluster.' : null;
-  const share = percent(getErrorShare(worst));
-  return (
-    <>
-      {worst.version
-        ? `Version ${worst.version} has failed ${share} of its calls`
-        : `${share} of the calls have failed`}
-      <Since time={worst.failingSince} />
-      {others.length > 0 && `; also failing: ${listSome(others.map(({ version }) => String(version)))}`}.
-    </>
-  );
+  const { state, callers, traffic, outage } = service;
+  if (state === 'on fallback') return 'No local instance serves, so calls go to another cluster.';
+  if (state === 'unavailable')
+    return (
+      <>
+        {callers.length > 0 ? `Called by ${listSome(callers)}, but no` : 'No'} instance has served
+        <Since time={outage?.time ?? traffic?.failingSince} />. {outage?.reason && <q>{outage.reason}</q>}
+      </>
+    );
+  return traffic?.problems?.map((problem) => (
+    <div key={problem.by + problem.label}>
+      {describeProblem(problem)}
+      <Since time={problem.failingSince} />.
+    </div>
+  ));
 }
 
-function Outage({ service: { name, callers, isDead, traffic } }: { readonly service: AssessedService }) {
-  const events = useEvents({ ns: namespace.value, service: name }, OUTAGE_EVERY_MS).data ?? [];
+const nameOperation = ({ operation }: TrafficRow) => operation ?? '(others)';
+const allowBreaks = (name: string) => name.split(/(?=[/.])/).map((part) => [part, <wbr key={part} />]);
+const OPERATION_COLUMNS: readonly Column<RatedRow>[] = [
+  { title: 'Operation', class: 'name', cell: (row) => allowBreaks(nameOperation(row)) },
+  { title: 'Statuses', class: 'label', cell: formatStatuses },
+  ...listTrafficColumns<RatedRow>((row) => row),
+];
+
+export function Operations({ service }: { readonly service: string }) {
+  const rows = useTraffic(namespace.value, 'operation', service).data?.rows;
+  if (!rows?.length) return null;
   return (
-    <>
-      {isDead ? `Called${callers.length > 0 ? ` by ${listSome(callers)}` : ''}, but no` : 'No'} instance has
-      served
-      <Since time={findOutageStart(events) ?? traffic?.failingSince} />.
-    </>
+    <Card title="Operations">
+      <Table label="Operations" columns={OPERATION_COLUMNS} rows={rows} getKey={nameOperation} pageSize={8} />
+    </Card>
   );
 }
 
@@ -131,7 +141,8 @@ function sampleTraffic({ rows, to }: Traffic) {
       );
       const sum = (field: 'calls' | 'errors') => points.reduce((total, point) => total + point[field], 0);
       const seconds = Math.max(1, Math.min(end, start + SLOT_SECONDS) - from);
-      return { calls: sum('calls'), errors: sum('errors'), p99Ms: points.at(-1)?.p99Ms ?? null, seconds };
+      const p99Ms = Math.max(0, ...points.map((point) => point.p99Ms ?? 0)) || null;
+      return { calls: sum('calls'), errors: sum('errors'), p99Ms, seconds };
     });
     return { name: nameLine(row), samples };
   });

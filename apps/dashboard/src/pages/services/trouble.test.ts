@@ -1,57 +1,45 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RegistryEvent } from '@muster/contract';
-import { assessServices, findOutageStart, getErrorShare, needsAttention } from './trouble.ts';
+import { assessServices, findOutageStart, needsAttention } from './trouble.ts';
 
 const summarize = (name: string) => ({ name, instances: 1, serving: 1, status: { up: 1 }, health: {} });
-const report = (service: string, calls: number, errors: number, version?: string) => ({
+const report = (service: string, errors: number) => ({
   service,
-  calls,
+  calls: 100,
   errors,
   p50Ms: 1,
   p99Ms: 1,
   perSecond: 1,
-  failingSince: '2026-12-31T20:00:00Z',
-  ...(version && { version }),
 });
 
-test('dead services lead, then failing ones, and neither a few errors nor a past burst count', () => {
-  const assessed = assessServices(['burst', 'canary', 'few', 'plain'].map(summarize), {
-    byService: [
-      report('burst', 10_000, 100),
-      report('canary', 10_000, 30),
-      report('few', 6, 4),
-      report('plain', 100, 50),
-      report('retired', 100, 0),
-      report('vanished', 2, 2),
+test('dead services lead, then failing ones, and one that was stopped counts only while calls to it fail', () => {
+  const leave = (to: string) => ({ type: 'status', to, time: '', revision: 1 }) as const;
+  const assessed = assessServices(['canary', 'few', 'idle'].map(summarize), {
+    isComplete: true,
+    rows: [
+      { ...report('canary', 1), problems: [{ by: 'version', label: '2', failingShare: 1 }] },
+      report('few', 4),
+      report('retired', 0),
+      report('missed', 2),
     ],
-    byVersion: [report('canary', 9_900, 0, '1'), report('canary', 100, 30, '2')],
-    calls: [
-      { from: 'plain', to: 'awaited', clients: 1 },
-      { program: 'proxy', to: '*', clients: 1 },
-    ],
+    calls: ['awaited', 'crashed', 'ended', '*'].map((to) => ({ from: 'few', to, clients: 1 })),
+    outages: new Map(
+      Object.entries({ crashed: leave('down'), ended: leave('draining'), missed: leave('draining') }),
+    ),
   });
   assert.deepEqual(
-    assessed.map((one) => [one.name, needsAttention(one), one.failing[0]?.version]),
+    assessed.map(({ name, state }) => `${name} ${state}`),
     [
-      ['awaited', true, undefined],
-      ['vanished', true, undefined],
-      ['canary', true, '2'],
-      ['plain', true, undefined],
-      ['burst', false, undefined],
-      ['few', false, undefined],
+      'awaited unavailable',
+      'crashed unavailable',
+      'missed unavailable',
+      'canary failing',
+      'ended stopped',
+      'few healthy',
+      'idle no reports',
     ],
   );
-});
-
-test('errors count from when they began, although callers then avoid the version', () => {
-  const findShare = (...slots: [calls: number, errors: number][]) => {
-    const points = slots.map(([calls, errors]) => ({ ...report('a', calls, errors), time: '' }));
-    return getErrorShare({ ...report('a', 2_020, 6), points });
-  };
-  assert.equal(findShare([1_000, 0], [1_000, 0], [20, 6]), 0.3);
-  assert.equal(findShare([20, 6], [1_000, 0], [1_000, 0]), 0);
-  assert.equal(findShare([1_000, 3], [1_000, 2], [20, 1]), 0);
 });
 
 test('an outage begins when the last instance stops serving, and not when it expires', () => {
@@ -63,7 +51,7 @@ test('an outage begins when the last instance stops serving, and not when it exp
     { time: '2', type: 'override', instance: 'a', to: 'status=draining' },
     { time: '1', type: 'override', instance: 'b', to: 'weight=0.5' },
   ];
-  assert.equal(findOutageStart(events.map((event) => ({ ...event, revision: 1 }))), '3');
+  assert.equal(findOutageStart(events.map((event) => ({ ...event, revision: 1 })))?.time, '3');
   assert.equal(findOutageStart([]), undefined);
 });
 
@@ -78,7 +66,7 @@ test('a service that runs only in another cluster needs attention only while it 
     remote,
   }));
   const calls = [{ from: 'shop', to: 'used', clients: 1 }];
-  const assessed = assessServices(services, { byService: [], byVersion: [], calls });
+  const assessed = assessServices(services, { rows: [], isComplete: true, calls });
   assert.deepEqual(
     assessed.map((one) => [one.name, needsAttention(one)]),
     [

@@ -16,18 +16,15 @@ import { Card, Facts } from '../../ui/layout.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { Table } from '../../ui/table.tsx';
+import { useTraffic } from './data.ts';
 import { computeVersionShares, type Routing, useRouting, weighInstances } from './routing.ts';
-import { isFailing, type RatedRow } from './trouble.ts';
+import { showErrors } from './traffic.tsx';
 import { type Change, ChangeDialog } from './version-dialogs.tsx';
 
 const VERSIONS_COMPARED = 3;
 const TONES = { running: 'warn', promoted: 'good', 'rolled-back': 'bad' } as const;
 
-type VersionsProps = {
-  readonly service: string;
-  readonly instances: readonly Instance[];
-  readonly traffic: readonly RatedRow[];
-};
+type VersionsProps = { readonly service: string; readonly instances: readonly Instance[] };
 
 /** It shows nothing for a service with one version and no rules. Remote instances count only while they get calls. */
 export function Versions(props: VersionsProps) {
@@ -84,7 +81,7 @@ function VersionsCard(props: CardProps) {
     <Card title="Versions" aside={buttons}>
       {mayChange && (running || versions.length > 1) && (
         <div class="body controls share">
-          {local === instances ? 'Share' : 'Local share'} of
+          {local === instances ? 'Intended share' : 'Intended local share'} of
           <select
             aria-label="Version to shift"
             disabled={Boolean(running)}
@@ -146,7 +143,9 @@ function listRolloutFacts({ version, state, share, steps, every, reason, changed
 type ComparisonProps = CardProps & { readonly version: string };
 
 /** `version` is the last column, after the others with the largest shares. */
-function Comparison({ instances, traffic, versions, version, routes }: ComparisonProps) {
+function Comparison({ service, instances, versions, version, routes }: ComparisonProps) {
+  const traffic = useTraffic(namespace.value, 'version', service).data?.rows ?? [];
+  const total = traffic.reduce((sum, { calls }) => sum + calls, 0);
   const shares = useMemo(() => computeVersionShares(routes, instances), [routes, instances]);
   const getShare = (name: string) => shares.get(name) ?? 0;
   const others = versions.filter((name) => name !== version).sort((a, b) => getShare(b) - getShare(a));
@@ -155,16 +154,15 @@ function Comparison({ instances, traffic, versions, version, routes }: Compariso
     const row = traffic.find((counts) => counts.version === name && counts.calls > 0);
     const cells: Record<string, ComponentChildren> = {
       Instances: `${number(own.filter(isServing).length)} of ${number(own.length)}`,
-      Share: percent(getShare(name)),
+      'Intended share': percent(getShare(name)),
+      'Share of calls': total > 0 && percent((row?.calls ?? 0) / total),
       'Calls/s': row && rounded(row.perSecond),
-      Errors: row && (
-        <span class={isFailing(row) ? 'failing' : undefined}>{percent(row.errors / row.calls)}</span>
-      ),
+      Errors: row && showErrors(row),
       p50: row?.p50Ms != null && milliseconds(row.p50Ms),
       p99: row?.p99Ms != null && milliseconds(row.p99Ms),
     };
     const cell = (measure: string) => cells[measure] || <span class="muted">–</span>;
-    return { title: name || 'no version', class: 'side', cell, cells };
+    return { title: name || 'no version', class: 'side name', cell, cells };
   });
   const columns = [{ title: 'Version', cell: (measure: string) => measure }, ...sides];
   return (
