@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: "Half or more of the instances of {{ $labels.service }} in the namespace {{ $labels.ns }} are critical."
 
-      # Each server judges the reports of its own callers, as it does for the console. A short pause does not end the alert.
+      # Each server assesses the reports of its own callers, as it does for the console. A short pause does not end the alert.
       - alert: MusterServiceCallsAreFailing
         expr: max by (job, ns, service) (max_over_time(muster_traffic_problem[2m]))
         for: 10m

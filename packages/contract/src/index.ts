@@ -31,7 +31,6 @@ export {
   unless,
 } from './auth.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
-export * from './condition.ts';
 export {
   CONFIG_PREFIX,
   type ConfigVersion,
@@ -144,8 +143,14 @@ export {
   toOriginKey,
 } from './service-keys.ts';
 export {
+  type Condition,
+  classifyInstance,
+  classifyService,
   compileSearch,
   computeSlowStart,
+  describeProblem,
+  type Evidence,
+  formatStatuses,
   instanceIdentity,
   isServing,
   preferLocal,

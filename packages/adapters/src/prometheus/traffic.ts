@@ -1,6 +1,6 @@
 /** What this server's callers have reported since it started, in Prometheus' text format. */
 import { utf8 } from '@muster/base';
-import { judgeService } from '@muster/contract';
+import { classifyService } from '@muster/contract';
 import type { Registry, VersionTotal } from '@muster/registry';
 import type { NamespaceState } from './counts.ts';
 
@@ -27,7 +27,7 @@ export function formatTraffic(table: Registry['traffic'], shown: readonly Namesp
       const problems = table.listProblems(ns, service);
       if (problems.length === 0) continue;
       const listed = known.registered.states.find(({ summary }) => summary.value.name === service);
-      const { state } = judgeService(listed?.summary.value, { traffic: { problems } });
+      const { state } = classifyService(listed?.summary.value, { traffic: { problems } });
       lines.push(`${PROBLEM}{ns="${ns}",service="${service}",state="${state}"} 1`);
     }
   for (const [field, [name, help]] of Object.entries(COUNTERS)) {

@@ -1,6 +1,6 @@
 /** What the servers have seen of services: their events and their traffic. */
 import type { EventType, RegistryEvent, TrafficBy } from '@muster/contract';
-import { describeProblem, formatStatuses, judgeInstance, judgeService } from '@muster/contract';
+import { classifyInstance, classifyService, describeProblem, formatStatuses } from '@muster/contract';
 import { getTraffic, listEvents, listServices } from '@muster/sdk/admin';
 import { isOutage } from '../../client/registry.ts';
 import type { Run } from '../../parser/command.ts';
@@ -115,13 +115,13 @@ export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
   const { rows, unknown } = (await registry.send(getTraffic({ ...selection, by, window: '30s' }))).body;
   for (const text of unknown) call.io.err(`Warning: this lacks ${text}\n`);
   const [traffics, isComplete] = [new Map(rows.map((row) => [row[by], row])), unknown.length === 0];
-  const judged: { name: string; state: string; why: string }[] = [];
+  const states: { name: string; state: string; why: string }[] = [];
   if (selection) {
     for (const instance of await requireInstances(call, registry, selection)) {
       const [name, traffic] = [instance.id, traffics.get(instance.id)];
       const why =
         traffic?.failingShare || traffic?.avoided ? describeProblem({ ...traffic, by, label: name }) : '';
-      judged.push({ name, state: judgeInstance(instance, { traffic, isComplete }).state, why });
+      states.push({ name, state: classifyInstance(instance, { traffic, isComplete }).state, why });
     }
   } else {
     const listed = new Map((await registry.send(listServices())).body.services.map((row) => [row.name, row]));
@@ -131,8 +131,8 @@ export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
     ])) {
       const traffic = traffics.get(name);
       const why = traffic?.problems?.map(describeProblem).join('. ') ?? '';
-      judged.push({ name, state: judgeService(listed.get(name), { traffic, isComplete }).state, why });
+      states.push({ name, state: classifyService(listed.get(name), { traffic, isComplete }).state, why });
     }
   }
-  return listView([by.toUpperCase(), 'STATE', 'WHY'], judged.map(Object.values), () => judged);
+  return listView([by.toUpperCase(), 'STATE', 'WHY'], states.map(Object.values), () => states);
 };

@@ -1,9 +1,9 @@
 /** Counts, explains and orders instances. */
 import {
+  classifyInstance,
   type Evidence,
   type Instance,
   isServing,
-  judgeInstance,
   type ServiceSummary,
 } from '@muster/contract';
 
@@ -23,7 +23,7 @@ export function sortedInstances(instances: readonly Instance[], find: (instance:
     const evidence = find(instance);
     // An instance that is sick stays at the top while it is drained.
     if (instance.health === 'critical' || evidence.traffic?.failingShare) return -1;
-    return SEVERITY[judgeInstance(instance, evidence).tone] - (evidence.traffic?.errors ? 0.5 : 0);
+    return SEVERITY[classifyInstance(instance, evidence).tone] - (evidence.traffic?.errors ? 0.5 : 0);
   };
   return instances.toSorted(
     (a, b) => Number(Boolean(a.cluster)) - Number(Boolean(b.cluster)) || rank(a) - rank(b),

@@ -145,7 +145,7 @@ export function useCalls(ns: string, service?: string): Resource<CallList> {
   return usePolled((signal) => json<CallList>(request, signal), [ns, service], service ? 2_000 : 5_000);
 }
 
-/** Judges services, all of a namespace or only `service`. `traffic` tells what is missing. */
+/** Classifies services, all of a namespace or only `service`. `traffic` tells what is missing. */
 export function useAssessed(
   ns: string,
   listed: readonly ServiceSummary[],

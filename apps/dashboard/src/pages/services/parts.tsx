@@ -1,9 +1,9 @@
 /** Small things that the pages of the registry share. */
 import {
+  classifyInstance,
   DEFAULT_NAMESPACE,
   type Evidence,
   type Instance,
-  judgeInstance,
   type RegistryEvent,
 } from '@muster/contract';
 import type { Resource } from '../../api/resource.ts';
@@ -29,7 +29,7 @@ export function InstanceName({ instance }: { readonly instance: Instance }) {
 
 /** An instance that is out of service and also sick gets both words. */
 export function InstanceBadges({ instance, ...evidence }: Evidence & { readonly instance: Instance }) {
-  const { tone, state } = judgeInstance(instance, evidence);
+  const { tone, state } = classifyInstance(instance, evidence);
   return (
     <span class="badges">
       <Badge tone={tone}>{state}</Badge>

@@ -1,6 +1,6 @@
-/** Gathers what `judgeService` needs, and orders the services by its judgement. */
+/** Gathers what `classifyService` needs, and orders the services by their states. */
 import type { Call, Condition, RegistryEvent, ServiceSummary, TrafficRow } from '@muster/contract';
-import { judgeService } from '@muster/contract';
+import { classifyService } from '@muster/contract';
 import { SEVERITY, summarizeService } from './condition.ts';
 
 export type RatedRow = TrafficRow & { readonly perSecond: number };
@@ -31,7 +31,7 @@ export function assessServices(services: readonly ServiceSummary[], reports: Rep
     const callers = (calls.get(service.name) ?? []).flatMap(({ from, program }) => from ?? program ?? []);
     const wasStopped = outage && outage.type !== 'expired' && !/critical|down/.test(outage.to ?? '');
     const evidence = { traffic, isComplete, wasStopped, hasCallers: calls.has(service.name) };
-    return { ...service, ...judgeService(service, evidence), traffic, callers, outage };
+    return { ...service, ...classifyService(service, evidence), traffic, callers, outage };
   });
   // The rank ignores the calls and their errors, so that rows do not swap places under the pointer.
   const rank = ({ tone, serving, instances }: ServiceSummary & Condition) =>
