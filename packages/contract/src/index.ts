@@ -53,6 +53,8 @@ export {
 export { parseDurationMs, parseSeconds } from './durations.ts';
 export { ANY_EPOCH, DETAIL_METADATA, EPOCH_METADATA, formatEpoch } from './epoch.ts';
 export {
+  type CallStatus,
+  classifyStatus,
   DISK_FULL_PREFIX,
   ERRORS,
   type ErrorCode,
@@ -60,8 +62,10 @@ export {
   GrpcCode,
   grpcCodeOfRecipe,
   httpStatusOfGrpc,
+  isError,
   KvError,
   listGrpcCodeNames,
+  type Outcome,
 } from './errors.ts';
 export { parseAnyNames } from './exact-json.ts';
 export { INSTANCE_FIELD_NAMES, INSTANCE_HEALTHS, INSTANCE_STATUSES, ORIGIN_SOURCES } from './gen/names.ts';
@@ -109,7 +113,6 @@ export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBou
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json-codec.ts';
 export { jsonDifferences } from './json-differences.ts';
 export { isQueueEntry, leaseInKey, parseLockKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
-export { type CallStatus, classifyStatus, isError, type Outcome } from './outcome.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
