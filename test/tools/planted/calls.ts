@@ -21,8 +21,8 @@ export const CALL_BUGS = [
     'call-does-not-name-its-service',
     'misdirected',
     'attempt/dispatcher-call.ts',
-    '= serviceHeader;',
-    "= '';",
+    ': serviceHeader;',
+    ": '';",
   ),
   bug(
     'timeout-is-no-failure',

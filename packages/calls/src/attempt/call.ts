@@ -333,6 +333,7 @@ export abstract class Call implements RoutedRequest {
     const slow = this.#attempts.at(-1);
     // Another instance would not know the session, so its issuer gets the full time to connect.
     if (!slow || (slow.target.hash === this.session?.issuer && !slow.target.wasEjected)) return;
+    this.#service.refresh();
     const next = this.#next();
     const nowMs = this.#service.clock.nowMs();
     const { isRemote } = slow.target;

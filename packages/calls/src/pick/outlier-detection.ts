@@ -28,9 +28,10 @@ const OWN_FAILURES = 3;
 const ERROR_WEIGHT = 0.1;
 /**
  * A call avoids an instance whose error rate is `tolerated` above the rate of another instance, which takes two recent errors. The
- * other instance's rate must be at most `reliable`. An instance is ejected at the rate `ejected`.
+ * other instance's rate must be at most `reliable`. An instance is ejected at the rate `ejected`. Failures that may be the
+ * request's raise the rate only to `doubtful`.
  */
-export const ERROR_RATE = { tolerated: 0.15, reliable: 0.25, ejected: 0.4 } as const;
+export const ERROR_RATE = { tolerated: 0.15, doubtful: 0.19, reliable: 0.25, ejected: 0.4 } as const;
 /** A status from 400 to 499 counts as this fraction of an error, because it is usually the request's fault. */
 const CLIENT_ERROR_WEIGHT = 0.2;
 /**
@@ -264,8 +265,7 @@ export class Target {
   }
 
   #count(error: number, nowMs: number, kind: RequestKind, isOwn: boolean): void {
-    // Failures that may be the request's can make calls look elsewhere, but leave the instance reliable.
-    const most = isOwn ? 1 : Math.max(this.#errorRate, ERROR_RATE.reliable);
+    const most = isOwn ? 1 : Math.max(this.#errorRate, ERROR_RATE.doubtful);
     this.#errorRate = Math.min(most, this.#errorRate + (error - this.#errorRate) * ERROR_WEIGHT);
     if (error === 0) return;
     const isFirst = this.#decayErrorRate(nowMs) < ERROR_WEIGHT / 2;
