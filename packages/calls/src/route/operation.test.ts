@@ -12,6 +12,10 @@ test('an operation has neither ids nor a query', () => {
     '/v2/orders/7/items?token=secret': 'GET /v2/orders/{id}/items',
     '/product/OLJCESPC7Z': 'GET /product/{id}',
     '/users/ann@example.com/': 'GET /users/{id}/',
+    '/assets/index-DiwrgTda.js?v': 'GET /assets/{id}',
+    '/invitations/kXbQwTzRmaLpVcYeHdsNu/accept': 'GET /invitations/{id}/accept',
+    '/shop.Users/GetUserByID': 'GET /shop.Users/GetUserByID',
+    '/products.json': 'GET /products.json',
   }))
     assert.equal(operations.find('GET', path, false).name, name);
   assert.equal(operations.find('POST', '/shop.v1.Cart/Add', true).name, '/shop.v1.Cart/Add');

@@ -1,5 +1,8 @@
 /** A segment of a path is taken for an id if it is long, or has a digit or an unusual character. A version such as `v2` is no id. */
 const ID = /\/(?!(?:v\d{1,3}|[A-Za-z_.:-]{0,32})(?:\/|$))[^/]*/g;
+/** A random token or a build's hash may lack digits. So a segment with seven capitals and the name of a static file are ids too. */
+const HASHED =
+  /\/(?:(?:[^/A-Z]*[A-Z]){7}[^/]*|[^/]*\.(?:m?js|css|map|wasm|woff|ttf|svg|png|jpe?g|gif|webp|avif)$)/g;
 /** A service has at most `all` operations, whose names have at most `length` characters. A path continues in at most `branches` ways. */
 const NAMES_MAX = { all: 200, length: 128, branches: 32 } as const;
 /** A request is overdue after `leastMs`, and after `latencies` times the longest recent latency of its operation. */
@@ -43,7 +46,9 @@ export class Operations {
   readonly #other = new Operation('other');
 
   find(method: string, path: string, isGrpc: boolean): Operation {
-    const template = isGrpc ? path : `${method} ${path.split('?', 1)[0]?.replace(ID, '/{id}')}`;
+    const template = isGrpc
+      ? path
+      : `${method} ${path.split('?', 1)[0]?.replace(ID, '/{id}').replace(HASHED, '/{id}')}`;
     return this.#known.get(template) ?? this.#add(template.trim(), isGrpc);
   }
 
