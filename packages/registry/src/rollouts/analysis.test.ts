@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base';
-import type { Rollout } from '@muster/contract';
+import type { Instance, Rollout } from '@muster/contract';
 import { Analysis } from './analysis.ts';
-import { decide } from './verdict.ts';
+import { decide, measureCapacity } from './verdict.ts';
 
 const ROLLOUT = {
   version: '2',
@@ -43,6 +43,7 @@ function createRig(step = ROLLOUT) {
       warm: 1,
       warming: 0,
       percent: 50,
+      uptimeSeconds: 60,
       ...capacity,
     });
     return `${action}: ${reason}`;
@@ -129,4 +130,14 @@ test('a port that was closed for a moment is no reason for a rollback', () => {
   const { report, judge } = createRig();
   report('shop', 'GET /a', { 200: 500 }, { refused: 2 });
   assert.match(judge(), /^wait/);
+});
+
+test('a version whose instances keep restarting does not advance, although no call fails', () => {
+  const { judge } = createRig();
+  const common = { url: 'http://a', status: 'up', weight: 1, registeredAt: new Date(0).toISOString() };
+  const instances = ['1', '2'].map((version) => ({ ...common, version }) as Instance);
+  const [young, lasting] = [7_000, 10_000].map((wallMs) => measureCapacity('2', instances, wallMs));
+  assert.match(judge(30, young), /^wait: .*no instance of 2 has run for 10 s without a restart/);
+  assert.match(judge(0, lasting), /^advance/);
+  assert.match(judge(600, young), /^roll back: the deadline .* without a restart/);
 });

@@ -38,19 +38,16 @@ export const findNextShare = ({ steps, share }: Rollout): number => steps.find((
 
 /** Counts the new version's instances that are `warm` and `warming`. The warm ones have `percent` of the weight, beside the other versions. */
 export function measureCapacity(version: string, instances: readonly Instance[], wallMs: number) {
-  const {
-    warm = [],
-    warming = [],
-    old = [],
-  } = Object.fromEntries(
-    groupBy(instances.filter(isServing), (instance) =>
-      instance.version !== version ? 'old' : computeSlowStart(instance, wallMs).part < 1 ? 'warming' : 'warm',
-    ),
-  );
+  const serving = instances.filter(isServing);
+  const fresh = serving.filter((instance) => instance.version === version);
+  const old = serving.filter((instance) => instance.version !== version);
+  const warm = fresh.filter((instance) => computeSlowStart(instance, wallMs).part === 1);
+  const firstMs = warm.reduce((ms, one) => Math.min(ms, Date.parse(one.registeredAt ?? '') || 0), wallMs);
   const weigh = (some: readonly Instance[]) => sum(some, ({ weight }) => weight);
   return {
     warm: warm.length,
-    warming: warming.length,
+    warming: fresh.length - warm.length,
+    uptimeSeconds: (wallMs - firstMs) / 1000,
     percent: (100 * weigh(warm)) / (weigh([...warm, ...old]) || 1),
   };
 }
@@ -75,15 +72,7 @@ function chooseAction(
   findings: readonly Findings[],
   capacity: Capacity,
 ): [Verdict['action'], string] {
-  const {
-    version,
-    share,
-    every,
-    steps,
-    changedAt,
-    deadline = DEADLINE_SECONDS,
-    capacity: before = 100,
-  } = rollout;
+  const { version, share, every, steps, deadline = DEADLINE_SECONDS, capacity: before = 100 } = rollout;
   // Servers that have all restarted have lost their figures, so the step's time begins again too.
   const overtime = Math.max(0, ...findings.map(({ elapsedMs }) => elapsedMs / 1000)) - every;
   const isLate = overtime >= deadline;
@@ -92,7 +81,7 @@ function chooseAction(
       ? ['roll back', `the deadline of ${deadline} s has passed, and ${cause}`]
       : ['wait', `waiting, because ${cause}`];
   const samples = findings.flatMap((finding) => finding.samples);
-  const comparisons = compareAll(samples, changedAt);
+  const comparisons = compareAll(samples, rollout.changedAt);
   const worse = comparisons.filter(({ evidence, isClear, table }) =>
     isLate && boundExcess(table) >= MARGIN
       ? evidence >= EVIDENCE.strong
@@ -116,6 +105,8 @@ function chooseAction(
   const lack = findLack(rollout, findings, samples);
   if (lack) return hold(capacity.percent === 100 ? 'no instance of another version is serving' : lack);
   if (overtime < 0) return ['wait', `comparing for ${Math.ceil(-overtime)} s more`];
+  if (capacity.uptimeSeconds < every)
+    return hold(`no instance of ${version} has run for ${every} s without a restart`);
   const next = findNextShare(rollout);
   // No new instance is to get more calls than an old one would have without the rollout.
   if (oldPerNew * next > 100 + 1e-6) return hold(ask((oldPerNew * next) / 100, next));
