@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Operations } from './operation.ts';
+import { Prng } from '@muster/base';
+import { Operation, Operations } from './operation.ts';
 
 const spell = (number: number) =>
   String(number).replace(/\d/g, (digit) => 'abcdefghij'.charAt(Number(digit)));
@@ -33,4 +34,13 @@ test('100,000 different paths make a bounded number of operations', () => {
   for (let i = 0; i < 100_000; i++)
     found.add(operations.find('GET', `/${[...spell(i)].join('/')}`, i % 2 === 0));
   assert.equal(found.size, 201);
+});
+
+test('users who leave after similar waits by chance are no timer, and a later timer is still found', () => {
+  const [operation, prng] = [new Operation('GET /events'), new Prng(1)];
+  let atMs = 0;
+  const countTimeouts = (length: number, drawWaitMs: () => number) =>
+    Array.from({ length }, drawWaitMs).filter((waitMs) => operation.addAbort(waitMs, (atMs += 100))).length;
+  assert.ok(countTimeouts(1000, () => prng.int(2000, 4000)) < 5);
+  assert.ok(countTimeouts(20, () => 500) >= 10);
 });

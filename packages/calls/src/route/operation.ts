@@ -8,13 +8,15 @@ const NAMES_MAX = { all: 200, length: 128, branches: 32 } as const;
 /** A request is overdue after `leastMs`, and after `latencies` times the longest recent latency of its operation. */
 const OVERDUE = { leastMs: 250, latencies: 4, decay: 0.99 } as const;
 /** Two aborts count as timeouts if both waited at least `leastMs`, their waits differ by at most `part`, and they ended `apartMs` apart. */
-const TIMED_ABORT = { leastMs: 50, part: 0.1, apartMs: 10 } as const;
+const TIMED_ABORT = { leastMs: 50, part: 0.1, apartMs: 10, unequalMax: 8 } as const;
 
 /** What a request does: a gRPC method such as `/shop.Cart/Add`, or an HTTP method with a path's template, such as `GET /orders/{id}`. */
 export class Operation {
   readonly name: string;
   #peakMs: number | undefined;
   #lastAbort = { waitedMs: 0, atMs: 0 };
+  /** Some users wait equally long by chance, so equal waits must first make up for this many unequal ones. */
+  #unequalWaits = 0;
 
   constructor(name: string) {
     this.name = name;
@@ -32,9 +34,11 @@ export class Operation {
 
   /** Returns whether an abort comes from a timer. A timer looks like a user who cancels, but it always waits equally long. */
   addAbort(waitedMs: number, atMs: number): boolean {
-    const { leastMs, part, apartMs } = TIMED_ABORT;
-    if (Math.abs(waitedMs - this.#lastAbort.waitedMs) > part * waitedMs) this.#lastAbort = { waitedMs, atMs };
-    return waitedMs >= leastMs && atMs - this.#lastAbort.atMs >= apartMs;
+    const { leastMs, part, apartMs, unequalMax } = TIMED_ABORT;
+    const isEqual = Math.abs(waitedMs - this.#lastAbort.waitedMs) <= part * waitedMs;
+    if (!isEqual) this.#lastAbort = { waitedMs, atMs };
+    this.#unequalWaits = Math.max(0, Math.min(unequalMax, this.#unequalWaits + (isEqual ? -1 : 1)));
+    return this.#unequalWaits === 0 && waitedMs >= leastMs && atMs - this.#lastAbort.atMs >= apartMs;
   }
 }
 
