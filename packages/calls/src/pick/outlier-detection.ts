@@ -31,7 +31,7 @@ const ERROR_WEIGHT = 0.1;
  * other instance's rate must be at most `reliable`. An instance is ejected at the rate `ejected`. Failures that may be the
  * request's raise the rate only to `doubtful`.
  */
-export const ERROR_RATE = { tolerated: 0.15, doubtful: 0.19, reliable: 0.25, ejected: 0.4 } as const;
+export const ERROR_RATE = { tolerated: 0.15, doubtful: 0.19, reliable: 0.25, ejected: 0.45 } as const;
 /** A status from 400 to 499 counts as this fraction of an error, because it is usually the request's fault. */
 const CLIENT_ERROR_WEIGHT = 0.2;
 /**
@@ -95,6 +95,7 @@ export class Target {
   #isEjectedByRate = false;
   #failures = 0;
   #ownFailures = 0;
+  #wasExcused = false;
   /** The time of the first failure since the last success or comparison. */
   #failingSinceMs = 0;
   /** Broken responses are counted separately, because the good headers of the next response reset `#failures`. */
@@ -265,6 +266,10 @@ export class Target {
   }
 
   #count(error: number, nowMs: number, kind: RequestKind, isOwn: boolean): void {
+    // A failure that does not count takes one success with it. Otherwise an instance that fails half of its calls would look better.
+    const isSkipped = this.#wasExcused && error === 0;
+    this.#wasExcused = !isOwn;
+    if (isSkipped) return;
     const most = isOwn ? 1 : Math.max(this.#errorRate, ERROR_RATE.doubtful);
     this.#errorRate = Math.min(most, this.#errorRate + (error - this.#errorRate) * ERROR_WEIGHT);
     if (error === 0) return;

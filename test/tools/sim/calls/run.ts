@@ -53,7 +53,7 @@ const STEP_MS = 250;
 /** This is shorter than the SDK's timeout for connecting. */
 const TIMEOUT_MS = 2_500;
 /** A bad instance may get so many calls in a window, besides those that begin before the first of them can have failed. */
-const BOUND = { windowMs: 30_000, hung: 12, failing: 20, flaky: 40 } as const;
+const BOUND = { windowMs: 30_000, hung: 12, failing: 20, flaky: 70 } as const;
 /** A caller has learned of an instance after `listedMs`, and has found its way back to the registry after `reconnectMs`. */
 const NEWS = { listedMs: 1_100, reconnectMs: 20_000 } as const;
 /** A probe has finished after `takesMs`, and the next begins within `pauseMs`. */
