@@ -42,7 +42,7 @@ export function measureCapacity(version: string, instances: readonly Instance[],
   const fresh = serving.filter((instance) => instance.version === version);
   const old = serving.filter((instance) => instance.version !== version);
   const warm = fresh.filter((instance) => computeSlowStart(instance, wallMs).part === 1);
-  const firstMs = warm.reduce((ms, one) => Math.min(ms, Date.parse(one.registeredAt ?? '') || 0), wallMs);
+  const firstMs = warm.reduce((ms, it) => Math.min(ms, Date.parse(it.registeredAt ?? '') || 0), wallMs);
   const weigh = (some: readonly Instance[]) => sum(some, ({ weight }) => weight);
   return {
     warm: warm.length,
