@@ -134,13 +134,13 @@ function compareAll(samples: readonly Sample[], changedAt: string) {
     ...byOperation,
     ...(byOperation.length > 1 ? [samples] : []),
   ];
-  const operations = new Set<unknown>(byOperation);
+  const pooled = new Set([...byOperation, samples]);
   return groups.flatMap((group) => {
     const [fresh, old] = [countSide(group, 'canary'), countSide(group, 'baseline')];
     if (fresh === 0 || old === 0) return [];
     const about = {
       name: group === samples ? 'the service' : group[0]?.operation,
-      isFrequent: operations.has(group) && fresh + old >= CALLS.frequent,
+      isFrequent: pooled.has(group) && fresh + old >= CALLS.frequent,
     };
     return compare(group, changedAt).map((comparison) => ({ ...comparison, ...about }));
   });
