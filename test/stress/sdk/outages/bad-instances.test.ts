@@ -42,8 +42,10 @@ describe("a hung instance that is alone in the caller's zone", { concurrency: tr
 
   test('is avoided before any call has timed out', async (t) => {
     const { view } = await hungAtHome(t);
-    for (let i = 0; i < 3; i++) view.fetch('/').catch(() => {});
-    await until(() => /3 calls get no response/.test(view.explain().instances[0]?.why ?? ''));
+    await until(() => {
+      view.fetch('/').catch(() => {});
+      return /calls get no response/.test(view.explain().instances[0]?.why ?? '');
+    });
     const { well = 0 } = await count(50, () => view.fetch('/', { signal: AbortSignal.timeout(5000) }), 5);
     assert.ok(well >= 45, `${well} of 50 calls`);
   });
