@@ -87,17 +87,20 @@ export class SocketClient implements ObserverClient {
       ({ ns: own, feed, login }) => own === ns && feed.delivered !== undefined && login,
     );
     const [loading] = open.flatMap(({ login }) => login?.load() ?? []);
-    // A short-lived client reports at once, so one report may wait until the store has named the user.
-    if (loading && !this.#hasWaited) {
-      this.#hasWaited = true;
-      return void loading.then(() => this.report(rows, ns));
-    }
+    if (!loading || this.#hasWaited) return this.#addReport(rows, ns, open);
+    // A short-lived client reports at once and leaves, so one report may wait until the store has named the user.
+    this.#hasWaited = true;
+    void loading.then(() => this.#addReport(rows, ns, open));
+  }
+
+  /** `open` holds the subscriptions that the client had when the report came. */
+  #addReport(rows: readonly ReportRow[], ns: string, open: readonly Calling[]): void {
     // A socket can change its token. A single login both names the report and permits its rows.
     const { login } = open.findLast(({ name, login }) => login?.isCallerOf(ns, name)) ?? open.at(-1) ?? {};
     const called = new Set(open.map(({ name }) => name));
     const mayReport = (name: string) =>
       (called.has(name) || called.has('*')) && !!login?.isCallerOf(ns, name);
-    if (!this.#hasReported && [...called].some(mayReport)) {
+    if (!this.#hasReported && this.#calling.size > 0 && [...called].some(mayReport)) {
       this.#hasReported = true;
       this.#traffic.reporters++;
     }
