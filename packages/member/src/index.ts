@@ -18,7 +18,6 @@ export {
   type WalContents,
   WalError,
 } from './host/ports.ts';
-export { GracePeriod, type LeaseTimes } from './leases/grace-period.ts';
 export { Member } from './main-loop/member.ts';
 export { CorruptionMonitor, type CorruptionOptions } from './maintenance/corruption.ts';
 export { decodeRaftMeta, encodeRaftMeta, RAFT_META_KEY } from './replication/raft-meta.ts';

@@ -41,6 +41,8 @@ export const DEFAULT_LIMITS = {
   leasesMax: 1_000_000,
   /** The revokes of expired leases of one kind that are in flight hold about this many leases and keys: see `RevokeQueue`. */
   leaseExpiryWeightMax: 1000,
+  /** An overdue instance is kept this much longer for every other overdue instance: see `GracePeriod`. */
+  leaseGraceMs: 50,
   /** An unrenewed lease's remaining time enters the log this often. */
   leaseCheckpointMs: 10_000,
   /** One checkpoint command covers at most this many leases (etcd: 1000). */

@@ -1,43 +1,72 @@
-/** A lease's times, all in milliseconds on one clock. */
-export type LeaseTimes = {
+import { instanceOfKey } from '@muster/contract';
+import type { MemberState } from '../state/member-state.ts';
+
+/** A lease's times in milliseconds. The lease does not expire before `graceUntilMs`, which `GracePeriod` sets. */
+type Lease = {
+  readonly id: bigint;
   readonly ttlMs: number;
-  /** When this leader last granted or renewed the lease, or `-Infinity` if it has only inherited it. */
-  readonly heardMs: number;
   readonly expiresMs: number;
+  graceUntilMs: number;
 };
 
-/** A lease waits for the next late holder for half its TTL, but no longer than this. */
-const QUIET_MS_MAX = 10_000;
-/** A lease is held for at most this many TTLs beyond its deadline, so that nobody can keep it alive with their own. */
-const HELD_TTLS_MAX = 10;
+/** The last instances of a fleet return far apart, so they get this long beyond what their number asks for. */
+const STRAGGLERS_MS = 10_000;
+const GRACE_TTLS_MAX = 10;
+/** One tick reads the keys of at most this many leases. */
+const READ_AT_ONCE = 2048;
+/** An instance's key is among the first keys of its lease, beside those of its health check. */
+const FIRST_KEYS = { weight: 8, bytes: 512 };
+
+/** A lease is overdue in the last third of its TTL, or in its last 5 s if that is less. */
+export const getOverdueAtMs = ({ expiresMs, ttlMs }: Lease): number => expiresMs - Math.min(ttlMs / 3, 5000);
 
 /**
- * Holds leases back from expiry while their holders are still returning from an outage of the leader. A holder normally
- * renews after a third of the TTL. One whose first renewal comes with less than half of the TTL left was held up, so others
- * probably are too. Each lease gives that evidence once, and after a quick failover none does.
+ * Keeps an overdue instance `leaseGraceMs` longer for every other instance that is overdue with it, because many overdue instances
+ * point to a fault of the registry. Other leases, such as those of locks, end on time (decision 0048).
  */
 export class GracePeriod {
-  #sinceMs = Number.NEGATIVE_INFINITY;
-  #owedUntilMs = Number.NEGATIVE_INFINITY;
-  /** When a holder last returned late. */
-  #lateMs = Number.NEGATIVE_INFINITY;
+  readonly #member: MemberState;
+  /** The overdue leases whose keys have not been read yet. */
+  readonly #unread = new Set<Lease>();
+  /** Each overdue instance has the largest number of others that were overdue with it, and the end of its grace period. */
+  readonly #overdue = new Map<Lease, { mostOthers: number; endMs: number }>();
 
-  /** An outage ends now. Holders get at least `owedMs` to return, or their TTL if that is shorter. */
-  begin(nowMs: number, owedMs = 0): void {
-    this.#sinceMs = nowMs;
-    this.#owedUntilMs = Math.max(this.#owedUntilMs, nowMs + owedMs);
+  constructor(member: MemberState) {
+    this.#member = member;
   }
 
-  /** Takes the times that a lease had before its renewal. */
-  noteRenewal({ ttlMs, heardMs, expiresMs }: LeaseTimes, nowMs: number): void {
-    if (heardMs < this.#sinceMs && expiresMs - nowMs < ttlMs / 2) this.#lateMs = nowMs;
+  /** Takes a lease that has become overdue. */
+  add(lease: Lease): void {
+    lease.graceUntilMs = lease.expiresMs;
+    this.#unread.add(lease);
   }
 
-  /** Returns the time before which the lease must not expire, whatever its deadline. Later calls may return a later time. */
-  getHeldUntilMs({ ttlMs, heardMs, expiresMs }: LeaseTimes): number {
-    if (heardMs >= this.#sinceMs) return Number.NEGATIVE_INFINITY;
-    const owedMs = Math.min(this.#owedUntilMs, this.#sinceMs + ttlMs);
-    const quietMs = this.#lateMs + Math.min(ttlMs / 2, QUIET_MS_MAX);
-    return Math.min(Math.max(owedMs, quietMs), expiresMs + HELD_TTLS_MAX * ttlMs);
+  delete(lease: Lease): void {
+    if (!this.#unread.delete(lease)) this.#overdue.delete(lease);
+  }
+
+  hasInstance({ id }: Lease): boolean {
+    const { keys } = this.#member.machine.leases.keyBatch(id, FIRST_KEYS.weight, undefined, FIRST_KEYS.bytes);
+    return keys.some((key) => instanceOfKey(String.fromCharCode(...key.subarray(0, FIRST_KEYS.bytes))));
+  }
+
+  tick(nowMs: number): void {
+    let left = READ_AT_ONCE;
+    for (const lease of this.#unread) {
+      if (left-- === 0) break;
+      this.#unread.delete(lease);
+      if (this.hasInstance(lease)) this.#overdue.set(lease, { mostOthers: 0, endMs: lease.expiresMs });
+    }
+    const others = this.#overdue.size - 1;
+    const graceMs = others * this.#member.limits.leaseGraceMs;
+    for (const [lease, grace] of this.#overdue) {
+      if (grace.endMs <= nowMs) this.#overdue.delete(lease);
+      else if (others > grace.mostOthers) {
+        grace.mostOthers = others;
+        grace.endMs = lease.expiresMs + Math.min(graceMs, GRACE_TTLS_MAX * lease.ttlMs);
+      } else grace.endMs = Math.min(grace.endMs, nowMs + graceMs + STRAGGLERS_MS);
+      // The lessor is told only the part that no later tick takes back.
+      lease.graceUntilMs = Math.min(grace.endMs, nowMs + STRAGGLERS_MS);
+    }
   }
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { expectMarks, IntegerMap, ManualClock } from '@muster/base';
+import { expectMarks, IntegerMap, ManualClock, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command } from '@muster/kv';
 import { collectionWorkOf } from '../../../../test/support/collection-work.ts';
@@ -45,7 +45,7 @@ function harness() {
       lessor.remainingSeconds(1n);
     }
   };
-  return { counters, clock, leases, log, lessor, applyNext, pass, passUnticked, tick };
+  return { machine, counters, clock, leases, log, lessor, applyNext, pass, passUnticked, tick };
 }
 
 describe('lessor', () => {
@@ -98,7 +98,7 @@ describe('lessor', () => {
   test('very many leases cost nothing while none of them has anything to do', (t) => {
     const { lessor, pass, counters } = harness();
     lessor.promote();
-    const count = 2000;
+    const count = 4000;
     for (let id = 1n; id <= count; id++) lessor.onGranted(id, 1_000_000);
     lessor.onGranted(0n, 5);
     // Each look at a deadline begins by finding it among the current ones.
@@ -250,10 +250,13 @@ describe('lessor', () => {
 });
 
 describe('the lessor after an outage', () => {
-  /** A new leader with the leases 1 to 200, of 15 s each. */
-  function inherited() {
+  /** A new leader with instances under the leases from 1 on, of 15 s each. */
+  function inherited(count = 200, prefix = '/muster/default/services/orders/') {
     const made = harness();
-    for (let id = 1n; id <= 200n; id++) made.leases.grant(id, 15);
+    for (let id = 1n; id <= count; id++) {
+      made.leases.grant(id, 15);
+      made.machine.apply({ type: 'put', put: { key: utf8(prefix + id), value: utf8(''), lease: id } });
+    }
     made.lessor.promote();
     const pass = (ms: number) => {
       for (let left = ms; left > 0; left -= 100) {
@@ -266,45 +269,64 @@ describe('the lessor after an outage', () => {
       made.lessor.renew(id, (ttl) => (answer = ttl));
       return answer;
     };
-    return { ...made, pass, renew };
+    /** Lets seconds pass, in each of which the leases up to `getLast(second)` are renewed, and without a write. */
+    const keep = (seconds: number, getLast: (second: number) => number) => {
+      for (let second = 1; second <= seconds; second++) {
+        pass(1000);
+        for (let id = 1n; id <= getLast(second); id++) assert.equal(renew(id), 15, `${id} at ${second} s`);
+      }
+    };
+    return { ...made, pass, renew, keep };
   }
 
-  test('waits while holders keep returning late, renews them without a write, and then ends the rest', () => {
-    const { leases, pass, renew } = inherited();
-    for (let id = 1n; id <= 40n; id++) {
-      pass(1000);
-      assert.equal(renew(id), 15);
+  test('ends a single dead instance after its TTL, and a dead half 50 ms later for each other instance', () => {
+    for (const [live, seconds] of [
+      [199, 16],
+      [99, 21],
+    ] as const) {
+      const { leases, keep } = inherited();
+      keep(seconds - 1, () => live);
+      assert.equal(leases.size, 200);
+      keep(1, () => live);
+      assert.equal(leases.size, live);
     }
-    assert.equal(leases.has(1n), false, 'a holder that returned and froze is not waited for');
-    pass(7400);
-    assert.equal(leases.has(200n), true);
-    pass(400);
-    assert.equal(leases.has(200n), false);
   });
 
-  test('waits for nobody after a quick failover, even if holders are late from then on', () => {
-    const { leases, pass, renew } = inherited();
-    pass(5000);
-    renew(1n);
-    pass(9000);
-    renew(1n);
-    pass(2100);
-    assert.equal(leases.size, 1);
+  test('loses nothing of a fleet that returns at 20 instances a second from its deadline on', () => {
+    const { keep } = inherited(400);
+    keep(40, (second) => Math.min(400, 20 * (second - 15)));
   });
 
-  test('lets nobody keep a lease alive for more than ten further TTLs by returning one by one', () => {
-    const { leases, pass, renew } = inherited();
-    for (let id = 1n; id <= 33n; id++) {
-      pass(5000);
-      renew(id);
-    }
-    assert.equal(leases.has(200n), true);
-    pass(1300);
-    assert.equal(leases.has(200n), false);
+  test('keeps a fleet that has returned and falls silent again, and ends a dead instance 10 s after the next return', () => {
+    const { leases, keep } = inherited(1000);
+    keep(1, () => 1000);
+    keep(40, () => 0);
+    keep(12, () => 999);
+    assert.equal(leases.size, 999);
+  });
+
+  test('ends other leases on time, also while many instances are overdue', () => {
+    const locks = inherited(200, '/locks/');
+    locks.pass(16_000);
+    assert.equal(locks.leases.size, 0);
+    const { leases, lessor, pass } = inherited();
+    lessor.onGranted(500n, leases.grant(500n, 17).ttlSeconds);
+    pass(17_000);
+    assert.deepEqual([leases.size, leases.has(500n)], [200, false]);
+  });
+
+  test('keeps no instance for more than ten further TTLs', () => {
+    const { leases, lessor, pass } = inherited(500);
+    pass(12_000);
+    lessor.onGranted(1n, 2);
+    pass(21_900);
+    assert.equal(leases.has(1n), true);
+    pass(100);
+    assert.equal(leases.has(1n), false);
   });
 
   test('does not count its own stall, and gives a full TTL after a long one', () => {
-    const { leases, clock, pass, renew } = inherited();
+    const { leases, clock, pass, renew } = inherited(200, '/locks/');
     renew(1n);
     pass(5000);
     clock.advance(45_000);
@@ -316,7 +338,7 @@ describe('the lessor after an outage', () => {
   });
 
   test('ends leases although it stalls again and again', () => {
-    const { leases, clock, pass } = inherited();
+    const { leases, clock, pass } = inherited(200, '/locks/');
     for (let i = 0; i < 7; i++) {
       clock.advance(1500);
       pass(2000);

@@ -2,7 +2,7 @@ import { assert, IntegerMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
-import { GracePeriod } from './grace-period.ts';
+import { GracePeriod, getOverdueAtMs } from './grace-period.ts';
 import { RevokeQueue } from './revoke-queue.ts';
 import { TimerWheel } from './timer-wheel.ts';
 
@@ -10,8 +10,9 @@ type Deadline = {
   readonly id: bigint;
   readonly granter: string;
   readonly ttlMs: number;
-  heardMs: number;
   expiresMs: number;
+  /** It is 0 until the lease is overdue. */
+  graceUntilMs: number;
   /** The lease does not expire before this time either, because a renewal arrived and has not succeeded yet. */
   heldUntilMs: number;
   checkpointDueMs: number;
@@ -38,6 +39,10 @@ const STUCK_MS = 500;
 const STARTED_AT_ONCE = 2048;
 /** A leader change may extend a long lease by up to this share of its remaining time. */
 const UNCHECKED_SHARE = 0.01;
+/** An instance with at most this TTL gets no checkpoint, which would turn the renewals of a late fleet into writes. */
+const UNCHECKED_TTL_MS = 60_000;
+
+const NOT_OWED = { sinceMs: 0, untilMs: 0 };
 
 const slotOf = (atMs: number): number => Math.floor(atMs / SLOT_MS);
 
@@ -66,13 +71,16 @@ export class Lessor {
   #checkpointing = false;
   /** The last index of the log at some moment, until it is committed. */
   #awaited = { index: 0, sinceMs: 0 };
-  #grace = new GracePeriod();
+  #grace: GracePeriod;
   /** When the clock was last read, which every tick does, and for how long the leader has stalled in all. */
   #ranMs = 0;
   #stalledMs = 0;
+  /** After a stall, holders get as long as it lasted to return, or their TTL if that is shorter. */
+  #owed = NOT_OWED;
 
   constructor(member: Requesting) {
     this.#member = member;
+    this.#grace = new GracePeriod(member);
     this.#expiries = this.#noExpiries();
   }
 
@@ -84,7 +92,6 @@ export class Lessor {
   promote(): void {
     this.#primary = true;
     this.#clear();
-    this.#grace.begin(this.#nowMs());
     this.#inherited = this.#member.machine.leases.all()[Symbol.iterator]();
     this.#inheritSome(STARTED_AT_ONCE);
   }
@@ -110,9 +117,7 @@ export class Lessor {
     if (!lease) return known;
     if (lease.remainingTtlSeconds > 0) mark('member: new-leader-goes-by-a-checkpoint');
     const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
-    const deadline = this.#start(id, lease.ttlSeconds, '', seconds * 1000 + this.#member.options.electionMs);
-    deadline.heardMs = Number.NEGATIVE_INFINITY;
-    return deadline;
+    return this.#start(id, lease.ttlSeconds, '', seconds * 1000 + this.#member.options.electionMs);
   }
 
   demote(): void {
@@ -164,7 +169,6 @@ export class Lessor {
       if (!current || current.revoking) return done(0, undefined);
       // The lease was revoked meanwhile. Its TTL must not be given to a new one with the same id.
       if (this.#member.machine.leases.get(id)?.incarnation !== lease.incarnation) return done(0, undefined);
-      this.#grace.noteRenewal(current, this.#nowMs());
       this.#start(id, lease.ttlSeconds, current.granter);
       this.#member.counters.leasesRenewed++;
       done(lease.ttlSeconds, undefined);
@@ -214,9 +218,10 @@ export class Lessor {
     this.#inheritSome(Number.POSITIVE_INFINITY);
     this.#slots.clear();
     const now = this.#nowMs();
-    this.#grace = new GracePeriod();
+    this.#endGrace();
     for (const [id, deadline] of this.#deadlines) {
       deadline.expiresMs -= ms;
+      deadline.graceUntilMs = 0;
       deadline.heldUntilMs -= ms;
       deadline.checkpointDueMs -= ms;
       this.#file(deadline);
@@ -230,7 +235,8 @@ export class Lessor {
     if (!this.#primary) return;
     this.#expiries.retry();
     const now = this.#nowMs();
-    const due = this.#collectDue(now);
+    const due = this.#collectDue(now).filter((deadline) => !this.#skipCheckpoints(deadline));
+    this.#grace.tick(now);
     if (due.length > 0) this.#checkpoint(due, now);
   }
 
@@ -247,13 +253,26 @@ export class Lessor {
     this.#ranMs = realMs;
     if (stalledMs > 0) {
       this.#stalledMs += stalledMs;
-      this.#grace.begin(realMs - this.#stalledMs, stalledMs);
+      const sinceMs = realMs - this.#stalledMs;
+      this.#owed = { sinceMs, untilMs: Math.max(this.#owed.untilMs, sinceMs + stalledMs) };
     }
     return realMs - this.#stalledMs;
   }
 
   #isExpired(deadline: Deadline, now: number): boolean {
-    return Math.max(deadline.expiresMs, deadline.heldUntilMs, this.#grace.getHeldUntilMs(deadline)) <= now;
+    return Math.max(this.#getEndMs(deadline), deadline.heldUntilMs) <= now;
+  }
+
+  #getEndMs({ expiresMs, graceUntilMs, ttlMs }: Deadline): number {
+    return Math.max(expiresMs, graceUntilMs, Math.min(this.#owed.untilMs, this.#owed.sinceMs + ttlMs));
+  }
+
+  /** Returns whether a lease that is due for a checkpoint does without. */
+  #skipCheckpoints(deadline: Deadline): boolean {
+    if (deadline.ttlMs > UNCHECKED_TTL_MS || !this.#grace.hasInstance(deadline)) return false;
+    deadline.checkpointDueMs = Number.POSITIVE_INFINITY;
+    this.#file(deadline);
+    return true;
   }
 
   #getIncarnation(id: bigint): number {
@@ -269,10 +288,9 @@ export class Lessor {
     const last = slotOf(now);
     for (; this.#slot <= last; this.#slot++) {
       for (const deadline of this.#slots.take(this.#slot)) {
+        if (deadline.graceUntilMs === 0 && getOverdueAtMs(deadline) <= now) this.#grace.add(deadline);
         if (this.#isExpired(deadline, now)) this.#expiries.add(deadline);
         else if (deadline.expiresMs <= now || deadline.checkpointDueMs > now) early.push(deadline);
-        // A checkpoint would turn the renewal of each returning holder into a write.
-        else if (this.#grace.getHeldUntilMs(deadline) > now) early.push(deadline);
         else if (deadline.renewing === 0 && due.length < most) due.push(deadline);
         else {
           this.#postponedToMs = Math.max(this.#postponedToMs + POSTPONED_SPACING_MS, now + POSTPONED_MS);
@@ -337,8 +355,8 @@ export class Lessor {
       id,
       granter,
       ttlMs: ttlSeconds * 1000,
-      heardMs: now,
       expiresMs: now + forMs,
+      graceUntilMs: 0,
       heldUntilMs: now,
       checkpointDueMs: now + this.#uncheckedMs(forMs),
       checkpointed: false,
@@ -359,14 +377,16 @@ export class Lessor {
   }
 
   #file(deadline: Deadline): void {
-    const dueMs = Math.min(deadline.expiresMs, deadline.checkpointDueMs);
-    const slot = slotOf(Math.max(dueMs, this.#grace.getHeldUntilMs(deadline)));
-    this.#slots.add(Math.max(this.#slot, slot), deadline);
+    const { graceUntilMs, checkpointDueMs, expiresMs } = deadline;
+    const nextMs = graceUntilMs === 0 ? getOverdueAtMs(deadline) : this.#getEndMs(deadline);
+    const dueMs = checkpointDueMs < expiresMs ? Math.min(nextMs, checkpointDueMs) : nextMs;
+    this.#slots.add(Math.max(this.#slot, slotOf(dueMs)), deadline);
   }
 
   #unfile(id: bigint): void {
     const deadline = this.#deadlines.get(id);
     if (deadline) this.#slots.remove(deadline);
+    if (deadline?.graceUntilMs) this.#grace.delete(deadline);
   }
 
   #clear(): void {
@@ -376,7 +396,12 @@ export class Lessor {
     this.#slots.clear();
     this.#expiries = this.#noExpiries();
     this.#slot = slotOf(this.#nowMs());
-    this.#grace = new GracePeriod();
+    this.#endGrace();
+  }
+
+  #endGrace(): void {
+    this.#grace = new GracePeriod(this.#member);
+    this.#owed = NOT_OWED;
   }
 
   #noExpiries(): RevokeQueue<Deadline> {
