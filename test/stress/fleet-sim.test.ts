@@ -6,8 +6,8 @@ import { promisify } from 'node:util';
 import { FLEET_BUGS } from '../tools/planted/fleet.ts';
 
 const script = fileURLToPath(new URL('../tools/sim/fleet/main.ts', import.meta.url));
-const FLEET = ['--clients=200', '--handshake=300', '--outage=20'];
-const simulate = (...flags: string[]) => promisify(execFile)(process.execPath, [script, ...FLEET, ...flags]);
+const simulate = (...flags: string[]) =>
+  promisify(execFile)(process.execPath, [script, '--seeds=60', ...flags]);
 
 test("the fleet's simulator finds nothing where no bug is planted", async () => {
   await simulate();

@@ -252,6 +252,12 @@ function createSlowCallWarnings(
         const cause = 'is not contacted while the page is hidden';
         return { endpoint, cause, remedy: 'Show the page to resume.' };
       }
+      if (connection.isQueued && !lastFailure?.unreachable)
+        return {
+          endpoint,
+          cause: 'is contacted by other clients of this process first',
+          remedy: 'Share one client.',
+        };
       const streamLimit = sockets.refusing.has(endpoint) ? platform.streamLimit : undefined;
       const symptoms = { endpoint, lastFailure, error, streamLimit };
       return { endpoint, ...(await diagnose(symptoms, transport, clock, platform.explain)) };

@@ -205,6 +205,8 @@ export class KeepAliveManager {
     for (const lease of leases) {
       const result = byId.get(lease.id);
       if (!result || result.problem?.retryable || this.#leases.get(lease.id) !== lease) continue;
+      // A registration may have granted its lease again since this renewal was sent.
+      if (lease.onDoubt && lease.session.deadlineMs > sentAtMs + lease.session.ttlMs) continue;
       if (result.ttl > 0) this.confirm(lease, sentAtMs, result.ttl * 1000, earlyMs);
       else if (lease.session.lose('expired')) this.#lose(lease, 'expired');
     }

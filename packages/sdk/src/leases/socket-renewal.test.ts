@@ -174,6 +174,21 @@ test('an expired token is replaced, and the socket gets the new one before its n
   assert.equal(socket.sent.at(-1)?.t, 'renew');
 });
 
+test('an instance that hears of its expiry from its watch and from its renewal comes back with one write', async () => {
+  for (const apartMs of [0, 100]) {
+    const { transport, socket, states, pass, sent } = await setup();
+    const [requests, { id: sub }] = [transport.requests.length, sent('sub')[0] as { id: string }];
+    await pass(50);
+    transport.respond = () => ({ status: 201, body: { modRevision: 3, ttl: 15 } });
+    socket.say({ t: 'subd', id: sub, mode: 'snapshot', rev: 2 });
+    socket.say({ t: 'snap', id: sub, rev: 2, items: [], more: false });
+    await pass(apartMs);
+    socket.say({ t: 'renewed', results: [{ id, ttl: 0 }] });
+    await pass(1000);
+    assert.deepEqual([states, transport.requests.length - requests], [['lost', 'registered'], 1]);
+  }
+});
+
 test('an instance whose lease the socket reports as gone registers again', async () => {
   const { socket, states, pass } = await setup();
   socket.say({ t: 'renewed', results: [{ id, ttl: 0 }] });

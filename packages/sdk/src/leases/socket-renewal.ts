@@ -41,11 +41,12 @@ export function renewOverSocket(connection: Connection, endpoints: Endpoints, cl
       const { status } = connection;
       const { state } = status;
       const sinceMs = clock.nowMs();
+      wasSlow ||= connection.isQueued;
       const isSlow = wasSlow && !isUrgent;
       const periodMs = Math.min(ttlMs * RENEW_AFTER, isUrgent ? KEEPALIVE_BACKOFF.maxMs : ttlMs);
       const leftMs = changedAtMs + (isSlow || state === 'backoff' ? periodMs : hedgeDelayMs) - sinceMs;
-      // Such a lease survives an attempt at a member that hangs.
-      const isPatient = isSlow && ttlMs >= SOCKET_OPEN_TIMEOUT_MAX_MS + periodMs;
+      // Such a lease survives an attempt at a member that hangs. An attempt that has not had its turn says nothing about its member.
+      const isPatient = isSlow && (ttlMs >= SOCKET_OPEN_TIMEOUT_MAX_MS + periodMs || connection.isQueued);
       if (state === 'backoff' || (state === 'connecting' && (isPatient || leftMs > 0))) {
         const waitMs = leftMs > 0 || state === 'backoff' ? Math.max(0, leftMs) : periodMs;
         return awaitChange(connection, clock, waitMs, (isLate) => {

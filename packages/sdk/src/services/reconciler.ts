@@ -257,7 +257,8 @@ export class Reconciler {
   }
 
   #keep(id: string, ttlMs: number, sentAtMs: number): void {
-    if (this.#kept?.id === id) return this.#options.keepAlive.confirm(this.#kept, sentAtMs, ttlMs);
+    if (this.#kept?.id === id && !this.#kept.session.lost)
+      return this.#options.keepAlive.confirm(this.#kept, sentAtMs, ttlMs);
     this.#kept = {
       id,
       session: new LeaseSession(ttlMs, sentAtMs),

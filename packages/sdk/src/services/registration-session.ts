@@ -173,6 +173,8 @@ export class RegistrationSession {
         this.#mayComeLate = true;
         return this.#onPutFailed(input.error);
       case 'lease-lost':
+        // The repair that is under way grants the lease again. A second write would reach every follower too.
+        if (this.#put && this.#state === 'lost' && !this.#isOnlyDoubted) return;
         this.#replaceLease();
         return this.#repair(`its lease was lost: ${input.reason}`);
       case 'lease-doubted':

@@ -137,6 +137,11 @@ export class Connection {
     }
   }
 
+  /** Whether the next attempt waits for its turn, because other clients of this process are connecting. */
+  get isQueued(): boolean {
+    return this.#state.kind === 'connecting' && this.#state.link.isQueued;
+  }
+
   /** The number of subscriptions. */
   get size(): number {
     return this.#subscribers.size;

@@ -83,6 +83,10 @@ export class SocketSession {
       });
   }
 
+  get isQueued(): boolean {
+    return !this.#socket;
+  }
+
   #open(options: SessionOptions): void {
     const url = `${options.endpoint.replace(/^http/, 'ws')}/v1/watch`;
     this.#socket = options.transport.openSocket(url, options.headers, {

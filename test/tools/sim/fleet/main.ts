@@ -1,6 +1,7 @@
 /**
- * `npm run sim:fleet -- [--clients n[,n]] [--follows n] [--handshake ms] [--outage seconds] [--users] [--seed n] [--verbose]`
- * simulates the restart of all members under a fleet of each size, and prints the figures and the broken invariants.
+ * `npm run sim:fleet -- [--seeds n] [--from n] [--verbose]` simulates the restart of all members under a fleet, whose size and
+ * speeds each seed draws. It prints the seeds that break an invariant. `--clients n` instead runs that many clients one by one at
+ * full speed, and prints the figures.
  * `--planted id` first undoes a fix, as `test/tools/planted/fleet.ts` describes.
  */
 import { parseArgs } from 'node:util';
@@ -9,12 +10,9 @@ import { plantWhileLoading } from '../../planted/loading.ts';
 
 const { values } = parseArgs({
   options: {
-    clients: { type: 'string', default: '6250,12500,25000,50000' },
-    follows: { type: 'string', default: '1' },
-    handshake: { type: 'string' },
-    outage: { type: 'string', default: '5' },
-    users: { type: 'boolean', default: false },
-    seed: { type: 'string', default: '1' },
+    clients: { type: 'string' },
+    seeds: { type: 'string', default: '200' },
+    from: { type: 'string', default: '1' },
     verbose: { type: 'boolean', default: false },
     planted: { type: 'string' },
   },
@@ -24,22 +22,32 @@ if (values.planted !== undefined) {
   if (!planted) throw new Error(`--planted: expected one of ${FLEET_BUGS.map(({ id }) => id).join(', ')}`);
   plantWhileLoading(planted);
 }
-const { runFleet } = await import('./run.ts');
+const { drawFleet, runFleet } = await import('./run.ts');
 
 // An outage makes millions of errors, whose stack traces would take much of the run.
 Error.stackTraceLimit = 0;
-for (const clients of values.clients.split(',').map(Number)) {
+const inFull = values.clients !== undefined && {
+  clients: Number(values.clients),
+  scale: 1,
+  processes: 0,
+  speeds: { members: 1, clients: 1 },
+  deadEvery: 101,
+  outageMs: 5000,
+  freezes: false,
+  hasUsers: false,
+};
+const seeds = inFull ? 1 : Number(values.seeds);
+let failed = 0;
+for (let at = 0; at < seeds; at++) {
+  const fleet = { ...drawFleet(Number(values.from) + at), ...inFull };
   const { figures, violations } = await runFleet({
-    clients,
-    follows: Number(values.follows),
-    handshakeMs: values.handshake === undefined ? undefined : Number(values.handshake),
-    outageMs: Number(values.outage) * 1000,
-    hasUsers: values.users,
-    seed: Number(values.seed),
+    ...fleet,
     log: values.verbose ? console.error : undefined,
   });
-  console.log(JSON.stringify(figures));
+  if (seeds === 1 || violations.length > 0) console.log(JSON.stringify({ ...fleet, ...figures }));
   if (violations.length === 0) continue;
   console.log(`broken: ${violations.join(', ')}`);
-  process.exitCode = 1;
+  failed++;
 }
+console.log(`${seeds - failed} of ${seeds} seeds passed`);
+process.exitCode = failed > 0 ? 1 : 0;

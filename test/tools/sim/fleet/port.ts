@@ -33,6 +33,12 @@ export class Port {
     return true;
   }
 
+  /** Stops the server for a time, after which it goes on at `speed`. The counts begin again. */
+  freeze(forMs: number, speed: number): void {
+    Object.assign(this.server.thread, { speed }).spend(forMs * speed);
+    Object.assign(this.counts, { handshakes: 0, requests: 0, snapshots: 0, refusals: 0 });
+  }
+
   kill(): void {
     this.server.kill();
     for (const link of this.links) link.close(ABNORMAL_CLOSURE, '');
@@ -75,8 +81,12 @@ export class Link extends EventEmitter {
   /** The work for what has arrived and is not read yet. */
   #unread: (() => void)[] = [];
 
-  constructor(port: Port, remoteAddress: string) {
+  readonly #atClient: (receive: () => void) => void;
+
+  /** `atClient` runs a function when the client's process gets to it. */
+  constructor(port: Port, remoteAddress: string, atClient: (receive: () => void) => void) {
     super();
+    this.#atClient = atClient;
     this.port = port;
     this.remoteAddress = remoteAddress;
   }
@@ -172,7 +182,7 @@ export class Link extends EventEmitter {
   }
 
   ping(): void {
-    this.#toClient(() => this.#toServer(() => this.emit('pong')));
+    this.#toClient(() => this.#toServer(() => this.emit('pong', NO_BODY)));
   }
 
   close(code: number, reason: string): void {
@@ -198,7 +208,8 @@ export class Link extends EventEmitter {
   }
 
   #toClient(receive: () => void): void {
-    if (!this.destroyed) this.port.time.schedule(LATENCY_MS, () => this.isClosedAtClient || receive());
+    if (!this.destroyed)
+      this.port.time.schedule(LATENCY_MS, () => this.#atClient(() => this.isClosedAtClient || receive()));
   }
 
   #toServer(receive: () => void): void {

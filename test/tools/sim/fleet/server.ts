@@ -4,6 +4,7 @@ import type { Prng } from '@muster/base';
 import { createV1, gatewayLimits, type V1 } from '@muster/gateway';
 import { type LocalApi, localApi, Member } from '@muster/member';
 import { Registry } from '@muster/registry';
+import { DEFAULT_LIMITS } from '../../../../packages/member/src/host/limits.ts';
 import { simAuth } from '../../../../packages/member/test/sim-auth.ts';
 import {
   SimDisk,
@@ -44,6 +45,8 @@ export type Cluster = {
   readonly time: VirtualTime;
   readonly prng: Prng;
   readonly peers: SimNetwork;
+  /** See `FleetOptions.scale`. */
+  readonly scale: number;
   readonly disks: ReadonlyMap<bigint, SimDisk>;
 };
 
@@ -57,10 +60,10 @@ export type Server = {
   kill(): void;
 };
 
-export function startServer(id: bigint, isFree: boolean, cluster: Cluster): Server {
+export function startServer(id: bigint, speed: number, cluster: Cluster): Server {
   const { time, prng, peers, disks } = cluster;
   const disk = disks.get(id) as SimDisk;
-  const thread = new Thread(time, isFree);
+  const thread = Object.assign(new Thread(time), { speed });
   const member = startMember(id, thread, cluster);
   const auth = simAuth(prng);
   const verify = async (password: string, hashed: string) => {
@@ -88,7 +91,7 @@ export function startServer(id: bigint, isFree: boolean, cluster: Cluster): Serv
   return { id, thread, queues: getScheduler(thread).queues, member, api, v1, kill };
 }
 
-function startMember(id: bigint, thread: Thread, { prng, peers, disks }: Cluster): Member {
+function startMember(id: bigint, thread: Thread, { prng, peers, disks, scale }: Cluster): Member {
   const disk = disks.get(id) as SimDisk;
   const run = (receive: () => void) =>
     thread.defer(() => {
@@ -129,6 +132,7 @@ function startMember(id: bigint, thread: Thread, { prng, peers, disks }: Cluster
     heartbeatMs: 100,
     electionMs: 1000,
     quotaBytes: 0,
+    limits: { leaseGraceMs: DEFAULT_LIMITS.leaseGraceMs * scale },
     clock: thread,
     prng,
     engine: disk.engine,

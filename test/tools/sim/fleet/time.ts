@@ -7,7 +7,7 @@ type Task = { cancelled: boolean; run: (() => void) | undefined };
 /** Resolves when no microtask is left. */
 const settle = () => new Promise<void>((resolve) => process.nextTick(resolve));
 
-/** The clock of the clients and of the network, whose work takes no time. It moves in whole milliseconds. */
+/** The clock of the network, whose work takes no time. It moves in whole milliseconds. */
 export class VirtualTime implements Clock {
   readonly threads = new Set<Thread>();
   /** A large fleet has too many timers for a heap to be fast, so they are grouped by their millisecond. */
@@ -54,27 +54,25 @@ export class VirtualTime implements Clock {
   }
 }
 
-/** The event loop of one server. Its timers, input and deferred work wait in one queue while it is busy. */
+/** The event loop of one process. Its timers, input and deferred work wait in one queue while it is busy. */
 export class Thread implements Clock {
-  readonly #isFree: boolean;
+  /** Work takes its usual time divided by this. */
+  speed = Number.POSITIVE_INFINITY;
   readonly #time: VirtualTime;
   #running: (() => void)[] = [];
   #waiting: (() => void)[] = [];
   #freeAtMs = 0;
   #busyMs = 0;
 
-  /** With `isFree`, work takes no time. */
-  constructor(time: VirtualTime, isFree: boolean) {
+  constructor(time: VirtualTime) {
     this.#time = time;
-    this.#isFree = isFree;
     time.threads.add(this);
   }
 
   /** Makes the running code take this much longer. */
   spend(ms: number): void {
-    if (this.#isFree) return;
-    this.#freeAtMs = this.nowMs() + ms;
-    this.#busyMs += ms;
+    this.#freeAtMs = this.nowMs() + ms / this.speed;
+    this.#busyMs += ms / this.speed;
   }
 
   /** Runs one task, unless there is none or the thread is busy for the rest of this millisecond. */

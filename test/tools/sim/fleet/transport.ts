@@ -1,6 +1,8 @@
 /** The network of one client. Like the SDK's own transport, it reuses an idle connection for a request or a socket. */
+import { Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { Reply } from '../../../../packages/gateway/src/http/reply.ts';
+import { SOCKET_ATTEMPTS } from '../../../../packages/sdk/src/node/transport/undici-transport.ts';
 import {
   type HttpRequest,
   type HttpResponse,
@@ -12,7 +14,7 @@ import {
   TransportError,
 } from '../../../../packages/sdk/src/transport/transport.ts';
 import { ABNORMAL_CLOSURE, Link, type Port } from './port.ts';
-import type { VirtualTime } from './time.ts';
+import { Thread, type VirtualTime } from './time.ts';
 
 const IDLE_MS = 10_000;
 /** TCP repeats a request that a full accept queue has dropped after this time, which then doubles. */
@@ -27,17 +29,38 @@ export type Network = {
   attemptsMax: number;
 };
 
+/** The CPU time of a client's work in milliseconds, from a profile of the SDK on a core of 2 GHz. */
+export const CLIENT_COSTS = { connect: 0.4, request: 0.6, upgrade: 0.8, read: 0.06 };
+
+/** The event loop that some clients share, with the SDK's limit on the sockets that they open at a time. */
+export class ClientProcess extends Thread {
+  readonly admit: NonNullable<Transport['admit']>;
+
+  constructor(time: VirtualTime, scale: number) {
+    super(time);
+    const concurrency = Math.ceil(SOCKET_ATTEMPTS.concurrency / scale);
+    const attempts = new Limiter({ ...SOCKET_ATTEMPTS, concurrency }, this);
+    this.admit = (open) => void attempts.run(undefined, () => new Promise<void>(open), {});
+  }
+}
+
 type Close = (code?: number, reason?: string) => void;
 
 export class SimTransport implements Transport {
   /** A dead client reaches nobody. */
   isDead = false;
+  readonly admit: Transport['admit'];
+  readonly #process: ClientProcess | undefined;
   readonly #network: Network;
   readonly #address: string;
   #idle: { readonly link: Link; readonly timer: Timer }[] = [];
   #attempts = 0;
 
-  constructor(network: Network, address: string) {
+  /** Without a `process`, the client has a process to itself, in which its work takes no time. */
+  constructor(network: Network, address: string, process: ClientProcess | undefined) {
+    this.#process = process;
+    // A dead client takes no turn from the others.
+    this.admit = process && ((open) => this.isDead || process.admit(open));
     this.#network = network;
     this.#address = address;
   }
@@ -56,6 +79,7 @@ export class SimTransport implements Transport {
   openSocket(url: string, headers: RequestHeaders, handlers: SocketHandlers): Socket {
     let socket: Link | undefined;
     const upgrade = (link: Link) => {
+      this.#process?.spend(CLIENT_COSTS.upgrade);
       socket = link;
       link.listener = handlers;
       link.upgrade(headers);
@@ -65,7 +89,7 @@ export class SimTransport implements Transport {
       get isConnecting() {
         return !socket;
       },
-      send: (text) => socket?.sendFrame(text),
+      send: (text) => this.isDead || socket?.sendFrame(text),
       close,
     };
   }
@@ -75,6 +99,7 @@ export class SimTransport implements Transport {
   #exchange(request: HttpRequest): Promise<Reply> {
     const { signal } = request;
     signal.throwIfAborted();
+    if (!this.isDead) this.#process?.spend(CLIENT_COSTS.request);
     return new Promise((resolve, reject) => {
       const fail = (error: unknown) => {
         signal.removeEventListener('abort', abort);
@@ -96,6 +121,15 @@ export class SimTransport implements Transport {
       signal.addEventListener('abort', abort);
     });
   }
+
+  readonly #receive = (receive: () => void): void => {
+    const process = this.#process;
+    if (!process) return receive();
+    process.defer(() => {
+      process.spend(CLIENT_COSTS.read);
+      receive();
+    });
+  };
 
   #keepIdle(link: Link): void {
     link.listener = {};
@@ -119,6 +153,7 @@ export class SimTransport implements Transport {
       return (code, reason) => idle.link.leave(code, reason);
     }
     this.#network.attemptsMax = Math.max(this.#network.attemptsMax, ++this.#attempts);
+    this.#process?.spend(CLIENT_COSTS.connect);
     let isAttempting = true;
     let link: Link | undefined;
     const finish = (next?: () => void) => {
@@ -128,8 +163,8 @@ export class SimTransport implements Transport {
     };
     const dial = (retryMs: number) => {
       const port = ports.get(origin);
-      if (!port) return finish(onRefused);
-      const opened = new Link(port, this.#address);
+      if (!port) return this.#receive(() => isAttempting && finish(onRefused));
+      const opened = new Link(port, this.#address, this.#receive);
       opened.listener = { onOpen: () => finish(() => use(opened)), onClose: () => finish(onRefused) };
       if (port.enqueue(opened)) link = opened;
       else timer = time.schedule(retryMs, () => dial(2 * retryMs));
