@@ -5,6 +5,7 @@
  * a part that ran in full is written to docs/benchmarks.md.
  * Muster is bundled first, as for a release; `--sources` runs its TypeScript files instead.
  * `--only 'huge store'` measures 10 million keys, which takes minutes and 3 GB of disk; `--keep folder` keeps them.
+ * The stage `large fleet` also restarts the members with half their CPU, and then with half the clients'; `--cpu-share` changes that.
  * With `--earlier folder`, the stage `deploy` also measures the SDK of another installed checkout.
  * With `--against folder [--rounds n]` it compares this checkout with another installed one instead.
  */
@@ -124,6 +125,7 @@ async function main(): Promise<void> {
       quick: { type: 'boolean', default: false },
       only: { type: 'string', default: '' },
       programs: { type: 'string', default: 'muster,etcd' },
+      'cpu-share': { type: 'string' },
       keep: { type: 'string' },
       sources: { type: 'boolean', default: false },
       earlier: { type: 'string' },
@@ -136,7 +138,11 @@ async function main(): Promise<void> {
   const wrk = debianProgram('wrk');
   if (!wrk) throw new Error('wrk is not installed');
   const only = list(values.only);
-  const chosen = values.quick ? QUICK : FULL;
+  const usual = values.quick ? QUICK : FULL;
+  const chosen = {
+    ...usual,
+    fleet: { ...usual.fleet, cpuShare: Number(values['cpu-share'] ?? usual.fleet.cpuShare) },
+  };
   const size = values.earlier ? { ...chosen, deploy: { ...chosen.deploy, earlier: values.earlier } } : chosen;
   const log = (line: string): void => console.error(line);
   const options = { size, only, firstPort: Number(values['first-port']), wrk, log };

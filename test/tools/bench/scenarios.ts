@@ -37,7 +37,10 @@ export type Size = {
   >;
   /** The numbers of clients are multiples of 20, the instances of one service. */
   readonly fleet: Readonly<
-    Record<'clients' | 'manyClients' | 'ttlSeconds' | 'idleSeconds' | 'outageSeconds', number>
+    Record<
+      'clients' | 'manyClients' | 'processes' | 'cpuShare' | 'ttlSeconds' | 'idleSeconds' | 'outageSeconds',
+      number
+    >
   >;
   /** The numbers of instances, and the installed checkout whose SDK is compared with this one. */
   readonly deploy: Readonly<Record<'small' | 'medium' | 'large', number>> & {
@@ -59,7 +62,15 @@ export const FULL: Size = {
   pageKeys: 10_000,
   leaderKills: 10,
   registry: { services: 200, manyServices: 2500, seconds: 4, warmUpSeconds: 2, rounds: 3 },
-  fleet: { clients: 2000, manyClients: 5000, ttlSeconds: 15, idleSeconds: 20, outageSeconds: 5 },
+  fleet: {
+    clients: 2000,
+    manyClients: 5000,
+    processes: 4,
+    cpuShare: 0.5,
+    ttlSeconds: 15,
+    idleSeconds: 20,
+    outageSeconds: 5,
+  },
   deploy: { small: 250, medium: 1000, large: 4000 },
   subscribers: { count: 5000, changes: 10 },
 };
@@ -77,7 +88,15 @@ export const QUICK: Size = {
   pageKeys: 300,
   leaderKills: 1,
   registry: { services: 2, manyServices: 5, seconds: 1, warmUpSeconds: 0, rounds: 1 },
-  fleet: { clients: 100, manyClients: 120, ttlSeconds: 6, idleSeconds: 3, outageSeconds: 1 },
+  fleet: {
+    clients: 100,
+    manyClients: 120,
+    processes: 2,
+    cpuShare: 0.5,
+    ttlSeconds: 6,
+    idleSeconds: 3,
+    outageSeconds: 1,
+  },
   deploy: { small: 2, medium: 4, large: 8 },
   subscribers: { count: 20, changes: 1 },
 };

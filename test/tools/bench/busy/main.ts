@@ -2,7 +2,8 @@
  * `node test/tools/bench/busy/main.ts [--write] [--earlier SDK] [--callers n] [--instances n] [--load part] [--silent n] …`
  *
  * Measures how long calls take when many callers share a busy service. `--earlier` adds the entry module of another build's
- * SDK, and `--silent` is the number of instances that answer no load probes. With `--write` the result goes into
+ * SDK, and `--silent` is the number of instances that answer no load probes. `--cpu-share 0.5` gives callers and
+ * instances half their CPU. With `--write` the result goes into
  * `docs/benchmarks.md` and into the README's chart.
  */
 import { once } from 'node:events';
@@ -21,6 +22,7 @@ import { freePorts } from '../../../support/ports.ts';
 import { median } from '../median.ts';
 import { HEADINGS, writePart } from '../page.ts';
 import { machine } from '../report.ts';
+import { throttle } from '../throttle.ts';
 import { drawChart } from './chart.ts';
 import { SCENES, type SceneName } from './scenes.ts';
 
@@ -37,6 +39,7 @@ const { values } = parseArgs({
     load: text(0.85),
     'round-trip-ms': text(0),
     'post-bytes': text(0),
+    'cpu-share': text(1),
     seconds: text(12),
     runs: text(3),
   },
@@ -151,6 +154,7 @@ async function measure(scene: SceneName, send: Send, seed: number): Promise<[num
   return [choose(times, 0.5), choose(times, 0.99)];
 }
 
+await throttle([process.pid], Number(values['cpu-share']));
 // Otherwise the first to be measured would pay for compiling the instances' code.
 await measure('even', (ways[0] as Way).send, 0);
 const results = new Map<string, { label: string; medianMs: number; p99Ms: number }[]>();

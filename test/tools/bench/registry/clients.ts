@@ -16,6 +16,7 @@ export async function forkClients(script: URL, settings: object, options: ForkOp
   };
   await next();
   return {
+    pid: child.pid as number,
     ask<T>(message: Serializable): Promise<T> {
       child.send(message);
       return next<T>();

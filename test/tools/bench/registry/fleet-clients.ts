@@ -1,4 +1,4 @@
-/** A fleet of clients in another process. Each client registers one instance and follows five services. */
+/** A fleet of clients in other processes. Each client registers one instance and follows five services. */
 import { connect } from '@muster/sdk';
 import { forkClients } from './clients.ts';
 
@@ -15,6 +15,8 @@ export type FleetSettings = {
   /** This is a multiple of 20, the instances of one service. */
   readonly clients: number;
   readonly ttlSeconds: number;
+  /** The clients are spread over this many processes. Default: 1. */
+  readonly processes?: number;
   /** Each service has this many further instances, which `killDoomed` kills. */
   readonly doomedPerService?: number;
   /** Without Muster's API, the clients are those of the npm package `etcd3`. */
@@ -32,17 +34,27 @@ export type Fleet = Awaited<ReturnType<typeof forkFleet>>;
 export async function forkFleet(settings: FleetSettings) {
   const script = new URL('fleet.child.ts', import.meta.url);
   const [live, doomed] = await Promise.all([
-    forkClients(script, settings),
-    settings.doomedPerService ? forkClients(script, { ...settings, isDoomed: true }) : undefined,
+    Promise.all(
+      Array.from({ length: settings.processes ?? 1 }, (_, first) =>
+        forkClients(script, { ...settings, first }),
+      ),
+    ),
+    settings.doomedPerService
+      ? forkClients(script, { ...settings, processes: 1, isDoomed: true })
+      : undefined,
   ]);
   const ask = async (message: string): Promise<FleetCounts> => {
-    const counts = await live.ask<FleetCounts>(message);
-    if (counts.removals > 0) throw new Error(`clients saw ${counts.removals} removals of live instances`);
-    return counts;
+    const asked = live.map(async (part) => {
+      const { removals, snapshots } = await part.ask<FleetCounts>(message);
+      if (removals > 0) throw new Error(`clients saw ${removals} removals of live instances`);
+      return snapshots;
+    });
+    return { removals: 0, snapshots: (await Promise.all(asked)).reduce((a, b) => a + b) };
   };
   const killDoomed = async () => doomed?.[Symbol.asyncDispose]();
   let probes = 0;
   return {
+    pids: live.map(({ pid }) => pid),
     /** Resolves when every view is complete. */
     async start(): Promise<void> {
       await Promise.all([doomed?.ask('start'), ask('start')]);
@@ -62,7 +74,7 @@ export async function forkFleet(settings: FleetSettings) {
       return revision - ++probes - (cursor?.version ?? 0);
     },
     async [Symbol.asyncDispose](): Promise<void> {
-      await Promise.all([live[Symbol.asyncDispose](), killDoomed()]);
+      await Promise.all([...live.map((part) => part[Symbol.asyncDispose]()), killDoomed()]);
     },
   };
 }

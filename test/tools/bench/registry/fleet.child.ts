@@ -12,8 +12,18 @@ const DOOMED = 'doomed-';
 
 type View = { readonly instances: readonly object[]; readonly stale?: unknown };
 
-const settings: FleetSettings & { readonly isDoomed?: boolean } = JSON.parse(process.argv[2] as string);
-const { connection, clients, ttlSeconds, doomedPerService = 0, hasV1 = true } = settings;
+const settings: FleetSettings & { readonly isDoomed?: boolean; readonly first?: number } = JSON.parse(
+  process.argv[2] as string,
+);
+const {
+  connection,
+  clients,
+  ttlSeconds,
+  doomedPerService = 0,
+  hasV1 = true,
+  processes = 1,
+  first = 0,
+} = settings;
 const { connect }: typeof import('@muster/sdk') = await import(settings.sdk ?? '@muster/sdk');
 const services = clients / INSTANCES_OF_SERVICE;
 const nameService = (i: number) => `s${i % services}`;
@@ -69,11 +79,13 @@ async function joinEtcd(i: number): Promise<void> {
 }
 
 async function joinAll(count: number, join: (i: number) => Promise<unknown>): Promise<void> {
-  let next = 0;
+  let next = first;
   const joinInTurn = async (): Promise<void> => {
-    while (next < count) await join(next++);
+    while (next < count) await join((next += processes) - processes);
   };
-  await Promise.all(Array.from({ length: Math.min(STARTING_AT_ONCE, services) }, joinInTurn));
+  await Promise.all(
+    Array.from({ length: Math.ceil(Math.min(STARTING_AT_ONCE, services) / processes) }, joinInTurn),
+  );
 }
 
 /** Waits until every registration is confirmed, and every view is fresh and fits. A lost instance ends the wait. */

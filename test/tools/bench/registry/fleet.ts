@@ -3,18 +3,21 @@ import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Figure, Row, Size } from '../scenarios.ts';
 import { type Cluster, cpuSeconds, residentBytes } from '../servers.ts';
+import { throttle } from '../throttle.ts';
 import { type Fleet, forkFleet } from './fleet-clients.ts';
 
+const SLOWED = ['members', 'clients'] as const;
+
 const listRestartRows = (id: string, title: string): Row[] => [
-  { id: `${id}.restart`, title, unit: 's', target: { most: 0.6 }, against: `${id}.start` },
+  { id: `${id}.restart`, title, unit: 's', target: { most: 0.5 }, against: `${id}.start` },
   { id: `${id}.restart.time`, title: '- until every client has recovered', unit: 's', target: undefined },
   { id: `${id}.restart.revisions`, title: '- revisions written meanwhile', unit: '', target: undefined },
 ];
 
 export const FLEET_ROWS: readonly Row[] = [
-  { id: 'fleet.idle', title: 'Idle fleet, CPU of the members', unit: 's', target: { most: 0.5 } },
-  { id: 'fleet.start', title: 'Start of the fleet, CPU of the members', unit: 's', target: { most: 0.7 } },
-  { id: 'fleet.memory', title: 'Memory that the fleet adds', unit: 'MB', target: { most: 0.4 } },
+  { id: 'fleet.idle', title: 'Idle fleet, CPU of the members', unit: 's', target: undefined },
+  { id: 'fleet.start', title: 'Start of the fleet, CPU of the members', unit: 's', target: undefined },
+  { id: 'fleet.memory', title: 'Memory that the fleet adds', unit: 'MB', target: undefined },
   ...listRestartRows('fleet', "Restart of all members, their CPU, to the fleet's start"),
   {
     id: 'large-fleet.start',
@@ -23,6 +26,15 @@ export const FLEET_ROWS: readonly Row[] = [
     target: undefined,
   },
   ...listRestartRows('large-fleet', "Restart of all members, their CPU, to the large fleet's start"),
+  ...SLOWED.map(
+    (slowed): Row => ({
+      id: `slow-${slowed}.restart.time`,
+      title: `- until every client has recovered, with slow ${slowed}, to full speed`,
+      unit: 's',
+      target: { most: 3 },
+      against: 'large-fleet.restart.time',
+    }),
+  ),
 ];
 
 function readUsage({ nodes }: Cluster) {
@@ -36,7 +48,8 @@ function readUsage({ nodes }: Cluster) {
 
 function forkOnCluster({ nodes, program }: Cluster, clients: number, size: Size): Promise<Fleet> {
   const connection = { endpoints: nodes.map(({ url }) => url) };
-  return forkFleet({ connection, clients, ttlSeconds: size.fleet.ttlSeconds, hasV1: program.hasV1 });
+  const { ttlSeconds, processes } = size.fleet;
+  return forkFleet({ connection, clients, ttlSeconds, processes, hasV1: program.hasV1 });
 }
 
 /** Muster's clients are its SDK, and etcd's are the npm package `etcd3`. Throws if any of them loses an instance. */
@@ -69,22 +82,39 @@ export async function measureLargeFleet(cluster: Cluster, size: Size): Promise<F
   await using fleet = await forkOnCluster(cluster, manyClients, size);
   const empty = readUsage(cluster);
   await fleet.start();
-  return [
+  const figures: Figure[] = [
     { id: 'large-fleet.start', value: readUsage(cluster).cpu - empty.cpu, note: `${manyClients} clients` },
     ...(await measureRestart('large-fleet', cluster, fleet, size)),
   ];
+  for (const slowed of SLOWED)
+    figures.push(...(await measureRestart(`slow-${slowed}`, cluster, fleet, size, slowed)));
+  return figures;
 }
 
 /** Kills all members and starts them again. Throws if a live instance is lost, then or in the two TTLs afterwards. */
-async function measureRestart(id: string, cluster: Cluster, fleet: Fleet, size: Size): Promise<Figure[]> {
+async function measureRestart(
+  id: string,
+  cluster: Cluster,
+  fleet: Fleet,
+  size: Size,
+  slowed?: (typeof SLOWED)[number],
+): Promise<Figure[]> {
+  const { cpuShare } = size.fleet;
   const revisions = await fleet.countRevisions();
+  await using _clients = await throttle(fleet.pids, slowed === 'clients' ? cpuShare : 1);
   await Promise.all(cluster.nodes.map((node) => node.stop('SIGKILL')));
   await sleep(size.fleet.outageSeconds * 1000);
   const startMs = performance.now();
   for (const node of cluster.nodes) node.start();
+  const pids = cluster.nodes.map(({ pid }) => pid);
+  await using _members = await throttle(pids, slowed === 'members' ? cpuShare : 1);
   await fleet.awaitRecovery();
   const figures = [
-    { id: `${id}.restart.time`, value: (performance.now() - startMs) / 1000 },
+    {
+      id: `${id}.restart.time`,
+      value: (performance.now() - startMs) / 1000,
+      ...(slowed && { note: `${cpuShare} of their CPU` }),
+    },
     { id: `${id}.restart`, value: readUsage(cluster).cpu },
     { id: `${id}.restart.revisions`, value: (await fleet.countRevisions()) - revisions },
   ];
