@@ -13,7 +13,7 @@ import { GRPC_STATUSES } from './attempt/response-progress.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
 import type { TrafficMeter } from './attempt/traffic-meter.ts';
 import { WaitQueue } from './attempt/wait-queue.ts';
-import { LoopMeter } from './load/load-meter.ts';
+import { ProbeBudget } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 import { Balancer, type Choice, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
@@ -50,7 +50,7 @@ export type ServicePoolOptions = ConnectionOptions & {
   /** These replace time, chance and the state of the event loop, so that `test/tools/sim/calls` can run the calls on virtual time. */
   readonly clock?: CallClock;
   readonly prng?: Chance;
-  readonly isSaturated?: () => boolean;
+  readonly probeBudget?: ProbeBudget;
 };
 
 /**
@@ -112,7 +112,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       clock,
       prng,
       connect,
-      isSaturated: options.isSaturated ?? isLoopSaturated,
+      budget: options.probeBudget ?? (probeBudget ??= new ProbeBudget()),
     });
     this.#onChange({ added: source.all, changed: [], removed: [] });
     this.#off = source.on('change', (change) => this.#onChange(change));
@@ -357,8 +357,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 }
 
-let loop: LoopMeter | undefined;
-const isLoopSaturated = () => (loop ??= new LoopMeter()).measure().isSaturated;
+let probeBudget: ProbeBudget | undefined;
 
 const createSystemClock = (): CallClock => ({
   nowMs: () => performance.now(),

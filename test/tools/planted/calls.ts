@@ -84,6 +84,7 @@ export const CALL_BUGS = [
     'CRASHES_MAX = 3',
   ),
   bug('load-is-not-probed', 'slow', 'load/load-probes.ts', 'CHOICES = 4', 'CHOICES = 1'),
+  bug('probes-have-no-budget', 'overhead', 'load/load-meter.ts', 'PROBES_SHARE = 0.6', 'PROBES_SHARE = 1e9'),
   bug('blocked-loop-goes-unnoticed', 'slow', 'load/load-meter.ts', 'WORK_MIN_MS = 2', 'WORK_MIN_MS = 2000'),
   bug(
     'any-latency-is-a-queue',

@@ -22,7 +22,13 @@ export const FLEET_BUGS = [
     'nowMs + graceMs + STRAGGLERS_MS',
     'Infinity',
   ),
-  bug('queued-client-renews-over-http', 'slow', 'sdk/src/transport/socket-session.ts', 'return !this.#socket;', 'return false;'),
+  bug(
+    'queued-client-renews-over-http',
+    'slow',
+    'sdk/src/transport/socket-session.ts',
+    'return !this.#socket;',
+    'return false;',
+  ),
   bug(
     'unconfirmed-lease-is-given-up',
     'writes',

@@ -19,6 +19,10 @@ type ProtocolGuess = { isHttp2: boolean };
 
 type HttpPool = Pick<Dispatcher, 'dispatch'> & { close(): unknown };
 
+type SharedPool = { pool?: HttpPool | undefined; users: number };
+/** As under `fetch`, the calls of one process share their connections to an origin, unless those have settings of their own. */
+const SHARED_POOLS = new Map<string, SharedPool>();
+
 /** These schemes promise HTTP/2, without TLS unless they end in `s`. */
 const HTTP2_URL = /^(?:grpc(s?)|h2c):/i;
 
@@ -42,7 +46,7 @@ export class Connections {
   readonly #guess: ProtocolGuess;
   /** Whether the instance speaks only HTTP/2, if its URL says so or a request has shown it. */
   #isHttp2: boolean | undefined;
-  #http1: HttpPool | undefined;
+  readonly #http1: SharedPool = { users: 0 };
   #http2: HttpPool | undefined;
 
   constructor(
@@ -59,6 +63,9 @@ export class Connections {
     this.serviceHeader = `${qualifyName(namespace, instance.service)}@${host}`;
     this.tls = protocol === 'https:' ? getTls?.(instance) : undefined;
     this.#openPool = openPool;
+    if (!this.tls && !openPool)
+      SHARED_POOLS.set(this.origin, (this.#http1 = SHARED_POOLS.get(this.origin) ?? this.#http1));
+    this.#http1.users++;
   }
 
   get isHttp2(): boolean {
@@ -67,12 +74,12 @@ export class Connections {
 
   getPool(isHttp2: boolean): HttpPool {
     if (isHttp2) return (this.#http2 ??= openHttp2Pool(this.origin, this.tls));
-    if (this.#http1) return this.#http1;
+    if (this.#http1.pool) return this.#http1.pool;
     const dial = buildConnector({ ...this.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
     // The certificate must have the name in the instance's URL, whereas undici would expect the request's.
     const connect: typeof dial = (to, done) => dial({ ...to, servername: '' }, done);
     const options = { keepAliveTimeout: INSTANCE_IDLE_MS, maxHeaderSize: RESPONSE_HEAD_BYTES_MAX, connect };
-    return (this.#http1 = this.#openPool?.(this.origin) ?? new Pool(this.origin, options));
+    return (this.#http1.pool = this.#openPool?.(this.origin) ?? new Pool(this.origin, options));
   }
 
   /**
@@ -92,15 +99,17 @@ export class Connections {
 
   /** Gives the next request a new connection. The whole pool is replaced, because undici cannot close only a pool's idle connections. */
   renewPool(): void {
-    void this.#http1?.close();
-    this.#http1 = undefined;
+    void this.#http1.pool?.close();
+    this.#http1.pool = undefined;
   }
 
-  /** Closes the connections once they are idle. */
+  /** Closes the connections once they are idle, and no other instance or client shares them. Call it once. */
   close(): void {
     this.isClosed = true;
-    void this.#http1?.close();
     void this.#http2?.close();
     this.agent?.close();
+    if (--this.#http1.users > 0) return;
+    void this.#http1.pool?.close();
+    if (SHARED_POOLS.get(this.origin) === this.#http1) SHARED_POOLS.delete(this.origin);
   }
 }

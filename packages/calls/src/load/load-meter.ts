@@ -16,6 +16,8 @@ const WORK_MIN_MS = 2;
 const LOOP_DECAY_MS = 1000;
 /** From this utilization on, requests wait for the event loop and not for anything else. */
 const LOOP_SATURATED = 0.9;
+/** Sending probes may take this part of the time, multiplied by the square of what the event loop has to spare. */
+const PROBES_SHARE = 0.6;
 
 /** Returns the event loop's total active and idle milliseconds, as `performance.eventLoopUtilization()` does. */
 type ReadLoop = () => { readonly active: number; readonly idle: number };
@@ -33,8 +35,8 @@ export class LoopMeter {
     this.#last = read();
   }
 
-  /** Returns the wait that an M/M/1 queue has at the loop's utilization, and whether the loop is saturated. */
-  measure(): { readonly waitMs: number; readonly isSaturated: boolean } {
+  /** Returns the loop's recent utilization, its requests in a millisecond, and the wait that an M/M/1 queue has with both. */
+  measure(): { readonly utilization: number; readonly rate: number; readonly waitMs: number } {
     const [last, now, recent] = [this.#last, this.#read(), this.#recent];
     const active = now.active - last.active;
     const all = active + now.idle - last.idle;
@@ -49,7 +51,31 @@ export class LoopMeter {
     const utilization = Math.min(recent.active / recent.all || 0, LOOP_SATURATED);
     const workMs = recent.requests >= 1 ? recent.active / recent.requests : 0;
     const waitMs = workMs < WORK_MIN_MS ? 0 : (workMs * utilization) / (1 - utilization);
-    return { waitMs, isSaturated: utilization === LOOP_SATURATED };
+    return { utilization, rate: recent.requests / recent.all || 0, waitMs };
+  }
+}
+
+/**
+ * Bounds the time that the calls of one event loop spend on probes. Further work delays a loop's other work by about the inverse
+ * square of its idle part, so the budget shrinks with that square.
+ */
+export class ProbeBudget {
+  /** Each of its requests is a millisecond that was spent on probes. */
+  readonly #loop: LoopMeter;
+
+  constructor(read?: ReadLoop) {
+    this.#loop = new LoopMeter(read);
+  }
+
+  spend(ms: number): void {
+    this.#loop.requests += ms;
+  }
+
+  /** Returns the part of the budget that recent probes have left, from 0 to 1. */
+  measureLeft(): number {
+    const { utilization, rate } = this.#loop.measure();
+    const share = PROBES_SHARE * (LOOP_SATURATED - utilization) ** 2;
+    return rate < share ? 1 - rate / share : 0;
   }
 }
 
@@ -106,7 +132,8 @@ export class LoadMeter {
   report(nowMs: number): LoadReport | undefined {
     if (this.#failureRate > FAILURE_RATE_MAX) return undefined;
     const loop = this.#loop.measure();
-    const waitMs = loop.isSaturated ? loop.waitMs : Math.max(loop.waitMs, this.#estimateWaitMs());
+    const waitMs =
+      loop.utilization === LOOP_SATURATED ? loop.waitMs : Math.max(loop.waitMs, this.#estimateWaitMs());
     return { requests: this.#countOpen(nowMs), waitMs };
   }
 

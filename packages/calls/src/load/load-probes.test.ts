@@ -6,6 +6,7 @@ import { ManualClock, Prng } from '@muster/base';
 import { ServicePool } from '../service-pool.ts';
 import { createFixedSource } from '../source/list-source.ts';
 import type { LoadReport } from './exchange.ts';
+import { ProbeBudget } from './load-meter.ts';
 
 const CALL_MS = 20;
 
@@ -29,11 +30,17 @@ function setUp(count: number, behave: (index: number) => Behaviour, takesPart = 
   const toIndex = (origin: string) => Number(origin.slice('http://i'.length));
   const seen = { calls: [] as number[], probes: [] as number[], heldMs: [] as number[], connections: 0 };
   const requests: string[] = [];
-  const caller = { isSaturated: false };
+  const caller = { utilization: 0, probeMs: 0 };
+  const loop = { active: 0, idle: 0 };
+  const probeBudget = new ProbeBudget(() => {
+    loop.active += caller.utilization * (clock.nowMs() - loop.active - loop.idle);
+    loop.idle = clock.nowMs() - loop.active;
+    return { ...loop };
+  });
   const pool = new ServicePool('orders', source, {
     clock,
     prng: new Prng(1),
-    isSaturated: () => caller.isSaturated,
+    probeBudget,
     openPool: (origin) => ({
       close() {},
       dispatch({ method, path, headers }, handler) {
@@ -53,6 +60,7 @@ function setUp(count: number, behave: (index: number) => Behaviour, takesPart = 
       const ask = (asked = generation) => {
         const { requests = 2, waitMs = 10, answerMs = 1, isMalformed } = behave(toIndex(origin));
         const report: LoadReport | undefined = isMalformed ? undefined : { requests, waitMs };
+        probeBudget.spend(caller.probeMs);
         seen.probes.push(toIndex(origin));
         if (Number.isFinite(answerMs))
           clock.schedule(answerMs, () => asked === generation && onAnswer(report));
@@ -111,10 +119,43 @@ test('those probes go elsewhere when their instance is ejected', () => {
   assert.ok(probes.length > 0 && probes.every((one) => one !== sampled), String(probes));
 });
 
-test('a caller that would read the answers late does not ask', () => {
-  const { caller, run } = setUp(4, () => ({}));
-  caller.isSaturated = true;
-  assert.deepEqual(run(10).probes, []);
+test('a caller probes less as its event loop gets busy, down to not at all, and resumes afterwards', () => {
+  const { caller, run } = setUp(4, (i) => ({ requests: i + 1 }));
+  caller.probeMs = 1;
+  const [idle = 0, busy = 0, saturated = 0, again = 0] = [0.1, 0.8, 1, 0.1].map((utilization) => {
+    caller.utilization = utilization;
+    run(50);
+    return run(100).probes.length;
+  });
+  // Background probes still find out whether the service queues.
+  assert.ok(
+    idle > 130 && busy > 20 && busy < 80 && saturated <= 5 && again > 130,
+    String([idle, busy, saturated, again]),
+  );
+});
+
+test('few calls wait for probes whose times vary, but are always a good part of the call', () => {
+  const probed = [0, 0, 0, 0];
+  const { heldMs } = setUp(4, (i) => ({ answerMs: [7, 9, 12][(probed[i] as number)++ % 3] as number })).run(
+    600,
+  );
+  assert.ok(heldMs.filter((ms) => ms > 0).length < 30);
+});
+
+test('a call takes the answers that another call has just got', () => {
+  const { clock, seen, send } = setUp(2, () => ({ waitMs: 40 }));
+  Object.assign(seen, { calls: [], probes: [] });
+  for (let i = 0; i < 4; i++) {
+    send();
+    clock.advance(2.5);
+  }
+  assert.deepEqual(
+    [seen.probes.sort(), seen.calls.sort()],
+    [
+      [0, 1],
+      [0, 0, 1, 1],
+    ],
+  );
 });
 
 test('no call waits for instances that are far away', () => {

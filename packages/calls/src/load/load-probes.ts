@@ -9,6 +9,7 @@ import type { CallClock } from '../attempt/connect-timer.ts';
 import type { Choice } from '../pick/balancer.ts';
 import type { Target } from '../pick/outlier-detection.ts';
 import type { LoadReport } from './exchange.ts';
+import type { ProbeBudget } from './load-meter.ts';
 import type { ProbeConnection } from './probe-connection.ts';
 import { type Hear, ProbeRound } from './probe-round.ts';
 
@@ -22,11 +23,14 @@ const SERVICE_PAUSE = { firstMs: 250, mostMs: 2000 } as const;
 const INSTANCE_PAUSE = { firstMs: 100, mostMs: 10_000 } as const;
 /** The background probes of a service without queues go to the same instance for this long, so that they need no new connections. */
 const SAMPLED_MS = 30_000;
+/** Calls share an answer for this part of the wait that it reports, in which a queue changes little. */
+const SHARED_PART = 0.25;
 const TIMEOUT_MS = 1000;
 /** The weight of one report in the average load. A report far above the average is capped, or the other instances would look idle. */
 const LOAD_WEIGHT = 0.05;
 /** Two probes whose times differ by at most this part show the network's round trip. A busy event loop would delay each answer differently. */
 const SAME_DISTANCE = 0.15;
+const DELAY_WEIGHT = 0.2;
 /** A caller probes a random subset of a large service, in which one instance is replaced in each period. */
 const SUBSET = { size: 48, periodMs: 1000 } as const;
 /** A probed instance may take the chosen instance's call if its error rate is at most `times` the chosen instance's rate, plus `plus`. */
@@ -35,8 +39,7 @@ const ERRORS_TOLERATED = { times: 2, plus: 0.015 } as const;
 type LoadProbesOptions = {
   readonly clock: CallClock;
   readonly prng: Chance;
-  /** Whether this process is so busy that it would read the answers late. */
-  isSaturated(): boolean;
+  readonly budget: ProbeBudget;
   /** Opens a connection for probes. It throws if the instance cannot be probed. */
   connect(target: Target, onAnswer: (report: LoadReport | undefined) => void): ProbeConnection;
 };
@@ -49,6 +52,8 @@ type Probed = {
   /** The time at which the unanswered probe was sent, and the calls that wait for its answer. */
   askedAtMs: number | undefined;
   readonly listeners: Hear[];
+  /** The latest answer, when it came, and how many of its requests were this caller's. */
+  answer: { readonly report: LoadReport; readonly atMs: number; readonly own: number } | undefined;
   lastTookMs: number;
   /** The network's round trip to the instance. It is 0 until it is known, and infinite after a failed probe. */
   roundTripMs: number;
@@ -104,7 +109,8 @@ export class LoadProbes {
       return undefined;
     }
     this.#pause.reset();
-    if (this.#options.isSaturated()) return undefined;
+    const budgetLeft = this.#options.budget.measureLeft();
+    if (budgetLeft === 0) return undefined;
     const asked = this.#draw(choice, waitMs, nowMs);
     // An instance that has left a probe unanswered for longer than the reported wait is busy, so the call does not wait for it.
     const awaited = asked.filter(({ askedAtMs = nowMs }) => nowMs - askedAtMs < waitMs);
@@ -115,7 +121,9 @@ export class LoadProbes {
       ask: (hear: Hear) => this.#ask(probed, clock.nowMs(), hear),
     }));
     return (done: (choice: Choice) => void): void =>
-      new ProbeRound(clock, questions, this.#usualLoad, (best) => done(best ?? choice)).start(waitMs);
+      new ProbeRound(clock, questions, { usualLoad: this.#usualLoad, budgetLeft }, (best) =>
+        done(best ?? choice),
+      ).start(waitMs);
   }
 
   /** Closes the connection for probes to an instance. Calls that wait for the instance's answer go on without it. */
@@ -197,6 +205,7 @@ export class LoadProbes {
       connection: undefined,
       askedAtMs: undefined,
       listeners: [],
+      answer: undefined,
       lastTookMs: 0,
       roundTripMs: 0,
       pause,
@@ -214,9 +223,19 @@ export class LoadProbes {
     return isNear;
   }
 
-  /** Probes an instance. If a probe is already under way, `listener` gets the answer to that probe. */
+  /** Probes an instance. If a probe is under way or has just been answered, `listener` gets the answer to that probe. */
   #ask(probed: Probed, nowMs: number, listener?: Hear): void {
     if (this.#probed.get(probed.target.identity) !== probed) return listener?.(undefined);
+    const { report, atMs = 0, own = 0 } = probed.answer ?? {};
+    if (
+      report &&
+      nowMs - atMs < SHARED_PART * Math.min(report.waitMs, this.#getWaitMs(nowMs)) &&
+      report.requests > 0
+    )
+      return listener?.({
+        ...report,
+        requests: Math.max(0, report.requests - own) + probed.target.countQueued(),
+      });
     if (listener) probed.listeners.push(listener);
     if (probed.askedAtMs !== undefined) return;
     probed.askedAtMs = nowMs;
@@ -224,6 +243,7 @@ export class LoadProbes {
       (probed.connection ??= this.#options.connect(probed.target, (report) =>
         this.#take(probed, report),
       )).ask();
+      this.#options.budget.spend(this.#options.clock.nowMs() - nowMs);
     } catch {
       // If the instance's URL or TLS settings are wrong, the call itself will say so.
       this.#take(probed, undefined);
@@ -232,10 +252,13 @@ export class LoadProbes {
 
   #take(probed: Probed, report: LoadReport | undefined): void {
     const nowMs = this.#options.clock.nowMs();
+    probed.answer = report && { report, atMs: nowMs, own: probed.target.countQueued() };
     if (report) {
       const tookMs = nowMs - (probed.askedAtMs ?? nowMs);
       const isRepeated = Math.abs(tookMs - probed.lastTookMs) <= SAME_DISTANCE * tookMs;
-      probed.roundTripMs = isRepeated ? tookMs : Math.min(tookMs, probed.roundTripMs);
+      // An instance whose work blocks its event loop has no request in flight when it answers. Any other delay is a cost of the probe.
+      const weight = isRepeated ? 1 : report.requests > 0 ? DELAY_WEIGHT : 0;
+      probed.roundTripMs = weight * tookMs + (1 - weight) * Math.min(tookMs, probed.roundTripMs);
       probed.lastTookMs = tookMs;
       this.#usualLoad += (Math.min(report.requests, 2 * this.#usualLoad + 1) - this.#usualLoad) * LOAD_WEIGHT;
       if (report.waitMs > this.#getWaitMs(nowMs))

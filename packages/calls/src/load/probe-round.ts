@@ -10,24 +10,25 @@ type Question = { readonly target: Target; ask(hear: Hear): void };
 
 /** The latencies that a caller has measured are older than the reports, so they count only if they differ by more than this factor. */
 const LATENCY_TOLERANCE = 6;
-/** After this time without an answer, or after half the time that the call may wait, all remaining instances are probed at once. */
+/** After this time without an answer, one more instance is probed. It is kept between an eighth and a quarter of the call's wait. */
 const HEDGE_MS = 5;
-/** A reported load ends the search if it is this many standard deviations below the usual load, assuming a Poisson distribution. */
-const GOOD_MARGIN = 0.8;
 /** If the usual load is below this, requests queue in the instances' kernels, and a busy instance shows its load by answering late. */
 const BLOCKING_LOAD = 0.25;
 
 /**
- * One call's search for an instance that is less loaded than usual. It probes one instance after another, which takes half as many
- * probes as asking all instances. If the usual load is below `BLOCKING_LOAD`, the first answer is the best, so it probes all at once.
+ * One call's search for an instance that is no more loaded than usual. It probes one instance after another, which takes half as many
+ * probes as asking all instances. If the usual load is below `BLOCKING_LOAD`, the first answer is the best, so it begins with two.
  */
 export class ProbeRound {
   readonly #clock: CallClock;
   readonly #questions: readonly Question[];
-  readonly #usualLoad: number;
+  /** A load of at most this ends the search. */
+  readonly #goodLoad: number;
+  readonly #atOnce: number;
   readonly #done: (choice: Choice | undefined) => void;
   readonly #reports = new Map<Target, number>();
   #asked = 0;
+  #askedAtMs = 0;
   #answered = 0;
   #timer: Timer | undefined;
 
@@ -35,34 +36,41 @@ export class ProbeRound {
   constructor(
     clock: CallClock,
     questions: readonly Question[],
-    usualLoad: number,
+    { usualLoad, budgetLeft }: { readonly usualLoad: number; readonly budgetLeft: number },
     done: (choice: Choice | undefined) => void,
   ) {
     this.#clock = clock;
     this.#questions = questions;
-    this.#usualLoad = usualLoad;
+    // As its budget runs out, a caller goes on only from a load that is a standard deviation above the usual, where a probe saves most.
+    this.#goodLoad = usualLoad + (1 - budgetLeft) * Math.sqrt(usualLoad);
+    this.#atOnce = usualLoad < BLOCKING_LOAD && budgetLeft > 0.5 ? 2 : 1;
     this.#done = done;
   }
 
   /** Starts the round, which ends within `waitMs`. */
   start(waitMs: number): void {
-    const hedgeMs = Math.min(HEDGE_MS, waitMs / 2);
+    const hedgeMs = Math.min(Math.max(HEDGE_MS, waitMs / 8), waitMs / 4);
     const endMs = this.#clock.nowMs() + waitMs;
     const hedge = () => {
-      const leftMs = endMs - this.#clock.nowMs();
+      const nowMs = this.#clock.nowMs();
+      const dueInMs = this.#askedAtMs + hedgeMs - nowMs;
+      const isDue = dueInMs < 1;
       // Once any instance has answered, the silent instances are not worth a longer wait.
-      if (this.#asked === this.#questions.length && (this.#reports.size > 0 || leftMs <= 0))
+      if (nowMs >= endMs || (isDue && this.#asked === this.#questions.length && this.#reports.size > 0))
         return this.#decide();
-      this.#timer = this.#clock.schedule(Math.min(hedgeMs, Math.max(0, leftMs)), hedge);
-      this.#ask(this.#questions.length);
+      this.#timer = this.#clock.schedule(Math.min(isDue ? hedgeMs : dueInMs, endMs - nowMs), hedge);
+      if (isDue) this.#ask(this.#asked + 1);
     };
     this.#timer = this.#clock.schedule(hedgeMs, hedge);
-    this.#ask(this.#usualLoad < BLOCKING_LOAD ? this.#questions.length : 1);
+    this.#ask(this.#atOnce);
   }
 
   #ask(upTo: number): void {
-    while (this.#timer && this.#asked < upTo) {
+    while (this.#timer && this.#asked < Math.min(upTo, this.#questions.length)) {
       const { target, ask } = this.#questions[this.#asked++] as Question;
+      this.#askedAtMs = this.#clock.nowMs();
+      // This caller's own requests may already show that the answer will not end the search.
+      if (target.countQueued() > this.#goodLoad) upTo++;
       ask((report) => this.#hear(target, report));
     }
   }
@@ -73,9 +81,7 @@ export class ProbeRound {
     if (report) this.#reports.set(target, report.requests);
     else if (target === first?.target)
       return this.#end({ target, why: () => 'drawn by weight, and it reports no load' });
-    const isGood =
-      report &&
-      this.#getLoad(target) <= Math.max(0, this.#usualLoad - GOOD_MARGIN * Math.sqrt(this.#usualLoad));
+    const isGood = report && this.#getLoad(target) <= this.#goodLoad;
     if (++this.#answered === length || isGood) this.#decide();
     else if (this.#answered === this.#asked) this.#ask(this.#asked + 1);
   }

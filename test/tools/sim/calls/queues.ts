@@ -1,7 +1,9 @@
 /** Many callers share instances that queue their requests, on virtual time. The pools and the instances' meters are the real ones. */
+
 import { ManualClock, Prng } from '@muster/base';
 import { createFixedSource, LoadMeter, type LoadReport, LoopMeter, ServicePool } from '@muster/calls';
 import type { Dispatcher } from 'undici';
+import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
 
 /**
  * - `even`: each instance works on two requests at a time.
@@ -23,6 +25,8 @@ export type Setting = {
   /** The number of instances, from the first on, that answer no probes. */
   readonly silent: number;
   readonly seconds: number;
+  /** The callers share one event loop, whose work takes its `COSTS` divided by this. Without a speed, it takes no time. */
+  readonly speed?: number;
 };
 
 export type Measured = {
@@ -34,9 +38,13 @@ export type Measured = {
   readonly shares: readonly number[];
   readonly calls: number;
   readonly probes: readonly number[];
+  /** Of the time that calls left to the callers' event loop, probes took this part. */
+  readonly probing: number;
 };
 
 const WORK_MS = 20;
+/** A caller's CPU time in milliseconds for sending a message, and again for reading the answer, on a core of 2 GHz. */
+const COSTS = { call: 0.2, probe: 0.035 };
 const WARM_MS = 3000;
 const TIMEOUT_MS = 3000;
 
@@ -124,6 +132,14 @@ class World {
   readonly instances: readonly QueueingInstance[];
   readonly #setting: Setting;
   readonly #prng: Prng;
+  readonly spentMs = { call: 0, probe: 0 };
+  #freeAtMs = 0;
+  /** The callers' clock is ahead by the work that waits for their event loop. */
+  readonly #nowMs = () => Math.max(this.clock.nowMs(), this.#freeAtMs);
+  readonly #budget = new ProbeBudget(() => {
+    const active = this.spentMs.call + this.spentMs.probe;
+    return { active, idle: this.#nowMs() - active };
+  });
 
   constructor(setting: Setting, seed: number) {
     this.#setting = setting;
@@ -150,9 +166,14 @@ class World {
     const toIndex = (origin: string) => Number(origin.slice('http://i'.length));
     const described = weights.map((weight, i) => ({ url: `http://i${i}`, weight, loadProbes: i >= silent }));
     const pool = new ServicePool('orders', createFixedSource('orders', described), {
-      clock: this.clock,
+      clock: {
+        nowMs: this.#nowMs,
+        wallMs: this.#nowMs,
+        schedule: (ms, run) => this.clock.schedule(ms, run),
+        cancel: (timer) => this.clock.cancel(timer),
+      },
       prng: this.#prng,
-      isSaturated: () => false,
+      probeBudget: this.#budget,
       openPool: (origin) => ({
         close() {},
         dispatch: ({ path }, handler) => {
@@ -168,9 +189,9 @@ class World {
       openProbeConnection: ({ origin }, onAnswer) => {
         let generation = 0;
         const ask = (asked = generation) =>
-          this.#travel(() =>
+          this.#toInstance('probe', () =>
             this.instances[toIndex(origin)]?.probe((report) =>
-              this.#travel(() => asked === generation && onAnswer(report)),
+              this.#toCaller('probe', () => asked === generation && onAnswer(report)),
             ),
           );
         return { ask, close: () => void generation++ };
@@ -190,6 +211,22 @@ class World {
     };
   }
 
+  #toInstance(kind: keyof typeof COSTS, arrive: () => void): void {
+    this.#work(kind, () => this.#travel(arrive));
+  }
+
+  #toCaller(kind: keyof typeof COSTS, arrive: () => void): void {
+    this.#travel(() => this.#work(kind, arrive));
+  }
+
+  #work(kind: keyof typeof COSTS, done: () => void): void {
+    const { speed } = this.#setting;
+    if (!speed) return done();
+    this.spentMs[kind] += COSTS[kind] / speed;
+    this.#freeAtMs = this.#nowMs() + COSTS[kind] / speed;
+    this.clock.schedule(this.#freeAtMs - this.clock.nowMs(), done);
+  }
+
   #travel(arrive: () => void): void {
     this.clock.schedule(this.#setting.roundTripMs * (0.4 + 0.2 * this.#prng.float()), arrive);
   }
@@ -205,13 +242,13 @@ class World {
       hangUp();
       done(isInTime);
     };
-    const job: Job = { workMs, isAborted: false, done: () => this.#travel(() => end(true)) };
+    const job: Job = { workMs, isAborted: false, done: () => this.#toCaller('call', () => end(true)) };
     // Few timers keep the clock quick, so most calls never set the one for their timeout.
     this.clock.schedule(
       5 * WORK_MS,
       () => isOver || this.clock.schedule(endMs - this.clock.nowMs(), () => end(false)),
     );
-    this.#travel(() => (hangUp = instance.serve(job)));
+    this.#toInstance('call', () => (hangUp = instance.serve(job)));
     instance.calls++;
   }
 }
@@ -238,6 +275,7 @@ export function runScene(setting: Setting, seed: number, way: 'muster' | 'all-kn
   send(WARM_MS, () => {});
   for (const one of instances) one.calls = one.probes = 0;
   send(WARM_MS + setting.seconds * 1000, (tookMs) => times.push(tookMs));
+  const probing = world.spentMs.probe / (clock.nowMs() - world.spentMs.call);
   clock.advance(2 * TIMEOUT_MS);
   times.sort((a, b) => a - b);
   const calls = instances.reduce((sum, one) => sum + one.calls, 0);
@@ -247,6 +285,7 @@ export function runScene(setting: Setting, seed: number, way: 'muster' | 'all-kn
     late: times.filter((tookMs) => tookMs >= TIMEOUT_MS).length / times.length,
     shares: instances.map((one) => one.calls / calls),
     calls,
+    probing,
     probes: instances.map(({ probes }) => probes),
   };
 }

@@ -1,8 +1,10 @@
 /** One seed of the callers' simulator: the SDK's view, balancer and retries, on virtual time, against a failing fleet. */
+
 import { setImmediate } from 'node:timers/promises';
 import { ManualClock, Prng } from '@muster/base';
 import { RetainingSource, ServicePool } from '@muster/calls';
 import type { Dispatcher } from 'undici';
+import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
 import { SILENT_LOGGER } from '../../../../packages/sdk/src/core/events.ts';
 import { BURST_PAUSE_MS } from '../../../../packages/sdk/src/core/limits.ts';
 import { MemberCheck } from '../../../../packages/sdk/src/node/discovery/member-check.ts';
@@ -137,7 +139,7 @@ class Run {
       prng,
       openPool,
       openProbeConnection,
-      isSaturated: () => false,
+      probeBudget: new ProbeBudget(() => ({ active: 0, idle: 0 })),
       refresh,
       waits: true,
       zone: zones[0],

@@ -6,9 +6,10 @@ import { type Measured, runScene, type Setting } from './queues.ts';
  * - `slow`: calls took much longer than through a chooser that knows every queue.
  * - `shares`: an instance's part of the calls was far from its part of the weights.
  * - `probes`: an instance was probed that does not answer probes, or many calls were although nothing queued.
+ * - `overhead`: probes took much of the time that slow callers had to spare, or made their calls slower.
  */
 export type SceneInvariant = (typeof SCENE_INVARIANTS)[number];
-export const SCENE_INVARIANTS = ['slow', 'shares', 'probes'] as const;
+export const SCENE_INVARIANTS = ['slow', 'shares', 'probes', 'overhead'] as const;
 type Violation = { readonly invariant: SceneInvariant; readonly text: string };
 
 export const BUSY_SCENES = ['even', 'uneven', 'noisy', 'blocking'] as const;
@@ -34,6 +35,13 @@ function checkLatency(setting: Setting, { medianMs, p99Ms }: Measured, seed: num
   return { invariant: 'slow', text };
 }
 
+function checkOverhead(setting: Setting, own: Measured, seed: number): Violation | undefined {
+  const plain = runScene({ ...setting, silent: setting.weights.length }, seed);
+  if (own.probing <= 0.4 && own.medianMs <= 1.3 * plain.medianMs) return undefined;
+  const text = `probes took ${own.probing} of the spare time, and calls ${own.medianMs} ms instead of ${plain.medianMs}`;
+  return { invariant: 'overhead', text };
+}
+
 /** A share may be off by a third of itself or of the rest, and by five standard deviations of chance. */
 function checkShares({ weights }: Setting, { shares, calls }: Measured): Violation | undefined {
   for (const [i, share] of shares.entries()) {
@@ -57,7 +65,11 @@ function drawSetting(prng: Prng): { readonly setting: Setting; readonly isAboutL
     [150, 12],
   ] as const);
   const usual = { ...USUAL_SETTING, callers, weights: Array(count).fill(1), seconds: 4 };
-  const kind = prng.pick(['latency', 'latency', 'weights', 'weights', 'silent'] as const);
+  const kind = prng.pick(['latency', 'latency', 'weights', 'weights', 'silent', 'speed', 'speed'] as const);
+  // The calls take up to 90 % of the callers' event loop.
+  const speed = (count / 12) * (0.45 + 0.55 * prng.float() ** 2);
+  if (kind === 'speed')
+    return { setting: { ...usual, scene: prng.pick(BUSY_SCENES), speed }, isAboutLatency: true };
   if (kind === 'latency')
     return { setting: { ...usual, scene: prng.pick(BUSY_SCENES) }, isAboutLatency: true };
   const weights = prng.pick([
@@ -79,8 +91,9 @@ function drawSetting(prng: Prng): { readonly setting: Setting; readonly isAboutL
 export function runSceneSeed(seed: number) {
   const { setting, isAboutLatency } = drawSetting(new Prng(`scene ${seed}`));
   const measured = runScene(setting, seed);
+  const checkTimes = setting.speed ? checkOverhead : checkLatency;
   const violation =
     checkProbes(setting, measured) ??
-    (isAboutLatency ? checkLatency(setting, measured, seed) : checkShares(setting, measured));
+    (isAboutLatency ? checkTimes(setting, measured, seed) : checkShares(setting, measured));
   return { calls: measured.calls, violation, timeline: [JSON.stringify(setting)] };
 }
