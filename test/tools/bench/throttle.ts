@@ -29,6 +29,9 @@ if (import.meta.main) {
     return performance.now();
   };
   process.on('disconnect', () => {});
+  // Whoever ends this process must not leave the others stopped.
+  process.on('exit', () => signal('SIGCONT'));
+  for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(name, () => process.exit(1));
   process.send?.('started');
   // Timers are late on a busy machine, so the pauses follow from the time that the processes really had.
   for (

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { formatAnswer, parseAnswer } from './exchange.ts';
-import { LoadMeter, LoopMeter } from './load-meter.ts';
+import { LoadMeter, LoopMeter, ProbeBudget } from './load-meter.ts';
 
 function setUp() {
   const loop = { active: 0, idle: 0 };
@@ -64,4 +64,10 @@ test('an answer is read in any order and with unknown members, and anything else
   assert.equal(parse('muster-load: requests=1, wait=1', 200), undefined);
   for (const value of ['requests=-1, wait=1', 'requests=1', 'requests=1e9, wait=1', 'xrequests=1, wait=NaN'])
     assert.equal(parse(`muster-load: ${value}`), undefined, value);
+});
+
+test('a caller goes on probing on a runtime that does not measure its event loop', () => {
+  const budget = new ProbeBudget(() => ({ active: 0, idle: 0 }));
+  budget.spend(0.1);
+  assert.equal(budget.measureLeft(), 1);
 });

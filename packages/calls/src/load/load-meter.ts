@@ -51,7 +51,8 @@ export class LoopMeter {
     const utilization = Math.min(recent.active / recent.all || 0, LOOP_SATURATED);
     const workMs = recent.requests >= 1 ? recent.active / recent.requests : 0;
     const waitMs = workMs < WORK_MIN_MS ? 0 : (workMs * utilization) / (1 - utilization);
-    return { utilization, rate: recent.requests / recent.all || 0, waitMs };
+    // Bun and Deno report no time at all.
+    return { utilization, rate: recent.all > 0 ? recent.requests / recent.all : 0, waitMs };
   }
 }
 

@@ -49,6 +49,12 @@ const RACES: Record<string, Row[]> = {
     [change({ weight: 3 }), 'put L1 weight=3'],
     [failed(503), 'timer 100'],
   ],
+  'a removal that both the watch and a renewal report costs one write': [
+    ...REGISTERED,
+    [missing(11), KEY_LOST, 'put L1'],
+    [EXPIRED],
+    [done(12), 'keep L1 from 0', 'registered', 'resolve 1'],
+  ],
   'changes during a put share the next put': [
     ...UPDATING,
     [change({ weight: 3 })],

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Pool } from 'undici/index.js';
+import type { Instance } from '../source/source.ts';
+import { type ConnectionOptions, Connections } from './connections.ts';
+
+const open = (url: string, options: ConnectionOptions = {}) =>
+  new Connections({ service: 'orders', id: 'a', url } as Instance, options);
+const getPool = (connections: Connections) => connections.getPool(false) as Pool;
+
+test('the users of an origin share a pool, which any of them renews and the last one closes', () => {
+  const [first, second] = [open('http://a/one'), open('http://a/two')];
+  const former = getPool(first);
+  assert.equal(getPool(second), former);
+  first.renewPool();
+  const renewed = getPool(second);
+  first.close();
+  assert.deepEqual([former.closed, renewed.closed], [true, false]);
+  second.close();
+  assert.deepEqual([renewed.closed, getPool(open('http://a')).closed], [true, false]);
+});
+
+test('a pool with TLS settings of its own is not shared, and its end leaves the shared pool alone', () => {
+  const own = open('https://b', { getTls: () => ({ rejectUnauthorized: false }) });
+  const shared = getPool(open('https://b'));
+  assert.notEqual(getPool(own), shared);
+  own.close();
+  assert.equal(getPool(open('https://b')), shared);
+  assert.equal(shared.closed, false);
+});
