@@ -9,7 +9,7 @@ const open = (url: string, options: ConnectionOptions = {}) =>
 const getPool = (connections: Connections) => connections.getPool(false) as Pool;
 
 test('the users of an origin share a pool, which any of them renews and the last one closes', () => {
-  const [first, second] = [open('http://a/one'), open('http://a/two')];
+  const [first, second] = [open('http://shared/one'), open('http://shared/two')];
   const former = getPool(first);
   assert.equal(getPool(second), former);
   first.renewPool();
@@ -17,14 +17,14 @@ test('the users of an origin share a pool, which any of them renews and the last
   first.close();
   assert.deepEqual([former.closed, renewed.closed], [true, false]);
   second.close();
-  assert.deepEqual([renewed.closed, getPool(open('http://a')).closed], [true, false]);
+  assert.deepEqual([renewed.closed, getPool(open('http://shared')).closed], [true, false]);
 });
 
 test('a pool with TLS settings of its own is not shared, and its end leaves the shared pool alone', () => {
-  const own = open('https://b', { getTls: () => ({ rejectUnauthorized: false }) });
-  const shared = getPool(open('https://b'));
+  const own = open('https://secure', { getTls: () => ({ rejectUnauthorized: false }) });
+  const shared = getPool(open('https://secure'));
   assert.notEqual(getPool(own), shared);
   own.close();
-  assert.equal(getPool(open('https://b')), shared);
+  assert.equal(getPool(open('https://secure')), shared);
   assert.equal(shared.closed, false);
 });
