@@ -14,6 +14,10 @@ test(`calls by name keep their invariants in ${SEEDS} simulated outages`, async 
   }
 });
 
+test('three failing instances do not excuse each other while a fourth has only failed long ago', async () => {
+  assert.equal((await runCallsSeed(3533)).violation, undefined);
+});
+
 for (const scene of sampleCases(BUSY_SCENES))
   test(`60 callers are nearly as quick as a chooser that knows every queue: ${scene}`, () => {
     const [own, best] = (['muster', 'all-knowing'] as const).map((way) =>

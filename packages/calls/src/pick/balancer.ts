@@ -184,7 +184,11 @@ export class Balancer {
   /** Gives one call of an instance that keeps failing to the nearest instance that is not known to fail too. */
   #compare(failing: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
     failing.needsComparison = false;
-    const tests: Accepts[] = [(other) => !other.lastFailure, (other) => other.isUntriedBeside(failing)];
+    const tests: Accepts[] = [
+      (other) => !other.lastFailure,
+      (other) => other.isUntriedBeside(failing, 'success'),
+      (other) => other.isUntriedBeside(failing, 'comparison'),
+    ];
     return this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs) ?? failing;
   }
 

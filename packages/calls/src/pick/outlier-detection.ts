@@ -96,8 +96,8 @@ export class Target {
   #failures = 0;
   #ownFailures = 0;
   #wasExcused = false;
-  /** The time of the first failure since the last success or comparison. */
-  #failingSinceMs = 0;
+  /** The times of the first failure since the last success, and since the last success or comparison. */
+  readonly #failingSinceMs = { success: 0, comparison: 0 };
   /** Broken responses are counted separately, because the good headers of the next response reset `#failures`. */
   #broken = 0;
   /** The geometric moving average of the time until response headers. */
@@ -202,9 +202,9 @@ export class Target {
     return rate && rate * Math.exp((atMs - nowMs) / LATENCY_DECAY_MS);
   }
 
-  /** Whether this instance has had no error while `other` was failing. */
-  isUntriedBeside(other: Target): boolean {
-    return this.#lastError.atMs < other.#failingSinceMs;
+  /** Whether this instance has had no error while `other` was failing, since the last success or comparison of `other`. */
+  isUntriedBeside(other: Target, since: 'success' | 'comparison'): boolean {
+    return this.#lastError.atMs < other.#failingSinceMs[since];
   }
 
   /** Whether the instance is stalled, or ejected for failures in a row, in requests of this kind. An instance that is ejected for its rate of errors is not down. */
@@ -283,7 +283,8 @@ export class Target {
     if (isOwn && ++this.#ownFailures >= OWN_FAILURES && inRow >= CONSECUTIVE_FAILURES)
       return this.#eject(`${inRow} ${what} in a row`, nowMs);
     const inRound = inRow % (CONSECUTIVE_FAILURES + 1);
-    if (inRound === 1) this.#failingSinceMs = nowMs;
+    if (inRow === 1) this.#failingSinceMs.success = nowMs;
+    if (inRound === 1) this.#failingSinceMs.comparison = nowMs;
     if (inRound === 0 || (isOwn && inRow > CONSECUTIVE_FAILURES)) this.needsComparison = true;
     if (!isOwn || this.#errorRate < ERROR_RATE.ejected) return false;
     return this.#eject(`errors in ${Math.round(this.#errorRate * 100)} % of its recent calls`, nowMs, true);
