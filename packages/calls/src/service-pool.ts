@@ -146,7 +146,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       call.prepareToWait();
       const retry = () => this.start(call);
       const giveUp = (remark = '') => {
-        this.meter?.record(undefined, call.kind.operation.name, 'unreachable');
+        this.meter?.forCaller(call.caller).record(undefined, call.kind.operation.name, 'unreachable');
         const problem = this.#describeNoInstance(subset) + remark;
         const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
         void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
@@ -217,7 +217,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     const { subset, target } = this.#chooseFirst({ method, path, affinity, getHeader });
     if (!target || !isServing(target.instance)) this.refresh();
     if (!target) throw createNoInstanceError(this.#describeNoInstance(subset));
-    this.recordLane(target, readLane(getHeader));
+    const lane = readLane(getHeader);
+    if (lane) this.meter?.recordLane(target, lane);
     return target.instance;
   }
 
@@ -281,10 +282,6 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#balancer.record(target, result, nowMs);
     if (target.ejectedUntilMs > ejectedUntilMs) this.#freshUntilMs = 0;
     if (result.status === 'refused') this.#source.reportConnectionRefused?.(target.instance);
-  }
-
-  recordLane(target: Target, lane: string | undefined): void {
-    if (lane) this.meter?.recordLane(target, lane);
   }
 
   getConnections(target: Target): Connections {

@@ -33,6 +33,8 @@ export const LATENCY_SKETCH = { relativeAccuracy: 0.01, lastBin: 1000 } as const
 /** What some calls of one client have met since its last report. Each call is in the row of its instance, and in that of its operation. */
 export type ReportRow = {
   readonly service: string;
+  /** A client that calls for several services names the caller, or '' for itself. A row with `from` and no `statuses` only declares the caller. */
+  readonly from?: string;
   /** It is absent for calls that found no instance, and empty for the sum of several instances. */
   readonly instance?: string;
   readonly version?: string;

@@ -40,6 +40,9 @@ const WHOLE_URL = /^(https?):\/\/([^/?#]*)(.*)$/i;
 type Listener = {
   /** The service that gets all of the listener's traffic. Without it, each request names its service. */
   readonly service: string | undefined;
+  /** The service whose calls come through this port, if several services share the proxy. The proxy itself is ''. */
+  readonly caller: string | undefined;
+  readonly server: Server;
   readonly port: number;
   /** Whether requests for hosts that are not services are relayed. */
   readonly relays: boolean;
@@ -51,7 +54,7 @@ type Listener = {
   first?: 'client' | 'server';
 };
 
-type Destination = { readonly service: string; readonly lane?: string | undefined };
+type Destination = Partial<Pick<Listener, 'lane' | 'caller'>> & { readonly service: string };
 
 export class ServiceProxy {
   /** When a request or a connection last began. */
@@ -97,18 +100,20 @@ export class ServiceProxy {
 
   /**
    * Opens a port for one `service`, or else for all services by their names. Resolves with the port's number. Port 0 takes a free port.
-   * Rejects with an error for the user.
+   * The port's calls are reported as those of `caller`. Rejects with an error for the user.
    */
-  async listen(host: string, port: number, service?: string): Promise<number> {
-    return this.serve(await openPort(host, port, service), service);
+  async listen(host: string, port: number, service?: string, caller?: string): Promise<number> {
+    return this.serve(await openPort(host, port, service), service, caller);
   }
 
   /** Works like `listen`, on a port that `openPort` has opened. */
-  serve(server: Server, service?: string): number {
+  serve(server: Server, service?: string, caller?: string): number {
     const bound = server.address() as AddressInfo;
     const relays = isLoopback(bound.address);
     const listener: Listener = {
       service,
+      caller,
+      server,
       port: bound.port,
       relays,
       allowsLanes: relays || this.#allowsLanes,
@@ -122,6 +127,7 @@ export class ServiceProxy {
       this.#sockets.add(socket.on('error', () => {}).on('close', () => this.#sockets.delete(socket)));
       this.#accept(socket, listener);
     });
+    if (service && caller) this.#calls.declare(service, caller);
     if (service) this.#follow(service);
     return bound.port;
   }
@@ -150,7 +156,7 @@ export class ServiceProxy {
   }
 
   #accept(socket: Socket, listener: Listener): void {
-    const { service, lane, first } = listener;
+    const { service, lane, caller, first } = listener;
     this.usedAtMs = performance.now();
     let hangUp = () => {};
     const stop = awaitProtocol(socket, (protocol) => {
@@ -159,14 +165,19 @@ export class ServiceProxy {
       const handle = (exchange: Exchange) => this.#handle(exchange, listener);
       if (protocol === 'http2') serveHttp2(socket, handle);
       else if (protocol === 'http1' || !service) serveHttp1(socket, handle);
-      else this.#connect({ service, lane }, socket, (instance) => join(socket, instance));
+      else this.#connect({ service, lane, caller }, socket, (instance) => join(socket, instance));
     });
     if (!service) return;
-    hangUp = this.#awaitGreeting({ service, lane }, socket, SILENCE_MS[first ?? 'unknown'], (instance) => {
-      stop();
-      listener.first = 'server';
-      join(socket, instance);
-    });
+    hangUp = this.#awaitGreeting(
+      { service, lane, caller },
+      socket,
+      SILENCE_MS[first ?? 'unknown'],
+      (instance) => {
+        stop();
+        listener.first = 'server';
+        join(socket, instance);
+      },
+    );
   }
 
   /** Connects to an instance after `delayMs`, and calls `done` if the instance speaks first. Returns a function that cancels the wait. */
@@ -199,7 +210,7 @@ export class ServiceProxy {
 
   /** Connects to an instance for `client`. If no instance can be reached, the client's socket is closed. */
   #connect(
-    { service, lane }: Destination,
+    { service, lane, caller }: Destination,
     client: Socket,
     done: (instance: Socket) => void,
     signal?: AbortSignal,
@@ -226,6 +237,7 @@ export class ServiceProxy {
     const handler = { onConnect() {}, onUpgrade, onError: fail };
     const call = new DispatcherCall({ method: 'CONNECT', path: '', scheme: 'tcp' }, handler as never);
     call.lane = lane;
+    call.caller = caller;
     this.#calls.start(service, call);
   }
 
@@ -239,6 +251,7 @@ export class ServiceProxy {
   }
 
   #route(exchange: Exchange, listener: Listener): void {
+    if (!listener.server.listening) throw new Refusal(503, 'NO_INSTANCE', 'the proxy is stopping');
     const { method, target, parsedHeaders } = exchange;
     const isTunnel = method === 'CONNECT';
     const [, scheme, named, rest = target] = (target[0] !== '/' && WHOLE_URL.exec(target)) || [];
@@ -320,7 +333,9 @@ export class ServiceProxy {
     const options = this.#toOptions(exchange, service, path);
     options.origin = isSecure ? 'https://service' : 'http://service';
     options.virtualHost = virtualHost;
-    this.#calls.start(service, new DispatcherCall(options, new Forwarder(exchange, service) as never));
+    const call = new DispatcherCall(options, new Forwarder(exchange, service) as never);
+    call.caller = listener.caller;
+    this.#calls.start(service, call);
   }
 
   /**

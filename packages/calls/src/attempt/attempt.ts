@@ -52,6 +52,7 @@ export function mayBeIdleClose(error: unknown): boolean {
 type ParentCall = Pick<
   Call,
   | 'kind'
+  | 'caller'
   | 'isRandom'
   | 'getHeader'
   | 'scheme'
@@ -287,7 +288,9 @@ export class Attempt {
     if (this.#isCounted && !isError(classifyStatus(status))) return;
     this.#isCounted = status !== 'pending';
     const { name } = this.#call.kind.operation;
-    this.#service.meter?.record(this.target, name, status, latencyMs, this.#isRandom);
+    this.#service.meter
+      ?.forCaller(this.#call.caller)
+      .record(this.target, name, status, latencyMs, this.#isRandom);
   }
 
   /** Records the end of a response. Without a status of its own, it has that of its headers. */

@@ -37,7 +37,6 @@ export type Upstream = Pick<Balancer, 'record' | 'recordHead'> & {
   readonly waitQueue: WaitQueue;
   choose(options: ChoiceOptions): Target | undefined;
   getConnections(target: Target): Connections;
-  recordLane(target: Target, lane: string | undefined): void;
   /** See `ServicePool.refresh`. */
   refresh(resume?: () => void): boolean;
 };
@@ -86,6 +85,8 @@ export abstract class Call implements RoutedRequest {
   span: CallSpan | undefined;
   /** The caller's lane, which applies unless the request names a lane itself. Set it before the call starts. */
   lane: string | undefined;
+  /** The service on whose behalf a shared proxy makes the call, or '' for the proxy's own. Set it before the call starts. */
+  caller?: string | undefined;
   /** Tells whether the caller could decompress the response, if the client can find that out. */
   decoding: Decoding | undefined;
   /** The lane in the caller's own headers, which may have been rewritten since. */
@@ -207,7 +208,8 @@ export abstract class Call implements RoutedRequest {
     this.#endWait();
     this.#service.waitQueue.endOutage();
     this.span?.goesTo(attempt.target.instance);
-    this.#service.recordLane(attempt.target, this.#findLane());
+    const lane = this.#findLane();
+    if (lane) this.#service.meter?.forCaller(this.caller).recordLane(attempt.target, lane);
     if (this.#attempts.length === 1) return true;
     // The instances that were only slower remain candidates for a retry.
     const slower = this.#attempts.filter((other) => other !== attempt).map(({ target }) => target);

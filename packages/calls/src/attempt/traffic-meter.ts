@@ -44,12 +44,22 @@ export class TrafficMeter {
   readonly #rows = new Map<Target | string | undefined, Row>();
   readonly #operations = new Map<string, Row>();
   readonly #running = new Set<() => boolean>();
+  readonly #callers = new Map<string, TrafficMeter>();
   #isDue = false;
 
   /** `onFirst` is called whenever the meter begins to need a `take`. */
   constructor(service: string, onFirst: () => void) {
     this.#service = service;
     this.#onFirst = onFirst;
+  }
+
+  /** Returns the meter for the calls that are made on behalf of a service. Its rows are taken together with this meter's. */
+  forCaller(caller: string | undefined): TrafficMeter {
+    if (caller === undefined) return this;
+    let meter = this.#callers.get(caller);
+    if (!meter) this.#callers.set(caller, (meter = new TrafficMeter(this.#service, () => this.#markDue())));
+    meter.explainAvoidance = this.explainAvoidance;
+    return meter;
   }
 
   /** Calls `reportIfLong` before each report, until it returns true or the result is called. */
@@ -101,11 +111,13 @@ export class TrafficMeter {
     this.#operations.clear();
     this.#isDue = false;
     if (this.#running.size > 0) this.#markDue();
-    return taken.map(([key, row]) => {
+    const rows: ReportRow[] = taken.map(([key, row]) => {
       const avoided = typeof key === 'object' && this.explainAvoidance(key);
       if (avoided) this.#add(key, false);
       return { ...row.toReport(this.#service), ...(avoided && { avoided, ejected: key.wasEjected }) };
     });
+    for (const [from, meter] of this.#callers) for (const row of meter.take()) rows.push({ ...row, from });
+    return rows;
   }
 
   #markDue(): void {

@@ -57,7 +57,8 @@ export function* reportCalls(table: Observers, { ns, services }: CallsQuestion):
     if (known === undefined) clients.set(client, (known = { callers: listCallers(client, ns, login.user) }));
     if (known.countedFor === service) continue;
     known.countedFor = service;
-    for (const caller of known.callers)
+    const named = login.user ? undefined : client.listNamedCallers?.(ns, service);
+    for (const caller of named?.map((from) => toCaller(client, from)) ?? known.callers)
       if (isCalled || wanted.has(caller.from ?? '')) counter.add(caller, service, 1);
   }
   const overGrpc = `${undeclared} over gRPC, which do not say who calls`;
@@ -67,10 +68,12 @@ export function* reportCalls(table: Observers, { ns, services }: CallsQuestion):
 /** Names a client by its user, or else by the services that it registers, or else by its program. */
 export function listCallers(observer: ObserverClient, ns: string, user: string | undefined): Caller[] {
   const services = listServices(observer, ns, user);
-  return services.length > 0
-    ? services.map((from) => ({ from }))
-    : [{ program: user || observer.client.replace(HOST_AND_PROCESS, '') }];
+  return (services.length > 0 ? services : ['']).map((from) => toCaller(observer, from, user));
 }
+
+/** An empty `from` stands for the client's program. */
+export const toCaller = ({ client }: ObserverClient, from: string, user?: string): Caller =>
+  from ? { from } : { program: user || client.replace(HOST_AND_PROCESS, '') };
 
 /** Adds up the reports of all servers. A calling service that the client may not read is counted without its name. */
 export function* mergeCalls(

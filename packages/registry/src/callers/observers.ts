@@ -51,6 +51,8 @@ export type Permission = {
 export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
   /** Returns the services of a namespace that the client registers. */
   readonly registers?: (ns: string) => readonly string[];
+  /** Returns the callers of a service that the client's reports have named, if they name callers. The client itself is ''. */
+  readonly listNamedCallers?: (ns: string, service: string) => readonly string[] | undefined;
   /** If the client is an importer, this is its latest report on the callers in its own cluster. */
   readonly sync?: SyncFrame | undefined;
 };

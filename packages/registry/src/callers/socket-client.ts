@@ -6,12 +6,14 @@ import {
   type WatchSelection,
 } from '@muster/contract';
 import { PROGRAM, type TrafficTable } from '../traffic/traffic-table.ts';
-import { listCallers } from './calls.ts';
+import { listCallers, toCaller } from './calls.ts';
 import type { CallerLogin } from './logins.ts';
 import type { ObserverClient, Observers, Permission } from './observers.ts';
 
 /** Each service that a client registers counts as a caller of every service that the client calls, so their number is bounded. */
 const SERVICES_MAX = 16;
+/** A client's reports may name this many pairs of a caller and a called service. */
+const NAMED_MAX = 1024;
 
 /** A subscription. `delivered` is set once the store has let the client read. */
 type Feed = Permission & { readonly delivered?: number | undefined };
@@ -40,6 +42,9 @@ export class SocketClient implements ObserverClient {
   readonly #calling = new Map<string, Calling>();
   #hasReported = false;
   #hasWaited = false;
+  /** The callers that reports have named, by the namespace and the name of the called service. */
+  #named: Map<string, Set<string>> | undefined;
+  #namedCount = 0;
   /** The instances whose keys the client watches, by the id of the subscription. Most sockets have none. */
   #instances: Map<string, { readonly namespace: string; readonly service: string }> | undefined;
 
@@ -82,7 +87,10 @@ export class SocketClient implements ObserverClient {
   }
 
   /** Adds a report on traffic. Only the rows of services that the client follows as a declared caller count. */
-  report(rows: readonly ReportRow[], ns = DEFAULT_NAMESPACE): void {
+  report(all: readonly ReportRow[], ns = DEFAULT_NAMESPACE): void {
+    for (const { service, from } of all) if (from !== undefined) this.#name(`${ns}/${service}`, from);
+    const rows = all.filter(({ from, statuses }) => from === undefined || statuses);
+    if (rows.length === 0) return;
     const open = [...this.#calling.values()].filter(
       ({ ns: own, feed, login }) => own === ns && feed.delivered !== undefined && login,
     );
@@ -92,6 +100,14 @@ export class SocketClient implements ObserverClient {
     this.#hasWaited = true;
     void loading.then(() => this.#addReport(rows, ns, open));
   }
+
+  #name(called: string, from: string): void {
+    const callers = (this.#named ??= new Map()).get(called) ?? new Set<string>();
+    if (!callers.has(from) && this.#namedCount++ < NAMED_MAX) this.#named.set(called, callers.add(from));
+  }
+
+  readonly listNamedCallers = (ns: string, service: string): string[] | undefined =>
+    this.#named && [...(this.#named.get(`${ns}/${service}`) ?? [''])];
 
   /** `open` holds the subscriptions that the client had when the report came. */
   #addReport(rows: readonly ReportRow[], ns: string, open: readonly Calling[]): void {
@@ -104,8 +120,18 @@ export class SocketClient implements ObserverClient {
       this.#hasReported = true;
       this.#traffic.reporters++;
     }
-    const [{ from, program } = {}] = listCallers(this, ns, login?.user);
-    this.#traffic.add(ns, from ?? PROGRAM + program, rows, mayReport, login?.user);
+    const user = login?.user;
+    const byCaller = new Map<string | undefined, ReportRow[]>();
+    for (const row of rows) {
+      const isNamed = !user && this.#named?.get(`${ns}/${row.service}`)?.has(row.from ?? '');
+      const named = isNamed ? (row.from ?? '') : undefined;
+      if (!byCaller.get(named)?.push(row)) byCaller.set(named, [row]);
+    }
+    for (const [named, some] of byCaller) {
+      const [{ from, program } = {}] =
+        named === undefined ? listCallers(this, ns, user) : [toCaller(this, named)];
+      this.#traffic.add(ns, from ?? PROGRAM + program, some, mayReport, user);
+    }
   }
 
   /** Returns the sorted names of the client's services in a namespace. */

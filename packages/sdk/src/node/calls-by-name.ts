@@ -94,6 +94,16 @@ export class CallsByName {
     return this.#called.follow(service);
   }
 
+  /** Closes the idle connections to a service's instances, and stops following the service until its next call. */
+  forget(service: string): void {
+    this.#called.forget(service);
+  }
+
+  /** Puts `caller` on the map as a caller of `service`, ahead of the first `Call` that names that caller. */
+  declare(service: string, caller: string): void {
+    this.#views.reporter?.declare(service, caller);
+  }
+
   install(): Off {
     for (const integration of this.#integrations) integration.setUp?.();
     const calls = { dispatch: this.#dispatch, start: this.start };

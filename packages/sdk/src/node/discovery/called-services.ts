@@ -58,7 +58,7 @@ export class CalledServices {
 
   /** Stops following all services. The next request to one follows it again. */
   forgetAll(): void {
-    for (const name of [...this.#services.keys()]) this.#forget(name);
+    for (const name of [...this.#services.keys()]) this.forget(name);
   }
 
   #open(name: string): CalledService {
@@ -110,10 +110,10 @@ export class CalledServices {
     const surplus = this.#services.size + wanted - (this.#maySeeAll ? TRACKED_SERVICES_MAX : NAMES_ALONE_MAX);
     if (surplus <= 0) return;
     const byAge = [...this.#services].sort(([, a], [, b]) => a.lastCall - b.lastCall);
-    for (const [oldest] of byAge.slice(0, surplus)) this.#forget(oldest);
+    for (const [oldest] of byAge.slice(0, surplus)) this.forget(oldest);
   }
 
-  #forget(name: string): void {
+  forget(name: string): void {
     const service = this.#services.get(name);
     this.#services.delete(name);
     service?.opened.then((pool) => pool.close()).catch(() => {});

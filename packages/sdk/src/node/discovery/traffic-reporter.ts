@@ -18,6 +18,7 @@ export class TrafficReporter {
   readonly #connection: Connection;
   readonly #namespace: string | undefined;
   readonly #pending = new Map<TrafficMeter, Pending>();
+  readonly #declared: ReportRow[] = [];
   #timer: NodeJS.Timeout | undefined;
   #link: ReturnType<Connection['link']>;
 
@@ -35,6 +36,14 @@ export class TrafficReporter {
     return meter;
   }
 
+  /** Tells this server, and every later one, that the client calls `service` on behalf of the service `from`. */
+  declare(service: string, from: string): void {
+    const row = { service, from, calls: 0, errors: 0 };
+    if (this.#declared.push(row) === 1)
+      this.#connection.onStatus(({ state }) => state === 'open' && this.#send(this.#declared));
+    this.#send([row]);
+  }
+
   /** Reports now what can be reported, of all meters or of one. */
   flush(meters: Iterable<TrafficMeter> = this.#pending.keys()): void {
     const link = this.#connection.link();
@@ -46,10 +55,16 @@ export class TrafficReporter {
       if ((!link || pending.view.stale) && !isTooOld) continue;
       this.#pending.delete(meter);
       const taken = meter.take();
-      if (!isTooOld && link?.welcome?.limits.reportMs) rows.push(...taken);
+      if (!isTooOld) rows.push(...taken);
     }
+    this.#send(rows);
+  }
+
+  #send(rows: readonly ReportRow[]): void {
+    const link = this.#connection.link();
+    if (!link?.welcome?.limits.reportMs) return;
     const ns = this.#namespace === undefined ? {} : { ns: this.#namespace };
-    for (const some of splitRows(rows)) link?.send({ t: 'report', ...ns, rows: some });
+    for (const some of splitRows(rows)) link.send({ t: 'report', ...ns, rows: some });
   }
 
   #schedule(): void {
