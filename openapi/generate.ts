@@ -4,6 +4,7 @@ import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';
 import { compileFrameSchemas, compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
 import { METHODS, SHORTHANDS } from '../packages/gateway/src/v1/openapi/document.ts';
+import { formatApplicationSchema } from './application-schema.ts';
 import { formatErrorsPage } from './errors-page.ts';
 import { withFieldTables } from './fields-tables.ts';
 import { formatFlagsPage } from './flags-page.ts';
@@ -51,6 +52,10 @@ export async function generate(): Promise<Generated[]> {
   const json = `${JSON.stringify(parse(yaml), null, 1)}\n`;
   return [
     { target: FIELDS, text: withFieldTables(readFileSync(FIELDS, 'utf8')) },
+    {
+      target: new URL('../apps/musterd/src/gen/muster.schema.json', import.meta.url),
+      text: formatApplicationSchema(),
+    },
     { target: LIMITS, text: withLimitTables(readFileSync(LIMITS, 'utf8')) },
     { target: new URL('../docs/reference/errors.md', import.meta.url), text: formatErrorsPage() },
     { target: new URL('../docs/reference/flags.md', import.meta.url), text: formatFlagsPage() },

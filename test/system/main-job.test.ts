@@ -1,4 +1,4 @@
-/** `npm start` as a stranger meets it: a watch, deaths and departures. */
+/** `npm start` as a stranger meets it: a watch, calls and deaths. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Traffic } from '@muster/contract';
@@ -9,8 +9,6 @@ import { until } from '../support/until.ts';
 
 type Instance = {
   readonly id: string;
-  /** Seconds. */
-  readonly ttl: number;
   /** The sample services tell their process ids. */
   readonly metadata: { readonly pid: string };
 };
@@ -54,24 +52,16 @@ describe('the main job', () => {
       ]);
     }));
 
-  test('a service that is told to stop is gone at once', async () => {
-    const { instances } = await list('orders');
-    const leaving = instances.find(({ id }) => id === 'orders-2');
-    const started = performance.now();
-    process.kill(Number(leaving?.metadata.pid), 'SIGTERM');
-    await until(async () => (await list('orders')).instances.length === 1);
-    stressTimeLimit(performance.now() - started, 5_000);
-  });
-
-  test('a service that is killed is gone at its ttl and a second at the latest', async (t) => {
-    const [victim] = (await list('payments')).instances;
-    assert.ok(victim);
-    const ttlMs = victim.ttl * 1_000;
-    const started = performance.now();
-    process.kill(Number(victim.metadata.pid), 'SIGKILL');
-    await until(async () => (await list('payments', 2)).instances.length === 0);
-    const took = performance.now() - started;
-    t.diagnostic(`gone after ${(took / 1000).toFixed(1)} s of a ttl of ${victim.ttl} s`);
-    stressTimeLimit(took, ttlMs + 1_000);
-  });
+  for (const [signal, name, id] of [
+    ['SIGTERM', 'orders', 'orders-2'],
+    ['SIGKILL', 'payments', 'payments-1'],
+  ] as const)
+    test(`a service that gets ${signal} is started again`, async () => {
+      const findPid = async () =>
+        (await list(name, 2)).instances.find((found) => found.id === id)?.metadata.pid;
+      const [pid, started] = [await findPid(), performance.now()];
+      process.kill(Number(pid), signal);
+      await until(async () => ![pid, undefined].includes(await findPid()));
+      stressTimeLimit(performance.now() - started, 8_000);
+    });
 });

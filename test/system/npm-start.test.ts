@@ -78,10 +78,8 @@ stressTest('it starts, tells of deaths, stops in order, and finds its data again
   assert.equal(JSON.parse((await getLocalhost(viaProxy)).text).service, 'orders');
 
   const twice = start(plan);
-  assert.equal(await twice.exited, 'exit code 0');
-  await until(() =>
-    assert.match(twice.output, /^Muster runs for this project already, as process \d+: \S+\n$/),
-  );
+  assert.equal(await twice.exited, 'exit code 1');
+  await until(() => assert.match(twice.output, /runs under another `musterd up` already/));
 
   await fetch(`${url}/v1/kv/kept`, { method: 'PUT', body: 'from the first time' });
   const pids = await listPids(first, url);
@@ -89,7 +87,7 @@ stressTest('it starts, tells of deaths, stops in order, and finds its data again
   await said(first, /m1 died \(SIGKILL\) and starts again/);
   await until(async () => assert.equal((await resolver.resolveSrv('orders.muster')).length, 2));
   process.kill(Number(instance.metadata.pid), 'SIGKILL');
-  await said(first, /orders-1 is gone \(SIGKILL\).*\n.*sample-service\.ts --name orders --id orders-1/);
+  await said(first, /orders-1: the program ended with SIGKILL, and starts again/);
 
   assert.equal(await first.stop('SIGINT'), 'exit code 0');
   for (const pid of pids) assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
@@ -130,7 +128,7 @@ stressTest('nothing goes on serving when it is killed', async () => {
 
 stressTest('it stops in order when a signal ends npm alone, which passes none on', async () => {
   const { port: base, env, ...plan } = await planStart();
-  const flags = ['--bare', ...plan.flags, '--cors', 'http://page.example'];
+  const flags = [...plan.flags, '--cors', 'http://page.example'];
   // Under `npm test` the first `node` on the path is a script that would take the signal in npm's place.
   const path = process.env.PATH?.split(delimiter).filter((one) => !one.endsWith('node_modules/.bin'));
   const npm = new Child('npm', ['start', '--', ...flags], { env: { ...env, PATH: path?.join(delimiter) } });

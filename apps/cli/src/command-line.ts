@@ -1,5 +1,5 @@
 /** The other commands of `musterd` share the parser, the help, the types of flags and `Failure` with `ctl`. */
-export { LOOKUP_FLAGS } from './commands/service/flags.ts';
+export { LOOKUP_FLAGS, START_FLAGS } from './commands/service/flags.ts';
 export type { Duration } from './flags/duration.ts';
 export { createFieldFlags, readFieldFlags } from './flags/field-flags.ts';
 export {
@@ -16,4 +16,4 @@ export { LANE_FIELD, resolveLane } from './flags/lane.ts';
 export { describeCommand, formatUsage } from './parser/help.ts';
 export { describeUnknownCommand, parseLine } from './parser/parse.ts';
 export { type Definition, type Group, groupCommands, isGroup } from './parser/tree.ts';
-export { Failure } from './process/failure.ts';
+export { Exit, Failure } from './process/failure.ts';

@@ -1,17 +1,16 @@
 /** The tree of commands. Without a command, `musterd` serves a member for the project that it is called in. */
 import { nearest, printableLines } from '@muster/base';
 import {
-  bool,
   type Definition,
   describeCommand,
   describeUnknownCommand,
   Failure,
   type Group,
   groupCommands,
-  int,
 } from '@muster/cli/command-line';
 import { FieldError } from '@muster/contract';
 import { type Command, type CommandBody, passArguments, runCommand } from './process/command.ts';
+import { PROJECT_FLAGS } from './supervisor/project-flags.ts';
 
 /** The flags, the subcommands and the code of a command are loaded only when it is called. */
 type Branch = Definition & { load(): Promise<Subtree> };
@@ -22,6 +21,23 @@ type Subtree = (CommandBody | Pick<Group<Command>, 'children'>) & {
 };
 
 const COMMANDS = groupCommands<Branch>({
+  'An application': [
+    {
+      name: 'up',
+      summary: 'Runs the services of muster.yaml, and a registry if there is none',
+      load: async () => (await import('./application/up.ts')).UP,
+    },
+    {
+      name: 'restart',
+      summary: "Replaces a service's instances under `up`, without failing a call",
+      load: async () => (await import('./application/control.ts')).RESTART,
+    },
+    {
+      name: 'ps',
+      summary: 'Lists the programs that `up` runs',
+      load: async () => (await import('./application/control.ts')).PS,
+    },
+  ],
   Services: [
     {
       name: 'run',
@@ -114,18 +130,13 @@ It then takes the flags below, and any flag of \`musterd server\`. \`musterd hel
 Commands use the registry in MUSTER_ENDPOINTS, or else this project's, or else http://127.0.0.1:2379. To log in,
 set MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE), or MUSTER_TOKEN (or MUSTER_TOKEN_FILE). For TLS, set
 MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY. Programs started by \`musterd run\` inherit all of these.`,
-  examples: ['musterd', 'musterd run orders -- node server.js', 'musterd ctl service list'],
-  flags: {
-    ephemeral: bool('Keep no data.'),
-    port: int('Use this port instead of 2379, and the next one for peers.'),
-    members: int('Start a cluster of this many members, which you can kill.'),
-    'local-proxy': int('Serve http://NAME.localhost:N/ instead of port 7878. 0 turns the proxy off.'),
-  },
+  examples: ['musterd', 'musterd up', 'musterd run orders -- node server.js', 'musterd ctl service list'],
+  flags: PROJECT_FLAGS,
   children: COMMANDS,
 };
 
 /** Commands that users may guess for what plain `musterd` does. */
-const SERVE = ['start', 'serve', 'up', 'dev'];
+const SERVE = ['start', 'serve', 'dev'];
 
 export async function musterd(argv: readonly string[]): Promise<void> {
   try {

@@ -93,7 +93,13 @@ export {
   wantsCalls,
   withMembers,
 } from './instance-document.ts';
-export { formatVariable, parseFieldTexts, REGISTRATION_FIELDS, readVariables } from './instance-flags.ts';
+export {
+  formatFieldText,
+  formatVariable,
+  parseFieldTexts,
+  REGISTRATION_FIELDS,
+  readVariables,
+} from './instance-flags.ts';
 export {
   CARET_RANGE,
   checkValue,
@@ -104,6 +110,7 @@ export {
   type Fields,
   INSTANCE_FIELDS,
   INSTANCE_FILTERS,
+  isMap,
   NAME_FIELDS,
   parseRegistration,
   REASON,

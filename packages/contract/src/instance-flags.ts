@@ -59,6 +59,17 @@ export function parseFieldTexts({ type }: Field, texts: readonly string[]): unkn
   return createObject([...entries.filter((entry) => !isHeader(entry)), ['headers', named]]);
 }
 
+/** Spells a valid value as its variable does. */
+export function formatFieldText(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value);
+  const formatItem = ([name, item]: [string, unknown]): string[] =>
+    typeof item === 'object'
+      ? Object.entries(item as object).map(([header, text]) => `${HEADER_PREFIX}${header}=${text}`)
+      : [`${name}=${item}`];
+  const items: string[] = Array.isArray(value) ? value : Object.entries(value).flatMap(formatItem);
+  return items.map((item) => item.replaceAll(',', '\\,')).join();
+}
+
 const isHeader = ([name]: readonly [string, unknown?]): boolean => name.startsWith(HEADER_PREFIX);
 
 /**

@@ -118,23 +118,25 @@ export function registrationSuite(startCluster: StartCluster): void {
     await registration.close();
   });
 
-  async function startSample(name: string, ...args: string[]) {
-    const child = spawn(
-      process.execPath,
-      [SAMPLE, '--name', name, '--id', 'p1', '--muster', cluster.endpoints.join(','), ...args],
-      {
-        stdio: ['ignore', 'pipe', 'inherit'],
-      },
-    );
-    for await (const line of createInterface({ input: child.stdout }))
-      if (line.includes('"msg":"serving"')) break;
+  async function startSample(name: string, ttl: string, ...args: string[]) {
+    const env = {
+      ...process.env,
+      MUSTER_ENDPOINTS: cluster.endpoints.join(),
+      MUSTER_ID: 'p1',
+      MUSTER_TTL: ttl,
+    };
+    const child = spawn(process.execPath, [SAMPLE, name, ...args], {
+      env,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    for await (const line of createInterface({ input: child.stdout })) if (line === 'serving') break;
     child.stdout.resume();
     return child;
   }
 
   test('a process that is told to stop is gone at once, one that is killed by its ttl and a second', async () => {
     await using view = await muster.services.discover('proc');
-    const stopped = await startSample('proc', '--ttl', '30s');
+    const stopped = await startSample('proc', '30s');
     await until(view, has('p1'));
     const reasons: string[] = [];
     view.on('change', ({ removed }) => reasons.push(...removed.map(({ reason }) => reason)));
@@ -143,7 +145,7 @@ export function registrationSuite(startCluster: StartCluster): void {
     stopped.kill('SIGTERM');
     stressTimeLimit(await gone, 1000);
     assert.deepEqual(await exit, [null, 'SIGTERM'], 'ends as the signal would have ended it');
-    const killed = await startSample('proc', '--ttl', '2s');
+    const killed = await startSample('proc', '2s');
     await until(view, has('p1'));
     killed.kill('SIGKILL');
     const took = await until(view, lacks('p1'));
@@ -153,7 +155,7 @@ export function registrationSuite(startCluster: StartCluster): void {
 
   test('a process that lingers is seen draining, and a second signal cuts it short', async () => {
     await using view = await muster.services.discover('linger');
-    const child = await startSample('linger', '--ttl', '30s', '--linger', '60s');
+    const child = await startSample('linger', '30s', '--linger', '60s');
     await until(view, has('p1'));
     const exit = once(child, 'exit');
     child.kill('SIGTERM');
@@ -166,7 +168,7 @@ export function registrationSuite(startCluster: StartCluster): void {
 
   test('a process that stood still for longer than its ttl registers again when it wakes', async () => {
     await using view = await muster.services.discover('still');
-    const child = await startSample('still', '--ttl', '2s');
+    const child = await startSample('still', '2s');
     try {
       await until(view, has('p1'));
       child.kill('SIGSTOP');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
@@ -17,8 +17,8 @@ import { until } from '../../support/until.ts';
 
 const GUIDES = new URL('../../../docs/guide/', import.meta.url);
 
-/** This guide needs a project, and commands that keep running. */
-const WITH_MUSTERD = 'other-languages.md';
+/** These guides need a project, and commands that keep running. */
+const WITH_MUSTERD = ['other-languages.md', 'application.md'];
 const WITH_TWO_CLUSTERS = 'clusters.md';
 /** The commands of these guides look at what their examples have done. */
 const AFTER_EXAMPLE = ['incidents.md', 'canaries.md', 'lanes.md'];
@@ -34,7 +34,7 @@ const toPattern = (lines: readonly string[]) =>
 for (const page of readdirSync(GUIDES)) {
   const guide = readFileSync(new URL(page, GUIDES), 'utf8');
   const blocks = guide.match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm);
-  if (blocks === null || page === WITH_MUSTERD || page === WITH_TWO_CLUSTERS) continue;
+  if (blocks === null || WITH_MUSTERD.includes(page) || page === WITH_TWO_CLUSTERS) continue;
   test(`the commands of ${page} run`, { skip: skipWithout('curl', 'dig', 'jq') }, async (t) => {
     const cluster = await startMuster(1, { flags: ['--listen-dns=127.0.0.1:0'] });
     t.after(() => cluster.close());
@@ -54,11 +54,15 @@ for (const page of readdirSync(GUIDES)) {
   });
 }
 
-test(`the programs and commands of ${WITH_MUSTERD} run`, {
-  skip: skipWithout('curl', 'python3'),
-}, async (t) => {
+for (const page of WITH_MUSTERD)
+  test(`the programs and commands of ${page} run`, { skip: skipWithout('curl', 'python3') }, (t) =>
+    runInProject(t, page),
+  );
+
+async function runInProject(t: TestContext, page: string): Promise<void> {
   const port = await portsInARow(5);
-  const guide = readFileSync(new URL(WITH_MUSTERD, GUIDES), 'utf8')
+  const guide = readFileSync(new URL(page, GUIDES), 'utf8')
+    .replace('npx musterd up', '$& --local-proxy 0')
     .replace(/\b(?:7878|790[01])\b/g, (usual) => `${port + 2 + ['7878', '7900', '7901'].indexOf(usual)}`)
     .replaceAll('npx musterd', `'${process.execPath}' '${MUSTERD}'`);
   const options = { cwd: temporaryDirectory('guide'), env: { ...process.env, MUSTER_ENDPOINTS: '' } };
@@ -69,7 +73,14 @@ test(`the programs and commands of ${WITH_MUSTERD} run`, {
   const keepRunning = async (script: string) => {
     const child = new Child('sh', ['-c', script.trimEnd().replace(/.*$/, 'exec $&')], options);
     children.unshift(child);
-    await child.ready(async () => assert.match(child.output, /To stop:|is registered at|serves all/), 60_000);
+    await child.ready(
+      async () =>
+        assert.match(
+          child.output,
+          /To stop:|^musterd: orders\S+ is registered at|serves all|All services are up/m,
+        ),
+      60_000,
+    );
   };
   await keepRunning(`'${process.execPath}' '${MUSTERD}' --port ${port} --local-proxy ${port + 2}`);
   let steps = 0;
@@ -85,8 +96,8 @@ test(`the programs and commands of ${WITH_MUSTERD} run`, {
       steps++;
     }
   }
-  assert.ok(steps >= 5, `${steps} steps`);
-});
+  assert.ok(steps >= 3, `${steps} steps`);
+}
 
 test(`the commands of ${WITH_TWO_CLUSTERS} run`, { skip: skipWithout('curl', 'jq') }, async (t) => {
   const [here, eu] = await Promise.all([startMuster(1), startMuster(1)]);

@@ -166,7 +166,7 @@ async function withVariables<T>(variables: Values, work: () => Promise<T>): Prom
 async function run(t: TestContext, name: string, flags: readonly string[], env?: Values): Promise<string> {
   const [port] = await freePorts(1);
   const args = ['run', name, `--listen-port=${port}`, ...flags, '--', process.execPath, '-e', PROGRAM];
-  return awaitOutput(start(t, args, env), /is registered at/);
+  return awaitOutput(start(t, args, env), /is registered at|once its check passes/);
 }
 
 const REGISTER: Record<string, (t: TestContext, name: string, values: Values) => Promise<unknown>> = {

@@ -1,6 +1,6 @@
 /** Builds a publishable folder from a workspace package, with types and with its workspace imports bundled. */
 import { cpSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { bundle } from '../bundle.ts';
 import { formatNotices } from '../licenses.ts';
 import { ROOT, read } from '../repository.ts';
@@ -56,6 +56,7 @@ export async function buildPackage(what: Published, into: string): Promise<strin
   const notices = formatNotices(inputs) + ofAssets.sort().join('') || 'None.\n';
   writeFileSync(join(directory, NOTICES), `# Third-party software bundled in ${what.name}\n\n${notices}`);
   for (const name of REPOSITORY_FILES) cpSync(join(ROOT, name), join(directory, name));
+  for (const path of what.files ?? []) cpSync(join(ROOT, from, path), join(directory, basename(path)));
   cpSync(join(ROOT, from, what.readme ?? 'README.md'), join(directory, 'README.md'));
   writeFileSync(
     join(directory, 'package.json'),
@@ -103,7 +104,7 @@ function publishedManifest(what: Published, compiled: Readonly<Record<string, st
     exports: what.exports,
     ...(isLibrary(what) && fieldsWithoutExports(what)),
     ...(what.bin && { bin: what.bin }),
-    files: ['dist', NOTICES, ...REPOSITORY_FILES],
+    files: ['dist', NOTICES, ...REPOSITORY_FILES, ...(what.files ?? []).map((path) => basename(path))],
     dependencies: pickVersions(what.dependencies, source.dependencies),
     ...(what.peers && { peerDependencies: pickVersions(what.peers, source.peerDependencies) }),
     ...(what.peers && source.peerDependenciesMeta && { peerDependenciesMeta: source.peerDependenciesMeta }),

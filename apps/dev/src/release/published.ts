@@ -22,6 +22,8 @@ export type Published = {
   readonly exports: Readonly<Record<string, unknown>>;
   /** Files that bundlers must keep even if nothing is imported from them. */
   readonly sideEffects?: readonly string[];
+  /** Further files for the root of the package, relative to `from`. */
+  readonly files?: readonly string[];
   readonly bin?: Readonly<Record<string, string>>;
   /** Runtime dependencies, at the workspace's versions. Everything else is bundled. */
   readonly dependencies: readonly string[];
@@ -102,7 +104,8 @@ export const PUBLISHED: readonly Published[] = [
     from: 'apps/musterd',
     node: '>=20.19',
     entries: { musterd: 'src/main.ts' },
-    exports: { './package.json': './package.json' },
+    exports: { './muster.schema.json': './muster.schema.json', './package.json': './package.json' },
+    files: ['src/gen/muster.schema.json'],
     bin: { musterd: './dist/musterd.js' },
     // A native module cannot be bundled.
     dependencies: ['@node-rs/bcrypt'],

@@ -30,11 +30,14 @@ export const REGISTRY_FLAGS = groupFlags(
 export const formatClientName = (name: string): string =>
   `${name} on ${hostname().slice(0, 40)}, process ${process.pid}`;
 
-export type OpenRegistry = Registry & { readonly muster: Client };
+export type OpenRegistry = Registry & { readonly muster: Client; readonly env: NodeJS.ProcessEnv };
 
-/** Connects to the registry. The flags and the login are copied into the environment, so that child programs use them too. */
-export async function openRegistry(given: object, options: ConnectOptions = {}): Promise<OpenRegistry> {
-  const { env } = process;
+/** Connects to the registry. The flags and the login are copied into `env`, so that child programs use them too. */
+export async function openRegistry(
+  given: object,
+  options: ConnectOptions = {},
+  env = process.env,
+): Promise<OpenRegistry> {
   const flags = given as Record<keyof typeof REGISTRY_FLAGS, string>;
   if (options.namespace) env.MUSTER_NAMESPACE = options.namespace;
   if (flags['allow-cleartext-password']) env.MUSTER_ALLOW_CLEARTEXT_PASSWORD = 'true';
@@ -58,13 +61,24 @@ export async function openRegistry(given: object, options: ConnectOptions = {}):
     (await useLogin(endpoints(registry)).catch((error) => Promise.reject(new Failure(error.message))));
   if (file) env.MUSTER_TOKEN_FILE = file;
   try {
-    const muster = connect(options);
+    const muster = connectIn(env, options);
     // If the port is another project's, leave child programs to find the registry themselves.
     if (!describeForeign(registry)) env.MUSTER_ENDPOINTS = endpoints(registry).join(',');
-    return { ...registry, muster };
+    return { ...registry, muster, env };
   } catch (error) {
     if (error instanceof MusterError) throw new Failure(error.message, 2);
     throw error;
+  }
+}
+
+/** Calls `connect`, which reads the variables only once, as if the process had the environment `env`. */
+function connectIn(env: NodeJS.ProcessEnv, options: ConnectOptions): Client {
+  const own = process.env;
+  try {
+    process.env = env;
+    return connect(options);
+  } finally {
+    process.env = own;
   }
 }
 
@@ -72,12 +86,12 @@ type Permission = 'read' | 'readwrite';
 
 /** Checks that the client has a permission on a service, without changing anything. Rejects if it does not. */
 export async function checkPermission(
-  muster: Client,
+  { muster, env }: OpenRegistry,
   service: string,
   permission: Permission,
   timeout: number,
 ): Promise<void> {
-  const key = formatServiceKeys(service, permission);
+  const key = formatServiceKeys(service, permission, env);
   if (permission === 'read') {
     await muster.kv.list({ prefix: key }, { keysOnly: true, pageSize: 1, timeout });
     return;
@@ -99,8 +113,10 @@ export async function describeRefusal(
   error: unknown,
   service: string,
   permission: Permission,
+  env = process.env,
 ): Promise<string | undefined> {
-  const user = process.env.MUSTER_USER?.replace(/:.*/s, '') ?? '';
+  const keys = formatServiceKeys(service, permission, env);
+  const user = env.MUSTER_USER?.replace(/:.*/s, '') ?? '';
   const who = user === '' ? 'this token' : `user ${user}`;
   const detail = error instanceof MusterError ? String(error.problem?.detail) : '';
   // Only the registry knows what is wrong with a certificate or an issuer's token.
@@ -116,23 +132,23 @@ export async function describeRefusal(
     case 'PERMISSION_DENIED':
       if (/lanes are off/.test((error as Error).message)) return (error as Error).message;
       return (
-        `${who} has no role with the permission ${permission} on ${formatServiceKeys(service, permission)}, which root can grant: ` +
-        `musterd ctl role grant-permission ROLE ${permission} ${formatServiceKeys(service, permission)} --prefix${/, or to add to the access file .*/.exec(detail)?.[0].replace('to add to', 'in') ?? ''}`
+        `${who} has no role with the permission ${permission} on ${keys}, which root can grant: ` +
+        `musterd ctl role grant-permission ROLE ${permission} ${keys} --prefix${/, or to add to the access file .*/.exec(detail)?.[0].replace('to add to', 'in') ?? ''}`
       );
     case 'DEADLINE':
     case 'CONNECTION_LOST':
     case 'CONNECT_FAILED':
-      return describeTlsFailure();
+      return describeTlsFailure(env);
     default:
       return undefined;
   }
 }
 
 /** Diagnoses TLS problems. The probe uses a dummy token, because a login that times out hides its cause. */
-export async function describeTlsFailure(): Promise<string | undefined> {
-  const { MUSTER_ENDPOINTS: members = '', MUSTER_CERT: own } = process.env;
+export async function describeTlsFailure(env = process.env): Promise<string | undefined> {
+  const { MUSTER_ENDPOINTS: members = '', MUSTER_CERT: own } = env;
   if (!members.includes('https:')) return undefined;
-  await using client = connect({ auth: { token: 'none' } });
+  await using client = connectIn(env, { auth: { token: 'none' } });
   try {
     await client.kv.get('none', { timeout: PROBE_TIMEOUT_MS });
     return undefined;
@@ -152,8 +168,8 @@ export async function describeTlsFailure(): Promise<string | undefined> {
 }
 
 /** `openRegistry` has put the namespace into the environment. A program in a lane writes there, and reads the ordinary keys. */
-function formatServiceKeys(service: string, permission: Permission = 'read'): string {
-  const { MUSTER_NAMESPACE: namespace, MUSTER_LANE: lane } = process.env;
+function formatServiceKeys(service: string, permission: Permission = 'read', env = process.env): string {
+  const { MUSTER_NAMESPACE: namespace, MUSTER_LANE: lane } = env;
   const written = (permission === 'readwrite' && lane) || undefined;
   return servicesPrefix(toLaneNamespace(namespace || DEFAULT_NAMESPACE, written), service);
 }

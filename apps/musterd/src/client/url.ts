@@ -46,7 +46,7 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
     const elsewhere = describeForeign(registry);
     if (elsewhere) throw new Failure(elsewhere);
     // Probe first: this fails with a reason where `discover` would keep waiting.
-    await checkPermission(muster, name, 'read', TIMEOUT_MS);
+    await checkPermission(registry, name, 'read', TIMEOUT_MS);
     const view = await muster.services.discover(name, { ...filter, signal: AbortSignal.timeout(TIMEOUT_MS) });
     // The URL is untrusted and will end up in a command line.
     const safe = view.all.filter((instance) => isInstanceUrl(instance.url ?? ''));

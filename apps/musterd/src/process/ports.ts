@@ -1,10 +1,13 @@
+import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { sharedLookup } from '@muster/sdk/lookup';
 
 const ANSWER_TIMEOUT_MS = 1_000;
 const LOOK_EVERY_MS = 100;
+const IDLE_MS = 3_000;
 /** The states of a socket in `/proc/net/tcp`. */
 export const [ESTABLISHED, LISTENING] = ['01', '0A'];
 
@@ -51,18 +54,38 @@ export async function isFinishing(port: number): Promise<boolean> {
 }
 
 /**
- * Waits for up to `timeoutMs` until a port has no connections, or for `blindMs` on a system that does not tell. An idle
- * connection cannot be told from one whose request is being worked on.
+ * Waits for up to `timeoutMs` until a port has no connections, or for `blindMs` on a system that does not tell. With
+ * `skipsIdle` it also ends when all connections look idle, although one of them may have a response that pauses.
  */
-export async function waitForConnections(port: number, timeoutMs: number, blindMs: number): Promise<void> {
+export async function waitForConnections(
+  port: number,
+  timeoutMs: number,
+  blindMs: number,
+  skipsIdle = false,
+): Promise<void> {
   const endMs = performance.now() + timeoutMs;
   // One look is not enough, because the kernel can skip a row while its table changes.
   for (let emptyLooks = 0; emptyLooks < 2 && performance.now() < endMs; ) {
     const sockets = await listSockets(port);
     if (sockets === undefined) return pause(blindMs);
     emptyLooks = sockets.some(({ state }) => state === ESTABLISHED) ? 0 : emptyLooks + 1;
-    if (emptyLooks === 0) await pause(LOOK_EVERY_MS);
+    if (emptyLooks > 0) continue;
+    if (skipsIdle && (await areIdle(port))) return;
+    await pause(LOOK_EVERY_MS);
   }
+}
+
+/** Whether the server has spoken last on each connection to a port, and `IDLE_MS` ago. Only iproute2's `ss` tells. */
+async function areIdle(port: number): Promise<boolean> {
+  const listing = promisify(execFile)('ss', ['-HOtin', 'state', 'established', `sport = :${port}`]);
+  const rows = (await listing.catch(() => undefined))?.stdout.match(/.+/g);
+  const isIdle = (row: string) => {
+    // `ss` leaves out what is 0. Its times are coarse, so the numbers of segments break a tie.
+    const read = (name: string) => Number(new RegExp(` ${name}:(\\d+)`).exec(row)?.[1] ?? 0);
+    const order = read('lastrcv') - read('lastsnd');
+    return read('lastsnd') >= IDLE_MS && (order ? order > 0 : read('data_segs_in') === read('data_segs_out'));
+  };
+  return rows?.every(isIdle) === true;
 }
 
 /** Lists the TCP sockets with a local port, or returns `undefined` unless this is Linux. */

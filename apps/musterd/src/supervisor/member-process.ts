@@ -11,6 +11,7 @@ const RESTART_MS = 5_000;
 export class Member {
   readonly plan: MemberPlan;
   readonly #env: NodeJS.ProcessEnv;
+  readonly #say: (text: string) => void;
   readonly #serving = deferred<boolean>();
   readonly #over = deferred<number>();
   /** Resolves with true once the member is serving, or with false if it exits first. */
@@ -22,7 +23,8 @@ export class Member {
   #hasServed = false;
   #stopping = false;
 
-  constructor(plan: MemberPlan, env: NodeJS.ProcessEnv) {
+  constructor(plan: MemberPlan, env: NodeJS.ProcessEnv, say: (text: string) => void) {
+    this.#say = say;
     this.plan = plan;
     this.#env = env;
     this.#process = this.#start();
@@ -65,7 +67,7 @@ export class Member {
   #ended(code: number, how: string): void {
     // Status 0 means that the member has left its cluster and must not restart.
     if (this.#stopping || !this.#hasServed || code === 0) return this.#finish(code);
-    process.stdout.write(`${this.plan.name} died (${how}) and starts again in ${RESTART_MS / 1000} s.\n`);
+    this.#say(`${this.plan.name} died (${how}) and starts again in ${RESTART_MS / 1000} s.`);
     this.#restart = setTimeout(() => {
       this.#process = this.#start();
     }, RESTART_MS);

@@ -10,26 +10,39 @@ const warn = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
 export type ProjectProxy = { readonly port: number; close(): Promise<void> };
 
+/** Loads a proxy. Its `close` ends what it has opened itself. */
+export type LoadProxy = () => Promise<{ serve(server: Server): unknown; close?(): Promise<void> }>;
+
+async function loadOwnProxy(plans: readonly MemberPlan[]): ReturnType<LoadProxy> {
+  const [{ ServiceProxy }, { formatClientName, openRegistry }] = await Promise.all([
+    import('../proxy/proxy.ts'),
+    import('../client/registry-client.ts'),
+  ]);
+  // The option `endpoints` would keep the client from reading a login from the environment.
+  process.env.MUSTER_ENDPOINTS = plans.map(({ url }) => url).join();
+  const { muster } = await openRegistry(
+    {},
+    { namespace: DEFAULT_NAMESPACE, clientName: formatClientName('proxy') },
+  );
+  const proxy = new ServiceProxy(muster, warn);
+  return { serve: (server) => proxy.serve(server), close: () => proxy.close().then(() => muster.close()) };
+}
+
 /** Takes the port that is `wanted`, or else the first free one from 7878 on. */
-export async function openProjectProxy(plans: readonly MemberPlan[], wanted: number): Promise<ProjectProxy> {
+export async function openProjectProxy(
+  plans: readonly MemberPlan[],
+  wanted: number,
+  loadProxy: LoadProxy = () => loadOwnProxy(plans),
+): Promise<ProjectProxy> {
   const server = await takePort(plans, wanted);
   const early = new Set<Socket>();
   let loaded: Promise<(() => Promise<void>) | undefined> | undefined;
   const load = async () => {
-    const [{ ServiceProxy }, { formatClientName, openRegistry }] = await Promise.all([
-      import('../proxy/proxy.ts'),
-      import('../client/registry-client.ts'),
-    ]);
-    // The option `endpoints` would keep the client from reading a login from the environment.
-    process.env.MUSTER_ENDPOINTS = plans.map(({ url }) => url).join();
-    const { muster } = await openRegistry(
-      {},
-      { namespace: DEFAULT_NAMESPACE, clientName: formatClientName('proxy') },
-    );
-    const proxy = new ServiceProxy(muster, warn);
+    const proxy = await loadProxy();
     if (server.listening) proxy.serve(server.off('connection', hold));
     for (const socket of early) server.emit('connection', socket);
-    return () => proxy.close().then(() => muster.close());
+    early.clear();
+    return proxy.close;
   };
   const hold = (socket: Socket) => {
     early.add(socket.on('error', () => {}).on('close', () => early.delete(socket)));

@@ -1,4 +1,4 @@
-/** Reads the flags and variables of `musterd run`. */
+/** What describes a program: the flags and variables of `musterd run`, which are also the fields of a service in `muster.yaml`. */
 import {
   createFieldFlags,
   Failure,
@@ -10,12 +10,15 @@ import {
 } from '@muster/cli/command-line';
 import {
   checkValues,
+  type Field,
   type Fields,
+  formatFieldText,
   formatVariable,
   INSTANCE_FIELDS,
   type InstancePut,
   NAME_FIELDS,
   parseRegistration,
+  parseSeconds,
   parseUrlPort,
   REGISTRATION_FIELDS,
   readVariables,
@@ -23,7 +26,14 @@ import {
 import { endpoints } from '../client/project.ts';
 import { REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { Invocation } from '../process/command.ts';
-import { PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
+import {
+  addProxyVariables,
+  formatUpstreamVariables,
+  PROXY_FIELDS,
+  parseUpstreams,
+  type Upstream,
+} from '../proxy/options.ts';
+import { expand } from './references.ts';
 
 const SECONDS = {
   type: 'number',
@@ -31,7 +41,7 @@ const SECONDS = {
   accepts: (seconds: unknown) => Number.isInteger(seconds) && Number(seconds) >= 0 && Number(seconds) <= 3600,
 } as const;
 
-const FIELDS = {
+export const RUN_FIELDS = {
   ...REGISTRATION_FIELDS,
   lane: LANE_FIELD,
   listenPort: {
@@ -58,6 +68,11 @@ const FIELDS = {
     ...SECONDS,
     help: 'Then wait for up to this many seconds until the program has no connections. The default is until 7.5 s after the signal.',
   },
+  stop_grace_period: {
+    ...INSTANCE_FIELDS.warmup,
+    flag: 'stop-grace-period',
+    help: 'Kill the program if it still runs this long after its signal, such as 30s. By default, Ctrl-C ends it within 5 s.',
+  },
   upstream: {
     ...PROXY_FIELDS.upstream,
     help: 'A service that the program calls. For orders, it gets ORDERS_URL and ORDERS_ADDR. NAME=PORT fixes the port.',
@@ -68,6 +83,12 @@ const FIELDS = {
   },
   cacheFile: PROXY_FIELDS.cacheFile,
 } satisfies Fields;
+const ENV = {
+  type: 'list',
+  expected: 'NAME=VALUE',
+  accepts: (texts) => (texts as string[]).every((text) => /^[^=]+=/.test(text)),
+  help: `Sets a variable. '\${cart.address}' in its value makes cart an upstream, as do .url, .host and .port.`,
+} satisfies Field;
 /** These hold for whatever else the program registers or calls. The others describe only the instance of `run`. */
 const INHERITED = ['namespace', 'address', 'zone', 'version', 'lane'];
 /** A parsed URL no longer shows a port that is the default of its scheme. */
@@ -85,14 +106,22 @@ The program gets the signal when its requests in flight have finished.`,
     'musterd run orders -- node server.js',
     "musterd run files --version 2.1.0 --health / -- python3 -m http.server '$PORT'",
     'musterd run shop --port 8080 --upstream orders -- ./shop',
+    `musterd run shop --env 'CART_SERVICE_ADDR=\${cart.address}' -- ./shop`,
   ],
-  flags: groupFlags({ ...createFieldFlags(FIELDS), ...REGISTRY_FLAGS } as Flags, {
-    'Usual flags': ['port', 'health', 'version', 'zone', 'namespace'],
-    'Calling other services': ['upstream', 'proxy', 'cache-file'],
-    'Where callers reach the program': ['address', 'url', 'listen-port', 'scheme'],
-    'Which calls it gets': ['tag', 'meta', 'weight', 'warmup', 'lane'],
-    'Health and shutdown': ['check', 'ttl', 'linger', 'finish'],
-  }),
+  flags: groupFlags(
+    {
+      ...createFieldFlags(RUN_FIELDS),
+      ...createFieldFlags({ env: ENV }, { hasVariables: false }),
+      ...REGISTRY_FLAGS,
+    } as Flags,
+    {
+      'Usual flags': ['port', 'health', 'version', 'zone', 'namespace'],
+      'Calling other services': ['upstream', 'env', 'proxy', 'cache-file'],
+      'Where callers reach the program': ['address', 'url', 'listen-port', 'scheme'],
+      'Which calls it gets': ['tag', 'meta', 'weight', 'warmup', 'lane'],
+      'Health and shutdown': ['check', 'ttl', 'linger', 'finish', 'stop-grace-period'],
+    },
+  ),
   /** `npm exec` takes the dashes away. */
   normalize: (argv: readonly string[]) =>
     argv.includes('--') || argv.slice(0, 2).some((word) => word.startsWith('-'))
@@ -100,7 +129,18 @@ The program gets the signal when its requests in flight have finished.`,
       : [...argv.slice(0, 1), '--', ...argv.slice(1)],
 };
 
-export type RunOptions = ReturnType<typeof parseRunOptions>;
+/** A program as a command line or a file declares it. Its `command` and `environment` still have their placeholders. */
+type Declared = {
+  readonly name: string;
+  /** A text is run by the shell. */
+  readonly command: string | readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  readonly directory?: string;
+  /** With `self` the program registers itself, and with false it only calls others. */
+  readonly register: boolean | 'self';
+};
+
+export type RunOptions = ReturnType<typeof resolveOptions>;
 type Values = InstancePut & {
   namespace?: string;
   id?: string;
@@ -108,25 +148,61 @@ type Values = InstancePut & {
   scheme?: string;
   linger?: number;
   finish?: number;
+  stop_grace_period?: number | string;
   upstream?: string[];
   proxy?: boolean;
   cacheFile?: string;
 };
 
 /** Throws a `FieldError` for a bad value. It leaves in the environment only those variables that the program is to inherit. */
-export function parseRunOptions({ args: [name = '', ...command], dashAt, flags }: Invocation) {
-  if (dashAt !== 1 || command.length === 0 || command[0]?.startsWith('-'))
+export function parseRunOptions({ args: [name = '', ...words], dashAt, flags }: Invocation): RunOptions {
+  if (dashAt !== 1 || words.length === 0 || words[0]?.startsWith('-'))
     throw new Failure(`expected the name of a service and a command: musterd run ${RUN_DEFINITION.usage}`, 2);
-  checkValues(NAME_FIELDS, { name });
   const path = (flags.health as string[] | undefined)?.find((text) => text.startsWith('/'));
-  const given = readFieldFlags(FIELDS, path ? { ...flags, health: undefined } : flags);
-  if (path) given.check = { ...(given.check as object), http: path };
-  const values = { ...readVariables(FIELDS, process.env, given, endpoints()), ...given };
+  const { env = [], ...given } = readFieldFlags(
+    { ...RUN_FIELDS, env: ENV },
+    path ? { ...flags, health: undefined } : flags,
+  );
+  // Only `$PORT` is expanded. An argument with spaces is taken to be a script that expands the variable itself.
+  const command = words.map((word) =>
+    word.replace(/\s/.test(word) ? /\$/g : /\$(?!PORT\b|\{PORT\})/g, '$$$$'),
+  );
+  const environment = Object.fromEntries((env as string[]).map((text) => text.split(/=(.*)/s)));
+  const options = resolveOptions(
+    { name, command, environment, register: true },
+    { ...given, ...(path && { health: path }) },
+    process.env,
+  );
+  setVariables(options.variables);
+  return options;
+}
+
+/** Gives this process these variables of `RUN_FIELDS` and no others, because the SDK would add them to each registration. */
+export function setVariables(variables: Readonly<Record<string, string | undefined>>): void {
+  for (const variable of Object.entries(RUN_FIELDS).map((entry) => formatVariable(...entry))) {
+    if (variables[variable] === undefined) delete process.env[variable];
+    else process.env[variable] = variables[variable];
+  }
+}
+
+/** Completes the given fields, which are valid or a path under `health`, from the variables in `env`. Throws a `FieldError` if they do not fit together. */
+export function resolveOptions(
+  declared: Declared,
+  fieldsGiven: Record<string, unknown>,
+  env: NodeJS.ProcessEnv,
+) {
+  checkValues(NAME_FIELDS, { name: declared.name });
+  const { health, ...others } = fieldsGiven;
+  const isPath = String(health).startsWith('/');
+  const given = isPath ? { ...others, check: { ...(others.check as object), http: health } } : fieldsGiven;
+  const values: Record<string, unknown> = { ...readVariables(RUN_FIELDS, env, given, endpoints()), ...given };
   if (values.lane) values.lane = resolveLane(values.lane as string);
-  for (const [name, field] of Object.entries(FIELDS)) {
-    if (INHERITED.includes(name) && name in values)
-      process.env[formatVariable(name, field)] = String(values[name]);
-    else delete process.env[formatVariable(name, field)];
+  const variables: Record<string, string | undefined> = {};
+  for (const [name, field] of Object.entries(RUN_FIELDS)) {
+    const isPassed =
+      name in values &&
+      (declared.register === 'self' ? name in REGISTRATION_FIELDS : INHERITED.includes(name));
+    variables[formatVariable(name, field)] = isPassed ? formatFieldText(values[name]) : undefined;
   }
   const {
     namespace: _,
@@ -135,6 +211,7 @@ export function parseRunOptions({ args: [name = '', ...command], dashAt, flags }
     scheme,
     linger,
     finish,
+    stop_grace_period: grace,
     upstream,
     proxy,
     cacheFile,
@@ -146,7 +223,64 @@ export function parseRunOptions({ args: [name = '', ...command], dashAt, flags }
   const port = listenPort ?? fields.port ?? (HAS_PORT.test(url) ? parseUrlPort(url) : undefined);
   // A URL with another port may be that of a proxy, which ends TLS.
   const spoken = scheme ?? (port && port === parseUrlPort(url) ? new URL(url).protocol.slice(0, -1) : 'http');
-  const times = { lingerMs: linger && linger * 1000, finishMs: finish && finish * 1000 };
-  const calls = { upstreams: parseUpstreams(upstream), setsProxy: proxy, cacheFile };
-  return { name, command, flags, id, fields, ttlSeconds, port, scheme: spoken, ...times, ...calls };
+  const graceMs = grace === undefined ? undefined : (parseSeconds(grace) as number) * 1000;
+  const times = { lingerMs: linger && linger * 1000, finishMs: finish && finish * 1000, graceMs };
+  const listed = parseUpstreams(upstream);
+  const upstreams = [...listed];
+  const addUpstream = (service: string) => {
+    checkValues(NAME_FIELDS, { name: service });
+    if (!upstreams.some((known) => known.service === service)) upstreams.push({ service, port: 0 });
+    return 0;
+  };
+  const options = {
+    ...declared,
+    variables,
+    id,
+    fields,
+    ttlSeconds,
+    port,
+    scheme: spoken,
+    ...times,
+    listed,
+    upstreams,
+    setsProxy: proxy,
+    cacheFile,
+  };
+  planLaunch(options, { id: '', port: 0, findPort: addUpstream, env });
+  return options;
+}
+
+type Launch = {
+  readonly id: string;
+  readonly port: number;
+  readonly env: NodeJS.ProcessEnv;
+  findPort(service: string): number;
+};
+
+/** Returns the words and the environment of one instance. `findPort` gives the proxy's port for a service, or for all with `*`. */
+export function planLaunch(
+  options: Declared & {
+    variables: NodeJS.ProcessEnv;
+    listed: readonly Upstream[];
+    setsProxy: boolean | undefined;
+  },
+  { id, port, findPort, env: inherited }: Launch,
+) {
+  let base: NodeJS.ProcessEnv = { ...inherited, ...options.variables, PORT: String(port) };
+  if (options.register === 'self') base.MUSTER_ID = id;
+  for (const { service } of options.listed)
+    Object.assign(base, formatUpstreamVariables(service, findPort(service)));
+  if (options.setsProxy && port) base = addProxyVariables(base, findPort('*'));
+  const env = { ...base };
+  for (const [name, text] of Object.entries(options.environment))
+    env[name] = expand(`environment.${name}`, text, { env: base, findPort });
+  const { command } = options;
+  if (typeof command !== 'string')
+    return { command: command.map((word) => expand('command', word, { env, findPort })), env };
+  // A shell that stays would take the program's signals, and hide the signal that ends the program.
+  const exec = /[;&|()\n]|^\s*(\w+=|exec\s|[.!]\s)/.test(command.trim()) ? '' : 'exec ';
+  return {
+    command: ['/bin/sh', '-c', exec + expand('command', command, { env, findPort, isScript: true })],
+    env,
+  };
 }

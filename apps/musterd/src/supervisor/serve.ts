@@ -15,7 +15,7 @@ import {
 import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
 import { describePortUser, Project } from '../client/project.ts';
-import { onStop } from '../process/stop-signals.ts';
+import { ignoreUserSignals, onStop } from '../process/stop-signals.ts';
 import { PROXY_PORT } from '../proxy/port.ts';
 import {
   type MemberPlan,
@@ -25,15 +25,31 @@ import {
   USUAL_PORT,
 } from './cluster-plan.ts';
 import { Member } from './member-process.ts';
-import { openProjectProxy, type ProjectProxy } from './project-proxy.ts';
+import { type LoadProxy, openProjectProxy, type ProjectProxy } from './project-proxy.ts';
 
 const SLOW_START_MS = 10_000;
 
-const say = (text: string) => void process.stdout.write(`${text}\n`);
+/** Where the messages go, and what serves the proxy's port instead of a proxy of its own. */
+type Host = { say(text: string): void; readonly loadProxy?: LoadProxy };
 
-export async function serve(argv: readonly string[]): Promise<void> {
+export async function serve(argv: readonly string[], onServing = () => {}): Promise<void> {
+  const say = (text: string) => void process.stdout.write(`${text}\n`);
+  const registry = await startRegistry(argv, { say });
+  if (!registry) return;
+  onStop(registry.stop, registry.kill);
+  ignoreUserSignals();
+  const banner = await registry.serving;
+  if (banner !== undefined) {
+    say(banner);
+    onServing();
+  }
+  process.exitCode = await registry.over;
+}
+
+/** Starts the project's members and its proxy. Resolves with `undefined` if they run already, or `argv` only asks for the version. */
+export async function startRegistry(argv: readonly string[], host: Host) {
   try {
-    await serveProject(parseServeOptions(argv));
+    return await startProject(parseServeOptions(argv), host);
   } catch (error) {
     if (!(error instanceof StartRefused)) throw error;
     const { message, hint, usage, exitCode } = error;
@@ -46,18 +62,18 @@ export async function serve(argv: readonly string[]): Promise<void> {
   }
 }
 
-async function serveProject(options: ServeOptions): Promise<void> {
+async function startProject(options: ServeOptions, { say, loadProxy }: Host) {
   const { flags, ephemeral } = options;
   if (process.env.ETCD_CONFIG_FILE || flags.some((flag) => flag.startsWith('--config-file='))) {
     throw new Failure('a config file describes a whole member: musterd server --config-file FILE', 2);
   }
   const line = readCommandLine(flags, process.env);
-  if (line.values.version) return say(versionText().trimEnd());
+  if (line.values.version) return void say(versionText().trimEnd());
   requireNode();
   const project = new Project();
   const first = await project.running();
   if (first !== undefined) {
-    return say(`Muster runs for this project already, as process ${first.pid}: ${first.urls[0]}/ui/`);
+    return void say(`Muster runs for this project already, as process ${first.pid}: ${first.urls[0]}/ui/`);
   }
   for (const warning of line.warnings) process.stderr.write(`warning: ${warning}\n`);
   const hadFolder = existsSync(project.directory);
@@ -69,32 +85,32 @@ async function serveProject(options: ServeOptions): Promise<void> {
     ? line.values['local-proxy']
     : (project.lastProxyPort ?? PROXY_PORT);
   let proxy: ProjectProxy | undefined;
-  try {
-    const plans = await planCluster(options, line, directory, lastPort);
-    if (wanted !== 0) proxy = await openProjectProxy(plans, wanted);
-    const proxyPort = proxy?.port;
-    const running = { pid: process.pid, urls: plans.map(({ url }) => url), proxyPort };
-    // Write the note early, so that programs starting now wait for this registry instead of trying port 2379.
-    project.write(running);
-    const members = start(plans, directory, ephemeral, proxyPort);
-    process.exitCode = await runUntilSignal(members, () => {
-      // Write it again: a second `musterd` may have overwritten it meanwhile.
-      project.write(running);
-      if (options.port !== undefined) say(describePorts(plans));
-      if (proxy && proxyPort !== wanted) say(`Port ${wanted} is in use, so the proxy has ${proxyPort}.`);
-      say(
-        formatBanner(members, options, line, {
-          directory: ephemeral ? undefined : project.directory,
-          lastPort,
-          proxyPort,
-        }),
-      );
-    });
-  } finally {
+  const leave = async () => {
     await proxy?.close();
     project.leave();
     if (ephemeral) rmSync(directory, { recursive: true, force: true });
     if (ephemeral && !hadFolder) rmSync(project.directory, { recursive: true, force: true });
+  };
+  try {
+    const plans = await planCluster(options, line, directory, lastPort);
+    if (wanted !== 0) proxy = await openProjectProxy(plans, wanted, loadProxy);
+    const proxyPort = proxy?.port;
+    const running = { pid: process.pid, urls: plans.map(({ url }) => url), proxyPort };
+    // Write the note early, so that programs starting now wait for this registry instead of trying port 2379.
+    project.write(running);
+    const members = start(plans, directory, ephemeral, say, proxyPort);
+    const { over, ...control } = supervise(members, say, () => {
+      // Write it again: a second `musterd` may have overwritten it meanwhile.
+      project.write(running);
+      if (options.port !== undefined) say(describePorts(plans));
+      if (proxy && proxyPort !== wanted) say(`Port ${wanted} is in use, so the proxy has ${proxyPort}.`);
+      const kept = ephemeral ? undefined : project.directory;
+      return formatBanner(members, options, line, { directory: kept, lastPort, proxyPort });
+    });
+    return { ...control, proxy, over: over.finally(leave) };
+  } catch (error) {
+    await leave();
+    throw error;
   }
 }
 
@@ -102,6 +118,7 @@ function start(
   plans: readonly MemberPlan[],
   directory: string,
   isEphemeral: boolean,
+  say: Host['say'],
   proxyPort = 0,
 ): Member[] {
   // If this process is killed, the members remove the temporary directory.
@@ -114,29 +131,35 @@ function start(
   ];
   const env = { ...process.env, NODE_COMPILE_CACHE: codeCache(), ...removed };
   return plans.map(
-    (plan) => new Member({ ...plan, flags: [...own, ...plan.flags, `--local-proxy=${proxyPort}`] }, env),
+    (plan) => new Member({ ...plan, flags: [...own, ...plan.flags, `--local-proxy=${proxyPort}`] }, env, say),
   );
 }
 
-/** Calls `onServing` once all members serve. Resolves with the exit status when they have ended. */
-async function runUntilSignal(members: readonly Member[], onServing: () => void): Promise<number> {
+/**
+ * Once all members serve, `serving` resolves with the result of `onServing`. If one ends before that, all are stopped. `over` resolves
+ * with the exit status.
+ */
+function supervise(members: readonly Member[], say: Host['say'], onServing: () => string) {
   let isStopping = false;
-  const stop = () => {
-    isStopping = true;
-    for (const member of members) member.stop();
-  };
-  onStop(stop, () => {
-    for (const member of members) member.kill();
-  });
-  // Unless they are ignored, SIGUSR1 opens Node's debugger to every local user, and the others end the process.
-  for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const) process.on(signal, () => {});
   const slow = setTimeout(() => say(`Not serving yet. The log: ${members[0]?.plan.log}`), SLOW_START_MS);
-  const serving = await Promise.all(members.map((member) => member.serving));
-  clearTimeout(slow);
-  if (!isStopping && serving.every(Boolean)) onServing();
-  else for (const member of members) member.stop();
-  const codes = await Promise.all(members.map((member) => member.over));
-  return isStopping ? 0 : Math.max(...codes);
+  const serving = Promise.all(members.map((member) => member.serving)).then((all) => {
+    clearTimeout(slow);
+    if (!isStopping && all.every(Boolean)) return onServing();
+    for (const member of members) member.stop();
+    return undefined;
+  });
+  const codes = Promise.all(members.map((member) => member.over));
+  return {
+    serving,
+    over: codes.then((all) => (isStopping ? 0 : Math.max(...all))),
+    stop() {
+      isStopping = true;
+      for (const member of members) member.stop();
+    },
+    kill() {
+      for (const member of members) member.kill();
+    },
+  };
 }
 
 /** `--port` names one port, but each member takes two. */

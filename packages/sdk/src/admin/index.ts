@@ -109,6 +109,9 @@ function locateInstance({ service, id, ns, lane }: InstanceName) {
   return { path, query: { ns, lane } };
 }
 
+/** Reads one instance. It is refused with `NOT_FOUND` if the instance is not registered. */
+export const getInstance = (instance: InstanceName): ApiRequest<Instance> => locateInstance(instance);
+
 /** Overrides an instance's status or weight, even if it registers again. `null` clears a field, and a `reason` goes into the event. */
 export function overrideInstance(instance: InstanceName, patch: InstancePatch): ApiRequest<Instance> {
   return { method: 'PATCH', ...locateInstance(instance), body: patch };

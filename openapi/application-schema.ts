@@ -1,0 +1,41 @@
+/** Writes the JSON Schema of `muster.yaml`, for editors. `musterd up` checks the file with the same table of fields. */
+import { SERVICE_FIELDS } from '../apps/musterd/src/application/file.ts';
+import { CHECK_MEMBERS } from '../packages/contract/src/gen/names.ts';
+import type { Field } from '../packages/contract/src/instance-schema.ts';
+
+const SCALAR = ['string', 'number', 'boolean'];
+const LIST = { type: ['array', 'string'], items: { type: SCALAR } };
+/** Any value may be a text with a variable. */
+const SHAPES: Record<Field['type'], object> = {
+  text: { type: SCALAR },
+  number: { type: ['number', 'string'] },
+  boolean: { type: ['boolean', 'string'] },
+  list: LIST,
+  words: LIST,
+  map: { type: ['object', 'array', 'string'], additionalProperties: { type: [...SCALAR, 'null'] } },
+  check: { type: ['object', 'string'], propertyNames: { enum: CHECK_MEMBERS } },
+};
+
+const closeObject = (required: string, properties: object) => ({
+  type: 'object',
+  required: [required],
+  properties,
+  patternProperties: { '^x-': {} },
+  additionalProperties: false,
+});
+
+export function formatApplicationSchema(): string {
+  const fields = Object.entries(SERVICE_FIELDS).map(([name, { type, help, expected }]) => [
+    name,
+    { description: `${help} It takes ${expected}.`, ...SHAPES[type] },
+  ]);
+  const services = {
+    type: 'object',
+    additionalProperties: closeObject('command', Object.fromEntries(fields)),
+  };
+  const head = {
+    $schema: 'http://json-schema.org/draft-07/schema#',
+    title: 'The services that musterd up runs',
+  };
+  return `${JSON.stringify({ ...head, ...closeObject('services', { services }) }, null, 1)}\n`;
+}
