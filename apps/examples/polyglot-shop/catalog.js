@@ -1,4 +1,4 @@
-// Knows the products. It registers itself with the SDK, so it needs no `musterd run`.
+// Knows the products. It registers itself with the SDK.
 import { createServer } from 'node:http';
 import { connect } from '@muster/sdk';
 

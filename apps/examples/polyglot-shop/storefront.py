@@ -1,4 +1,4 @@
-"""The shop's public API. `musterd run --proxy` makes the names under .muster work."""
+"""The shop's public API. `proxy: true` in muster.yaml makes the names under .muster work."""
 import httpx
 from fastapi import FastAPI, Response
 

@@ -26,15 +26,11 @@ const TODAY = new RegExp(`^${SHOWN.replace(/process \d+/g, 'process (\\d+)')}$`)
 
 it('is what the README shows: files, commands, and an answer', () => {
   const files = readdirSync(SHOP).map((name) => readFileSync(join(SHOP, name), 'utf8'));
-  const shown = [...README.matchAll(/^```(?:js|html)\n([\s\S]*?)^```/gm)].map(([, code]) => code as string);
+  const shown = [...README.matchAll(/^```(?:js|html|yaml)\n([\s\S]*?)^```/gm)].map(
+    ([, code]) => code as string,
+  );
   assert.ok(shown.length >= 4, `${shown.length} files`);
   for (const code of shown) assert.ok(files.includes(code), `no file of apps/examples/shop is:\n${code}`);
-  const { scripts } = JSON.parse(readFileSync(join(SHOP, 'package.json'), 'utf8'));
-  const { start, ...commands } = scripts as Record<string, string>;
-  for (const [name, command] of Object.entries(commands)) {
-    assert.ok(start?.includes(`npm:${name}`), `npm start leaves ${name} out`);
-    assert.ok(README.includes(command), `the README does not say: ${command}`);
-  }
   assert.match(SHOWN, /process \d+\n.*process \d+\n$/);
 });
 
@@ -79,7 +75,6 @@ describe('the shop', { skip: CHROMIUM === undefined }, () => {
       ...plainEnv({ version: OLDEST, directory: dirname(await nodeOf(OLDEST)) }),
       ETCD_LISTEN_CLIENT_URLS: registry,
       ETCD_ADVERTISE_CLIENT_URLS: registry,
-      MUSTER_ENDPOINTS: registry,
       PORT: String(apiPort),
     };
     browser = await chromium.launch({ executablePath: CHROMIUM ?? '', args: FLAGS });
@@ -98,7 +93,8 @@ describe('the shop', { skip: CHROMIUM === undefined }, () => {
 
   it('uses a second instance, which the page shows without being loaded again', async () => {
     const { orders: first } = await today();
-    const second = npm('run', 'orders');
+    const second = new Child('node', ['orders.js'], { cwd, env });
+    children.push(second);
     await shown(/^orders at \S+\norders at \S+\npayments at \S+$/);
     await second.ready(async () => assert.notEqual((await today()).orders, first));
   });
@@ -109,19 +105,17 @@ describe('the shop', { skip: CHROMIUM === undefined }, () => {
     for (let i = 0; i < 20; i++) assert.notEqual((await today()).orders, killed);
   });
 
-  it('answers 503 and names the service that is missing', async () => {
-    process.kill((await today()).payments, 'SIGTERM');
-    await until(async () => {
-      const answer = await fetch(`${api}/today`);
-      assert.match(`${answer.status} ${await answer.text()}`, /^503 no instance of payments is registered/);
-    });
+  it('replaces a service', async () => {
+    const { payments } = await today();
+    assert.equal(await npm('exec', '--no', 'musterd', 'restart', 'payments').exited, 'exit code 0');
+    assert.notEqual((await today()).payments, payments);
   });
 
   it('ends with Ctrl-C, and leaves nothing running', async () => {
     const [start] = children as [Child];
     process.kill(-(start.process.pid as number), 'SIGINT');
     await start.exited;
-    await assert.rejects(fetch(api));
-    await assert.rejects(fetch(env.MUSTER_ENDPOINTS as string));
+    for (const url of [api, env.ETCD_LISTEN_CLIENT_URLS as string])
+      await until(() => assert.rejects(fetch(url)));
   });
 });

@@ -7,6 +7,7 @@ import { grpcLoad } from './h2load.ts';
 import { hugeStore } from './huge-store.ts';
 import { leaderGaps } from './leader-gap.ts';
 import { median } from './median.ts';
+import { APPLICATION_ROWS, measureApplication } from './registry/application.ts';
 import { DEPLOY_ROWS, deploy } from './registry/deploy.ts';
 import { FLEET_ROWS, measureFleet, measureLargeFleet } from './registry/fleet.ts';
 import { LARGE_ROWS, largeRegistry, REQUEST_ROWS, requests } from './registry/requests.ts';
@@ -135,6 +136,7 @@ export const REGISTRY_ROWS: readonly Row[] = [
   ...REQUEST_ROWS,
   ...FLEET_ROWS,
   ...DEPLOY_ROWS,
+  ...APPLICATION_ROWS,
   ...SUBSCRIBER_ROWS,
   ...LARGE_ROWS,
 ];
@@ -194,6 +196,7 @@ export const STAGES: readonly Stage[] = [
   { name: 'fleet', part: 'registry', nodes: 3, run: measureFleet },
   { name: 'large fleet', part: 'registry', nodes: 3, run: measureLargeFleet },
   { name: 'deploy', part: 'registry', nodes: 1, run: deploy },
+  { name: 'application', part: 'registry', nodes: 0, run: measureApplication },
   { name: 'subscribers', part: 'registry', nodes: 1, run: subscribers },
   { name: 'put and range', part: 'store', nodes: 1, run: putAndRange },
   { name: 'gRPC', part: 'store', nodes: 1, run: grpc },

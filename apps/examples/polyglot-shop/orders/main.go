@@ -1,4 +1,4 @@
-// Prices and places orders. `musterd run --upstream` sets CATALOG_URL and PAYMENTS_ADDR.
+// Prices and places orders. muster.yaml sets CATALOG_URL and PAYMENTS_ADDR.
 package main
 
 import (
