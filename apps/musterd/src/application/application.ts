@@ -1,5 +1,6 @@
 /** The programs that `musterd up` runs. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { closeWebSockets, STREAMS_MS } from '@muster/calls';
 import { Exit, Failure } from '@muster/cli/command-line';
 import type { CallList, RolloutStart } from '@muster/contract';
 import { getRollout, patchRollout, send, startRollout } from '@muster/sdk/admin';
@@ -110,6 +111,7 @@ export class Application {
     this.isStopping = true;
     const replicas = [...this.replicas];
     const overdue = pause(CALLERS.mostMs);
+    setTimeout(closeWebSockets, STREAMS_MS);
     const agents = await Promise.all(this.#agents.values()).catch(() => []);
     const calls = (await Promise.all(agents.map(listCalls))).flat();
     const isCalling = ({ service: from }: Replica, { service: { name } }: Replica) =>

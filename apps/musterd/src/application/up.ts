@@ -91,6 +91,11 @@ export async function up({ file, keys = [], lane, registryFlags, formatHints }: 
     if (banner === undefined) throw new Failure('no program was started, because the registry did not start');
     await application.start(entries);
     control = await serveControl(async ({ restart }, say) => {
+      if (restart && keys.length > 0 && !keys.includes(restart.key))
+        throw new Failure(
+          `this \`musterd up\` runs only ${keys.join(', ')}: start ${restart.key} with another`,
+          2,
+        );
       if (restart)
         await application.restart(readApplication(source, [restart.key])[0] as Entry, restart, say);
       return listRows();
