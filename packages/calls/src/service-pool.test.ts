@@ -193,3 +193,24 @@ test('the span and the meter agree on whether an abort is a timeout', async (t) 
     assert.deepEqual(meter.take()[0]?.statuses, { [status]: 1 });
   }
 });
+
+test('a retry after close keeps no share of the connections that other pools use', async (t) => {
+  const broken = await listen(t, (request) => request.socket.destroy());
+  const { server, url } = await listen(t, (_, response) => response.end());
+  server.keepAliveTimeout = 600_000;
+  const route: Route = () => ({ ...STABLE, fallback: CANARY });
+  const instances = [
+    { url: broken.url, version: '1' },
+    { url, version: '2' },
+  ];
+  const other = new ServicePool('orders', createFixedSource('orders', [{ url }]));
+  const connected = once(server, 'connection');
+  await (await other.request({ method: 'GET', path: '/' })).body.dump();
+  const closed = new ServicePool('orders', createFixedSource('orders', instances), { route });
+  const retried = closed.request({ method: 'GET', path: '/' });
+  await closed.close();
+  await (await retried).body.dump();
+  const ended = once((await connected)[0], 'close');
+  await other.close();
+  await ended;
+});

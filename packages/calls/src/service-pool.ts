@@ -291,7 +291,9 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#disconnect(identity);
     try {
       const opened = new Connections(instance, this.#options, this.#protocolGuess);
-      this.#connections.set(identity, opened);
+      // A retry may come after `close`, and nothing would give up its share of the connections later.
+      if (this.#isClosed) opened.close();
+      else this.#connections.set(identity, opened);
       return opened;
     } catch (error) {
       this.record(target, { status: 'unreachable', sinceMs: this.clock.nowMs() });
