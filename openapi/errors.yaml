@@ -326,7 +326,7 @@ Only in the SDK:
     remedy: Write a valid one with `musterd ctl config`, or give the schema a default.
   LOCKED:
     cause: The lock was not free within `wait`.
-    remedy: Try again later, or wait longer. The lock of a holder that died is free once its TTL has passed.
+    remedy: Try again later, or wait longer. The lock of a holder that died is free once its lease has ended.
   LOCK_LOST:
     cause: The lock was released, its key or lease was removed, or it could not be renewed in time. This is the reason of the lock's `signal`.
     remedy: Stop the work that it guards, and take the lock again; see [locks](../guide/locks.md).

@@ -121,7 +121,7 @@ export const INSTANCE_FIELDS = {
   },
   ttl: {
     ...seconds(TTL_SECONDS.least),
-    help: `How long the registration outlives a killed owner. The default is ${TTL_SECONDS.usual}s.`,
+    help: `How long the registration outlives a killed owner, unless many instances fall silent together. The default is ${TTL_SECONDS.usual}s.`,
   },
   leaseId: text('up to 16 hexadecimal digits in lowercase, other than 0', (id) =>
     /^(?!0+$)[\da-f]{1,16}$/.test(id),

@@ -75,7 +75,7 @@ test('closing takes three seconds at most when the registry never answers, and s
   const tookMs = await time(client.close());
   assert(tookMs > 1_000 && tookMs <= 3_000, `${tookMs} ms`);
   assert.equal(events.length, 1);
-  assert.match(events[0] ?? '', /^gone: not deregistered, its lease will end it within 15 s: no answer from/);
+  assert.match(events[0] ?? '', /^gone: not deregistered, its lease will end it after 15 s: no answer from/);
 });
 
 test('closing takes three seconds at most when the login is not answered either', async () => {

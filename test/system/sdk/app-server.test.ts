@@ -221,7 +221,7 @@ test('a failed deregistration is reported without a logger too', async (t) => {
   await registration.close();
   assert.deepEqual(
     warn.mock.calls.map((call) => call.arguments[0]),
-    ['Muster: stuck/b was not deregistered, its lease will end it within 15 s: no'],
+    ['Muster: stuck/b was not deregistered, its lease will end it after 15 s: no'],
   );
 });
 

@@ -41,6 +41,7 @@ if (import.meta.main) {
   ) {
     await sleep(RUN_MS);
     dueMs += (signal('SIGSTOP') - resumedMs) / share;
-    if (dueMs > performance.now()) await sleep(dueMs - performance.now());
+    const pauseMs = dueMs - performance.now();
+    if (pauseMs > 0) await sleep(pauseMs);
   }
 }

@@ -217,7 +217,7 @@ const RACES: Record<string, Row[]> = {
     [TIMER, 'timer off', 'delete within 1000'],
     [
       { type: 'delete-done', error: errorWith(503) },
-      'gone: not deregistered, its lease will end it within 15 s: no',
+      'gone: not deregistered, its lease will end it after 15 s: no',
       'reject 2 CLOSED',
     ],
   ],

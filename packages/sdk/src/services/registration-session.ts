@@ -341,7 +341,7 @@ export class RegistrationSession {
   }
 
   #end(error: MusterError | undefined): void {
-    const expires = `not deregistered${this.#document.permanent ? '' : `, its lease will end it within ${this.#options.ttlSeconds} s`}`;
+    const expires = `not deregistered${this.#document.permanent ? '' : `, its lease will end it after ${this.#options.ttlSeconds} s`}`;
     this.#enter('gone', error ? `${expires}: ${error.message}` : 'deregistered');
     this.#actions.push({ type: 'settle', version: this.#version, error: closedError('the registration') });
   }
