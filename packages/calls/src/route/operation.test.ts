@@ -29,6 +29,13 @@ test('endless names under one path leave room for other operations', () => {
   assert.equal(operations.find('GET', '/pay', false).name, 'GET /pay');
 });
 
+test('a route that is called again and again gets its operation although a scanner came first', () => {
+  const operations = new Operations();
+  for (let i = 0; i < 10_000; i++) operations.find('GET', `/w${spell(i % 40)}/${spell(i)}`, false);
+  const names = Array.from({ length: 5 }, () => operations.find('GET', '/pay', false).name);
+  assert.deepEqual([names[0], names[4]], ['other', 'GET /pay']);
+});
+
 test('100,000 different paths make a bounded number of operations', () => {
   const [operations, found] = [new Operations(), new Set()];
   for (let i = 0; i < 100_000; i++)

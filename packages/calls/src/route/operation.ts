@@ -1,3 +1,5 @@
+import { setRecent } from '@muster/base';
+
 /** A segment of a path is taken for an id if it is long, or has a digit or an unusual character. A version such as `v2` is no id. */
 const ID = /\/(?!(?:v\d{1,3}|[A-Za-z_.:-]{0,32})(?:\/|$))[^/]*/g;
 /** A random token or a build's hash may lack digits. So a segment with seven capitals and the name of a static file are ids too. */
@@ -5,6 +7,8 @@ const HASHED =
   /\/(?:(?:[^/A-Z]*[A-Z]){7}[^/]*|[^/]*\.(?:m?js|css|map|wasm|woff|ttf|svg|png|jpe?g|gif|webp|avif)$)/g;
 /** A service has at most `all` operations, whose names have at most `length` characters. A path continues in at most `branches` ways. */
 const NAMES_MAX = { all: 200, length: 128, branches: 32 } as const;
+/** A path that has come `times` among the `recent` paths without an operation gets twice that room, so that a scanner cannot take all. */
+const REPEATED = { times: 4, recent: 256 } as const;
 /** A request is overdue after `leastMs`, and after `latencies` times the longest recent latency of its operation. */
 const OVERDUE = { leastMs: 250, latencies: 4, decay: 0.99 } as const;
 /** Two aborts count as timeouts if both waited at least `leastMs`, their waits differ by at most `part`, and they ended `apartMs` apart. */
@@ -47,6 +51,7 @@ export class Operations {
   readonly #known = new Map<string, Operation>();
   /** The segments that have followed each beginning of a name. */
   readonly #branches = new Map<string, Set<string>>();
+  readonly #repeats = new Map<string, number>();
   readonly #other = new Operation('other');
 
   find(method: string, path: string, isGrpc: boolean): Operation {
@@ -58,11 +63,14 @@ export class Operations {
 
   #add(template: string, isGrpc: boolean): Operation {
     if (template.length > NAMES_MAX.length || !/^[ -~]+$/.test(template)) return this.#other;
-    const hasRoom = this.#known.size < NAMES_MAX.all;
+    const repeats = (this.#repeats.get(template) ?? 0) + 1;
+    setRecent(this.#repeats, template, repeats, REPEATED.recent);
+    const room = repeats < REPEATED.times ? 1 : 2;
+    const hasRoom = this.#known.size < room * NAMES_MAX.all;
     // Names of users or articles look like fixed segments, but there are many of them.
     const extend = (prefix: string, segment: string) => {
       const seen = this.#branches.get(prefix) ?? new Set();
-      if (hasRoom && seen.size < NAMES_MAX.branches) this.#branches.set(prefix, seen.add(segment));
+      if (hasRoom && seen.size < room * NAMES_MAX.branches) this.#branches.set(prefix, seen.add(segment));
       return `${prefix}/${seen.has(segment) ? segment : '{id}'}`;
     };
     const name = isGrpc ? template : template.split('/').reduce(extend);
