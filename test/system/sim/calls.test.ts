@@ -14,9 +14,11 @@ test(`calls by name keep their invariants in ${SEEDS} simulated outages`, async 
   }
 });
 
-test('three failing instances do not excuse each other while a fourth has only failed long ago', async () => {
-  assert.equal((await runCallsSeed(3533)).violation, undefined);
-});
+for (const [seed, what] of [
+  [3533, 'three failing instances do not excuse each other while a fourth has only failed long ago'],
+  [4379, 'an idle instance is not ejected for separate spells of requests that fail everywhere'],
+] as const)
+  test(what, async () => assert.equal((await runCallsSeed(seed)).violation, undefined));
 
 for (const scene of sampleCases(BUSY_SCENES))
   test(`60 callers are nearly as quick as a chooser that knows every queue: ${scene}`, () => {

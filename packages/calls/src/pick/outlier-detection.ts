@@ -253,6 +253,8 @@ export class Target {
     if (/^(?:[12]|304|OK|cancelled)/.test(status)) this.#measure(latencyMs, nowMs);
     else if (!isError(outcome)) this.measureNoFaster(latencyMs, nowMs);
     if (outcome === 'unfinished') return false;
+    // An earlier spell of requests that failed everywhere does not add up with the next.
+    if (this.#wasExcused && nowMs - this.#lastError.atMs > LATENCY_DECAY_MS) this.#ownFailures = 0;
     this.#count(isError(outcome) ? 1 : outcome === 'success' ? 0 : CLIENT_ERROR_WEIGHT, nowMs, kind, isOwn);
     // An instance that asks for fewer requests is avoided, but it is alive.
     if (!isError(outcome) || status === '429' || status === 'RESOURCE_EXHAUSTED')
