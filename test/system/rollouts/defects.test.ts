@@ -209,6 +209,13 @@ const CASES: Record<string, (shop: ReturnType<typeof createService>) => Promise<
     const timer = setInterval(() => pay().catch(() => {}), 100);
     await expect('rolled-back', /Shop\/pay .* got pending/).finally(() => clearInterval(timer));
   },
+  async 'hangs after its first message is rolled back'({ deploy, keepCalling, start, expect }) {
+    await deploy({ version: '1' });
+    await keepCalling('/Shop/pay', { workers: 6, timeoutMs: 1500 });
+    await start({ every: '10s' });
+    await deploy({ version: '2', defect: 'hangs after its first message' });
+    await expect('rolled-back', /Shop\/pay .* got (timeout|DEADLINE_EXCEEDED)/);
+  },
 };
 
 describe('rollouts', () => {

@@ -12,7 +12,7 @@ export type Behaviour = {
   /** The server answers with its version. */
   readonly version: string;
   /** What is wrong with `/Shop/pay`. `/Shop/find` always works. */
-  readonly defect?: 'hangs' | 'is missing' | 'fails';
+  readonly defect?: 'hangs' | 'hangs after its first message' | 'is missing' | 'fails';
   /** The server is slow for this long after its start. */
   readonly slowForMs?: number;
   /** The server works on one call at a time. */
@@ -32,20 +32,26 @@ function startServer({ protocol, version, defect, slowForMs = 0, queues }: Behav
   const paths = defect === 'is missing' ? ['/Shop/find'] : ['/Shop/find', '/Shop/pay'];
   const fastFromMs = performance.now() + slowForMs;
   let queue = Promise.resolve();
+  const isHangingLate = (path: string) => path === '/Shop/pay' && defect === 'hangs after its first message';
   /** Resolves with whether the call has succeeded. */
   const work = async (path: string) => {
     const pause = () => sleep(LATENCY_MS[performance.now() < fastFromMs ? 'slow' : 'usual']);
     await (queue = queues ? queue.then(pause) : pause());
-    return path !== '/Shop/pay' || (defect === 'hangs' ? new Promise(() => {}) : !defect);
+    return path !== '/Shop/pay' || (defect?.startsWith('hangs') ? new Promise(() => {}) : !defect);
   };
   if (protocol === 'http')
     return listen(async ({ url = '' }, response) => {
+      if (isHangingLate(url)) return void response.write(version);
       response.writeHead(paths.includes(url) ? ((await work(url)) ? 200 : 500) : 404).end(version);
     });
   const server = new grpc.Server();
   const answer: grpc.handleUnaryCall<string, string> = async (call, done) =>
     done((await work(call.getPath())) ? null : { code: grpc.status.INTERNAL }, version);
-  for (const path of paths) server.register(path, answer, (text) => Buffer.from(text), String, 'unary');
+  const begin: grpc.handleServerStreamingCall<string, string> = (call) => void call.write(version);
+  for (const path of paths) {
+    const [handler, type] = isHangingLate(path) ? [begin, 'serverStream'] : [answer, 'unary'];
+    server.register(path, handler, (text) => Buffer.from(text), String, type);
+  }
   return promisify(server.bindAsync).call(server, '127.0.0.1:0', grpc.ServerCredentials.createInsecure());
 }
 

@@ -187,10 +187,14 @@ export class Attempt {
     this.#unwatch?.();
   }
 
+  #hasExpired(nowMs: number): boolean {
+    return nowMs - this.sinceMs >= DEADLINE_PART * parseGrpcTimeoutMs(this.#call.getHeader('grpc-timeout'));
+  }
+
   /** Whether an abort is really a timeout. Neither a proxy's client nor an `AbortController` says why it leaves. */
   #isLate(nowMs: number): boolean {
     const [{ operation }, waitedMs] = [this.#call.kind, nowMs - this.sinceMs];
-    if (waitedMs >= DEADLINE_PART * parseGrpcTimeoutMs(this.#call.getHeader('grpc-timeout'))) return true;
+    if (this.#hasExpired(nowMs)) return true;
     return operation.addAbort(waitedMs, nowMs) || (!this.#response && operation.isOverdue(waitedMs));
   }
 
@@ -242,7 +246,7 @@ export class Attempt {
         : isOwn || LOCAL_RESOURCE_CODES.has(code)
           ? 'cancelled'
           : 'cut';
-      const status = this.#response.incomplete(ending, isPaused, nowMs);
+      const status = this.#response.incomplete(ending, isPaused, nowMs, this.#hasExpired(nowMs));
       if (!status) this.target.responded();
       this.#recordEnding(status === 'cancelled' && this.#isLate(nowMs) ? 'timeout' : status, error ?? CUT);
       return false;

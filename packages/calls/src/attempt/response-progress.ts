@@ -84,12 +84,13 @@ export class ResponseProgress {
 
   /**
    * Returns the status of a response that did not complete, or `undefined` if that is no fault of the instance. `isPaused` means that
-   * the caller was not reading, so the instance could not send more.
+   * the caller was not reading, so the instance could not send more. `hasExpired` means that the deadline of a gRPC call has passed.
    */
-  incomplete(ending: Ending, isPaused: boolean, nowMs: number): CallStatus | undefined {
+  incomplete(ending: Ending, isPaused: boolean, nowMs: number, hasExpired = false): CallStatus | undefined {
     const hasLength = this.#header('content-length') !== undefined;
     const flowedMs = this.heardMs - this.#beganMs;
     const silentMs = nowMs - this.heardMs;
+    if (hasExpired && !isPaused && silentMs > flowedMs) return 'timeout';
     const isStream = !hasLength && (this.isLabelledStream || flowedMs >= STREAM_STABLE_MS);
     // The end of a stream is no failure: a caller leaves when it has got enough, and proxies often cut streams that have lasted long.
     if (isStream && (ending === 'cut' ? nowMs - this.#beganMs >= STREAM_STABLE_MS : this.hasData))
