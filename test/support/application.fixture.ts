@@ -20,7 +20,7 @@ const server = http.createServer({ keepAliveTimeout: 600000 }, async ({ url }, r
   if (url === '/env') return response.end(JSON.stringify({ ...process.env, cwd: process.cwd(), args: process.argv.slice(2) }));
   if (url === '/flood') return flood(response);
   if (url === '/ready') isReady = true;
-  if (url === '/slow') (console.log('a slow request has begun'), await new Promise((resolve) => setTimeout(resolve, 5500)));
+  if (url === '/slow') (console.log('a slow request has begun'), await new Promise((resolve) => setTimeout(resolve, process.env.SLOW_MS ?? 5500)));
   await Promise.all(CALLS.split(' ').filter(Boolean).map(call)).catch(() => (response.statusCode = 502));
   if (HOW === 'fails' || !isReady) response.statusCode = 500;
   response.end(JSON.stringify({ pid: process.pid, version }));

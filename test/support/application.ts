@@ -82,7 +82,12 @@ export class Project {
   /** Runs a command to its end. */
   command(...args: string[]): Promise<{ readonly status: number; readonly output: string }> {
     const [file = '', ...first] = this.musterd;
-    const options = { cwd: this.cwd, env: { ...process.env, ...this.env }, timeout: 150_000 };
+    const options = {
+      cwd: this.cwd,
+      env: { ...process.env, ...this.env },
+      timeout: 150_000,
+      killSignal: 'SIGKILL' as const,
+    };
     return new Promise((resolve) =>
       execFile(file, [...first, ...args], options, (error, stdout, stderr) =>
         resolve({ status: error ? Number(error.code ?? -1) : 0, output: stdout + stderr }),

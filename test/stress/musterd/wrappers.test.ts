@@ -96,6 +96,18 @@ describe('a long request finishes', { concurrency: true }, () => {
     });
   }
 
+  it('or a flush, within a grace period that is longer than the usual one', async (t) => {
+    const flush = `require('node:net').createServer().listen(process.env.PORT);
+      process.on('SIGTERM', () => setTimeout(() => process.exit(console.log('flushed')), 33_000));`;
+    const command = ['sh', '-c', '"$0" -e "$1"; true', process.execPath, flush];
+    const args = [MUSTERD, 'run', 'slow', '--stop-grace-period=1m', '--', ...command];
+    const run = new Child(process.execPath, args, { env: { MUSTER_ENDPOINTS: cluster.endpoints.join() } });
+    t.after(() => run.stop('SIGKILL'));
+    await until(() => run.output.includes('is registered'));
+    await run.stop();
+    await until(() => run.output.includes('flushed'));
+  });
+
   it('but an endless one does not keep the program running', async (t) => {
     const env = { MUSTER_ENDPOINTS: cluster.endpoints.join() };
     const command = [process.execPath, 'wrapper.cjs', 'SIGTERM', 'endless'];

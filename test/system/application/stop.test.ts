@@ -74,6 +74,7 @@ describe('a stop', { concurrency: 2 }, () => {
     const [up] = await Promise.all([project.up(), awaitOutput(run, /is registered/)]);
     await project.get('front');
     await cluster.close();
+    assert.match((await project.command('restart', 'cart')).output, /no registry answers/);
     await project.get('front');
     const sinceMs = performance.now();
     await Promise.all([up.stop('SIGINT'), run.stop('SIGINT')]);

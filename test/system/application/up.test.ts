@@ -161,6 +161,35 @@ describe('with a shared registry', { concurrency: true }, async () => {
     assert.deepEqual(await callers.stop(), []);
   });
 
+  test('a database has stopped before its successor starts', async () => {
+    using project = await create('database');
+    project.write({ db: { scheme: 'tcp', environment: { HOW: 'lingers' } } });
+    const up = await project.up();
+    assert.equal((await project.command('restart', 'db')).status, 0);
+    await awaitOutput(up, /\| pid[\s\S]*\| pid/);
+    assert.deepEqual(up.output.match(/(?<=\| )(pid|has ended)/g), ['pid', 'has ended', 'pid']);
+  });
+
+  test('a restart waits for a long request, and a service can go to no replicas and back', async () => {
+    using project = await create('long');
+    project.write({ web: { environment: { SLOW_MS: '11000' } } });
+    const up = await project.up();
+    const [{ pid }, response] = [await project.get('web'), project.get('web', '/slow')];
+    await awaitOutput(up, /a slow request has begun/);
+    for (const replicas of [0, 1]) {
+      project.write({ web: { replicas } });
+      assert.equal((await project.command('restart', 'web')).status, 0);
+    }
+    assert.equal((await response).pid, pid);
+  });
+
+  test('a server that leaves the foreground is not called up', async () => {
+    using project = await create('daemon');
+    project.write({ web: { command: 'true' } });
+    const up = project.spawn('up', ...project.portFlags);
+    await awaitOutput(up, /must stay in the foreground[\s\S]*Not all services are up/);
+  });
+
   test('`run --env` gives the same references, and `run` says "is registered" only when the check passes', async () => {
     using project = await create('run');
     project.write({ cart: {} });
@@ -203,6 +232,7 @@ test('services with logins of their own register and call as those users', async
   const refused = await project.command('up', ...project.portFlags);
   assert.match(refused.output, /^cart was not started, because .* user front has no role/);
   assert.doesNotMatch(refused.output, /pid/);
+  assert.equal(refused.status, 1);
   project.write({
     front: calling('cart'),
     cart: { environment: { MUSTER_USER: 'cart', MUSTER_PASSWORD_FILE: 'password' } },

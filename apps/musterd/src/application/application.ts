@@ -9,7 +9,7 @@ import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import { Agent, type Say } from '../supervisor/agent.ts';
 import { checkPortFree, type Stop } from '../supervisor/instance.ts';
 import { describeEnding } from '../supervisor/process-group.ts';
-import { type Entry, LOGIN_VARIABLE } from './file.ts';
+import { type Entry, LOGIN_VARIABLE, speaksHttp } from './file.ts';
 import type { Output } from './output.ts';
 import { Replica } from './replica.ts';
 
@@ -23,7 +23,7 @@ const STOP: Stop = { signal: 'SIGTERM', graceMs: 10_000 };
 const ANNOUNCE_MS = 2_000;
 /** A new instance must serve for this long before it replaces an old one. */
 const MIN_READY_MS = 1_000;
-/** After Ctrl-C, a service waits at most this long for callers that have no requests in flight, and then `stepMs` for each. */
+/** At a stop, a service waits at most this long for callers that have no requests in flight, and then `stepMs` for each. */
 const CALLERS = { mostMs: 3_000, stepMs: 200 };
 const POLL_MS = 500;
 
@@ -84,15 +84,17 @@ export class Application {
     try {
       const service = await this.#prepare(entry);
       const old = [...this.replicas].filter((replica) => replica.service.key === entry.key);
+      if ((await service.agent.resolveAddresses()).length === 0)
+        throw new Failure(`${entry.key} was not replaced, because no registry answers`);
+      // A database that ran twice in one folder would lose data.
+      const isDatabase = !speaksHttp(service) && service.replicas === 1 && old.length === 1;
       const rival = old.find(
-        ({ service: { port, id } }) => (port && port === service.port) || (id && id === service.id),
+        ({ service: { port, id } }) =>
+          isDatabase || (port && port === service.port) || (id && id === service.id),
       );
       if (rival?.service.port !== service.port) await checkPortFree(service);
       if (how.canary && rival)
-        throw new Failure(
-          `a canary runs beside the old instances, so it needs a port and an id of its own`,
-          2,
-        );
+        throw new Failure('a canary needs HTTP or gRPC, and a port and an id of its own', 2);
       if (how.canary) await this.#rollOut(service, old, how, say);
       else if (rival) await this.#recreate(service, rival, how, say);
       else
@@ -161,7 +163,7 @@ export class Application {
   async #remove(replicas: readonly Replica[], say: Say): Promise<void> {
     const remove = async (replica: Replica) => {
       if (replica.instance.state === 'serving') say(`${replica.instance.id} is draining`);
-      await replica.stop(STOP);
+      await replica.stop({ ...STOP, isRestart: true });
       await replica.instance.left;
       this.replicas.delete(replica);
     };
@@ -188,7 +190,7 @@ export class Application {
     );
   }
 
-  /** Two programs cannot have one port or id, so the old one stops first. Calls wait for the new one meanwhile. */
+  /** Stops the old program before it starts the new one, because they cannot run side by side. Calls wait for the new one meanwhile. */
   async #recreate(service: Replica['service'], old: Replica, how: Restart, say: Say): Promise<void> {
     const replica = this.#add(service, 0);
     await Promise.race([replica.instance.announced, pause(ANNOUNCE_MS)]);
@@ -217,7 +219,13 @@ export class Application {
         `a canary needs a version that the old instances lack: give ${service.key} a new version in the file`,
         2,
       );
-    let rollout = (await send(muster, startRollout(name, { ...how.canary, version }))).body;
+    let { body: rollout } = await send(muster, startRollout(name, { ...how.canary, version })).catch(
+      (error) => {
+        const remedy =
+          error.code === 'CONFLICT' ? `. \`musterd ctl rollout rollback ${service.name}\` ends it` : '';
+        throw new Failure(error.message + remedy);
+      },
+    );
     const added = Array.from({ length: service.replicas }, (_, at) => this.#add(service, at));
     try {
       await Promise.all(added.map((replica) => this.#launch(replica, how, say)));

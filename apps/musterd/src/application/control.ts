@@ -62,8 +62,8 @@ export async function serveControl(
   return server;
 }
 
-/** Resolves with the rows, or with none if the process of the socket has gone. */
-async function ask(path: string, request: Request): Promise<Row[]> {
+/** Resolves with the rows, or with `undefined` if the process of the socket has gone. */
+async function ask(path: string, request: Request): Promise<Row[] | undefined> {
   const socket = connect(path).setTimeout(request.restart ? 0 : ANSWER_MS);
   socket.on('timeout', () => socket.destroy(new Error('it does not answer. Was it suspended with Ctrl-Z?')));
   socket.write(`${JSON.stringify(request)}\n`);
@@ -80,31 +80,30 @@ async function ask(path: string, request: Request): Promise<Row[]> {
     if (request.restart || (error as NodeJS.ErrnoException).code !== 'ECONNREFUSED')
       throw new Failure(`cannot command musterd up through ${path}: ${(error as Error).message}`);
     orElse(() => rmSync(path), undefined);
-    return [];
+    return undefined;
   } finally {
     socket.destroy();
   }
 }
 
-/** Lists the replicas of each `musterd up` that this user runs in the nearest folder that has any. */
-export async function listRunning(): Promise<(Row & { readonly path: string })[]> {
-  const isOwn = (path: string) => [0, lstatSync(path).uid].includes(process.getuid?.() ?? 0);
+/** Lists each `musterd up` that this user runs in the nearest folder that has any. */
+export async function listRunning(): Promise<{ readonly path: string; readonly rows: Row[] }[]> {
+  const isOwn = (path: string) =>
+    orElse(() => [0, lstatSync(path).uid].includes(process.getuid?.() ?? 0), false);
+  const found = [];
   for (const folder of listFolders(process.cwd()).map((at) => relative('', join(at, '.muster')))) {
-    const paths = orElse(() => readdirSync(folder), [])
-      .filter((name) => /^up-\d+\.sock$/.test(name))
-      .map((name) => join(folder, name));
-    const lists = paths
-      .filter(isOwn)
-      .map(async (path) => (await ask(path, {})).map((row) => ({ ...row, path })));
-    const rows = (await Promise.all(lists)).flat();
-    if (rows.length > 0) return rows;
+    for (const path of orElse(() => readdirSync(folder), []).map((name) => join(folder, name))) {
+      const rows = /\/up-\d+\.sock$/.test(path) && isOwn(path) && (await ask(path, {}));
+      if (rows) found.push({ path, rows });
+    }
+    if (found.length > 0) break;
   }
-  return [];
+  return found;
 }
 
 async function requireRunning(): ReturnType<typeof listRunning> {
-  const rows = await listRunning();
-  if (rows.length > 0) return rows;
+  const found = await listRunning();
+  if (found.length > 0) return found;
   throw new Failure(
     'you run no `musterd up` in this project. Only the user who has started one can command it, from its folder',
   );
@@ -130,7 +129,7 @@ export function formatTable(rows: readonly Readonly<Record<string, string>>[]): 
 
 export const PS: CommandBody = {
   arity: [0, 0],
-  run: async () => console.log(formatTable((await requireRunning()).map(({ path: _, ...row }) => row))),
+  run: async () => console.log(formatTable((await requireRunning()).flatMap(({ rows }) => rows))),
 };
 
 const { steps, every, deadline } = START_FLAGS;
@@ -152,18 +151,17 @@ then drains an old one. If a new instance fails, the old ones stay, and the comm
   flags: RESTART_FLAGS,
   async run({ args, flags }) {
     const { timeout, lane, canary, steps, every, deadline } = flags as FlagValues<typeof RESTART_FLAGS>;
-    const rows = (await requireRunning()).filter((row) => !lane || row.lane === resolveLane(lane));
+    const [running, wanted] = [await requireRunning(), resolveLane(lane)];
+    const rows = running.flatMap(({ path, rows }) => rows.map((row) => ({ ...row, path })));
     const how = {
       timeoutMs: timeout.ms,
       canary: canary ? { steps: steps.map(Number), every, deadline } : undefined,
     };
     for (const key of args) {
-      const running = rows.filter(({ service }) => service === key);
+      const copies = rows.filter((row) => row.service === key && (!wanted || row.lane === wanted));
       // A service that is new in the file goes to the first `up`.
-      const { path } =
-        running.find((row) => !row.lane) ?? running[0] ?? rows.find((row) => !row.lane) ?? rows[0] ?? {};
-      if (!path)
-        throw new Failure(`no \`musterd up\` runs in the lane ${lane}: \`musterd ps\` lists what runs`);
+      const { path } = copies.find((row) => !row.lane) ?? copies[0] ?? (wanted ? {} : running[0]) ?? {};
+      if (!path) throw new Failure(`${key} does not run in the lane ${lane}: \`musterd ps\` lists what runs`);
       await ask(path, { restart: { key, ...how } });
       console.log(`${key} is restarted`);
     }

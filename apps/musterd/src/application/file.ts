@@ -68,6 +68,8 @@ export type Source = {
   readonly lane?: string | undefined;
 };
 
+export const speaksHttp = ({ scheme }: Entry): boolean => /^(https?|wss?|h2c|grpcs?)$/.test(scheme);
+
 function suggest(word: string, words: readonly string[]): string {
   const near = nearest(word, words);
   return near ? `did you mean ${near}?` : `expected one of ${words.join(', ')}`;

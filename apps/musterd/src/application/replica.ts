@@ -38,7 +38,7 @@ export class Replica {
 
   /** Starts the program, and resolves when it will not be started again. */
   async run(): Promise<void> {
-    const { restart } = this.service;
+    const { restart, register } = this.service;
     for (let delayMs = 0; !this.#isStopped; this.restarts++) {
       const [{ instance }, sinceMs] = [this, performance.now()];
       const { fd, readTail } = this.#output.open(this.label);
@@ -49,9 +49,13 @@ export class Replica {
       const how = await instance.ended;
       await readTail();
       if (this.#isStopped) break;
-      this.ending = describeEnding(how);
+      this.ending = how === 0 && !register ? 'completed' : describeEnding(how);
       if (restart === 'no' || (restart === 'on-failure' && how === 0)) {
-        this.#say(`${this.label}: ${this.ending}`);
+        const hint =
+          how === 0 && register
+            ? '. A server must stay in the foreground, and a job needs register: false'
+            : '';
+        this.#say(`${this.label}: ${this.ending}${hint}`);
         break;
       }
       const isRepeated = delayMs > 0 && performance.now() - sinceMs < BACKOFF.resetMs;

@@ -13,7 +13,7 @@ import { setVariables } from '../supervisor/run-options.ts';
 import { startRegistry } from '../supervisor/serve.ts';
 import { Application } from './application.ts';
 import { formatTable, listRunning, type Row, serveControl } from './control.ts';
-import { type Entry, readApplication } from './file.ts';
+import { type Entry, readApplication, speaksHttp } from './file.ts';
 import { Output } from './output.ts';
 import type { Replica } from './replica.ts';
 
@@ -74,7 +74,7 @@ export async function up({ file, keys = [], lane, registryFlags, formatHints }: 
   };
   const source = { file, env, lane: lane && env.MUSTER_LANE };
   const entries = readApplication(source, keys);
-  for (const { service, lane } of await listRunning())
+  for (const { service, lane } of (await listRunning()).flatMap(({ rows }) => rows))
     if (entries.some(({ key, fields }) => key === service && (fields.lane ?? '') === lane))
       throw new Failure(
         `${service} runs under another \`musterd up\` already: \`musterd restart\` replaces it`,
@@ -102,7 +102,7 @@ export async function up({ file, keys = [], lane, registryFlags, formatHints }: 
     }).catch(({ message }) => void output.say(`musterd: ps and restart will not work: ${message}`));
     const report = () => {
       const rows = listRows().map(({ service, state, address }) => ({ service, state, address }));
-      const isUp = rows.every(({ state }) => /^(serving|running|ended with exit status 0)$/.test(state));
+      const isUp = rows.every(({ state }) => /^(serving|running|completed)$/.test(state));
       output.say(`\n${isUp ? 'All' : 'Not all'} services are up:\n${formatTable(rows)}\n\n${banner}`);
     };
     const settled = Promise.all([...application.replicas].map((replica) => replica.settled));
@@ -113,17 +113,19 @@ export async function up({ file, keys = [], lane, registryFlags, formatHints }: 
     return stopped;
   };
   const ending = await Promise.race([run(), stopped]).catch((error: Error) => error);
-  control?.close();
   // Requests in flight go on, but no new ones come in.
   await proxy?.close();
   await application.stop({ isCtrlC: ending === 'SIGINT', isLast: registry !== undefined });
   registry?.stop();
   await registry?.over;
+  control?.close();
   if (!(ending instanceof Error)) output.say('Everything has stopped.');
   // Node does not exit while one of its threads waits for a terminal.
   if (!(await output.flush(FLUSH_MS))) process.kill(process.pid, 'SIGKILL');
-  if (ending instanceof Error) throw ending;
-  process.exit(0);
+  if (!(ending instanceof Error)) process.exit(0);
+  // Another service may still open a port of the proxy, which would keep this process alive.
+  setTimeout(() => process.exit(), FLUSH_MS).unref();
+  throw ending;
 }
 
 /** Resolves with the first stop signal. The second kills all programs. */
@@ -158,9 +160,9 @@ async function openRegistryAndProxy(flags: readonly string[], application: Appli
 
 /** The address is the one at which a browser or curl reaches the service. */
 function toRow({ service, instance, restarts, ending }: Replica, proxyPort: number | undefined): Row {
-  const [{ key, name, register, scheme, fields }, { id, url = '', program }] = [service, instance];
+  const [{ key, name, register, fields }, { id, url = '', program }] = [service, instance];
   const { version = '', lane = '' } = fields;
-  const isProxied = proxyPort && register && /^(https?|h2c|grpcs?)$/.test(scheme) && !/[A-Z]/.test(name);
+  const isProxied = proxyPort && register && speaksHttp(service) && !/[A-Z]/.test(name);
   const address = isProxied ? `http://${name}${lane && `.${lane}`}.localhost:${proxyPort}/` : url;
   const pid = ending ? '' : String(program?.pid ?? '');
   const state =

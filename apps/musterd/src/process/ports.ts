@@ -7,7 +7,6 @@ import { sharedLookup } from '@muster/sdk/lookup';
 
 const ANSWER_TIMEOUT_MS = 1_000;
 const LOOK_EVERY_MS = 100;
-const IDLE_MS = 3_000;
 /** The states of a socket in `/proc/net/tcp`. */
 export const [ESTABLISHED, LISTENING] = ['01', '0A'];
 
@@ -54,38 +53,37 @@ export async function isFinishing(port: number): Promise<boolean> {
 }
 
 /**
- * Waits for up to `timeoutMs` until a port has no connections, or for `blindMs` on a system that does not tell. With
- * `skipsIdle` it also ends when all connections look idle, although one of them may have a response that pauses.
+ * Waits for up to `timeoutMs` until a port has no connections, and returns whether it has none. On a system that does not tell, it waits
+ * for `blindMs`. With `idleMs`, a connection does not count if the server has spoken last, and that long ago.
  */
-export async function waitForConnections(
-  port: number,
-  timeoutMs: number,
-  blindMs: number,
-  skipsIdle = false,
-): Promise<void> {
+export async function waitForConnections(port: number, timeoutMs: number, { blindMs = 0, idleMs = -1 } = {}) {
   const endMs = performance.now() + timeoutMs;
   // One look is not enough, because the kernel can skip a row while its table changes.
-  for (let emptyLooks = 0; emptyLooks < 2 && performance.now() < endMs; ) {
+  for (let emptyLooks = 0; emptyLooks < 2; ) {
     const sockets = await listSockets(port);
-    if (sockets === undefined) return pause(blindMs);
+    if (sockets === undefined) return pause(blindMs, true);
     emptyLooks = sockets.some(({ state }) => state === ESTABLISHED) ? 0 : emptyLooks + 1;
     if (emptyLooks > 0) continue;
-    if (skipsIdle && (await areIdle(port))) return;
+    // A server that has closed its port has closed its idle connections too.
+    const mayBeIdle = idleMs >= 0 && sockets.some(({ state }) => state === LISTENING);
+    if (mayBeIdle && (await areIdle(port, idleMs))) break;
+    if (performance.now() >= endMs) return false;
     await pause(LOOK_EVERY_MS);
   }
+  return true;
 }
 
-/** Whether the server has spoken last on each connection to a port, and `IDLE_MS` ago. Only iproute2's `ss` tells. */
-async function areIdle(port: number): Promise<boolean> {
+/** Only iproute2's `ss` tells who has spoken last. Without it, connections are idle only if `idleMs` is 0. */
+async function areIdle(port: number, idleMs: number): Promise<boolean> {
   const listing = promisify(execFile)('ss', ['-HOtin', 'state', 'established', `sport = :${port}`]);
   const rows = (await listing.catch(() => undefined))?.stdout.match(/.+/g);
   const isIdle = (row: string) => {
     // `ss` leaves out what is 0. Its times are coarse, so the numbers of segments break a tie.
     const read = (name: string) => Number(new RegExp(` ${name}:(\\d+)`).exec(row)?.[1] ?? 0);
     const order = read('lastrcv') - read('lastsnd');
-    return read('lastsnd') >= IDLE_MS && (order ? order > 0 : read('data_segs_in') === read('data_segs_out'));
+    return read('lastsnd') >= idleMs && (order ? order > 0 : read('data_segs_in') === read('data_segs_out'));
   };
-  return rows?.every(isIdle) === true;
+  return rows?.every(isIdle) ?? idleMs === 0;
 }
 
 /** Lists the TCP sockets with a local port, or returns `undefined` unless this is Linux. */

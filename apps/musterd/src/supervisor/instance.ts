@@ -13,17 +13,17 @@ import { describeEnding, type Ending, Program } from './process-group.ts';
 import { announceStart, awaitOwnRegistration, markFailed, register, type Started } from './registration.ts';
 import { planLaunch } from './run-options.ts';
 
-/** The program gets a stop signal at most this long after the stop began. Docker kills a container after ten seconds. */
-const FINISH_BY_MS = 7_500;
+/**
+ * The signal waits `anyMs` for any connection, because Docker kills a container after ten seconds. Unless the stop comes from
+ * such a supervisor, it waits `unansweredMs` for a request that has no response yet.
+ */
+const FINISH = { anyMs: 7_500, unansweredMs: 30_000 };
 /** How long deregistering may delay the exit. The SDK gives up after 3 s, and must have time to say so. */
 const LEAVE_TIMEOUT_MS = 3_500;
 /** A notice is printed if the processes that a program has left still run after this long. */
 const STILL_RUNS_MS = 2_000;
-/**
- * Everything ends within 5 s of Ctrl-C. These times count from then, except that a program always gets `leastMs` after its signal,
- * and `inFlightMs` while it has requests in flight.
- */
-const CTRL_C = { drainMs: 2_500, killMs: 4_300, leaveMs: 4_600, leastMs: 700, inFlightMs: 30_000 };
+/** Everything ends within 5 s of Ctrl-C. A program always gets `leastMs` after its signal, and a connection is idle after `idleMs`. */
+const CTRL_C = { drainMs: 2_500, idleMs: 3_000, killMs: 4_300, leaveMs: 4_600, leastMs: 700 };
 
 /** The ports that programs were given. A program may take long to open its port, which looks free until then. */
 const givenPorts = new Set<number>();
@@ -31,6 +31,7 @@ const givenPorts = new Set<number>();
 export type Stop = {
   readonly signal: NodeJS.Signals;
   readonly isCtrlC?: boolean;
+  readonly isRestart?: boolean;
   /** A program without a grace period of its own is killed this long after its signal. */
   readonly graceMs?: number;
   /** The registry stops too, so the drain does not wait for callers to see it. */
@@ -136,22 +137,25 @@ export class SupervisedInstance {
     const getLeftMs = (ms: number) => Math.max(0, sinceMs + lingerMs + ms - performance.now());
     await Promise.all([this.#drain(how), how.after]);
     // A program without a handler for the signal would cut its requests in flight.
-    if (register === true)
-      await waitForConnections(
-        this.#port,
-        finishMs ?? getLeftMs(FINISH_BY_MS),
-        finishMs ?? 0,
-        how.isCtrlC && !finishMs,
-      );
-    if (!this.#isTold) this.tell(how.signal);
-    if (how.isCtrlC && graceMs === undefined) {
-      await waitForConnections(this.#port, CTRL_C.inFlightMs, 0, true);
-      this.#finished.resolve();
-      await pause(Math.max(CTRL_C.leastMs, getLeftMs(CTRL_C.killMs)));
-    } else {
-      const limitMs = graceMs ?? how.graceMs;
-      await (limitMs === undefined ? this.ended : pause(limitMs));
+    if (register === true && finishMs !== 0) {
+      const idleMs = how.isCtrlC && !finishMs ? CTRL_C.idleMs : -1;
+      await waitForConnections(this.#port, finishMs ?? getLeftMs(FINISH.anyMs), {
+        blindMs: finishMs,
+        idleMs,
+      });
+      const moreMs = !finishMs && (how.isCtrlC || how.isRestart) ? getLeftMs(FINISH.unansweredMs) : 0;
+      if (!(await waitForConnections(this.#port, moreMs, { idleMs: 0 })))
+        this.#say(
+          `${name} gets its signal although it has requests in flight. \`finish\` allows them more time`,
+        );
     }
+    if (!this.#isTold) this.tell(how.signal);
+    if (graceMs === undefined)
+      void waitForConnections(this.#port, FINISH.unansweredMs, CTRL_C).then(() => this.#finished.resolve());
+    const limitMs = graceMs ?? (how.isCtrlC ? undefined : how.graceMs);
+    if (limitMs !== undefined) await pause(limitMs);
+    else if (!how.isCtrlC) return;
+    else await this.finished.then(() => pause(Math.max(CTRL_C.leastMs, getLeftMs(CTRL_C.killMs))));
     if (this.state === 'ended') return;
     this.#say(
       `${name} is killed, because it did not end at ${how.signal}. Give it a stop grace period if it needs more time`,
@@ -188,7 +192,7 @@ export class SupervisedInstance {
     const leaving = settled.then(() => this.#leave(isPlanned ? undefined : describeEnding(how)));
     const rest = `the processes that ${typeof command === 'string' ? name : command[0]} left running`;
     const notice = setTimeout(() => this.#say(`waiting for ${rest}`), STILL_RUNS_MS);
-    if (await program.endRest(() => isFinishing(this.#port)))
+    if (await program.endRest(() => isFinishing(this.#port), this.service.graceMs))
       this.#say(`${rest} were killed: they did not end at SIGTERM`);
     clearTimeout(notice);
     givenPorts.delete(started.port);

@@ -8,7 +8,7 @@ import { LISTENING, listSockets } from '../process/ports.ts';
 
 /** How long a program's leftover children get to act on a signal that they may have had already. */
 const TERM_AFTER_MS = 500;
-/** How long they get to exit after SIGTERM. Kubernetes gives a container as long. */
+/** How long they get to exit after SIGTERM by default. Kubernetes gives a container as long. */
 const KILL_AFTER_MS = 30_000;
 const LOOK_EVERY_MS = 100;
 const REAP_LOOKS = 50;
@@ -97,9 +97,9 @@ export class Program {
    * Stops the rest of the group after the program has exited, as npm and shells do before their commands. No signal is
    * sent while a server `isFinishing` its requests, because many give up at a second one. Returns whether SIGKILL was needed.
    */
-  async endRest(isFinishing: () => Promise<boolean>): Promise<boolean> {
+  async endRest(isFinishing: () => Promise<boolean>, graceMs = KILL_AFTER_MS): Promise<boolean> {
     // A stream never finishes, so both waits share one deadline.
-    const killAtMs = performance.now() + TERM_AFTER_MS + KILL_AFTER_MS;
+    const killAtMs = performance.now() + TERM_AFTER_MS + graceMs;
     const leftMs = () => killAtMs - performance.now();
     const needsKill =
       !(await this.#endsWithin(TERM_AFTER_MS, async () => leftMs() > 0 && isFinishing())) &&

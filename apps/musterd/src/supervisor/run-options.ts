@@ -66,7 +66,7 @@ export const RUN_FIELDS = {
   },
   finish: {
     ...SECONDS,
-    help: 'Then wait for up to this many seconds until the program has no connections. The default is until 7.5 s after the signal.',
+    help: 'Then wait for up to this many seconds until the program has no connections. The default is 7.5 s, and at Ctrl-C 30 s for a request without a response.',
   },
   stop_grace_period: {
     ...INSTANCE_FIELDS.warmup,
