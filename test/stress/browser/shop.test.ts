@@ -88,14 +88,14 @@ describe('the shop', { skip: CHROMIUM === undefined }, () => {
     await npm('start').ready(today, 60_000);
     page = await browser.newPage();
     await page.goto(api);
-    await shown(/^orders at \S+\npayments at \S+$/);
+    await shown(/^api at \S+\norders at \S+\npayments at \S+$/);
   });
 
   it('uses a second instance, which the page shows without being loaded again', async () => {
     const { orders: first } = await today();
     const second = new Child('node', ['orders.js'], { cwd, env });
     children.push(second);
-    await shown(/^orders at \S+\norders at \S+\npayments at \S+$/);
+    await shown(/^api at \S+\norders at \S+\norders at \S+\npayments at \S+$/);
     await second.ready(async () => assert.notEqual((await today()).orders, first));
   });
 
