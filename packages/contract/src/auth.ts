@@ -1,4 +1,4 @@
-/** Refusals, scoped tokens, and what the access file declares (docs/internals/decisions/0062-identities.md). */
+/** Refusals, scoped tokens, and what the access file declares (docs/internals/decisions/0043-scoped-tokens.md). */
 import { orElse, utf8, utf8Text } from '@muster/base';
 import { CONFIG_PREFIX } from './config-keys.ts';
 import { KvError } from './errors.ts';

@@ -131,7 +131,7 @@ const cluster = [
     'maintenance/downgrade',
     { action: 2 },
     {},
-    { why: 'there is none to cancel: docs/internals/decisions/0016', json: { root: NO_DOWNGRADE } },
+    { why: 'there is none to cancel: docs/internals/decisions/0009', json: { root: NO_DOWNGRADE } },
   ),
 ];
 

@@ -1,4 +1,4 @@
-/** Finds out whom a client certificate or an OIDC token stands for (docs/internals/decisions/0062-identities.md). */
+/** Finds out whom a client certificate or an OIDC token stands for (docs/internals/decisions/0043-scoped-tokens.md). */
 import { createHmac, randomBytes, timingSafeEqual, X509Certificate } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { LIMITS, Limiter } from '@muster/admission';

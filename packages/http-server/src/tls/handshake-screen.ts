@@ -1,6 +1,6 @@
 /**
  * Reads the start of a client's TLS handshake before OpenSSL does, and stops what would be costly for it
- * (decision 0034). It can only refuse: OpenSSL alone accepts a client. Formats: RFC 8446, RFC 5246 and RFC 8879.
+ * (decision 0010). It can only refuse: OpenSSL alone accepts a client. Formats: RFC 8446, RFC 5246 and RFC 8879.
  */
 import type { X509Certificate } from 'node:crypto';
 import zlib from 'node:zlib';

@@ -1,4 +1,4 @@
-/** The statistics by which two versions are compared. Decision 0061 gives the reasons and the sources. */
+/** The statistics by which two versions are compared. Decision 0060 gives the reasons and the sources. */
 import type { Sides } from './analysis.ts';
 
 /** The numbers of bad calls and of all calls, on each side. */
