@@ -56,18 +56,19 @@ const ENGINES =
  * environment, and their descendants. The result is false if the system does not tell.
  */
 export function areForeign(sockets: readonly { uid: string; inode: string }[], root: number, marker: string) {
-  const all = fromProc();
-  const isRelated = ({ pid, session }: Entry) =>
-    session === `${root}` || ENGINES.test(procFile(pid, 'comm')) || procFile(pid, 'environ').includes(marker);
-  const related = new Set(all.filter(isRelated));
-  for (const { pid } of related) for (const entry of all) if (entry.parent === pid) related.add(entry);
-  const mayOwn = ({ pid }: Entry) => {
+  const mayOwn = ({ pid }: Pick<Entry, 'pid'>) => {
     const readLink = (fd: string) => orElse(() => readlinkSync(`/proc/${pid}/fd/${fd}`), '');
     const files = orElse(() => readdirSync(`/proc/${pid}/fd`), []).map(readLink);
     if (files.some(Boolean)) return sockets.some(({ inode }) => files.includes(`socket:[${inode}]`));
     // A process whose files are hidden may own any socket of its user.
     return sockets.some(({ uid }) => new RegExp(`^Uid:.*\\b${uid}\\b`, 'm').test(procFile(pid, 'status')));
   };
+  if (mayOwn({ pid: root })) return false;
+  const all = fromProc();
+  const isRelated = ({ pid, session }: Entry) =>
+    session === `${root}` || ENGINES.test(procFile(pid, 'comm')) || procFile(pid, 'environ').includes(marker);
+  const related = new Set(all.filter(isRelated));
+  for (const { pid } of related) for (const entry of all) if (entry.parent === pid) related.add(entry);
   return ![...related].some(mayOwn) && all.some(mayOwn);
 }
 

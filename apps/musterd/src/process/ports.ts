@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -86,14 +86,26 @@ async function areIdle(port: number, idleMs: number): Promise<boolean> {
   return rows?.every(isIdle) ?? idleMs === 0;
 }
 
-/** Lists the TCP sockets with a local port, or returns `undefined` unless this is Linux. */
-export async function listSockets(port: number) {
-  const tables = await Promise.all(
-    ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => '')),
-  );
-  if (tables.every((table) => table === '')) return undefined;
-  // A row begins with its number, the local and the remote address, and the state. Its eighth and tenth columns are the user and the inode.
-  const row = String.raw`^ *\d+: \w+:0*${port.toString(16)} \S+ (\w+)(?: +\S+){3} +(\d+) +\S+ +(\d+)`;
-  const rows = [...tables.join('').matchAll(new RegExp(row, 'gim'))];
-  return rows.map(([, state, uid = '', inode = '']) => ({ state, uid, inode }));
+/** The kernel's table has all sockets of the host, and is costly to read to its end. The sockets that listen come first. */
+async function readSocketTable(name: string, isListening: boolean): Promise<string> {
+  let table = '';
+  for await (const rows of createReadStream(`/proc/net/${name}`, 'latin1')) {
+    table += rows;
+    if (isListening && /:\w{4} 0[^A] /.test(rows)) break;
+  }
+  return table;
+}
+
+/** Lists the TCP sockets with a local port, or at least those that listen. It returns `undefined` unless this is Linux. */
+export async function listSockets(port: number, isListening = false) {
+  const read = (name: string) => readSocketTable(name, isListening).catch(() => '');
+  const tables = (await Promise.all(['tcp', 'tcp6'].map(read))).join('');
+  if (tables === '') return undefined;
+  // The local port is followed by the remote address and the state. The user and the inode come four and six columns later.
+  const row = String.raw`:${port.toString(16).toUpperCase().padStart(4, '0')} \w+:\w+ (\w\w)(?: +\S+){3} +(\d+) +\S+ +(\d+)`;
+  return [...tables.matchAll(new RegExp(row, 'g'))].map(([, state, uid = '', inode = '']) => ({
+    state,
+    uid,
+    inode,
+  }));
 }

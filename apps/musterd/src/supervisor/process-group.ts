@@ -78,7 +78,7 @@ export class Program {
 
   /** Whether only other programs listen on a port. */
   async hasLost(port: number): Promise<boolean> {
-    const listeners = (await listSockets(port))?.filter(({ state }) => state === LISTENING);
+    const listeners = (await listSockets(port, true))?.filter(({ state }) => state === LISTENING);
     return areForeign(listeners ?? [], this.#process.pid as number, this.#id);
   }
 

@@ -141,8 +141,7 @@ type Declared = {
 };
 
 export type RunOptions = ReturnType<typeof resolveOptions>;
-type Values = InstancePut & {
-  namespace?: string;
+type Values = {
   id?: string;
   listenPort?: number;
   scheme?: string;
@@ -204,19 +203,10 @@ export function resolveOptions(
       (declared.register === 'self' ? name in REGISTRATION_FIELDS : INHERITED.includes(name));
     variables[formatVariable(name, field)] = isPassed ? formatFieldText(values[name]) : undefined;
   }
-  const {
-    namespace: _,
-    id,
-    listenPort,
-    scheme,
-    linger,
-    finish,
-    stop_grace_period: grace,
-    upstream,
-    proxy,
-    cacheFile,
-    ...fields
-  } = values as Values;
+  const { id, listenPort, scheme, linger, finish, stop_grace_period: grace, ...calls } = values as Values;
+  const fields: InstancePut = Object.fromEntries(
+    Object.entries(values).filter(([name]) => name in INSTANCE_FIELDS),
+  );
   // The check is for the program's own port, which may not be known yet.
   const { ttlSeconds } = parseRegistration({ ...fields, url: 'http://localhost' });
   const { url = '' } = fields;
@@ -225,7 +215,7 @@ export function resolveOptions(
   const spoken = scheme ?? (port && port === parseUrlPort(url) ? new URL(url).protocol.slice(0, -1) : 'http');
   const graceMs = grace === undefined ? undefined : (parseSeconds(grace) as number) * 1000;
   const times = { lingerMs: linger && linger * 1000, finishMs: finish && finish * 1000, graceMs };
-  const listed = parseUpstreams(upstream);
+  const listed = parseUpstreams(calls.upstream);
   const upstreams = [...listed];
   const addUpstream = (service: string) => {
     checkValues(NAME_FIELDS, { name: service });
@@ -243,8 +233,8 @@ export function resolveOptions(
     ...times,
     listed,
     upstreams,
-    setsProxy: proxy,
-    cacheFile,
+    setsProxy: calls.proxy,
+    cacheFile: calls.cacheFile,
   };
   planLaunch(options, { id: '', port: 0, findPort: addUpstream, env });
   return options;
