@@ -113,7 +113,7 @@ describe('300 MB of output', () => {
   const READERS = { 'a pipe': 'exec sh -c "$0"', 'a terminal': 'exec script -qec "$0" /dev/null' };
   for (const [reader, script] of Object.entries(READERS))
     test(`holds up no call and fills no memory while ${reader} does not read`, async () => {
-      using project = await Project.create({ SHELL: '/bin/sh' });
+      using project = await Project.create({ SHELL: '/bin/sh', NO_COLOR: '', FORCE_COLOR: '' });
       project.write({ front: calling('cart'), cart: {}, noisy: {} });
       const line = `exec ${[...project.musterd, 'up', ...project.portFlags].map((word) => `'${word}'`).join(' ')}`;
       const child = new Child('sh', ['-c', script, line], {
@@ -127,6 +127,7 @@ describe('300 MB of output', () => {
           words.startsWith(`${project.musterd.join(' ')} up`),
         ) ?? [];
       await project.get('front');
+      assert.equal(child.output.includes('mfront |\x1b[0m pid'), reader === 'a terminal');
       const before = readMegabytes(pid);
       child.process.stdout?.pause();
       const callers = project.keepCalling(async () => {

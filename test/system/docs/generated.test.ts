@@ -1,13 +1,27 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
+import { files, ROOT, read } from '../../../apps/dev/src/repository.ts';
 import { generate } from '../../../openapi/generate.ts';
 
 test('the committed files are what the document generates', async () => {
   for (const { target, text } of await generate()) {
     assert.equal(readFileSync(target, 'utf8'), text, 'run: npm run generate');
   }
+});
+
+test('the schema of muster.yaml takes the examples, and refuses a misspelt field', () => {
+  const { Ajv } = createRequire(join(ROOT, 'packages/gateway/'))('ajv');
+  const isValid = new Ajv({ allowUnionTypes: true }).compile(
+    JSON.parse(read('apps/musterd/src/gen/muster.schema.json')),
+  );
+  const examples = files.filter((file) => file.endsWith('/muster.yaml'));
+  assert.ok(examples.length >= 3);
+  for (const file of examples) assert.ok(isValid(parse(read(file), { merge: true })), file);
+  assert.equal(isValid({ services: { cart: { command: 'serve', replica: 2 } } }), false);
 });
 
 /** 421 and 431 are sent before the request reaches the API, and are no problem documents. */

@@ -27,3 +27,25 @@ test('a report counts if its client has left before the store names the user', a
     assert.deepEqual([traffic.reports[result], traffic.reporters], [1, 0]);
   }
 });
+
+test('a shared client names the caller of each row, unless it has a user', async () => {
+  for (const [access, expected] of [
+    ['off', ['cart', 'program up']],
+    [{ calls: { shop: ['default/orders'] } }, ['shop']],
+  ] as const) {
+    const clock = new ManualClock();
+    const users = { accounts: { access }, identify: async () => ({ user: 'shop' }) } as unknown as Users;
+    const [traffic, callers]: [TrafficTable, string[]] = [new TrafficTable(clock, 100), []];
+    traffic.onReport = (_, caller) => callers.push(caller);
+    const client = new SocketClient(new Observers(clock, 100, users), traffic, '10.0.0.1');
+    client.client = 'up';
+    client.add('s1', { service: { name: 'orders', calls: true } }, 'token', () => 1, {
+      delivered: 1,
+    } as never);
+    const row = { service: 'orders', instance: 'a', calls: 1, errors: 0, statuses: { 200: 1 } };
+    client.report([{ service: 'orders', from: 'idle', calls: 0, errors: 0 }]);
+    client.report(['cart', ''].map((from) => ({ ...row, from })));
+    await setImmediate();
+    assert.deepEqual(callers, expected);
+  }
+});
