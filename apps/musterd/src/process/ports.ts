@@ -75,7 +75,8 @@ export async function waitForConnections(port: number, timeoutMs: number, { blin
 
 /** Only iproute2's `ss` tells who has spoken last. Without it, connections are idle only if `idleMs` is 0. */
 async function areIdle(port: number, idleMs: number): Promise<boolean> {
-  const listing = promisify(execFile)('ss', ['-HOtin', 'state', 'established', `sport = :${port}`]);
+  const args = ['-HOtin', 'state', 'established', `sport = :${port}`];
+  const listing = promisify(execFile)('ss', args, { timeout: ANSWER_TIMEOUT_MS });
   const rows = (await listing.catch(() => undefined))?.stdout.match(/.+/g);
   const isIdle = (row: string) => {
     // `ss` leaves out what is 0. Its times are coarse, so the numbers of segments break a tie.
