@@ -1,28 +1,30 @@
-/** Sends POSTs, which nobody may repeat, to a URL or a service's name. It prints each failure, and the number of calls now and then. */
+/**
+ * Sends POSTs, which nobody may repeat, to the URL of `web`, and GETs to the URL of `catalog` if it is given one. It prints each
+ * failure, and the number of calls now and then.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
 
-const CONCURRENCY = 4;
-const url = process.argv[2] as string;
-const send = url.includes('.muster') ? connect().fetch : fetch;
+const CONCURRENCY = 2;
+const [web = '', catalog] = process.argv.slice(2);
+const send = web.includes('.muster') ? connect().fetch : fetch;
 let calls = 0;
 
-async function keepCalling(): Promise<never> {
+async function keepCalling(url: string, request: { method: string; body?: string }): Promise<never> {
   for (;;) {
     try {
-      const response = await send(url, {
-        method: 'POST',
-        body: 'order',
-        signal: AbortSignal.timeout(30_000),
-      });
+      const response = await send(url, { ...request, signal: AbortSignal.timeout(30_000) });
       const text = await response.text();
       if (!response.ok) throw new Error(`${response.status} ${text}`);
     } catch (error) {
-      console.log(`failed ${error} ${(error as Error).cause ?? ''}`.replaceAll('\n', ' '));
+      console.log(`${request.method} failed: ${error} ${(error as Error).cause ?? ''}`.replaceAll('\n', ' '));
       await sleep(100);
     }
     if (++calls % 100 === 0) console.log(`calls ${calls}`);
   }
 }
 
-for (let i = 0; i < CONCURRENCY; i++) void keepCalling();
+for (let i = 0; i < CONCURRENCY; i++) {
+  void keepCalling(web, { method: 'POST', body: 'order' });
+  if (catalog) void keepCalling(catalog, { method: 'GET' });
+}

@@ -1,6 +1,9 @@
 /**
- * Instances are replaced all the time and members restart, while the SDK, HAProxy (DNS), Traefik (Consul's API) and gRPC's libraries
- * (xDS) call them, each configured as its guide says. `SOAK_MINUTES` sets the length, and a member restarts twelve times in it.
+ * Instances are replaced, versions are rolled out and members restart, all the time and under calls. `SOAK_MINUTES` sets the length.
+ *
+ * The instances of `web` and `orders` always drain, so no call to them may fail, although nobody may repeat it. Their callers are the
+ * SDK, Muster's proxy, HAProxy (DNS), Traefik (Consul's API) and gRPC's libraries (xDS), each configured as its guide says.
+ * The instances of `catalog` are also killed, so the SDK and the proxy send them idempotent calls.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -9,34 +12,42 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { connect } from '@muster/sdk';
 import { skip as lacksGrpc, startCallers } from '../../interop/adapters/xds-callers.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { condaProgram } from '../../support/conda.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { makeGateway } from '../../support/gateway.ts';
-import { type MusterMember, startMuster } from '../../support/muster.ts';
+import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
+import { startProxy } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
 import { configOf } from '../../support/proxies.ts';
-import { inParts, median, RISE_MAX, trendOf, VALUES } from '../../support/trend.ts';
 import { until } from '../../support/until.ts';
+import { Instances, locate, makeLeader, putKey, Rollouts } from './changes.ts';
+import { Faults, note } from './journal.ts';
+import { Samples } from './samples.ts';
 
 const LENGTH_MS = Number(process.env.SOAK_MINUTES ?? 6) * 60_000;
-const RESTARTS = 12;
-const INSTANCES = 4;
-/** A heap has grown if its peak in the last quarter exceeds that of the second by this much. */
-const GROWTH_MAX = { ratio: 1.05, bytes: 2 * 2 ** 20 };
-/** A series that rises steadily may gain this part of its median, and this much more. */
-const TREND_MAX = { heap: { part: 0.05, more: GROWTH_MAX.bytes }, files: { part: 0.1, more: 20 } };
+const RESTARTS = 16;
+const WEB_INSTANCES = 4;
+const DEPLOY_EVERY_MS = 4000;
+/** These bounds let the stores of events, of history and of the log reach their steady state within the first quarter of the run. */
+const EVENT_LIMIT = '--event-limit=100';
+const MEMBER_FLAGS = [
+  EVENT_LIMIT,
+  '--auto-compaction-retention=1m',
+  '--snapshot-count=1000',
+  '--snapshot-catchup-entries=500',
+];
+/** No flag bounds a member's ring of 8,192 recent revisions, so this many writes fill the ring within the first quarter. */
+const WRITES = 40_000;
+const WRITERS = 4;
 const [haproxy, traefik] = [debianProgram('haproxy'), condaProgram('traefik')];
-const locate = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const locateGuide = (name: string) => new URL(`../../../docs/guide/${name}.md`, import.meta.url);
-const HEAP_ENV = {
-  NODE_OPTIONS: `--expose-gc --import=${locate('report-heap.child.ts')}`,
-  HEAP_REPORT_SECONDS: String(LENGTH_MS / 60_000),
-};
+const faults = new Faults();
+const samples = new Samples(LENGTH_MS);
 
 type Ports = Record<'dns' | 'consul' | 'xds' | 'client', readonly number[]>;
 
@@ -86,142 +97,145 @@ async function startProxies(t: TestContext, ports: Ports) {
   return { ...urls, xds: `http://127.0.0.1:${xds}` };
 }
 
-function startHttpCaller(t: TestContext, name: string, url: string, endpoints = '') {
-  const env = { ...HEAP_ENV, MUSTER_ENDPOINTS: endpoints };
-  const child = start(t, process.execPath, [locate('caller.child.ts'), url], { env });
-  const caller = { name, child, calls: 0, failures: [] as string[] };
-  createInterface(child.process.stdout as Readable).on('line', (line) => {
-    if (line.startsWith('calls ')) caller.calls = Number(line.slice(6));
-    else caller.failures.push(`${new Date().toISOString()} ${line}`);
-  });
-  return caller;
-}
-
-/** `deploy` starts an instance, then stops the oldest one if there are enough, and resolves with the number started. */
-function createDeployment(t: TestContext, endpoints: string) {
-  const running: Child[] = [];
-  const unclean: string[] = [];
-  let count = 0;
-  t.after(() => Promise.all(running.map((child) => child.stop('SIGKILL'))));
-  const deploy = async (): Promise<number> => {
-    const args = [locate('instance.child.ts'), `i${count}`, `127.0.1.${1 + (count % 250)}`];
-    const child = new Child(process.execPath, args, { env: { MUSTER_ENDPOINTS: endpoints } });
-    running.push(child);
-    await child.ready(async () => assert.match(child.output, /^registered$/m), 60_000);
-    const oldest = running.length > INSTANCES ? running.shift() : undefined;
-    const how = await oldest?.stop();
-    if (how && how !== 'exit code 0' && how !== 'SIGTERM') unclean.push(`${how}: ${oldest?.output}`);
-    return ++count;
-  };
-  return { deploy, unclean };
-}
-
-/** Returns the highest heap that the log reports in each quarter of the run. */
-function findHeapPeaks(log: string, startMs: number): number[] {
-  const peaks = [0, 0, 0, 0];
-  for (const [, atMs, bytes] of log.matchAll(/^heap (\d+) (\d+)$/gm)) {
-    const quarter = Math.floor((4 * (Number(atMs) - startMs)) / LENGTH_MS);
-    if (quarter in peaks) peaks[quarter] = Math.max(peaks[quarter] as number, Number(bytes));
-  }
-  return peaks;
-}
-
-/** Describes each series of the log that grows steadily after the first quarter of the run, in which caches fill. */
-function findTrends(log: string, startMs: number): string[] {
-  return Object.entries(TREND_MAX).flatMap(([series, { part, more }]) => {
-    const samples = [...log.matchAll(new RegExp(`^${series} (\\d+) (\\d+)$`, 'gm'))]
-      .filter(([, atMs]) => Number(atMs) >= startMs + LENGTH_MS / 4)
-      .map(([, , value]) => Number(value));
-    if (samples.length < VALUES) return `${series} has only ${samples.length} samples`;
-    const trend = trendOf(inParts(samples, VALUES).map(median));
-    const isGrowing = trend.rise > RISE_MAX && trend.growth > part * trend.median + more;
-    return isGrowing ? `${series} grew by ${trend.growth}, at a median of ${trend.median}` : [];
-  });
-}
-
-/** Each member restarts once in each quarter, by turns in order and by a kill. */
-async function restartMembers(members: readonly MusterMember[], startMs: number): Promise<void> {
-  for (let i = 0; i < RESTARTS; i++) {
-    await sleep(startMs + ((i + 0.5) * LENGTH_MS) / RESTARTS - Date.now());
-    const [member, signal] = [
-      members[i % members.length] as MusterMember,
-      i % 2 ? 'SIGKILL' : 'SIGTERM',
-    ] as const;
-    // A diagnostic would appear only at the end, and the runner aborts a silent test.
-    console.log(`${new Date().toISOString()} ${member.name} restarts by ${signal}`);
-    await member.stop(signal);
-    await member.start();
-  }
-}
-
-test('no call fails and no heap grows while instances are replaced and members restart', {
-  skip: lacksGrpc || !haproxy || !traefik,
-  timeout: LENGTH_MS + 300_000,
-}, async (t) => {
+async function startServers(t: TestContext) {
   const [dns, consul, xds] = [await freePorts(3), await freePorts(3), await freePorts(3)];
-  const { members, endpoints, close } = await startMuster(3, {
-    env: HEAP_ENV,
-    flags: ['--auto-compaction-retention=1m'],
+  const cluster = await startMuster(3, {
+    env: samples.getEnv(),
+    flags: MEMBER_FLAGS,
     listFlags: (i) => [
       `--listen-dns=127.0.0.1:${dns[i]}`,
       `--listen-consul-urls=http://127.0.0.1:${consul[i]}`,
       `--listen-xds-urls=http://127.0.0.1:${xds[i]}`,
     ],
   });
-  t.after(close);
-  const program = { path: process.execPath, args: [GATEWAY], env: { ...process.env, ...HEAP_ENV } };
-  const gateway = makeGateway((await freePorts(1))[0] as number, endpoints, ['--log-level=error'], program);
+  t.after(cluster.close);
+  // A client that knew the lasting member would settle there, and see no more restarts.
+  const [lasting = '', ...restarting] = cluster.endpoints;
+  const env = { ...process.env, ...samples.getEnv('gateway') };
+  const program = { path: process.execPath, args: [GATEWAY], env };
+  const [port = 0] = await freePorts(1);
+  const gateway = makeGateway(port, restarting, ['--log-level=error', EVENT_LIMIT], program);
   t.after(() => gateway.stop('SIGKILL'));
   await gateway.start();
-  const { deploy, unclean } = createDeployment(t, endpoints.join());
-  while ((await deploy()) < INSTANCES);
-  const proxies = await startProxies(t, {
-    dns,
-    consul,
-    xds,
-    client: endpoints.map((url) => Number(new URL(url).port)),
+  const client = cluster.endpoints.map((url) => Number(new URL(url).port));
+  return { cluster, lasting, restarting, gateway, ports: { dns, consul, xds, client } };
+}
+
+function startHttpCaller(t: TestContext, name: string, urls: readonly string[], endpoints = '') {
+  const env = { ...samples.getEnv(name), MUSTER_ENDPOINTS: endpoints };
+  const child = start(t, process.execPath, [locate('caller.child.ts'), ...urls], { env });
+  const caller = { name, child, calls: 0 };
+  createInterface(child.process.stdout as Readable).on('line', (line) => {
+    if (line.startsWith('calls ')) caller.calls = Number(line.slice(6));
+    else faults.add(name, line);
   });
-  await using grpcCallers = await startCallers(proxies.xds);
-  const httpCallers = [
-    startHttpCaller(t, 'SDK', 'http://web.muster/', endpoints.join()),
-    startHttpCaller(t, 'SDK at a gateway', 'http://web.muster/', gateway.url),
-    startHttpCaller(t, 'HAProxy', proxies.viaDns),
-    startHttpCaller(t, 'Traefik', proxies.viaConsul),
+  return caller;
+}
+
+async function startAllCallers(t: TestContext, servers: Awaited<ReturnType<typeof startServers>>) {
+  const { lasting, restarting, gateway, ports } = servers;
+  const upstreams = ['--upstream', 'web', '--upstream', 'catalog'];
+  const proxy = await startProxy(restarting.join(), upstreams, samples.getEnv('proxy'));
+  t.after(() => proxy.child.stop('SIGKILL'));
+  const foreign = await startProxies(t, ports);
+  const grpc = await startCallers(foreign.xds);
+  t.after(grpc[Symbol.asyncDispose]);
+  await Promise.all(grpc.map((caller) => caller.next(1)));
+  const byName = ['http://web.muster/', 'http://catalog.muster/'];
+  const viaProxy = ['web', 'catalog'].map((name) => `http://127.0.0.1:${proxy.findUpstream(name)}/`);
+  const http = [
+    startHttpCaller(t, 'SDK', byName, restarting.join()),
+    startHttpCaller(t, 'SDK-at-m1', byName, lasting),
+    startHttpCaller(t, 'SDK-at-gateway', byName, gateway.url),
+    startHttpCaller(t, 'via-proxy', viaProxy),
+    startHttpCaller(t, 'via-HAProxy', [foreign.viaDns]),
+    startHttpCaller(t, 'via-Traefik', [foreign.viaConsul]),
   ];
-  await Promise.all(grpcCallers.map((caller) => caller.next(1)));
+  await until(() => http.every(({ calls }) => calls > 0));
+  return { http, grpc };
+}
 
-  const startMs = Date.now();
-  const keepDeploying = async () => {
-    let count = 0;
-    while (Date.now() < startMs + LENGTH_MS) count = await deploy();
-    t.diagnostic(`${count - INSTANCES} instances were replaced`);
+/**
+ * Restarts two of the members in every combination: in order or by a kill, and as the leader or as a follower. The first member
+ * lasts through the run, because a restart would hide a leak.
+ */
+async function restartMember(cluster: MusterCluster, number: number): Promise<void> {
+  const member = cluster.members[1 + (number % 2)] as MusterMember;
+  const signal = number & 2 ? 'SIGKILL' : 'SIGTERM';
+  const isLeader = (number & 4) === 0;
+  await makeLeader(cluster, isLeader ? member : (cluster.members[0] as MusterMember));
+  note(`${member.name} restarts by ${signal} as ${isLeader ? 'the leader' : 'a follower'}`);
+  const how = await member.stop(signal);
+  if (how !== 0 && how !== signal) faults.add(member.name, `it ended with ${how}`);
+  await member.start();
+}
+
+/** Takes a step in the middle of each period until the run ends, or at once if the last step was late. A step that fails is a fault. */
+async function repeat(name: string, startMs: number, periodMs: number, step: (number: number) => unknown) {
+  for (let number = 0; ; number++) {
+    const atMs = Math.max(Date.now(), startMs + (number + 0.5) * periodMs);
+    if (atMs >= startMs + LENGTH_MS) return;
+    await sleep(atMs - Date.now());
+    try {
+      await step(number);
+    } catch (error) {
+      faults.add(name, `${error} ${(error as Error).cause ?? ''}`);
+    }
+  }
+}
+
+test('no call fails and no heap grows under deploys, rollouts and restarts of members', {
+  skip: lacksGrpc || !haproxy || !traefik,
+  timeout: LENGTH_MS + 900_000,
+}, async (t) => {
+  const servers = await startServers(t);
+  const { cluster, lasting } = servers;
+  await using instances = new Instances(cluster.endpoints, faults);
+  const web: Child[] = [];
+  while (web.length < WEB_INSTANCES) web.push(await instances.start('instance.child.ts'));
+  const muster = connect({ endpoints: [lasting] });
+  t.after(() => muster.close());
+  const rollouts = new Rollouts(muster, instances);
+  await rollouts.deployFirstVersion();
+  const { http, grpc } = await startAllCallers(t, servers);
+
+  const deploy = async () => {
+    web.push(await instances.start('instance.child.ts'));
+    await instances.stop(web.shift() as Child, 'SIGTERM');
   };
-  await Promise.all([keepDeploying(), restartMembers(members, startMs)]);
+  const collectGrpcFailures = () => {
+    for (const { name, failures } of grpc) for (const text of failures.splice(0)) faults.add(name, text);
+  };
+  const noteProgress = () => {
+    const calls = Object.fromEntries(http.map(({ name, calls }) => [name, calls]));
+    note(JSON.stringify({ ...instances.counts, ...rollouts.counts, calls, faults: faults.list().length }));
+    note(samples.describeLatest());
+  };
+  const startMs = Date.now();
+  note(`the soak begins, and lasts ${LENGTH_MS / 60_000} minutes`);
+  await Promise.all([
+    repeat('a deploy', startMs, DEPLOY_EVERY_MS, deploy),
+    repeat('a rollout', startMs, DEPLOY_EVERY_MS, () => rollouts.runNext()),
+    repeat('a restart', startMs, LENGTH_MS / RESTARTS, (number) => restartMember(cluster, number)),
+    repeat('a write', startMs, (LENGTH_MS * WRITERS) / WRITES, (number) =>
+      Promise.all(Array.from({ length: WRITERS }, (_, i) => putKey(lasting, number * WRITERS + i))),
+    ),
+    repeat('the journal', startMs, 1000, collectGrpcFailures),
+    repeat('the journal', startMs, Math.max(15_000, LENGTH_MS / 60), noteProgress),
+  ]);
 
-  await Promise.all(grpcCallers.map((caller) => caller.next(1)));
-  for (const { name, calls } of httpCallers) t.diagnostic(`${name} made ${calls} calls`);
-  const sdkCallers = httpCallers.slice(0, 2).map(({ name, child }) => ({ name, log: () => child.output }));
-  const processes = [...members, { ...gateway, name: 'gateway' }, ...sdkCallers];
-  const trends = processes.flatMap(({ name, log }) =>
-    findTrends(log(), startMs).map((trend) => `${name}: ${trend}`),
-  );
-  const grown = processes.filter(({ name, log }) => {
-    const peaks = findHeapPeaks(log(), startMs);
-    t.diagnostic(
-      `heap of ${name} by quarter: ${peaks.map((bytes) => (bytes / 1e6).toFixed(1)).join(', ')} MB`,
-    );
-    const [, second = 0, , last = 0] = peaks;
-    return last === 0 || last > second * GROWTH_MAX.ratio + GROWTH_MAX.bytes;
-  });
-  const failed = [...httpCallers, ...grpcCallers].flatMap(({ name, failures }) =>
-    failures.length > 0
-      ? [`${name}: ${failures.length} calls, first ${failures.slice(0, 3).join('; ')}`]
-      : [],
-  );
-  assert.deepEqual(
-    { failed, unclean, trends, grown: grown.map(({ name }) => name) },
-    { failed: [], unclean: [], trends: [], grown: [] },
-  );
-  for (const { name, calls, child } of httpCallers)
-    assert.ok(calls > 0 && child.process.exitCode === null, name);
+  noteProgress();
+  const sampled = [...cluster.members, ...http].map(({ name }) => name);
+  for (const name of [...sampled, 'gateway', 'proxy'])
+    for (const { summary, fault } of samples.judge(name, startMs)) {
+      note(summary);
+      if (fault) faults.add(name, fault);
+    }
+  const callsAtEnd = http.map(({ calls }) => calls);
+  await until(() => http.every(({ calls }, i) => calls > (callsAtEnd[i] as number)));
+  await Promise.all(grpc.map((caller) => caller.next(1)));
+  collectGrpcFailures();
+  assert.deepEqual(faults.list(), []);
+  for (const [name, count] of Object.entries({ ...instances.counts, ...rollouts.counts }))
+    assert.ok(count > 0, `nothing was ${name}`);
 });
