@@ -319,6 +319,9 @@ export class ServicePool extends Dispatcher implements Upstream {
     const idle: string[] = [];
     for (const instance of added.concat(changed.map(({ after }) => after))) {
       const identity = instanceIdentity(instance);
+      // A supervisor marks a crashed instance as down before it deregisters the instance and starts another.
+      const before = instance.status === 'down' ? this.#balancer.get(identity)?.instance : undefined;
+      if (before && before.status !== 'down') this.#noteDeparture(instance);
       this.#balancer.set(instance);
       if (instance.status !== 'up' || (instance.suspect && !instance.trusted)) idle.push(identity);
       if (instance.status === 'up' || instance.status === 'starting') this.waitQueue.endOutage();
@@ -328,8 +331,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       const identity = instanceIdentity(instance);
       this.#balancer.delete(identity);
       this.waitQueue.starting.delete(identity);
-      if (reason === 'deregistered' && !instance.lane && !instance.suspect)
-        this.waitQueue.leftAtMs = this.clock.nowMs();
+      if (reason === 'deregistered') this.#noteDeparture(instance);
       idle.push(identity);
     }
     for (const identity of idle) {
@@ -338,6 +340,10 @@ export class ServicePool extends Dispatcher implements Upstream {
     }
     this.#freshUntilMs = 0;
     for (const resume of this.#waiting?.splice(0) ?? []) resume();
+  }
+
+  #noteDeparture({ lane, suspect }: Instance): void {
+    if (!lane && !suspect) this.waitQueue.leftAtMs = this.clock.nowMs();
   }
 
   #describeNoInstance(subset: Subset | undefined): string {

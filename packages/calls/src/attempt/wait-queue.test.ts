@@ -54,6 +54,16 @@ test('no call waits for an unknown service, for maintenance, or for an instance 
   assert.equal((await call(1, 0)).length, 1);
 });
 
+test('calls wait for an instance that has just gone down, but not for one that stays down', async () => {
+  const { source, call } = createPool('up');
+  const markDown = () =>
+    source.apply({ changed: source.all.map((before) => ({ after: { ...before, status: 'down' } })) });
+  markDown();
+  assert.match(String(await call(1, 5_000)), /its status is down\), after waiting 5000 ms/);
+  markDown();
+  assert.match(String(await call(1, 0)), /its status is down\)$/);
+});
+
 test('calls wait for a starting instance for a minute', async () => {
   const { call } = createPool('starting');
   for (let i = 0; i < 12; i++) assert.match(String(await call(1, 5_000)), /starting\), after waiting/);

@@ -13,7 +13,7 @@ type WaitingCall = { waitingSinceMs?: number; isOverdue?(waitedMs: number): bool
 export class WaitQueue {
   /** The identities of the instances with the status `starting`. */
   readonly starting = new Set<string>();
-  /** When an instance last deregistered. It may be restarting. */
+  /** When an instance last deregistered or went down. It may be restarting. */
   leftAtMs = Number.NEGATIVE_INFINITY;
   isOpen = false;
   readonly #clock: CallClock;
