@@ -97,6 +97,8 @@ export function makeMember(config: {
   readonly under?: readonly string[];
   /** The script to run instead of `SERVER`. */
   readonly server?: string;
+  /** The script's arguments before the flags, such as `server` for `musterd`. */
+  readonly command?: readonly string[];
 }): MusterMember {
   let child: ChildProcess | undefined;
   let log = '';
@@ -104,6 +106,7 @@ export function makeMember(config: {
     ...(config.under ?? []),
     process.execPath,
     config.server ?? SERVER,
+    ...(config.command ?? []),
     `--name=${config.name}`,
     `--data-dir=${config.dataDir}`,
     `--listen-client-urls=${config.clientUrl}`,

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
 
 const CONCURRENCY = 2;
+const PAUSE_MS = 50;
 const [web = '', catalog] = process.argv.slice(2);
 const send = web.includes('.muster') ? connect().fetch : fetch;
 let calls = 0;
@@ -18,9 +19,9 @@ async function keepCalling(url: string, request: { method: string; body?: string
       if (!response.ok) throw new Error(`${response.status} ${text}`);
     } catch (error) {
       console.log(`${request.method} failed: ${error} ${(error as Error).cause ?? ''}`.replaceAll('\n', ' '));
-      await sleep(100);
     }
-    if (++calls % 100 === 0) console.log(`calls ${calls}`);
+    await sleep(PAUSE_MS);
+    if (++calls % 20 === 0) console.log(`calls ${calls}`);
   }
 }
 

@@ -5,9 +5,9 @@ import { fileURLToPath } from 'node:url';
 import type { Client } from '@muster/sdk';
 import { getRollout, patchRollout, send, startRollout } from '@muster/sdk/admin';
 import { Child } from '../../support/child.ts';
+import { type Faults, note } from '../../support/journal.ts';
 import { type MusterCluster, type MusterMember, statusOf } from '../../support/muster.ts';
 import { until } from '../../support/until.ts';
-import { type Faults, note } from './journal.ts';
 
 const CATALOG = { service: 'catalog' };
 const CATALOG_INSTANCES = 2;
@@ -15,6 +15,9 @@ const LATENCY_MS = { usual: 40, slow: 400 };
 const ROLLOUT = { steps: [25, 50], every: 3, deadline: 60 };
 /** Every step of a rollout ends by its deadline, but restarts of members can begin the step's time again. */
 const ROLLOUT_MS_MAX = 300_000;
+/** This is `ringRevisions` of the store's watch limits. */
+const RING_REVISIONS = 8192;
+const WRITES_AT_ONCE = 64;
 
 export const locate = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
@@ -118,6 +121,12 @@ async function post(url: string, body: object): Promise<void> {
 /** Overwrites one of a hundred keys. */
 export const putKey = (clientUrl: string, number: number): Promise<void> =>
   post(`${clientUrl}/v3/kv/put`, { key: btoa(`soak/${number % 100}`), value: btoa(String(number)) });
+
+/** No flag bounds a member's ring of recent revisions, and it would look like a leak while it fills. */
+export async function fillHistoryRing(clientUrl: string): Promise<void> {
+  for (let number = 0; number < RING_REVISIONS; number += WRITES_AT_ONCE)
+    await Promise.all(Array.from({ length: WRITES_AT_ONCE }, (_, i) => putKey(clientUrl, number + i)));
+}
 
 export async function makeLeader(cluster: MusterCluster, member: MusterMember): Promise<void> {
   await until(async () => {

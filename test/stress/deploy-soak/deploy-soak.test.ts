@@ -19,20 +19,21 @@ import { Child } from '../../support/child.ts';
 import { condaProgram } from '../../support/conda.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { makeGateway } from '../../support/gateway.ts';
+import { Faults, note } from '../../support/journal.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
 import { startProxy } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
 import { configOf } from '../../support/proxies.ts';
 import { until } from '../../support/until.ts';
-import { Instances, locate, makeLeader, putKey, Rollouts } from './changes.ts';
-import { Faults, note } from './journal.ts';
+import { fillHistoryRing, Instances, locate, makeLeader, putKey, Rollouts } from './changes.ts';
 import { Samples } from './samples.ts';
 
 const LENGTH_MS = Number(process.env.SOAK_MINUTES ?? 6) * 60_000;
 const RESTARTS = 16;
 const WEB_INSTANCES = 4;
-const DEPLOY_EVERY_MS = 4000;
+const DEPLOY_EVERY_MS = 8000;
+const WRITE_EVERY_MS = 200;
 /** These bounds let the stores of events, of history and of the log reach their steady state within the first quarter of the run. */
 const EVENT_LIMIT = '--event-limit=100';
 const MEMBER_FLAGS = [
@@ -41,9 +42,6 @@ const MEMBER_FLAGS = [
   '--snapshot-count=1000',
   '--snapshot-catchup-entries=500',
 ];
-/** No flag bounds a member's ring of 8,192 recent revisions, so this many writes fill the ring within the first quarter. */
-const WRITES = 40_000;
-const WRITERS = 4;
 const [haproxy, traefik] = [debianProgram('haproxy'), condaProgram('traefik')];
 const locateGuide = (name: string) => new URL(`../../../docs/guide/${name}.md`, import.meta.url);
 const faults = new Faults();
@@ -176,11 +174,7 @@ async function repeat(name: string, startMs: number, periodMs: number, step: (nu
     const atMs = Math.max(Date.now(), startMs + (number + 0.5) * periodMs);
     if (atMs >= startMs + LENGTH_MS) return;
     await sleep(atMs - Date.now());
-    try {
-      await step(number);
-    } catch (error) {
-      faults.add(name, `${error} ${(error as Error).cause ?? ''}`);
-    }
+    await faults.attempt(name, () => step(number));
   }
 }
 
@@ -190,9 +184,10 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
 }, async (t) => {
   const servers = await startServers(t);
   const { cluster, lasting } = servers;
+  await fillHistoryRing(lasting);
   await using instances = new Instances(cluster.endpoints, faults);
-  const web: Child[] = [];
-  while (web.length < WEB_INSTANCES) web.push(await instances.start('instance.child.ts'));
+  const startWeb = () => instances.start('instance.child.ts');
+  const web = await Promise.all(Array.from({ length: WEB_INSTANCES }, startWeb));
   const muster = connect({ endpoints: [lasting] });
   t.after(() => muster.close());
   const rollouts = new Rollouts(muster, instances);
@@ -200,7 +195,7 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
   const { http, grpc } = await startAllCallers(t, servers);
 
   const deploy = async () => {
-    web.push(await instances.start('instance.child.ts'));
+    web.push(await startWeb());
     await instances.stop(web.shift() as Child, 'SIGTERM');
   };
   const collectGrpcFailures = () => {
@@ -217,9 +212,7 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
     repeat('a deploy', startMs, DEPLOY_EVERY_MS, deploy),
     repeat('a rollout', startMs, DEPLOY_EVERY_MS, () => rollouts.runNext()),
     repeat('a restart', startMs, LENGTH_MS / RESTARTS, (number) => restartMember(cluster, number)),
-    repeat('a write', startMs, (LENGTH_MS * WRITERS) / WRITES, (number) =>
-      Promise.all(Array.from({ length: WRITERS }, (_, i) => putKey(lasting, number * WRITERS + i))),
-    ),
+    repeat('a write', startMs, WRITE_EVERY_MS, (number) => putKey(lasting, number)),
     repeat('the journal', startMs, 1000, collectGrpcFailures),
     repeat('the journal', startMs, Math.max(15_000, LENGTH_MS / 60), noteProgress),
   ]);

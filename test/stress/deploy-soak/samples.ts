@@ -7,7 +7,8 @@ import { inParts, median, RISE_MAX, trendOf, VALUES } from '../../support/trend.
 
 type Sample = { name: string; atMs: number; heap: number; files: number };
 
-const SAMPLES_PER_RUN = 120;
+/** Each sample costs a full collection, so a short run takes no more than it needs. */
+const SAMPLING = { leastPerRun: 36, everyMs: 30_000 };
 /** A series may gain this part of its size, and this many bytes or files more. */
 const GROWTH_MAX = { heap: { part: 0.05, more: 2 * 2 ** 20 }, files: { part: 0.1, more: 20 } };
 const PRELOAD = fileURLToPath(new URL('report-heap.child.ts', import.meta.url));
@@ -26,7 +27,7 @@ export class Samples {
     return {
       NODE_OPTIONS: `--expose-gc --import=${PRELOAD}`,
       SOAK_SAMPLES_FILE: this.#file,
-      SOAK_SAMPLE_MS: String(this.#lengthMs / SAMPLES_PER_RUN),
+      SOAK_SAMPLE_MS: String(Math.min(SAMPLING.everyMs, this.#lengthMs / SAMPLING.leastPerRun)),
       ...(name && { SOAK_NAME: name }),
     };
   }
