@@ -44,6 +44,8 @@ export async function startMuster(
     /** Returns more flags for the member with this index. */
     readonly listFlags?: (index: number) => readonly string[];
     readonly env?: Readonly<Record<string, string>>;
+    /** A wrapper command that execs each member. */
+    readonly under?: readonly string[];
     /** Called for each member before any is started. */
     readonly prepare?: (member: MusterMember, initialCluster: string) => Promise<void>;
   } = {},
@@ -62,6 +64,7 @@ export async function startMuster(
       initialCluster,
       flags: [...(options.flags ?? []), ...(options.listFlags?.(i) ?? [])],
       env: options.env ?? {},
+      under: options.under ?? [],
     }),
   );
   if (options.prepare) await Promise.all(members.map((m) => options.prepare?.(m, initialCluster)));

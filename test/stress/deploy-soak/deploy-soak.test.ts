@@ -100,6 +100,8 @@ async function startServers(t: TestContext) {
   const cluster = await startMuster(3, {
     env: samples.getEnv(),
     flags: MEMBER_FLAGS,
+    // Linux may divide the processor by sessions. Every other program here has its own, and would starve members that share one.
+    under: ['setsid'],
     listFlags: (i) => [
       `--listen-dns=127.0.0.1:${dns[i]}`,
       `--listen-consul-urls=http://127.0.0.1:${consul[i]}`,
