@@ -81,7 +81,12 @@ export class Rollouts {
     const kind = (['good', 'slow', 'withdrawn'] as const)[this.#number++ % 3];
     const version = `1.${this.#number}.0`;
     const latencyMs = kind === 'slow' ? LATENCY_MS.slow : LATENCY_MS.usual;
-    await send(this.#muster, startRollout(CATALOG, { version, ...ROLLOUT }));
+    await until(async () => {
+      // A start whose response was lost has still begun the rollout.
+      const begin = startRollout(CATALOG, { version, ...ROLLOUT });
+      const { body } = await send(this.#muster, begin).catch(() => send(this.#muster, getRollout(CATALOG)));
+      return body.version === version;
+    });
     await this.#instances.stop(this.#stable.children.shift() as Child, 'SIGKILL');
     this.#stable.children.push(...(await this.#deploy(this.#stable, 1)));
     const canary = { version, latencyMs, children: await this.#deploy({ version, latencyMs }) };
