@@ -89,7 +89,8 @@ async function startProxies(t: TestContext, ports: Ports) {
     `global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\n${routes}`,
   );
   start(t, haproxy as string, ['-db', '-f', 'haproxy.cfg'], { cwd });
-  start(t, traefik as string, ['--configFile=traefik.yml'], { cwd });
+  const { stdout } = start(t, traefik as string, ['--configFile=traefik.yml'], { cwd }).process;
+  createInterface(stdout as Readable).on('line', (line) => note(`Traefik says: ${line}`));
   const urls = { viaDns: `http://127.0.0.1:${viaDns}/`, viaConsul: `http://127.0.0.1:${viaConsul}/` };
   for (const url of Object.values(urls)) await until(async () => (await fetch(url)).ok);
   return { ...urls, xds: `http://127.0.0.1:${xds}` };
@@ -175,7 +176,7 @@ async function repeat(name: string, startMs: number, periodMs: number, step: (nu
   for (let number = 0; ; number++) {
     const atMs = Math.max(Date.now(), startMs + (number + 0.5) * periodMs);
     if (atMs >= startMs + LENGTH_MS) return;
-    await sleep(atMs - Date.now());
+    await sleep(Math.max(0, atMs - Date.now()));
     await faults.attempt(name, () => step(number));
   }
 }
@@ -229,6 +230,7 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
   const callsAtEnd = http.map(({ calls }) => calls);
   await until(() => http.every(({ calls }, i) => calls > (callsAtEnd[i] as number)));
   await Promise.all(grpc.map((caller) => caller.next(1)));
+  await Promise.all([...http, ...grpc].map(({ child }) => child.stop('SIGKILL')));
   collectGrpcFailures();
   assert.deepEqual(faults.list(), []);
   for (const [name, count] of Object.entries({ ...instances.counts, ...rollouts.counts }))
