@@ -18,14 +18,14 @@ Every failure has a stable code: \`code\` in a problem document of the [REST API
 [SDK](sdk.md). Check the code and not the message, which says more about the single case. etcd's clients and \`musterd ctl\` get
 the text and the gRPC status instead, so search this page for the text.
 
-The HTTP status is that of \`/v1\`. *Retryable* means that the same request may succeed later, but not that it had no effect:
-the SDK marks a write that may have been applied as \`ambiguous\`. Requests that are refused before they reach the API get
-plain text without a code: 403 and 421 for [web pages](../operating/browsers.md), and 431 for [long headers](limits.md).
+Each entry has the text, the statuses under \`/v1\` and over gRPC, the cause, and then the remedy. *Retryable* means that the same request may succeed later, but not that it had no effect:
+the SDK marks a write that may have been applied as \`ambiguous\`. Requests that are refused before they reach the API have
+no code: 403 and 421 for [web pages](../operating/browsers.md), and 431 for [long headers](limits.md).
 `;
 
 function formatRow({ text, http, grpc, retryable }: ErrorRow): string {
   const status = Object.entries(GrpcCode).find(([, number]) => number === grpc)?.[0];
-  return `\`${text}\` (HTTP ${http}, gRPC ${status}${retryable ? ', retryable' : ''})`;
+  return `\`${text}\` (${http}, ${status}${retryable ? ', retryable' : ''})`;
 }
 
 export function formatErrorsPage(): string {
@@ -34,7 +34,7 @@ export function formatErrorsPage(): string {
     `## ${title}\n`,
     ...Object.entries(codes).map(([code, { cause, remedy }]) => {
       const facts = rows[code] ? `${formatRow(rows[code])}\n\n` : '';
-      return `### \`${code}\`\n\n${facts}- **Cause:** ${cause}\n- **Remedy:** ${remedy}\n`;
+      return `### \`${code}\`\n\n${facts}${cause}\n\n${remedy}\n`;
     }),
   ]);
   return [HEAD, ...sections].join('\n');

@@ -24,8 +24,8 @@ Requests:
     cause: The request is valid, but covers too much. A prefix has too many keys, or the instances do not fit into the server's memory.
     remedy: Use a longer prefix. For instances, remove some or shorten their metadata, or give the server a larger heap.
   UNIMPLEMENTED:
-    cause: The server does not have this call, or a member is too old for it, as for scoped tokens.
-    remedy: Upgrade all members. [Compatibility](compatibility.md) lists what differs from etcd.
+    cause: The server does not have this call. It may be an older Muster, or etcd behind a gateway.
+    remedy: Upgrade the server. [Compatibility](compatibility.md) lists what differs from etcd.
   INTERNAL:
     cause: The server failed unexpectedly. The SDK also reports a 5xx response without a code this way, such as a proxy's 502.
     remedy: Read the log of the server or the proxy. A write may have been applied. If the fault is Muster's, report it with that log.
@@ -47,7 +47,7 @@ Keys and transactions:
     remedy: Name a key of at least one byte. To read all keys with `musterd ctl`, use `get "" --prefix`.
   KEY_NOT_FOUND:
     cause: The key that is read under `/v1`, or put with `ignore_value` or `ignore_lease`, does not exist. As in etcd, an empty operation in a transaction gets it too.
-    remedy: Check the key, or create it with a plain put. The SDK's `kv.get` returns `undefined` instead.
+    remedy: Check the key, or create it with a plain put. The SDK's `kv.get` returns `null` instead.
   PRECONDITION_FAILED:
     cause: The condition of a write did not hold (`If-Match`, `If-None-Match`, or the SDK's `ifRevision` and `ifAbsent`), because the key has changed, exists or is gone.
     remedy: Read the key again and decide anew. If the SDK marks the error `ambiguous`, the change may be your own first attempt.
@@ -67,7 +67,7 @@ Keys and transactions:
     cause: One branch of a transaction puts a key twice, or both puts and deletes it.
     remedy: Write each key once in a branch.
   DELETE_TOO_LARGE:
-    cause: One request would delete more than 32 MiB of keys, each counted as at least 160 bytes. Nothing was deleted.
+    cause: One request would delete too many keys. Nothing was deleted.
     remedy: Delete the range in parts, or as root.
 
 History and watches:
@@ -104,7 +104,7 @@ Leases, locks and elections:
     cause: The TTL is above 9,000,000,000 seconds.
     remedy: Give the TTL in seconds, or use no lease for a key that is to stay.
   LEASE_FULL:
-    cause: The lease would hold more than 32 MiB of keys, each counted as at least 160 bytes.
+    cause: The lease would hold too many keys.
     remedy: Spread the keys over several leases.
   SESSION_EXPIRED:
     cause: The key of a waiting lock or campaign vanished, usually because its lease ended.
@@ -143,7 +143,7 @@ Availability:
     remedy: Check that the registry is reachable and has a leader, or allow more time, as with the SDK's `timeout`.
   CANCELED:
     cause: The client cancelled the request or closed its connection. A write may still take effect.
-    remedy: Nothing, if that was meant. Otherwise raise the timeout of the client, or of a proxy on the way.
+    remedy: If that was not meant, raise the timeout of the client, or of a proxy on the way.
   STOPPED:
     cause: The server is shutting down, or the member was removed. A write in progress may have been applied.
     remedy: Use another endpoint. Give clients all endpoints, and they move by themselves.
@@ -170,7 +170,7 @@ Overload:
 
 Storage:
   NO_SPACE:
-    cause: The store has reached `--quota-backend-bytes`, and the NOSPACE alarm refuses writes that add data. The write that reached the quota is stored although it fails.
+    cause: The store has reached `--quota-backend-bytes`, and the NOSPACE alarm refuses writes that add data. The write that reached the quota is stored although it fails, so the SDK marks the error `ambiguous`.
     remedy: Delete what is not needed, compact, and then [disarm the alarm](../operating/alarms.md#nospace).
   DISK_FULL:
     cause: The member's disk has no room for a write or a backup.
@@ -182,7 +182,7 @@ Storage:
     cause: A member's data is damaged or differs from the others', so the CORRUPT alarm is raised.
     remedy: "[Find that member](../operating/alarms.md#corrupt), replace it, and disarm the alarm."
   SNAPSHOT_TOO_SLOW:
-    cause: A backup was downloaded at less than 32 KiB/s.
+    cause: A backup was downloaded too slowly.
     remedy: Save it on or near the member, and copy the file from there.
 
 Logins and permissions:
@@ -260,7 +260,7 @@ Managing members:
     cause: Another member has one of these peer URLs.
     remedy: Use another URL, or first remove the member that is being replaced.
   MEMBER_BAD_URLS:
-    cause: A peer URL is not `http://host:port` or `https://host:port`, there are none or more than 16, or one is `http` where peers must show certificates.
+    cause: A peer URL is not `http://host:port` or `https://host:port`, there are none or too many, or one is `http` where peers must show certificates.
     remedy: Correct `--peer-urls`; see [what is refused](cluster.md#what-is-refused).
   MEMBER_NOT_ENOUGH_STARTED:
     cause: After this change too few voters would have started to form a majority, or none would be left.
@@ -273,7 +273,7 @@ Managing members:
     remedy: Promote or remove a learner, or raise that flag.
   MEMBER_NOT_LEARNER:
     cause: The member that is to be promoted is a voter already.
-    remedy: Nothing, unless you meant another id.
+    remedy: Check whether you meant another id.
   LEARNER_NOT_READY:
     cause: The learner has not started, does not answer, or has less than 90 % of the leader's log.
     remedy: Start it, let it catch up, and promote it again.
@@ -311,12 +311,12 @@ Only in the SDK:
     remedy: If the error is `ambiguous`, read before you repeat the write. The SDK retries by itself with `ifRevision` or `idempotent`.
   ABORTED:
     cause: Your `signal` fired. Its reason is the error's `cause`.
-    remedy: Nothing, if that was meant. If the error is `ambiguous`, the write may have been applied.
+    remedy: If the error is `ambiguous`, read before you repeat the write.
   CLOSED:
     cause: The client or the watch was closed, or the process is shutting down.
     remedy: Await your calls before `close()`. A closed client stays closed, so call `connect()` for another.
   TOKEN_FAILED:
-    cause: The function in `auth.token` threw, returned no token, or has not answered within 3 s.
+    cause: The function in `auth.token` threw, returned no token, or has not answered in time.
     remedy: Look at the error's `cause`, and at the server that issues your tokens. The SDK calls the function again by itself.
   BAD_RESPONSE:
     cause: The response is not one of Muster's API, or a value is not UTF-8, not JSON, or refused by your `codec`.

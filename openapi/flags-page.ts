@@ -11,7 +11,15 @@ const readHelp = (command: string): string =>
     env: {},
   });
 
+/** Matches a flag in a help text, with the lines of its description. */
+const FLAG = /^ {2}(--[\w-]+).*\n(?: {4}.*\n)*/gm;
+const normalize = (flag: string) => flag.replace(/\(MUSTER_\w+\)|\s/g, '');
+
 export function formatFlagsPage(): string {
+  const [member, gateway] = [readHelp('server'), readHelp('gateway')];
+  const ofMember = new Set(member.match(FLAG)?.map(normalize));
+  const shared = [...gateway.matchAll(FLAG)].filter(([flag]) => ofMember.has(normalize(flag)));
+  const gatewayOnly = shared.reduce((help, [flag]) => help.replace(flag, ''), gateway);
   return `<!-- Generated from the tables of flags by \`npm run generate\`. Do not edit it. -->
 
 # Flags
@@ -22,12 +30,14 @@ These are the flags of a [member](#a-member), a [stand-alone gateway](#a-stand-a
 ## A member
 
 \`\`\`text
-${readHelp('server')}\`\`\`
+${member}\`\`\`
 
 ## A stand-alone gateway
 
 \`\`\`text
-${readHelp('gateway')}\`\`\`
+${gatewayOnly.replace(/^\w.*:\n\n/gm, '')}\`\`\`
+
+A gateway also takes these flags of a member: ${shared.map(([, name]) => `\`${name}\``).join(', ')}.
 
 ## The proxy
 

@@ -4,16 +4,18 @@ import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';
 import { compileFrameSchemas, compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
 import { METHODS, SHORTHANDS } from '../packages/gateway/src/v1/openapi/document.ts';
+import { withRouteTable } from '../test/tools/reference/route-table.ts';
 import { formatApplicationSchema } from './application-schema.ts';
 import { formatErrorsPage } from './errors-page.ts';
 import { withFieldTables } from './fields-tables.ts';
 import { formatFlagsPage } from './flags-page.ts';
-import { withLimitTables } from './limits-table.ts';
+import { withLimitTable } from './limits-table.ts';
 
 const SOURCE = new URL('./gateway.v1.yaml', import.meta.url);
 const FRAMES = new URL('./ws-frames.v1.schema.json', import.meta.url);
 const LIMITS = new URL('../docs/reference/limits.md', import.meta.url);
 const FIELDS = new URL('../docs/reference/fields.md', import.meta.url);
+const REST = new URL('../docs/reference/rest.md', import.meta.url);
 
 type Generated = { readonly target: URL; readonly text: string };
 
@@ -45,18 +47,19 @@ function formatNames(yaml: string): string {
   return `// Generated from openapi/gateway.v1.yaml by \`npm run generate\`.\n${lines.join('')}`;
 }
 
-/** The generated files: types and names for both sides of the wire, the document as the gateway serves it, its validators, and the references of fields, limiters, errors and flags. */
+/** The generated files: types and names for both sides of the wire, the document as the gateway serves it, its validators, and the references of routes, fields, limiters, errors and flags. */
 export async function generate(): Promise<Generated[]> {
   const yaml = readFileSync(SOURCE, 'utf8');
   const types = await openapiTS(withShorthands(yaml), { silent: true, defaultNonNullable: false });
   const json = `${JSON.stringify(parse(yaml), null, 1)}\n`;
   return [
+    { target: REST, text: withRouteTable(readFileSync(REST, 'utf8'), parse(yaml).paths) },
     { target: FIELDS, text: withFieldTables(readFileSync(FIELDS, 'utf8')) },
     {
       target: new URL('../apps/musterd/src/gen/muster.schema.json', import.meta.url),
       text: formatApplicationSchema(),
     },
-    { target: LIMITS, text: withLimitTables(readFileSync(LIMITS, 'utf8')) },
+    { target: LIMITS, text: withLimitTable(readFileSync(LIMITS, 'utf8')) },
     { target: new URL('../docs/reference/errors.md', import.meta.url), text: formatErrorsPage() },
     { target: new URL('../docs/reference/flags.md', import.meta.url), text: formatFlagsPage() },
     {

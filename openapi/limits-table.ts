@@ -1,24 +1,17 @@
-/** Writes the rows of `LIMITS` into the reference. */
+/** Writes the rows of `LIMITS` that have a capacity into the reference. The other limiters refuse nothing. */
 import type { Limit } from '../packages/admission/src/limiter.ts';
 import { LIMITS } from '../packages/admission/src/limits.ts';
 
-const HEAD = '| limiter | what it counts | capacity | at a time | for one client |\n|---|---|---|---|---|\n';
-const TABLE = /^\| limiter \|.*\n(?:\|.*\n)*/gm;
 const MIB = 1024 * 1024;
 
-function cell(count: number | undefined): string {
-  if (count === undefined) return '';
-  return count % MIB === 0 ? `${count / MIB} MiB` : count.toLocaleString('en-US');
+function formatRow({ name, counts, capacity }: Limit & { counts: string }): string {
+  if (capacity === undefined) return '';
+  const amount = capacity % MIB === 0 ? `${capacity / MIB} MiB` : capacity.toLocaleString('en-US');
+  return `| \`${name}\` | ${counts} | ${amount} |\n`;
 }
 
-function row({ name, counts, capacity, concurrency, clientConcurrency }: Limit & { counts: string }): string {
-  return `| \`${name}\` | ${counts} | ${[capacity, concurrency, clientConcurrency].map(cell).join(' | ')} |\n`;
-}
-
-/** Replaces the document's two tables of limiters: the second has those that only a stand-alone gateway uses. */
-export function withLimitTables(document: string): string {
-  const tables = [false, true].map((isUpstream) =>
-    Object.values(LIMITS).filter(({ name }) => name.startsWith('upstream') === isUpstream),
-  );
-  return document.replace(TABLE, () => HEAD + (tables.shift() ?? []).map(row).join(''));
+/** Replaces the rows of the document's table of limiters. */
+export function withLimitTable(document: string): string {
+  const rows = Object.values(LIMITS).map(formatRow).join('');
+  return document.replace(/^(\| limiter \|.*\n\|-.*\n)(?:\|.*\n)*/m, (_, head) => head + rows);
 }

@@ -1,5 +1,5 @@
 /**
- * Declares how much clients may hold and run in a server. `npm run generate` copies this table into
+ * Declares how much clients may hold and run in a server. `npm run generate` copies the capacities into
  * docs/reference/limits.md, and each row's name labels its metrics. Flags and small heaps can replace a `capacity`.
  */
 import type { Limit } from './limiter.ts';

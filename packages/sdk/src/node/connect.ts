@@ -62,7 +62,7 @@ export type ConnectOptions = CommonOptions & {
   readonly cacheFile?: string | URL;
   /**
    * Whether the client tells the registry the numbers, errors and latencies of its calls by name, for each instance. Reports hold
-   * no paths, headers or bodies. Default: MUSTER_REPORT_TRAFFIC, or else true.
+   * templates of paths, but no queries, headers or bodies. Default: MUSTER_REPORT_TRAFFIC, or else true.
    */
   readonly reportTraffic?: boolean;
 };
