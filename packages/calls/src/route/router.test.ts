@@ -240,3 +240,11 @@ test('the lane is one member of the baggage, and the others stay', () => {
   assert.equal(replaceLane('a=1, muster-lane=x,b=2', 'y').join(), 'muster-lane=y,a=1,b=2');
   assert.deepEqual(replaceLane('muster-lane=x', ''), []);
 });
+
+test("a newer server's filter selects nothing, and its kind of affinity is ignored", () => {
+  const routes = [{ to: [{ version: '1' }, { region: 'eu' }] }] as RouteRule[];
+  const { pool, pick } = createPool('12', routes);
+  assert.deepEqual(new Set(pick(100)), new Set(['1']));
+  pool.setRouting({ routes, lanes: [], affinity: { query: 'session' } as never });
+  assert.equal(pool.router?.readSession, undefined);
+});

@@ -15,7 +15,8 @@ export class Router {
   readonly #lanes = new Map<string, Subset>();
 
   constructor({ routes, affinity, lanes }: Omit<Routing, 'service'>, prng: Chance) {
-    this.readSession = affinity && compileAffinity(affinity);
+    // A newer server may name a kind of affinity that this client does not know.
+    this.readSession = affinity?.cookie || affinity?.header ? compileAffinity(affinity) : undefined;
     this.#prng = prng;
     this.#routes = compileRoutes(routes);
     const fallback = findCatchAll(this.#routes)?.all ?? ORDINARY;

@@ -4,12 +4,14 @@ import {
   compileConditions,
   computeSlowStart,
   describeTarget,
+  INSTANCE_FILTERS,
   type InstanceFilter,
   isCatchAll,
   isServing,
   preferLocal,
   type RequestHead,
   type RouteRule,
+  type RouteTarget,
 } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
 import { instanceMatcher } from './instance-filter.ts';
@@ -43,13 +45,17 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
   return rules.map((rule, at) => (at === last && fallback) || compileRoute(rule, at, fallback));
 }
 
+/** Returns `undefined` for the rest. A client may be older than its server, and a filter that it cannot test selects nothing. */
+function compileTarget({ weight: _, ...filter }: RouteTarget): ((instance: Instance) => boolean) | undefined {
+  if (Object.keys(filter).some((name) => !Object.hasOwn(INSTANCE_FILTERS, name))) return () => false;
+  return Object.values(filter).some((value) => Object.keys(value).length > 0)
+    ? instanceMatcher(filter)
+    : undefined;
+}
+
 function compileRoute(rule: RouteRule, at: number, fallback?: CompiledRoute): CompiledRoute {
   const name = `route ${rule.name ?? at + 1}`;
-  const tests = rule.to.map(({ weight: _, ...filter }) =>
-    Object.values(filter).some((value) => Object.keys(value).length > 0)
-      ? instanceMatcher(filter)
-      : undefined,
-  );
+  const tests = rule.to.map(compileTarget);
   const isLeftOver = (instance: Instance) => !tests.some((test) => test?.(instance));
   const includes = (instance: Instance) => targets.some((target) => target.includes(instance));
   // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.

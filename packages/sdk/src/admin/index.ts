@@ -25,6 +25,7 @@ import type {
 import type { Client } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
+import { type FieldNeeds, listInstanceNeeds, omitUnknownFields } from '../transport/optional-fields.ts';
 import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest-client.ts';
 import type { HttpRequest, HttpResponse } from '../transport/transport.ts';
 import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
@@ -42,6 +43,8 @@ export type ApiRequest<T = unknown> = {
   readonly headers?: Readonly<Record<string, string>>;
   /** It is sent as JSON. */
   readonly body?: object;
+  /** Says which fields are left out if an older server does not offer them. By default that server's refusal stands. */
+  readonly needs?: FieldNeeds;
   /** Only carries the type, and is never set. */
   readonly returns?: T;
 };
@@ -80,15 +83,16 @@ export async function send<T>(
   options: CallOptions & { readonly retry?: boolean } = {},
 ): Promise<ApiResponse<T>> {
   checkOptions('send', options, { retry: 1, ...CALL_OPTIONS });
-  const { restClient } = SOCKET_CONTEXTS.get(client) ?? {};
+  const { restClient, warnings } = SOCKET_CONTEXTS.get(client) ?? {};
   if (!restClient) throw new MusterError('BAD_REQUEST', 'expected a client from connect()');
   const encoded = encodeRequest(request);
   // The SDK's own calls never use PUT, but here the caller has chosen the method.
   const method = encoded.method as Exclude<typeof encoded.method, 'PUT'>;
   const repeat = method === 'GET' ? 'safe' : 'once';
   const isSingleAttempt = options.retry === false;
+  const amend = request.needs && omitUnknownFields(request.needs, { restClient, warnings });
   const response = await restClient.call(
-    { ...encoded, method, repeat, isSingleAttempt, lacksRevision: true },
+    { ...encoded, method, repeat, isSingleAttempt, amend, lacksRevision: true },
     options,
   );
   const isJson = response.body.length > 0 && response.header('content-type')?.includes('json');
@@ -125,7 +129,7 @@ export function clearOverride(instance: InstanceName, field?: 'status'): ApiRequ
 
 /** Registers an instance once, and renews nothing, which suits a permanent instance. The status is 201 if the instance is new. */
 export function putInstance(instance: InstanceName, body: InstancePut): ApiRequest<RegistrationResult> {
-  return { method: 'PUT', ...locateInstance(instance), body };
+  return { method: 'PUT', ...locateInstance(instance), body, needs: listInstanceNeeds() };
 }
 
 /**
@@ -208,7 +212,7 @@ export const getRules = (service: ServiceName): ApiRequest<Rules> => locate(serv
 
 /** Replaces a service's traffic rules. An empty list of routes without `affinity` removes them. */
 export function putRules(service: ServiceName, body: Rules): ApiRequest<Rules> {
-  return { method: 'PUT', ...locate(service, 'rules'), body };
+  return { method: 'PUT', ...locate(service, 'rules'), body, needs: { affinity: 'optional' } };
 }
 
 /** Reads a service's latest rollout. It is refused with `NOT_FOUND` if there was none. */
@@ -221,7 +225,7 @@ export const getRollout = (service: ServiceName): ApiRequest<Rollout> => locate(
  * await send(muster, startRollout({ service: 'orders' }, { version: '2.4.0', steps: [5, 25, 50], every: '1m' }));
  */
 export function startRollout(service: ServiceName, body: RolloutStart): ApiRequest<Rollout> {
-  return { method: 'POST', ...locate(service, 'rollout'), body };
+  return { method: 'POST', ...locate(service, 'rollout'), body, needs: { deadline: 'optional' } };
 }
 
 /** Promotes a rollout's version, rolls it back, or sets its share. */
@@ -231,7 +235,9 @@ export function patchRollout(service: ServiceName, body: RolloutPatch): ApiReque
 
 type LanesQuery = { ns?: string; traffic?: boolean };
 /** Lists the instances in lanes, and whether the namespace allows lanes. `traffic` adds `calls` and `lastReached` to each instance. */
-export const listLanes = (query: LanesQuery = {}): ApiRequest<Lanes> => ({ path: '/v1/lanes', query });
+export function listLanes(query: LanesQuery = {}): ApiRequest<Lanes> {
+  return { path: '/v1/lanes', query, needs: { traffic: 'implied' } };
+}
 
 /** Allows or forbids lanes in a namespace. */
 export function putLanes(body: LanesPut, query: { ns?: string } = {}): ApiRequest<LanesPut> {

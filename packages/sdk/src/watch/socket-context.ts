@@ -1,4 +1,5 @@
 import type { Clock } from '@muster/base';
+import type { Logger } from '../core/events.ts';
 import type { FirstReads } from '../core/first-reads.ts';
 import type { Connection } from '../transport/connection.ts';
 import type { RestClient } from '../transport/rest-client.ts';
@@ -12,6 +13,7 @@ export type SocketContext = {
   readonly clock: Clock;
   readonly namespace: string | undefined;
   readonly firstReads: FirstReads;
+  readonly warnings?: Logger | undefined;
   readonly slowCalls?: SlowCallWarnings;
 };
 

@@ -39,7 +39,6 @@ test('a bad report is dropped and counted, and its socket stays open', async (t)
     { calls: -1 },
     { calls: 1.5 },
     { calls: 1e300 },
-    { path: '/secret' },
     { service: 'a b' },
     { version: 'v'.repeat(500) },
   ];
@@ -55,7 +54,7 @@ test('a bad report is dropped and counted, and its socket stays open', async (t)
     ],
     oversized: [build({ version: 'v'.repeat(REPORT_BYTES_MAX) })],
     forbidden: [build({ service: 'vault' }), build({ service: 'watched' }), build({}, { ns: 'other' })],
-    accepted: [build({})],
+    accepted: [build({ newerField: 1 }, { newerField: 1 })],
   };
   const expected = { ...registry.traffic.reports };
   for (const result of ['malformed', 'oversized', 'forbidden', 'accepted'] as const)
