@@ -24,7 +24,7 @@ const PROBE_TIMEOUT_MS = 1_000;
 const UNKNOWN = '0.0.0';
 /**
  * etcd before 3.4.34 and 3.5.16 forgets a deletion at exactly the compacted revision
- * (docs/internals/etcd-behaviour.md).
+ * (docs/internals/etcd-behaviour.md#compaction).
  */
 const LOSES_DELETIONS = /^3\.(?:[0-3]\.|4\.(?:[12]?\d|3[0-3])\b|5\.(?:\d|1[0-5])\b)/;
 const CHECKS_FEWER_PERMISSIONS = /^3\.[0-5]\./;

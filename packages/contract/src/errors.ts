@@ -146,7 +146,7 @@ export const ERRORS = {
   INVALID_AUTH_TOKEN: row('etcdserver: invalid auth token', G.UNAUTHENTICATED, 401),
   INVALID_AUTH_MANAGEMENT: row('etcdserver: invalid auth management', G.INVALID_ARGUMENT, 400),
   AUTH_OLD_REVISION: row('etcdserver: revision of auth store is old', G.INVALID_ARGUMENT, 401, true),
-  // Every error of these services has code 2 (docs/internals/etcd-behaviour.md#211-lock-and-election).
+  // Every error of these services has code 2 (docs/internals/etcd-behaviour.md#locks-and-elections).
   ELECTION_NO_LEADER: row('election: no leader', G.UNKNOWN, 404),
   ELECTION_NOT_LEADER: row('election: not leader', G.UNKNOWN, 409),
   ELECTION_LEADER_MISSING: row('"leader" field must be provided', G.UNKNOWN, 400),

@@ -41,7 +41,7 @@ export class CallSender {
 
   /**
    * Runs `call` on one endpoint after another while a retry is safe and can help. A call that is not `repeatable` is
-   * retried only if it cannot have been executed (docs/internals/etcd-behaviour.md#63-balancing-and-retries).
+   * retried only if it cannot have been executed (docs/internals/etcd-behaviour.md#retries).
    */
   async attempt<T>(
     repeatable: boolean,

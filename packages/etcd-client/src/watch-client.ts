@@ -434,7 +434,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
 
 /**
  * Releases before 3.4.25 and 3.5.8 answer a request for progress while watchers still read history
- * (docs/internals/etcd-behaviour.md#28-watch). A server that does not say its version is not trusted.
+ * (docs/internals/etcd-behaviour.md#watches). A server that does not say its version is not trusted.
  */
 async function trustsProgress(channel: EndpointChannel, sending: Sending): Promise<boolean> {
   try {

@@ -1,5 +1,5 @@
 /**
- * The rules of users, roles and permissions (docs/internals/etcd-behaviour.md#214-auth) once more, as plainly as they
+ * The rules of users, roles and permissions (docs/internals/etcd-behaviour.md#authentication) once more, as plainly as they
  * can be said.
  */
 import type { ErrorCode } from '@muster/contract';

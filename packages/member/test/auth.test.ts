@@ -243,7 +243,7 @@ describe('calls', () => {
     ]);
   });
 
-  test('each need the permission listed in docs/internals/etcd-behaviour.md#12-services', async (t) => {
+  test('each need the permission listed in docs/internals/etcd-behaviour.md#permissions', async (t) => {
     expectMarks(t, 'member: refusal-checked-against-the-newest-permissions');
     const cluster = await cluster3(11);
     const [a] = cluster.members as [SimMember];

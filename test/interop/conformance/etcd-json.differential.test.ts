@@ -57,7 +57,7 @@ describe('etcd and this gateway', { skip: etcdBinary === undefined }, () => {
     await etcd?.stop();
   });
 
-  test('the examples of docs/internals/etcd-behaviour.md#42-responses', async () => {
+  test('one typical request of each kind', async () => {
     const kv = (name: string) => `/v3/kv/${name}`;
     await compareAll([
       [kv('range'), '{"key":"Zm9v"}'],

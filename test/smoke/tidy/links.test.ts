@@ -50,7 +50,7 @@ test('the documents and headings that code names exist', () => {
   assert.deepEqual(broken, []);
 });
 
-test("code cites etcd's behaviour by a link such as docs/internals/etcd-behaviour.md#28-watch, never by a number alone", () => {
+test("code cites etcd's behaviour by a link such as docs/internals/etcd-behaviour.md#watches, never by a number alone", () => {
   const unlinked = sources.filter(({ text }) => /\breference[\s*]+(sections? )?\d+\.\d/i.test(text));
   assert.deepEqual(
     unlinked.map(({ path }) => path),

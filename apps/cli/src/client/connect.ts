@@ -86,7 +86,7 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
   };
 }
 
-/** etcd's clients never ping more often than this (docs/internals/etcd-behaviour.md#64-limits-and-keepalive). */
+/** etcd's clients never ping more often than this (docs/internals/etcd-behaviour.md#pings). */
 const KEEPALIVE_MIN_MS = 10_000;
 
 /** An endpoint without a scheme uses TLS if any TLS flag is given. */

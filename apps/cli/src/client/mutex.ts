@@ -1,6 +1,6 @@
 /**
  * The queue of a lock or an election, run by the client as in etcdctl
- * (docs/internals/etcd-behaviour.md#211-lock-and-election). The members' own `Lock` and `Campaign` give up the
+ * (docs/internals/etcd-behaviour.md#locks-and-elections). The members' own `Lock` and `Campaign` give up the
  * position, possibly much later, when the call to them breaks. Here every step can be repeated at any member, so the
  * position lasts as long as the lease.
  */

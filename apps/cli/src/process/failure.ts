@@ -1,7 +1,7 @@
 import { printableLines } from '@muster/base';
 import { ERRORS, KvError, listGrpcCodeNames } from '@muster/contract';
 
-/** etcdctl's exit codes (docs/internals/etcd-behaviour.md#51-global-behaviour). */
+/** etcdctl's exit codes (docs/internals/etcd-behaviour.md#etcdctl). */
 export const Exit = {
   SUCCESS: 0,
   ERROR: 1,
@@ -34,7 +34,7 @@ const CODE_NAMES = listGrpcCodeNames();
 
 /**
  * Formats an error as etcdctl does: just the text if etcd's client knows it, and otherwise with the gRPC code in front
- * (docs/internals/etcd-behaviour.md#32-untranslated-errors).
+ * (docs/internals/etcd-behaviour.md#errors).
  */
 export function errorText(thrown: unknown): string {
   return printableLines(describeThrown(thrown));

@@ -1,6 +1,6 @@
 /**
  * The replicated state as the buckets of etcd's backend file, which its own tools and servers read
- * (docs/internals/etcd-behaviour.md#54-snapshot-stream): records one by one, in the order of the file.
+ * (docs/internals/etcd-behaviour.md#snapshots): records one by one, in the order of the file.
  */
 
 import { create, toBinary } from '@bufbuild/protobuf';

@@ -1,5 +1,5 @@
 /**
- * Ids as etcd computes them (docs/internals/etcd-behaviour.md#212-cluster-api), so that an operator's notes stay true.
+ * Ids as etcd computes them (docs/internals/etcd-behaviour.md#members), so that an operator's notes stay true.
  */
 import { createHash } from 'node:crypto';
 

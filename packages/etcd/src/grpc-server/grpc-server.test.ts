@@ -1,4 +1,4 @@
-/** Checks the HTTP/2 frames that all calls have in common (docs/internals/etcd-behaviour.md#11-transport-facts). */
+/** Checks the HTTP/2 frames that all calls have in common (docs/internals/etcd-behaviour.md#transport). */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { constants } from 'node:http2';

@@ -1,4 +1,4 @@
-/** A watch stream as etcd's clients see it (docs/internals/etcd-behaviour.md#28-watch), message by message. */
+/** A watch stream as etcd's clients see it (docs/internals/etcd-behaviour.md#watches), message by message. */
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';

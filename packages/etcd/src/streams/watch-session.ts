@@ -45,7 +45,7 @@ const CALM_MS = 50;
 
 /**
  * Serves the watches of one stream. Requests create them, cancel them and ask for their progress
- * (docs/internals/etcd-behaviour.md#28-watch).
+ * (docs/internals/etcd-behaviour.md#watches).
  */
 export class WatchStreamSession<In, Out> implements StreamSession<In> {
   readonly #backend: Backend;

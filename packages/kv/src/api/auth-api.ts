@@ -19,7 +19,7 @@ export type Permission = {
 };
 
 /**
- * Users, roles and credentials (docs/internals/etcd-behaviour.md#214-auth). The member that receives a password hashes
+ * Users, roles and credentials (docs/internals/etcd-behaviour.md#authentication). The member that receives a password hashes
  * it, so only bcrypt hashes are replicated. `hashedPassword` is such a hash too.
  */
 export interface AuthApi {

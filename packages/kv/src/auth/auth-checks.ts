@@ -1,5 +1,5 @@
 /**
- * Permission checks (docs/internals/etcd-behaviour.md#214-auth), run when a request arrives and again when it is
+ * Permission checks (docs/internals/etcd-behaviour.md#permissions), run when a request arrives and again when it is
  * applied.
  */
 

@@ -36,7 +36,7 @@ export type AuthResult =
   | { readonly type: 'authenticate'; readonly token: string };
 
 /**
- * The replicated users and roles (docs/internals/etcd-behaviour.md#214-auth), kept in memory and in table `auth`. As in
+ * The replicated users and roles (docs/internals/etcd-behaviour.md#authentication), kept in memory and in table `auth`. As in
  * etcd, every change but `authEnable` increments the auth revision. Each user's permissions are cached until the next change.
  */
 export class AuthStore {

@@ -33,7 +33,7 @@ type MatchedKey = {
 };
 
 /**
- * etcd's range at `revision` (docs/internals/etcd-behaviour.md#22-range): read, filter, sort, limit, strip. The
+ * etcd's range at `revision` (docs/internals/etcd-behaviour.md#ranges): read, filter, sort, limit, strip. The
  * answer's `revision` is `visibleRevision`, the store's newest as the caller sees it. The request and the revision have
  * been checked.
  */

@@ -14,7 +14,7 @@ import {
 } from './wait-queue.ts';
 
 /**
- * etcd's lock and election services over any store (docs/internals/etcd-behaviour.md#211-lock-and-election). They throw
+ * etcd's lock and election services over any store (docs/internals/etcd-behaviour.md#locks-and-elections). They throw
  * the errors of the underlying calls, SESSION_EXPIRED and ELECTION_*; `grpcCodeOfRecipe` gives their gRPC code.
  *
  * Only `signal` aborts a call. The call removes its key and then rejects with the signal's reason if that is a

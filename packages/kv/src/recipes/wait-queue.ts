@@ -1,5 +1,5 @@
 /**
- * The queue that etcd's locks and elections are made of (docs/internals/etcd-behaviour.md#211-lock-and-election): one
+ * The queue that etcd's locks and elections are made of (docs/internals/etcd-behaviour.md#locks-and-elections): one
  * key per lease under a name, ordered by create revision; whoever is first holds. The server's Lock and Election calls, `musterd ctl`
  * and the election among the registry's servers all use it.
  */

@@ -1,5 +1,5 @@
 /**
- * A change as etcd stores it (docs/internals/etcd-behaviour.md#21-revision-model). HashKV and backups encode every change
+ * A change as etcd stores it (docs/internals/etcd-behaviour.md#revisions). HashKV and backups encode every change
  * of the store, so this is written by hand.
  */
 import { ByteWriter } from '@muster/base';

@@ -1,5 +1,5 @@
 /**
- * Validates incoming requests without looking at the store (docs/internals/etcd-behaviour.md#2-semantics). The checks
+ * Validates incoming requests without looking at the store. The checks
  * are not repeated when a command is applied, because limits may differ between members and the outcome must not.
  */
 import { binaryString, type Steps, TextMap } from '@muster/base';

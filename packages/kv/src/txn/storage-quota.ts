@@ -6,7 +6,7 @@ import type { Command } from '../commands/commands.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 
 /**
- * Bytes that a put or a grant is taken to need beyond its key and value (docs/internals/etcd-behaviour.md#83-nospace).
+ * Bytes that a put or a grant is taken to need beyond its key and value (docs/internals/etcd-behaviour.md#nospace).
  */
 const PUT_COST = 256;
 const LEASE_GRANT_COST = 64;

@@ -41,7 +41,7 @@ type PlannedOp =
   | { readonly type: 'txn'; readonly txn: PlannedTxn };
 
 /**
- * Chooses the path and checks everything on it that could fail (docs/internals/etcd-behaviour.md#26-txn), so that
+ * Chooses the path and checks everything on it that could fail (docs/internals/etcd-behaviour.md#transactions), so that
  * executing it cannot. Throws with nothing changed.
  */
 export function* planTxn(store: MvccStore, request: TxnRequest, putTotalMax?: number): Steps<PlannedTxn> {

@@ -51,7 +51,7 @@ export type WatchStats = {
 };
 
 /**
- * Hands the events of applied revisions to watchers (docs/internals/etcd-behaviour.md#28-watch).
+ * Hands the events of applied revisions to watchers (docs/internals/etcd-behaviour.md#watches).
  *
  * Watchers of one range with equal options are a group. A synced group gets one batch object per revision, shared by
  * all its sinks. A watcher whose sink is full, or for which the time slice has no time left, is a cursor and nothing else. When

@@ -199,7 +199,7 @@ export class Calls {
   }
 
   /**
-   * Throws if this member must not serve the request: it is a learner (docs/internals/etcd-behaviour.md#81-learners),
+   * Throws if this member must not serve the request: it is a learner (docs/internals/etcd-behaviour.md#learners),
    * the client requires a leader and that is lost, or the request is for another store. Internal requests are always
    * served.
    */

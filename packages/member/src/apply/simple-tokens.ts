@@ -11,7 +11,7 @@ const TOUCH_MS = 1000;
 type Token = { readonly username: string; usedMs: number; movedMs: number };
 
 /**
- * Holds the tokens that log entries install on every member (docs/internals/etcd-behaviour.md#214-auth). They live only
+ * Holds the tokens that log entries install on every member (docs/internals/etcd-behaviour.md#authentication). They live only
  * in memory, so a restart forgets them. A token expires some time after its last use on this member.
  */
 export class SimpleTokens {

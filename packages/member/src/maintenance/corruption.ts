@@ -24,7 +24,7 @@ export type CorruptionOptions = {
 };
 
 /**
- * Compares the members' data (docs/internals/etcd-behaviour.md#84-corrupt). The leader hashes its keys and asks the
+ * Compares the members' data (docs/internals/etcd-behaviour.md#corrupt). The leader hashes its keys and asks the
  * others for their hashes at the same revision. A member that differs from the majority gets the alarm CORRUPT, which
  * stops writes. Hashes are comparable only if the compact revisions are equal too.
  */

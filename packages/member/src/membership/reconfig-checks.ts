@@ -23,7 +23,7 @@ export type ClusterView = {
 
 /**
  * This and the next two functions are etcd's `strict-reconfig-check`
- * (docs/internals/etcd-behaviour.md#82-reconfiguration-checks). They throw etcd's error if a change would leave the
+ * (docs/internals/etcd-behaviour.md#reconfiguration-checks). They throw etcd's error if a change would leave the
  * cluster without a running majority.
  */
 export function checkAdd(view: ClusterView, isLearner: boolean): void {

@@ -4,8 +4,8 @@ import { area, type Conformance } from '../suite.ts';
 const { cases, add } = area('cluster');
 
 /**
- * See docs/internals/etcd-behaviour.md#29-hash-and-hashkv, docs/internals/etcd-behaviour.md#212-cluster-api,
- * docs/internals/etcd-behaviour.md#213-maintenance-api and docs/internals/etcd-behaviour.md#83-nospace.
+ * See docs/internals/etcd-behaviour.md#hashes, docs/internals/etcd-behaviour.md#members,
+ * docs/internals/etcd-behaviour.md#maintenance and docs/internals/etcd-behaviour.md#nospace.
  */
 export const clusterCases = cases;
 

@@ -3,7 +3,7 @@ import { area } from '../suite.ts';
 
 const { cases, add } = area('compact');
 
-/** See docs/internals/etcd-behaviour.md#27-compaction. */
+/** See docs/internals/etcd-behaviour.md#compaction. */
 export const compactCases = cases;
 
 add('below the compact revision nothing is read, at it and above everything', async (c) => {

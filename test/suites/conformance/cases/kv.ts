@@ -4,10 +4,7 @@ import { area, joined } from '../suite.ts';
 
 const { cases, add } = area('kv');
 
-/**
- * See docs/internals/etcd-behaviour.md#21-revision-model, docs/internals/etcd-behaviour.md#23-put,
- * docs/internals/etcd-behaviour.md#24-size-limits and docs/internals/etcd-behaviour.md#25-deleterange.
- */
+/** See docs/internals/etcd-behaviour.md#revisions. */
 export const kvCases = cases;
 
 add('a fresh store stands at revision 1; the first write is 2', { fresh: true }, async (c) => {

@@ -3,7 +3,7 @@ import { area } from '../suite.ts';
 
 const { cases, add } = area('lease');
 
-/** See docs/internals/etcd-behaviour.md#210-lease. */
+/** See docs/internals/etcd-behaviour.md#leases. */
 export const leaseCases = cases;
 
 add('grant: at least two seconds, and the answer says what was granted', async (c) => {

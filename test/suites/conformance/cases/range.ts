@@ -5,7 +5,7 @@ import { area, type Conformance, joined } from '../suite.ts';
 
 const { cases, add } = area('range');
 
-/** See docs/internals/etcd-behaviour.md#22-range. */
+/** See docs/internals/etcd-behaviour.md#ranges. */
 export const rangeCases = cases;
 
 /** a..e with values that sort otherwise, versions 5..1, and modified in the order c, e, a, d, b at last. */

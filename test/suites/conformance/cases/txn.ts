@@ -6,7 +6,7 @@ import { area, type Conformance } from '../suite.ts';
 const { cases, add } = area('txn');
 
 /**
- * See docs/internals/etcd-behaviour.md#26-txn, and docs/internals/etcd-behaviour.md#21-revision-model on inner headers.
+ * See docs/internals/etcd-behaviour.md#transactions, and docs/internals/etcd-behaviour.md#revisions on inner headers.
  */
 export const txnCases = cases;
 

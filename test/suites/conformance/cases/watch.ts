@@ -5,7 +5,7 @@ import { area, type Conformance, type Watched } from '../suite.ts';
 
 const { cases, add } = area('watch');
 
-/** See docs/internals/etcd-behaviour.md#28-watch. */
+/** See docs/internals/etcd-behaviour.md#watches. */
 export const watchCases = cases;
 
 /** Each event as `put name` or `delete name`. */
