@@ -725,9 +725,6 @@ importers:
       '@muster/member':
         specifier: workspace:*
         version: link:../packages/member
-      '@muster/peer':
-        specifier: workspace:*
-        version: link:../packages/peer
       '@muster/raft':
         specifier: workspace:*
         version: link:../packages/raft
