@@ -21,6 +21,7 @@ the text and the gRPC status instead, so search this page for the text.
 Each entry has the text, the statuses under \`/v1\` and over gRPC, the cause, and then the remedy. *Retryable* means that the same request may succeed later, but not that it had no effect:
 the SDK marks a write that may have been applied as \`ambiguous\`. Requests that are refused before they reach the API have
 no code: 403 and 421 for [web pages](../operating/browsers.md), and 431 for [long headers](limits.md).
+The SDK derives a code from the status of such a response, or of a proxy's.
 `;
 
 function formatRow({ text, http, grpc, retryable }: ErrorRow): string {

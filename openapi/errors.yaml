@@ -3,10 +3,10 @@
 
 Requests:
   BAD_REQUEST:
-    cause: A parameter, header, field or option is unknown or has a bad value. The SDK also raises it before it sends anything, and for a 4xx response without a code.
+    cause: A parameter, header, field or option is unknown or has a bad value. The SDK also raises it before it sends anything.
     remedy: Correct what the message names. Under `/v1`, `errors` lists the places and what was expected there.
   NOT_FOUND:
-    cause: There is no such path, instance or override. The SDK also reports a proxy's 404 this way.
+    cause: There is no such path, instance or override.
     remedy: Check the path, the namespace, the service's name and the id.
   METHOD_NOT_ALLOWED:
     cause: The path exists, but not with this HTTP method.
@@ -27,7 +27,7 @@ Requests:
     cause: The server does not have this call. It may be an older Muster, or etcd behind a gateway.
     remedy: Upgrade the server. [Compatibility](compatibility.md) lists what differs from etcd.
   INTERNAL:
-    cause: The server failed unexpectedly. The SDK also reports a 5xx response without a code this way, such as a proxy's 502.
+    cause: The server failed unexpectedly.
     remedy: Read the log of the server or the proxy. A write may have been applied. If the fault is Muster's, report it with that log.
 
 Services:
@@ -46,7 +46,7 @@ Keys and transactions:
     cause: The request has no key.
     remedy: Name a key of at least one byte. To read all keys with `musterd ctl`, use `get "" --prefix`.
   KEY_NOT_FOUND:
-    cause: The key that is read under `/v1`, or put with `ignore_value` or `ignore_lease`, does not exist. As in etcd, an empty operation in a transaction gets it too.
+    cause: The key that is read under `/v1`, or put with `ignore_value` or `ignore_lease`, does not exist.
     remedy: Check the key, or create it with a plain put. The SDK's `kv.get` returns `null` instead.
   PRECONDITION_FAILED:
     cause: The condition of a write did not hold (`If-Match`, `If-None-Match`, or the SDK's `ifRevision` and `ifAbsent`), because the key has changed, exists or is gone.
@@ -139,7 +139,7 @@ Availability:
     cause: Only etcd raises it, behind a gateway. The request timed out while its member was cut off from the leader. A write may still take effect.
     remedy: Read before you repeat a write. Check the network between etcd's members.
   DEADLINE:
-    cause: The call's own deadline passed, in the SDK, in a gateway or as gRPC's timeout. The SDK also reports a proxy's 504 this way. A write may still take effect.
+    cause: The call's own deadline passed, in the SDK, in a gateway or as gRPC's timeout. A write may still take effect.
     remedy: Check that the registry is reachable and has a leader, or allow more time, as with the SDK's `timeout`.
   CANCELED:
     cause: The client cancelled the request or closed its connection. A write may still take effect.
@@ -199,7 +199,7 @@ Logins and permissions:
     cause: A client logs in while authentication is off.
     remedy: Leave the login out, or run `musterd ctl auth enable`.
   TOO_MANY_LOGINS:
-    cause: Too many logins wait for their password check. The text is the one on which etcd's Go client retries.
+    cause: Too many logins wait for their password check.
     remedy: Try again in a moment, and reuse tokens. Look for a client that [guesses passwords](../operating/authentication.md#guessing).
   INVALID_AUTH_TOKEN:
     cause: The token is malformed, has expired, was revoked, or is unknown to this server.
@@ -291,7 +291,7 @@ Managing members:
     remedy: Check the peer URLs, the data directories and `--initial-cluster-token` of etcd's members.
   DOWNGRADE_BAD_FORMAT:
     cause: The target of `downgrade` is not a version number.
-    remedy: Muster has no downgrades. To go back, [restore a backup](../operating/backup.md) that the older version saved.
+    remedy: Do not use this command, because Muster refuses every target.
   DOWNGRADE_BAD_VERSION:
     cause: Muster refuses every target of `downgrade`.
     remedy: To go back, [restore a backup](../operating/backup.md) that the older version saved.
