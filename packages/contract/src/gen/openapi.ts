@@ -1845,7 +1845,7 @@ export interface components {
             };
             content?: never;
         };
-        /** @description The URL and the headers together are too long. There is no body. */
+        /** @description The URL and the headers together are too long. The response has no `code`, and may have no body. */
         HeadTooLarge: {
             headers: {
                 [name: string]: unknown;
