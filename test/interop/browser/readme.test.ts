@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { after, before, describe, it, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { temporaryDirectory } from '../../support/at-exit.ts';
@@ -21,7 +21,7 @@ const find = (pattern: RegExp): string =>
   pattern.exec(README)?.[1] ?? assert.fail(`the README has nothing like ${pattern}`);
 
 describe('the README', {
-  skip: skipWithout('chromium-headless-shell', 'curl', 'dig', 'jq', 'python3'),
+  skip: skipWithout('chromium-headless-shell', 'curl', 'jq', 'python3'),
 }, () => {
   const cwd = join(temporaryDirectory('readme'), 'hello');
   const children: Child[] = [];
@@ -35,8 +35,7 @@ describe('the README', {
       .replace(/127\.0\.0\.1:(2379|2381|2383)/g, (_, port) => {
         return new URL(plan.endpoints[USUAL_PORTS.indexOf(port)] as string).host;
       })
-      .replace('localhost:7878', `localhost:${plan.port + 7}`)
-      .replace('-p 8600', `-p ${plan.port + 6}`);
+      .replace('localhost:7878', `localhost:${plan.port + 7}`);
   const run = async (command: string) => {
     const options = { cwd, env, timeout: 30_000 };
     return (await promisify(execFile)('sh', ['-c', withOwnPorts(command)], options)).stdout.trimEnd();
@@ -48,6 +47,15 @@ describe('the README', {
   };
   const says = (child: Child, text: RegExp) =>
     child.ready(async () => assert.match(child.output, text), 60_000);
+  /** npx passes no signal on, so the whole group gets it, as from a terminal. */
+  const startMusterd = (t: TestContext, command: string) => {
+    const child = start(command);
+    t.after(async () => {
+      process.kill(-(child.process.pid as number), 'SIGINT');
+      await once(child.process, 'close');
+    });
+    return child;
+  };
   const startGreeter = async () => {
     const child = start('node greeter.js');
     await says(child, /greeter runs as process/);
@@ -83,39 +91,31 @@ describe('the README', {
       assert.match(line, /^\d+ calls, 0 failed, answered by( process \d+( and process \d+)?| )$/);
   });
 
-  it('prints what its commands show', async () => {
+  it('prints what its commands show', async (t) => {
     const blocks = README.match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm) ?? [];
     const steps = blocks.join('').split(/^\$ /m).slice(1);
-    assert.ok(steps.length >= 8, `${steps.length} steps`);
+    assert.ok(steps.length >= 6, `${steps.length} steps`);
     for (const step of steps) {
       const [command = '', ...expected] = step
         .trimEnd()
         .replace('4712', `${greeter.process.pid}`)
         .split('\n');
+      if (command.includes('musterd restart'))
+        await says(startMusterd(t, find(/`(npx musterd up)`/)), /All services are up/);
       assert.equal(await run(command), expected.join('\n'), command);
     }
-    assert.match(await run(find(/^(dig .*)$/m)), /^\d+ \d+ \d+ \S+\.muster\.$/);
     await says(start(find(/^(curl -sN .*)$/m)), /"service":"greeter"/);
   });
 
   it('shows the instances in a page, as they come and go', async (t) => {
-    const server = start(find(/^(npx musterd run .*)$/m));
-    // SIGKILL would leave the program behind, which has a process group of its own.
-    t.after(async () => {
-      process.kill(-(server.process.pid as number), 'SIGINT');
-      await once(server.process, 'close');
-    });
-    let url = '';
-    await server.ready(async () => {
-      url = await run(find(/`(npx musterd url \w+)`/));
-    }, 60_000);
+    await says(startMusterd(t, find(/^(npx musterd run .*)$/m)), /is registered/);
     const browser = await chromium.launch({
       executablePath: debianProgram('chromium-headless-shell') ?? '',
       args: FLAGS,
     });
     t.after(() => browser.close());
     const page = await browser.newPage();
-    await page.goto(url);
+    await page.goto(withOwnPorts(find(/^Open (http:\S+\/)\./m)));
     await page.locator('pre', { hasText: /greeter at \S+\n[\s\S]*page at / }).waitFor();
     await greeter.stop('SIGINT');
     await page.locator('pre', { hasNotText: 'greeter' }).waitFor();

@@ -161,10 +161,10 @@ async function main(): Promise<void> {
     ['store', STORE_ROWS],
   ] as const) {
     if (!rows.some(({ id }) => all.some((one) => one.results.has(id)))) continue;
-    const report = { table: table(rows, named('Muster'), named('etcd')), notes: notes(rows, all) };
-    console.log(`\n${report.table}\n\n${report.notes.join('\n')}`);
+    const format = (columns?: number) => table(rows, named('Muster'), named('etcd'), columns);
+    console.log(`\n${format()}\n\n${notes(rows, all).join('\n')}`);
     if (writes && (only.length === 0 || only.includes(part)))
-      writePart(part, page(part, { ...report, versions, date, size }));
+      writePart(part, page(part, { table: format(4), versions, date, size }));
   }
 }
 

@@ -1,7 +1,6 @@
 /** Each benchmark replaces its own section of `docs/benchmarks.md`, and keeps the others. */
 import { readFileSync, writeFileSync } from 'node:fs';
-
-const PAGE = new URL('../../../docs/benchmarks.md', import.meta.url);
+import { PAGE, updateReadme } from './readme.ts';
 
 export const HEADINGS = {
   registry: '## The registry',
@@ -19,4 +18,5 @@ export function writePart(part: keyof typeof HEADINGS, text: string, file: strin
     (section.startsWith(`${HEADINGS[part]}\n`) ? text : section).trimEnd(),
   );
   writeFileSync(file, `${written.join('\n\n')}\n`);
+  if (file === PAGE) updateReadme();
 }

@@ -28,8 +28,13 @@ export function meets(row: Row, muster: number | undefined, etcd: number | undef
   return 'least' in row.target ? muster >= row.target.least * etcd : muster <= row.target.most * etcd;
 }
 
-/** The table in Markdown: it reads well on a terminal too. */
-export function table(rows: readonly Row[], muster: Results | undefined, etcd: Results | undefined): string {
+/** The table in Markdown: it reads well on a terminal too. The page has only the first four `columns`, and so no targets. */
+export function table(
+  rows: readonly Row[],
+  muster: Results | undefined,
+  etcd: Results | undefined,
+  columns = 6,
+): string {
   const lines: string[][] = [['what', 'Muster', 'etcd', 'ratio', 'target', '']];
   for (const row of rows) {
     const [a, b] = [muster?.get(row.id)?.value, etcd?.get(row.id)?.value];
@@ -45,11 +50,15 @@ export function table(rows: readonly Row[], muster: Results | undefined, etcd: R
       met === undefined ? '' : met ? 'met' : 'missed',
     ]);
   }
-  const widths = (lines[0] as string[]).map((_, i) =>
-    Math.max(3, ...lines.map((line) => (line[i] as string).length)),
-  );
+  const widths = (lines[0] as string[])
+    .slice(0, columns)
+    .map((_, i) => Math.max(3, ...lines.map((line) => (line[i] as string).length)));
   const text = lines.map(
-    (line) => `| ${line.map((cell, i) => cell.padEnd(widths[i] as number)).join(' | ')} |`,
+    (line) =>
+      `| ${line
+        .slice(0, columns)
+        .map((cell, i) => cell.padEnd(widths[i] as number))
+        .join(' | ')} |`,
   );
   text.splice(1, 0, `| ${widths.map((width) => '-'.repeat(width)).join(' | ')} |`);
   return text.join('\n');
@@ -80,7 +89,6 @@ export function page(
   part: 'registry' | 'store',
   options: {
     readonly table: string;
-    readonly notes: readonly string[];
     readonly versions: readonly string[];
     readonly date: string;
     readonly size: Size;
@@ -103,7 +111,5 @@ ${options.versions.map((version) => `- ${version}`).join('\n')}
 - ${work[part]}
 
 ${options.table}
-
-${options.notes.map((note) => `- ${note}`).join('\n')}
 `;
 }

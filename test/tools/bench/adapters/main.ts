@@ -51,29 +51,22 @@ const health: Measure = async ({ url }, services, seconds) => {
 };
 
 const ROWS = [
-  ['DNS, A', dns('A'), 5],
-  ['DNS, SRV', dns('SRV'), 5],
-  ['`health/service`', health, 10],
+  ['DNS, A', dns('A')],
+  ['DNS, SRV', dns('SRV')],
+  ['`health/service`', health],
 ] as const;
 
 await using muster = await startMember([...small, ...large]);
 await using consul = await startConsul([...small, ...large]);
 const lines: string[] = [];
-for (const [label, measure, target] of ROWS) {
+for (const [label, measure] of ROWS) {
   for (const services of [small, large]) {
     const rates = new Map([muster, consul].map((registry) => [registry, [] as number[]]));
     for (const registry of rates.keys()) await measure(registry, services, 2);
     for (let round = 0; round < ROUNDS; round++)
       for (const [registry, seen] of rates) seen.push(await measure(registry, services, SECONDS));
     const [ours = 0, theirs = 0] = [...rates.values()].map(median);
-    const cells = [
-      label,
-      services[0]?.size,
-      ours.toFixed(0),
-      theirs.toFixed(0),
-      (ours / theirs).toFixed(1),
-      target,
-    ];
+    const cells = [label, services[0]?.size, ours.toFixed(0), theirs.toFixed(0), (ours / theirs).toFixed(1)];
     lines.push(`| ${cells.join(' | ')} |`);
     console.error(lines.at(-1));
   }
@@ -84,8 +77,8 @@ const text = `${HEADINGS.adapters}
 One member and one server of Consul 1.7.3 hold the same 20,000 instances: 1,000 services of 10, and 100 services of 100. Written
 by \`node test/tools/bench/adapters/main.ts --write\` on ${machine()}.
 
-| question | instances of the service | Muster, answers/s | Consul, answers/s | ratio | target |
-| --- | --- | --- | --- | --- | --- |
+| question | instances of the service | Muster, answers/s | Consul, answers/s | ratio |
+| --- | --- | --- | --- | --- |
 ${lines.join('\n')}
 
 dnsperf (UDP with EDNS) and wrk keep ${IN_FLIGHT} questions in flight, and ask for the services in turn. Each figure is the median of

@@ -119,8 +119,8 @@ ${machine()}.
 ${rows.join('\n')}
 
 The two alternate in short rounds: ${CONCURRENT.pairs} pairs of ${CONCURRENT.requests} concurrent requests, and ${SEQUENTIAL.pairs} pairs of ${SEQUENTIAL.requests} sequential ones. The last two
-columns are medians over the pairs, with 95 % confidence intervals. The targets are a ratio of at least 0.95 (0.9 for the agent) and less than 50 µs per
-request. With ${CONCURRENT.inFlight} in flight, the latency also includes the wait behind the other requests.
+columns are medians over the pairs, with 95 % confidence intervals.
+With ${CONCURRENT.inFlight} in flight, the latency also includes the wait behind the other requests.
 
 ${SERVICES.toLocaleString('en')} services with ${(SERVICES * INSTANCES_EACH).toLocaleString('en')} instances in view take ${megabytes.toFixed(0)} MB of heap, and ${cpuPercent.toFixed(2)} % of one core while nothing changes.
 `;
