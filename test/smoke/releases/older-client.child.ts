@@ -11,6 +11,6 @@ const server = createServer(async (_, response) =>
 );
 await once(server.listen(0, '127.0.0.1'), 'listening');
 const legacy = { name: 'legacy', url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
-await assert.rejects(muster.services.register({ ...legacy, warmup: '1s' }), /warmup/);
+await assert.rejects(muster.services.register({ ...legacy, loadProbes: true }), /loadProbes/);
 await muster.services.register(legacy);
 console.log('registered');

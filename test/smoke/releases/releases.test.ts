@@ -18,7 +18,7 @@ import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { countTraffic } from '../../support/reports.ts';
 import { until } from '../../support/until.ts';
 
-const NEWEST = ['loadProbes', 'healthReason', 'warmup'];
+const NEWEST = ['loadProbes', 'healthReason'];
 
 /** Returns the environment of a process that lacks these fields. */
 const removeFields = (...names: string[]) => ({
@@ -46,7 +46,7 @@ describe('neighbouring releases', { concurrency: true }, () => {
   let current: MusterCluster;
   before(async () => {
     [older, current] = await Promise.all([
-      startMuster(1, { env: removeFields(...NEWEST, 'lane') }),
+      startMuster(1, { env: removeFields(...NEWEST, 'warmup', 'lane') }),
       startMuster(1),
     ]);
   });
@@ -110,7 +110,7 @@ describe('neighbouring releases', { concurrency: true }, () => {
 
   test('this member serves an older SDK, which calls and is called by this SDK', async (t) => {
     const { register, call } = openClient(t, current);
-    await register('orders', { warmup: '1s', health: () => ({ health: 'passing', reason: 'all is well' }) });
+    await register('orders', { health: () => ({ health: 'passing', reason: 'all is well' }) });
     const env = { ...process.env, ...removeFields(...NEWEST), MUSTER_ENDPOINTS: current.endpoints.join() };
     const program = fileURLToPath(new URL('older-client.child.ts', import.meta.url));
     const client = new Child(process.execPath, [program], { env });
