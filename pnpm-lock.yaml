@@ -762,6 +762,9 @@ importers:
       '@grpc/grpc-js':
         specifier: ^1.14.7
         version: 1.14.7
+      '@grpc/proto-loader':
+        specifier: ^0.8.1
+        version: 0.8.1
       '@peculiar/asn1-schema':
         specifier: ^2.11.1
         version: 2.11.1
