@@ -14,7 +14,7 @@ info:
     - A wiped or restored store reuses revisions, so each store has an epoch. Cursors and ETags are tied to it. A
       plain revision number applies to whichever store answers, unless you send `X-Store-Epoch`.
     - Errors are `application/problem+json`, with a stable name in `code`. Only the refusal of a `Host` (421) or of a
-      page's origin (403) is plain text, and 431 has no body.
+      page's origin (403) is plain text, and 431 has no `code`.
     - Generated clients read and write values with `/v1/entry`, which is always JSON. `/v1/kv/{key}` carries raw bytes.
     - `x-shorthand-parameters` lists further query parameters that the server accepts. They are for URLs that are
       written by hand, because OpenAPI cannot describe them in a form that generated clients would use correctly.
@@ -2354,7 +2354,7 @@ components:
     Misdirected:
       description: The server does not answer to the name in `Host`. The body is plain text, and says how to allow it.
     HeadTooLarge:
-      description: The URL and the headers together are too long. There is no body.
+      description: The URL and the headers together are too long. The response has no `code`, and may have no body.
     NotModified:
       description: Nothing changed
       headers:
