@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Muster gateway
-  version: 1.0.0
+  version: 1.0.0-rc.1
   summary: Keys, leases, services and watches over plain HTTP.
   description: |
     Each key has one value, the store's revision increases with every change, and services register under leases. etcd
@@ -3451,6 +3451,8 @@ components:
         logSyncs: { type: integer, description: Syncs of the write-ahead log since the member started. }
         logSyncSeconds: { type: number, description: The total duration of those syncs. }
         musterVersion: { type: string, description: "Muster's own version. Only a member reports it." }
+        musterCommit:
+          { type: string, description: "The commit that the member was built from, or `unknown`." }
     Status:
       type: object
       required:

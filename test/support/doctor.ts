@@ -6,6 +6,7 @@ export type Report = {
   readonly findings: readonly { check: string; problem: string; remedy: string }[];
   readonly skipped: readonly { check: string; reason: string }[];
   readonly passed: readonly string[];
+  readonly versions: readonly { member: string; version: string; commit: string }[];
 };
 
 /** The flags with which a busy machine is not taken for a slow disk, or for a member that is down. */

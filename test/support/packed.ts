@@ -31,6 +31,7 @@ const SOURCES = [
   'openapi',
   'LICENSE',
   'CHANGELOG.md',
+  'package.json',
   'pnpm-lock.yaml',
   'tsconfig.json',
 ];

@@ -1,4 +1,6 @@
 /** Bundles TypeScript and workspace packages into a few JavaScript files. */
+import { spawnSync } from 'node:child_process';
+import { pathToFileURL } from 'node:url';
 import { build } from 'tsdown';
 import { bundleAssets } from './bundle-assets.ts';
 import { ROOT } from './repository.ts';
@@ -23,6 +25,21 @@ const omitSketchEncoding = {
   },
 };
 
+/** A package has no repository to ask for its commit, so the bundle gets the values that the module has now. */
+const inlineVersion = {
+  name: 'inline-version',
+  load: {
+    filter: { id: /packages[\\/]daemon[\\/]src[\\/]version\.ts$/ },
+    async handler(path: string) {
+      const { MUSTER_VERSION, MUSTER_COMMIT } = await import(pathToFileURL(path).href);
+      const status = ['--git-dir=.git', '--no-optional-locks', 'status', '--porcelain'];
+      const changes = spawnSync('git', status, { cwd: ROOT }).stdout;
+      const commit = changes?.length ? `${MUSTER_COMMIT}-dirty` : MUSTER_COMMIT;
+      return `export const MUSTER_VERSION = '${MUSTER_VERSION}', MUSTER_COMMIT = '${commit}';`;
+    },
+  },
+};
+
 /** Resolves with the paths of the bundler's inputs. */
 export async function bundle({ entries, outDir, platform, format, dependencies }: Bundle): Promise<string[]> {
   const isCommonJs = format === 'cjs';
@@ -39,7 +56,7 @@ export async function bundle({ entries, outDir, platform, format, dependencies }
     target: 'es2022',
     outExtensions: () => (isCommonJs ? { js: '.cjs', dts: '.d.cts' } : { js: '.js' }),
     dts: isCommonJs,
-    plugins: [bundleAssets({ emit: !isCommonJs }), omitSketchEncoding],
+    plugins: [bundleAssets({ emit: !isCommonJs }), omitSketchEncoding, inlineVersion],
     // Keep names readable and stable, since they appear in stack traces and editors.
     hash: false,
     outputOptions: (options, _, { cjsDts }) => ({

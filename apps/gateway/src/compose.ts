@@ -7,6 +7,7 @@ import { createRuntime, openFrontend, type Runtime } from '@muster/daemon/fronte
 import { openGatewayPort } from '@muster/daemon/gateway-port';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
+import { MUSTER_COMMIT, MUSTER_VERSION } from '@muster/daemon/version';
 import {
   actAs,
   Identities,
@@ -52,7 +53,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
     concurrency,
     limits,
     dashboardDir: fileURLToPath(new URL('../../dashboard/dist/', import.meta.url)),
-    version: () => upstream.version,
+    version: () => ({ ...upstream.version, muster: MUSTER_VERSION, commit: MUSTER_COMMIT }),
     probe: (clientUrl) => upstream.probe(clientUrl),
     inspect: async (clientUrls, call) => upstream.inspect(clientUrls, await toStoreCall(identities, call)),
     memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),

@@ -3,7 +3,7 @@ import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger } from '@muster/daemon/logger';
 import { requireNode } from '@muster/daemon/runtime';
-import manifest from '../package.json' with { type: 'json' };
+import { MUSTER_COMMIT, MUSTER_VERSION } from '@muster/daemon/version';
 import { startGateway } from './compose.ts';
 import { helpText, readCommandLine } from './flags.ts';
 
@@ -15,7 +15,8 @@ export function runGateway(args: readonly string[]): Promise<void> {
 async function start(args: readonly string[]): Promise<void> {
   const line = readCommandLine(args, process.env);
   if (line.action === 'help') return void process.stdout.write(helpText());
-  if (line.action === 'version') return void process.stdout.write(`Muster Version: ${manifest.version}\n`);
+  if (line.action === 'version')
+    return void process.stdout.write(`Muster Version: ${MUSTER_VERSION}\nGit SHA: ${MUSTER_COMMIT}\n`);
   requireNode();
   const { values } = line;
   const log = createLogger({ level: values['log-level'], format: 'json', outputs: ['stderr'] });

@@ -100,7 +100,13 @@ describe('Muster and etcd 3.7.5', { skip: program === undefined }, () => {
         '/v3/maintenance/status',
         {},
       )) as Record<string, unknown>;
-      const said = await (await request(`${url}/version`)).body.json();
+      const response = await request(`${url}/version`);
+      // Muster adds its own version and commit.
+      const {
+        muster: _muster,
+        commit: _commit,
+        ...said
+      } = (await response.body.json()) as Record<string, string>;
       return { said, version, storageVersion, dbSizeQuota, downgradeInfo };
     });
     assert.deepEqual(ours, theirs);

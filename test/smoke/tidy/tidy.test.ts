@@ -146,6 +146,7 @@ const EXCEPTIONS = new Set([
   'apps/cli daemon:parseBoolean',
   'apps/cli daemon:parseNames',
   'apps/cli daemon:fetchMetrics', // the doctor reads a member's metrics as a gateway does
+  'apps/cli @muster/daemon/version',
   'apps/cli @muster/daemon/help', // all commands have one style of help
   // The prober runs the SDK's probes, which import only Node.
   'packages/daemon @muster/sdk/health-probes',
@@ -197,7 +198,9 @@ test('relative imports stay inside their workspace, and the SDK has undici and c
     if (!own) continue;
     for (const { from } of imports) {
       if (from.startsWith('.') && !normalize(join(dirname(path), from)).startsWith(`${own}/`)) {
-        if (!isTest(path)) wrong.push(`${path} reaches out to ${from}`);
+        // The repository's own manifest has the one version of all packages.
+        if (!isTest(path) && path !== 'packages/daemon/src/version.ts')
+          wrong.push(`${path} reaches out to ${from}`);
       }
       const nodeOnly = /^(undici|node:|@muster\/calls)/.test(from);
       if (nodeOnly && own === 'packages/sdk' && !path.startsWith('packages/sdk/src/node/') && !isTest(path)) {

@@ -125,9 +125,7 @@ it('writes manifests, or the chart that they are made of, beside the image that 
   const cwd = written('helm');
   assert.deepEqual(readdirSync(cwd).sort(), ['Dockerfile', 'muster']);
   const chart = parse(readFileSync(join(cwd, 'muster/Chart.yaml'), 'utf8')) as Record<string, string>;
-  const { version } = JSON.parse(
-    readFileSync(new URL('../../../apps/musterd/package.json', import.meta.url), 'utf8'),
-  );
+  const { version } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
   assert.deepEqual([chart.name, chart.version, chart.appVersion], ['muster', version, version]);
   assert.ok(readdirSync(join(cwd, 'muster/templates')).includes('statefulset.yaml'));
 });
@@ -138,7 +136,7 @@ it('says how to get the package where this one is not from npm', () => {
     const said = execFileSync(process.execPath, [MUSTERD, 'init', target], { cwd, encoding: 'utf8' });
     assert.match(
       said,
-      /^This musterd is not from npm: `npm run release`.* makes musterd-[\d.]+\.tgz\.$/m,
+      /^This musterd is not from npm: `npm run release`.* makes musterd-\d\S+\.tgz\.$/m,
       target,
     );
     assert.doesNotMatch(said, /musterd@/, 'npm would not find it');

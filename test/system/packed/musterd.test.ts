@@ -107,7 +107,7 @@ describe('musterd from npm', () => {
         const { output } = await outputOf(terminal(`${npx} --version`, temporaryDirectory('empty'), node));
         assert.match(output, new RegExp(`^Node Version: ${node.version}$`, 'm'));
         const unit = await outputOf(terminal(`${npx} init systemd`, temporaryDirectory('empty'), node));
-        assert.match(unit.output, /^ {2}sudo npm install --prefix \/opt\/muster musterd@[\d.]+$/m);
+        assert.match(unit.output, /^ {2}sudo npm install --prefix \/opt\/muster musterd@\d\S+$/m);
         assert.doesNotMatch(unit.output, /not from npm/);
         const from = performance.now();
         const child = terminal(`${npx} --ephemeral`, temporaryDirectory('empty'), node);
@@ -324,7 +324,7 @@ describe('musterd from npm', () => {
     const { how, output } = await outputOf(musterd('init systemd', cwd));
     assert.equal(how, 'exit code 0');
     // It was installed from a file.
-    assert.match(output, /^ {2}sudo npm install --prefix \/opt\/muster \.\/musterd-[\d.]+\.tgz$/m);
+    assert.match(output, /^ {2}sudo npm install --prefix \/opt\/muster \.\/musterd-\d\S+\.tgz$/m);
     const unit = readFileSync(join(cwd, 'muster.service'), 'utf8');
     const program = /^ExecStart=\S+ \/opt\/muster\/(\S+) server$/m.exec(unit)?.[1] ?? '';
     assert.ok(existsSync(join(project, program)), program);

@@ -10,7 +10,7 @@ export type Published = {
   readonly name: string;
   readonly description: string;
   readonly keywords: readonly string[];
-  /** The workspace package that provides the sources and the version. */
+  /** The workspace package that provides the sources. */
   readonly from: string;
   /** A path relative to `from`. The default is `README.md`. */
   readonly readme?: string;

@@ -9,7 +9,7 @@ import { createMemberAccounts, openKeyStore } from '../auth/member-accounts.ts';
 import { memberIssuers } from '../auth/member-issuers.ts';
 import { followRevokedKeys } from '../auth/revoked-keys.ts';
 import { type Config, findDashboardDir } from '../config/config.ts';
-import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../config/version.ts';
+import { MEMBER_VERSIONS } from '../config/version.ts';
 import { openClientPorts } from './client-ports.ts';
 import { COUNTS } from './count-limits.ts';
 import type { MemberData } from './data.ts';
@@ -49,7 +49,7 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
     isLeader: () => member.isLeader,
     identify: async (call) => (local.authEnabled ? local.asUser(call, (name) => name) : undefined),
     ownMetrics: () => ownMetrics(metrics, member),
-    version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
+    version: () => MEMBER_VERSIONS,
     proxyPort: config.proxyPort,
     dashboardDir: findDashboardDir(config),
   });

@@ -4,7 +4,7 @@ import type { HistogramName, Metrics, MetricsIdentity, MetricsSource } from '@mu
 import type { Member, Observation } from '@muster/member';
 import type { Config } from '../config/config.ts';
 import { FEATURES } from '../config/flag-values.ts';
-import { ETCD_CLUSTER_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../config/version.ts';
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION, MUSTER_COMMIT, MUSTER_VERSION } from '../config/version.ts';
 import { createKeyCounter } from '../monitoring/key-total.ts';
 import type { MemberData } from './data.ts';
 import type { OpenMember } from './member.ts';
@@ -47,6 +47,7 @@ export function addMemberMetrics({ config, runtime }: Startup, data: MemberData,
     serverVersion: ETCD_VERSION,
     clusterVersion: ETCD_CLUSTER_VERSION.replace(/\.\d+$/, ''),
     runtimeVersion: process.version,
+    build: { version: MUSTER_VERSION, commit: MUSTER_COMMIT },
     features: listFeatures(config),
   });
 }
@@ -55,7 +56,8 @@ export function addMemberMetrics({ config, runtime }: Startup, data: MemberData,
 export async function ownMetrics(metrics: Metrics, member: Member): Promise<MemberMetrics> {
   const { count, sum } = await metrics.totals('etcd_disk_wal_fsync_duration_seconds');
   const { watchers } = member.hub.stats();
-  return { watchers, logSyncs: count, logSyncSeconds: sum, musterVersion: MUSTER_VERSION };
+  const build = { musterVersion: MUSTER_VERSION, musterCommit: MUSTER_COMMIT };
+  return { watchers, logSyncs: count, logSyncSeconds: sum, ...build };
 }
 
 function sample(

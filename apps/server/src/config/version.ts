@@ -1,7 +1,6 @@
-import manifest from '../../package.json' with { type: 'json' };
+import { MUSTER_COMMIT, MUSTER_VERSION } from '@muster/daemon/version';
 
-/** Muster's own version. */
-export const MUSTER_VERSION: string = manifest.version;
+export { MUSTER_COMMIT, MUSTER_VERSION };
 
 /**
  * The etcd version that this server is compatible with and tested against. It is plain semver because clients parse it:
@@ -15,11 +14,21 @@ export const ETCD_STORAGE_VERSION = '3.7.0';
 /** The storage version in backups. Newer versions of etcd accept 3.6, while etcd 3.6 would refuse 3.7. */
 export const ETCD_BACKUP_VERSION = '3.6.0';
 
+/** The versions that `/version` reports. */
+export const MEMBER_VERSIONS = {
+  server: ETCD_VERSION,
+  cluster: ETCD_CLUSTER_VERSION,
+  storage: ETCD_STORAGE_VERSION,
+  muster: MUSTER_VERSION,
+  commit: MUSTER_COMMIT,
+};
+
 /** Formats `--version` like etcd. */
 export function versionText(): string {
   return [
     `etcd Version: ${ETCD_VERSION}`,
     `Muster Version: ${MUSTER_VERSION}`,
+    `Git SHA: ${MUSTER_COMMIT}`,
     `Node Version: ${process.version}`,
     `Node OS/Arch: ${process.platform}/${process.arch}`,
     '',

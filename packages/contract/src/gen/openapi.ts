@@ -1770,6 +1770,8 @@ export interface components {
             logSyncSeconds: number;
             /** @description Muster's own version. Only a member reports it. */
             musterVersion?: string;
+            /** @description The commit that the member was built from, or `unknown`. */
+            musterCommit?: string;
         };
         Status: {
             clusterId: string;

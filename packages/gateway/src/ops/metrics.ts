@@ -21,6 +21,7 @@ export type MetricsIdentity = {
   readonly clusterVersion: string;
   /** Node's version, reported where etcd reports Go's. */
   readonly runtimeVersion: string;
+  readonly build: { readonly version: string; readonly commit: string };
   /** etcd's feature gates. */
   readonly features: readonly Feature[];
 };
@@ -152,18 +153,16 @@ export class Metrics extends GrpcMetrics {
 
   /** Registers the gauges that identify this server. Call it once. */
   identify(identity: MetricsIdentity): void {
-    const { serverId, serverVersion, clusterVersion, runtimeVersion, features } = identity;
-    const setInfo = (name: string, help: string, label: string, value: string): void =>
-      new Gauge({ name, help, labelNames: [label], registers: [this.registry] }).set({ [label]: value }, 1);
-    setInfo('etcd_server_id', 'Id of this member in hex.', 'server_id', serverId);
-    setInfo('etcd_server_version', 'Version of this server.', 'server_version', serverVersion);
-    setInfo(
-      'etcd_server_go_version',
-      'Version of what runs this server.',
-      'server_go_version',
-      runtimeVersion,
-    );
-    setInfo('etcd_cluster_version', 'Version that the cluster speaks.', 'cluster_version', clusterVersion);
+    const { serverId, serverVersion, clusterVersion, runtimeVersion, build, features } = identity;
+    const setInfo = (name: string, help: string, labels: Readonly<Record<string, string>>): void =>
+      new Gauge({ name, help, labelNames: Object.keys(labels), registers: [this.registry] }).set(labels, 1);
+    setInfo('etcd_server_id', 'Id of this member in hex.', { server_id: serverId });
+    setInfo('etcd_server_version', 'Version of this server.', { server_version: serverVersion });
+    setInfo('etcd_server_go_version', 'Version of what runs this server.', {
+      server_go_version: runtimeVersion,
+    });
+    setInfo('etcd_cluster_version', 'Version that the cluster speaks.', { cluster_version: clusterVersion });
+    setInfo('muster_build_info', 'Version and commit of Muster.', build);
     const gate = new Gauge({
       name: 'etcd_server_feature_enabled',
       help: 'Whether a feature is enabled: 1 or 0.',

@@ -174,6 +174,7 @@ test("/metrics under etcd's names", async () => {
   metrics.identify({
     serverId: 'ab',
     serverVersion: '3.6.1',
+    build: { version: '1.0.0', commit: 'abc' },
     clusterVersion: '3.6',
     runtimeVersion: 'v24.0.0',
     features: [{ name: 'LeaseCheckpoint', stage: 'ALPHA', on: true }],

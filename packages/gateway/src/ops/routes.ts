@@ -18,6 +18,9 @@ export type VersionInfo = {
   readonly server: string;
   readonly cluster: string;
   readonly storage: string;
+  /** Muster's own version, and the commit that the server was built from. */
+  readonly muster?: string;
+  readonly commit?: string;
 };
 
 export type OpsOptions = {
@@ -88,8 +91,8 @@ export function opsRoutes(deps: OpsOptions, checks: RequestChecks): Hono {
   }
   app.get('/version', (c) => {
     if (c.req.method !== 'GET') return refuseMethod();
-    const { server, cluster, storage } = version();
-    return c.json({ etcdserver: server, etcdcluster: cluster, storage });
+    const { server, cluster, ...others } = version();
+    return c.json({ etcdserver: server, etcdcluster: cluster, ...others });
   });
   app.all('/debug/vars', async (c) => {
     const vars = probes.run('vars', () => readVars(api));

@@ -75,7 +75,9 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     const leader = await world.cluster.leader();
     for (const [index, { name, clientUrl }] of members.entries()) {
       const role = index === leader ? 'leader' : 'follower';
-      const hasText = new RegExp(`${role}upMuster [\\d.]+${clientUrl}\\d+.*iB of 2 GiB`);
+      const hasText = new RegExp(
+        `${role}upMuster \\d\\S+ \\([0-9a-f]{12}(-dirty)?\\)${clientUrl}\\d+.*iB of 2 GiB`,
+      );
       await rowOf(page, name).filter({ hasText }).waitFor();
     }
     assert.equal(await page.getByRole('row').count(), 4);

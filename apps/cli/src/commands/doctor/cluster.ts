@@ -26,6 +26,17 @@ const noteUnlisted = ({ failure }: Survey): Remark[] =>
   failure ? [{ reason: 'The members are unknown.' }] : [];
 const readMetric = ({ endpoint }: Member, name: string) => endpoint?.metrics?.get(name);
 
+type Build = { readonly member: string; readonly version: string; readonly commit: string };
+
+export const formatBuild = ({ version, commit }: Build): string => `${version} (${commit})`;
+
+/** Returns a member's version and commit, or nothing if its metrics lack them, as etcd's do. */
+export function readBuild({ name, endpoint }: Member): Build[] {
+  const names = [...(endpoint?.metrics?.keys() ?? [])].join('\n');
+  const [, version, commit] = /^muster_build_info\{version="(.+)",commit="(.+)"\}$/m.exec(names) ?? [];
+  return version && commit ? [{ member: name, version, commit }] : [];
+}
+
 /** Runs `check` on each member whose metrics could be read, and notes the others. */
 function checkMetrics(survey: Survey, check: (member: Member) => Remark[]): Remark[] {
   const remarks = survey.members.flatMap((member) =>
@@ -56,6 +67,12 @@ export const checkMembers: Check = (survey) => {
       problem: `There is no leader at ${leaderless.map(({ name }) => name).join(', ')}.`,
       remedy,
     });
+  }
+  const builds = members.flatMap(readBuild);
+  if (new Set(builds.map(formatBuild)).size > 1) {
+    const list = builds.map((build) => `${build.member} runs ${formatBuild(build)}`).join(', ');
+    const remedy = 'Finish the upgrade: install the same release on every member, and restart one at a time.';
+    remarks.push({ problem: `The members' builds differ: ${list}.`, remedy });
   }
   return [...remarks, ...noteUnlisted(survey)];
 };

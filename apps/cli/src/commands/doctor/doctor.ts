@@ -12,10 +12,12 @@ import {
   checkMembers,
   checkPeerPorts,
   checkUsers,
+  formatBuild,
+  readBuild,
 } from './cluster.ts';
 import type { DOCTOR_FLAGS } from './flags.ts';
 import { checkInstances } from './instances.ts';
-import { type Check, type Remark, surveyCluster } from './survey.ts';
+import { type Check, type Remark, type Survey, surveyCluster } from './survey.ts';
 
 const CHECKS: Readonly<Record<string, Check>> = {
   members: checkMembers,
@@ -48,7 +50,7 @@ export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
     }),
   );
   call.signal.throwIfAborted();
-  await call.printer.print(buildReport(results));
+  await call.printer.print(buildReport(survey, results));
   const isFound = results.some(({ remarks }) => remarks.some((remark) => 'problem' in remark));
   const isAnyUp = survey.endpoints.some(
     ({ status, metrics, probe }) =>
@@ -58,7 +60,8 @@ export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
   if (survey.failure) throw new Failure(`the cluster could not be examined: ${survey.failure}`);
 };
 
-function buildReport(results: readonly Result[]): View {
+function buildReport({ members }: Survey, results: readonly Result[]): View {
+  const versions = members.flatMap(readBuild);
   const all = results.flatMap(({ check, remarks }) => remarks.map((remark) => ({ check, ...remark })));
   const findings = all.filter((remark) => 'problem' in remark);
   const skipped = all.filter((remark) => 'reason' in remark);
@@ -66,8 +69,9 @@ function buildReport(results: readonly Result[]): View {
   const formatLine = (state: string, check: string, text = '') =>
     `${`${state.padEnd(13)}${check.padEnd(14)}${printable(text)}`.trimEnd()}\n`;
   return {
-    json: () => ({ findings, skipped, passed }),
+    json: () => ({ findings, skipped, passed, versions }),
     simple: () => [
+      ...versions.map((build) => formatLine('version', `${printable(build.member)} `, formatBuild(build))),
       ...passed.map((check) => formatLine('ok', check)),
       ...skipped.map(({ check, reason }) => formatLine('not checked', check, reason)),
       ...findings.map(

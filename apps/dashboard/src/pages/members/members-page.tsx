@@ -104,7 +104,7 @@ function Size({ row }: { readonly row: Row }) {
 const getVersion = ({ status, metrics }: Row): string | undefined =>
   metrics?.musterVersion === undefined
     ? status && `etcd ${status.version}`
-    : `Muster ${metrics.musterVersion}`;
+    : `Muster ${metrics.musterVersion} (${metrics.musterCommit ?? 'unknown'})`;
 
 const lines = (urls: readonly string[]) =>
   urls.map((url) => (
