@@ -18,7 +18,10 @@ type Manifest = {
   readonly peerDependenciesMeta?: Readonly<Record<string, { readonly optional: boolean }>>;
 };
 
-export const readManifest = (directory: string): Manifest => JSON.parse(read(`${directory}/package.json`));
+const readManifest = (directory: string): Manifest => JSON.parse(read(`${directory}/package.json`));
+
+/** Everything that is released together has the version of the repository's own manifest. */
+export const VERSION: string = readManifest('.').version;
 
 /** Resolves with the folder. */
 export async function buildPackage(what: Published, into: string): Promise<string> {
@@ -88,13 +91,12 @@ function publishedManifest(what: Published, compiled: Readonly<Record<string, st
         const version = from?.[name];
         if (version === undefined)
           throw new Error(`${what.from}/package.json: expected a dependency ${name}`);
-        // What is published together has one version.
-        return [name, version.startsWith('workspace:') ? `^${source.version}` : version];
+        return [name, version.startsWith('workspace:') ? `^${VERSION}` : version];
       }),
     );
   return {
     name: what.name,
-    version: source.version,
+    version: VERSION,
     description: what.description,
     keywords: what.keywords,
     license: readManifest('.').license,

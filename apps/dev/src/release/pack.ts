@@ -3,8 +3,9 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { buildPackage } from './build.ts';
+import { buildPackage, VERSION } from './build.ts';
 import type { Published } from './published.ts';
+import { writeTarball } from './tarball.ts';
 
 const run = promisify(execFile);
 const INSTALLED = fileURLToPath(new URL('../../node_modules', import.meta.url));
@@ -12,10 +13,9 @@ const INSTALLED = fileURLToPath(new URL('../../node_modules', import.meta.url));
 /** Builds and packs it below `into`; resolves with the tarball. */
 export async function packPackage(what: Published, into: string): Promise<string> {
   const directory = await buildPackage(what, into);
-  const { stdout } = await run('npm', ['pack', '--json', '--pack-destination', into], { cwd: directory });
-  const [packed] = JSON.parse(stdout) as { filename: string }[];
-  if (!packed) throw new Error(`npm pack made nothing of ${directory}: ${stdout}`);
-  return join(into, packed.filename);
+  const tarball = `${directory}-${VERSION}.tgz`;
+  writeTarball(tarball, directory, 'package');
+  return tarball;
 }
 
 /** Rejects if `publint` or `attw` finds a problem with the package's exports or types. */
