@@ -115,7 +115,15 @@ const SHUTDOWN = {
   'shutdown-timeout': flag(duration, '10s', 'How long running requests may take when the gateway stops.'),
 };
 
-const FLAGS = { ...USUAL, ...UPSTREAM, ...TLS, ...CLIENT_FLAGS, ...ADAPTER_FLAGS, ...PEERS, ...SHUTDOWN };
+export const FLAGS = {
+  ...USUAL,
+  ...UPSTREAM,
+  ...TLS,
+  ...CLIENT_FLAGS,
+  ...ADAPTER_FLAGS,
+  ...PEERS,
+  ...SHUTDOWN,
+};
 
 export type FlagValues = ParsedFlags<typeof FLAGS>;
 

@@ -120,7 +120,7 @@ const COMMANDS = groupCommands<Branch>({
   ],
 });
 
-const ROOT: Group<Branch> = {
+export const ROOT: Group<Branch> = {
   name: 'musterd',
   summary: 'Muster, a service registry for the project in this folder',
   usage: '[COMMAND]',

@@ -15,6 +15,7 @@ const NAMES: Readonly<Record<string, string>> = {
   etcd_server_version: 'gauge',
   etcd_server_go_version: 'gauge',
   etcd_cluster_version: 'gauge',
+  muster_build_info: 'gauge',
   etcd_server_leader_changes_seen_total: 'counter',
   etcd_server_proposals_failed_total: 'counter',
   etcd_server_proposals_pending: 'gauge',
