@@ -22,6 +22,7 @@ export class Slot {
   readonly #start: (release: Release) => Promise<Stop>;
   readonly #stopsFirst: boolean;
   #stop: Stop | undefined;
+  release: Release | undefined;
 
   constructor(name: string, start: (release: Release) => Promise<Stop>, { stopsFirst = false } = {}) {
     this.name = name;
@@ -34,6 +35,7 @@ export class Slot {
     const stop = await this.#start(release);
     await this.stop();
     this.#stop = stop;
+    this.release = release;
   }
 
   async stop(): Promise<void> {
@@ -55,7 +57,7 @@ export class Fleet {
   readonly gatewayUrl: string;
   /** The ids of the instances that run, and the names under which the running clients and the proxy report their calls. */
   readonly instanceIds = new Set<string>();
-  readonly callerNames = new Set<string>();
+  readonly callers = new Map<string, Release>();
   /** The number of acknowledged writes of each client that has ended. */
   readonly acknowledged = new Map<string, number>();
   readonly #faults: Faults;
@@ -139,18 +141,18 @@ export class Fleet {
     return child;
   }
 
-  async #startProxy({ musterd }: Release): Promise<Stop> {
+  async #startProxy(release: Release): Promise<Stop> {
     const name = `proxy-${++this.#started}`;
     const flags = ['--name', name, '--listen', '0', '--upstream', 'orders'];
-    const child = this.#spawn([musterd, 'proxy', ...flags], this.memberUrls.join());
+    const child = this.#spawn([release.musterd, 'proxy', ...flags], this.memberUrls.join());
     const [, port] = await awaitOutput(child, / orders is at \S+:(\d+)\D/);
     const ended = new AbortController();
     this.#kills.push(() => ended.abort());
     const report = (fault: string) => this.#faults.add(name, fault);
     const calls = keepCalling((init) => fetch(`http://127.0.0.1:${port}/`, init), report, ended.signal);
-    this.callerNames.add(name);
+    this.callers.set(name, release);
     return async () => {
-      this.callerNames.delete(name);
+      this.callers.delete(name);
       ended.abort();
       await calls;
       await child.stop('SIGINT');
@@ -168,16 +170,16 @@ export class Fleet {
     };
   }
 
-  async #startClient({ sdk }: Release, endpoints: string): Promise<Stop> {
+  async #startClient(release: Release, endpoints: string): Promise<Stop> {
     const name = `client-${++this.#started}`;
-    const child = this.#spawn([locate('client.child.ts'), sdk, name], endpoints);
+    const child = this.#spawn([locate('client.child.ts'), release.sdk, name], endpoints);
     createInterface(child.process.stdout as Readable).on('line', (line) => {
       if (line.startsWith('fault ')) this.#faults.add(name, line.slice('fault '.length));
     });
     await awaitOutput(child, /^started$/m);
-    this.callerNames.add(name);
+    this.callers.set(name, release);
     return async () => {
-      this.callerNames.delete(name);
+      this.callers.delete(name);
       child.process.stdin?.end();
       const [, count] = await awaitOutput(child, /^acknowledged (\d+)$/m);
       this.acknowledged.set(name, Number(count));

@@ -53,7 +53,7 @@ export class Rollouts {
 
   constructor(host: RolloutHost) {
     this.#host = host;
-    this.#query = host.peerQueries.addSingle('rollouts', this.#report.bind(this));
+    this.#query = host.peerQueries.addSingle('rolloutFindings', this.#report.bind(this));
     host.traffic.onReport = this.#take.bind(this);
   }
 

@@ -11,7 +11,7 @@ export type ServerAnswer = { readonly server: string; readonly answer: Uint8Arra
 export type QueryPeers = (question: Uint8Array) => Promise<readonly ServerAnswer[] | undefined>;
 
 type PeerQueryKind<Question, Report> = {
-  /** A message has its questions under this name, so that later versions can add other kinds. */
+  /** A message has its questions under this name. A report that servers of the previous release could not read needs a new name. */
   readonly name: string;
   /** The limit on the questions in one message, so that the answer comes before the server that asks gives up. */
   readonly questionsMax: number;

@@ -88,7 +88,7 @@ test('failingSince outlasts the window, ignores rare errors, ends at a recovery,
       add(row);
       clock.advance(SLOT_MS);
     }
-    return read('instance')[0]?.symptoms.failingSince;
+    return read('instance')[0]?.symptoms?.failingSince;
   };
   const readTime = () => new Date(clock.wallMs()).toISOString();
   assert.equal(pass(3, { errors: 4 }), undefined);

@@ -40,8 +40,9 @@ export type TrafficQuestion = {
 export type PartialRow = Counts & {
   readonly service: string;
   readonly label: Label;
-  readonly symptoms: Symptoms;
-  readonly problems: readonly TrafficProblem[];
+  /** An older server sends neither `symptoms` nor `problems`. */
+  readonly symptoms?: Symptoms;
+  readonly problems?: readonly TrafficProblem[];
   readonly points?: readonly (Counts & { readonly timeMs: number })[];
 };
 
