@@ -10,7 +10,7 @@ import { Child } from '../support/child.ts';
 import { debianProgram } from '../support/debian.ts';
 import { goProgram } from '../support/go.ts';
 import { MUSTERCTL } from '../support/programs.ts';
-import { stressTest } from '../support/stress.ts';
+import { IS_STRESS, stressTest } from '../support/stress.ts';
 import { canRun, KINDS, type Servers, startServers } from './servers.ts';
 
 const etcdctl = debianProgram('etcdctl');
@@ -116,6 +116,8 @@ const LINES: readonly (readonly [line: string, input?: string])[] = [
   ['del --prefix d/ --prev-kv'],
   ['del nothing -w json'],
 ];
+/** Outside the stress tier, only the writes, on which later lines depend, are tried in other formats than the default. */
+const TRIED_LINES = LINES.filter(([line]) => IS_STRESS || !line.includes(' -w ') || /^(put|txn) /.test(line));
 /** What etcdctl prints since 3.6 or 3.7. */
 const NEWER_LINES: readonly (readonly [line: string])[] = [
   ...['simple', 'table', 'json', 'fields'].flatMap((format) => [
@@ -152,7 +154,7 @@ for (const kind of KINDS) {
       const printed: string[][] = [];
       for (const program of [etcdctl as string, MUSTERCTL]) {
         const own: string[] = [];
-        for (const [line, input] of LINES) {
+        for (const [line, input] of TRIED_LINES) {
           const { code, out, err } = await on(program, line, input);
           own.push(masked(`$ ${line}\n${out}${err}exit code ${code}\n`));
         }

@@ -16,6 +16,7 @@ import { awaitOutput } from '../support/musterd-proxy.ts';
 import { runInClone } from '../support/packed.ts';
 import { pythonProgram } from '../support/python.ts';
 import { readEvents } from '../support/reports.ts';
+import { sampleCases } from '../support/stress.ts';
 import { until } from '../support/until.ts';
 import { envOf } from './stacks/stack.ts';
 
@@ -169,7 +170,7 @@ describe('the shop in four languages', { skip: !go || !java || !python }, () => 
 });
 
 describe('under honcho 2.0.0', { skip: !python, concurrency: true }, () => {
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGKILL'] as const)
+  for (const signal of sampleCases(['SIGINT', 'SIGTERM', 'SIGKILL'] as const))
     it(`${signal} leaves no process behind`, async () => {
       using project = await Project.create();
       project.write({

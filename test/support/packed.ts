@@ -73,7 +73,8 @@ export async function installed(...tarballs: readonly string[]): Promise<string>
   const cwd = temporaryDirectory('project');
   writeFileSync(join(cwd, 'package.json'), '{ "name": "project", "private": true }');
   try {
-    await run('npm', ['install', '--no-audit', '--no-fund', ...tarballs], { cwd, env: plainEnv() });
+    const options = ['--no-audit', '--no-fund', '--prefer-offline'];
+    await run('npm', ['install', ...options, ...tarballs], { cwd, env: plainEnv() });
   } catch (error) {
     const { stderr = '' } = error as { stderr?: string };
     if (!UNREACHABLE.test(stderr)) throw error;

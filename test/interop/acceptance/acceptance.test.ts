@@ -1,4 +1,4 @@
-/** The acceptance checks, whole, against running members: one, and three. */
+/** The acceptance checks against one running member. The stress tier also runs them against three. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { debianProgram, skipWithout } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERCTL, SERVER } from '../../support/programs.ts';
-import { stressTest } from '../../support/stress.ts';
+import { IS_STRESS, stressTest } from '../../support/stress.ts';
 
 const HERE = import.meta.dirname;
 
@@ -25,7 +25,7 @@ describe('acceptance checks', () => {
   let three: MusterCluster;
   before(async () => {
     one = await startMuster(1);
-    three = await startMuster(3);
+    if (IS_STRESS) three = await startMuster(3);
   });
   after(async () => {
     await one?.close();
@@ -38,26 +38,45 @@ describe('acceptance checks', () => {
     for (const address of addressesOf(three)) await checkGateway(address);
   });
 
-  test('etcdctl on one member and on three, with TLS, membership and restore', {
-    skip: skipWithout('etcdctl', 'etcd', 'python3', 'openssl', 'curl', 'jq'),
-  }, async () => {
+  const skip = skipWithout('etcdctl', 'etcd', 'python3', 'openssl', 'curl', 'jq');
+
+  // The script leaves out a section if its program is not named. Other files of this tier try etcdctl with three members,
+  // TLS, changes of members and restores.
+  if (!IS_STRESS)
+    test('etcdctl on one member', { skip }, async () => {
+      const output = await checkEtcdctl(temporaryDirectory('etcdctl'), [one], { REAL_ETCD: '' });
+      assert.match(output, /^4 sections skipped$/m);
+    });
+
+  stressTest('etcdctl on one member and on three, with TLS, membership and restore', { skip }, async () => {
     const dir = temporaryDirectory('etcdctl');
-    const env = {
+    const output = await checkEtcdctl(dir, [one, three], {
       ETCD_BIN: wrapper(dir, 'muster-server', SERVER),
       REAL_ETCD: debianProgram('etcd') as string,
       RESTORE_CMD: `'${MUSTERCTL}' snapshot restore $SNAP --name $NAME --data-dir $DIR --initial-cluster $NAME=$PEER --initial-advertise-peer-urls $PEER`,
-      BASE_PORT: String(await portsInARow(40)),
-      WORK: join(dir, 'work'),
-      PATH: `${pythonAtOnce(dir)}:${process.env.PATH}`,
-    };
-    const [endpoint] = addressesOf(one) as [string];
-    const script = join(HERE, 'check-etcdctl.sh');
-    const check = new Child('bash', [script, endpoint, addressesOf(three).join(',')], { env });
-    const how = await check.exited;
-    assert.equal(how, 'exit code 0', check.output);
-    assert.match(check.output, /0 sections skipped\n\d{3} passed, 0 failed/);
+    });
+    assert.match(output, /^0 sections skipped$/m);
   });
 });
+
+/** Resolves with the output of the script, all of whose checks must pass. */
+async function checkEtcdctl(
+  dir: string,
+  clusters: readonly MusterCluster[],
+  programs: NodeJS.ProcessEnv,
+): Promise<string> {
+  const env = {
+    ...programs,
+    BASE_PORT: String(await portsInARow(40)),
+    WORK: join(dir, 'work'),
+    PATH: `${pythonAtOnce(dir)}:${process.env.PATH}`,
+  };
+  const endpoints = clusters.map((cluster) => addressesOf(cluster).join(','));
+  const check = new Child('bash', [join(HERE, 'check-etcdctl.sh'), ...endpoints], { env });
+  assert.equal(await check.exited, 'exit code 0', check.output);
+  assert.match(check.output, /^\d{3} passed, 0 failed/m);
+  return check.output;
+}
 
 async function checkGateway(address: string): Promise<void> {
   const check = new Child(process.execPath, [join(HERE, 'check-gateway-json.mjs'), address]);

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { condaProgram } from '../../support/conda.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 
 export const HELM = condaProgram('helm') ?? '';
 export const CHART = fileURLToPath(new URL('../../../apps/musterd/deploy/chart', import.meta.url));
@@ -18,7 +19,10 @@ export function runHelm(...args: readonly string[]): string {
 /** The chart makes RSA keys, which takes most of a second. */
 const rendered = new Map<string, string>();
 
-/** Returns the manifests. `flags` give the values. Throws if Helm refuses those, or if its linter warns. */
+/**
+ * Returns the manifests. `flags` give the values. Throws if Helm refuses those, or if its linter warns.
+ * The linter renders the chart again, so only the stress tier runs it on other values than the defaults.
+ */
 export function renderChart(
   flags: readonly string[],
   { chart = CHART, release = 'my', namespace = 'default' } = {},
@@ -26,7 +30,7 @@ export function renderChart(
   const args = [chart, `--namespace=${namespace}`, ...flags];
   const key = JSON.stringify([release, args]);
   const text = rendered.get(key) ?? runHelm('template', release, ...args).replace(/^# Source: .*\n/gm, '');
-  if (!rendered.has(key)) runHelm('lint', '--strict', ...args);
+  if (!rendered.has(key) && (IS_STRESS || flags.length === 0)) runHelm('lint', '--strict', ...args);
   rendered.set(key, text);
   return text;
 }

@@ -7,6 +7,7 @@ import { debianProgram } from '../../support/debian.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { freePorts } from '../../support/ports.ts';
+import { IS_STRESS } from '../../support/stress.ts';
 
 const program = debianProgram('etcd');
 
@@ -50,8 +51,9 @@ if (program === undefined) {
   const noProgress =
     'this client sends its whole request first, as etcd needs it, so nothing can be asked later';
   runConformance(gateway('websocket', {}), ALL_CASES);
-  runConformance(
-    gateway('http', { areas: ['watch'], lacks: { ...LACKS, 'progress-request': noProgress } }),
-    ALL_CASES,
-  );
+  if (IS_STRESS)
+    runConformance(
+      gateway('http', { areas: ['watch'], lacks: { ...LACKS, 'progress-request': noProgress } }),
+      ALL_CASES,
+    );
 }

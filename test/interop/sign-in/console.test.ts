@@ -99,7 +99,7 @@ describe('single sign-on in the console', NEEDS_CHROMIUM, () => {
     assert.equal(issuer.counts.revoked, revoked + 1);
   });
 
-  test('she does the same through a gateway in front of etcd', { skip: !ETCD }, async (t) => {
+  stressTest('she does the same through a gateway in front of etcd', { skip: !ETCD }, async (t) => {
     const etcd = await startEtcd(ETCD as string, ['--bcrypt-cost=4']);
     const gateway = makeGateway(
       gatewayPort,

@@ -168,7 +168,7 @@ test('calls share a response only if they have the same affinity key and view', 
   });
 });
 
-test('a rolling restart fails no call through Next.js', () =>
+stressTest('a rolling restart fails no call through Next.js', () =>
   rollingRestart({
     muster,
     service: 'orders',
@@ -179,7 +179,8 @@ test('a rolling restart fails no call through Next.js', () =>
       assert.equal(response.status, 200, answer);
       return answer;
     },
-  }));
+  }),
+);
 
 test('at SIGTERM, Next.js drains, finishes its requests and deregisters', async (t) => {
   const [arrived, mayAnswer] = [deferred<void>(), deferred<string>()];

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Rollout, RolloutStart } from '@muster/contract';
 import { type Client, connect } from '@muster/sdk';
 import { getRollout, listEvents, send, startRollout } from '@muster/sdk/admin';
-import { IS_STRESS, stressTimeLimit } from '../../support/stress.ts';
+import { IS_STRESS, sampleCases, stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import type { TestCluster } from './cluster.ts';
 
@@ -108,7 +108,7 @@ export function rolloutsSuite(startCluster: (size: number) => Promise<Cluster>):
     );
   });
 
-  for (const killsLeader of [false, true])
+  for (const killsLeader of sampleCases([true, false]))
     test(`a version that fails 30 % of its calls is rolled back${killsLeader ? ', although the leader is killed' : ''}`, async (t) => {
       const { roll, traffic } = await startTraffic(t, clients, `bad-${killsLeader}`, 3);
       const leader = cluster.members[await cluster.leader()];

@@ -14,7 +14,7 @@ import { assertPrints, exampleCertificates, examplesOf } from '../../support/exa
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { nodeOf, projectWith } from '../../support/npm.ts';
 import { packed } from '../../support/packed.ts';
-import { stressTest } from '../../support/stress.ts';
+import { sampleCases, stressTest } from '../../support/stress.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -163,7 +163,7 @@ describe('the SDK as a package', () => {
 
   test('is well-formed for those who check packages', () => checkPackage(tarball));
 
-  for (const version of [...NODES, process.versions.node]) {
+  for (const version of [...sampleCases(NODES), process.versions.node]) {
     test(`registers, finds, watches and writes on Node ${version}`, async () => {
       const node = version === process.versions.node ? process.execPath : await nodeOf(version);
       const program = join(project, 'program.js');

@@ -12,7 +12,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { nodeOf, projectWith } from '../../support/npm.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
-import { stressTest, stressTimeLimit } from '../../support/stress.ts';
+import { sampleCases, stressTest, stressTimeLimit } from '../../support/stress.ts';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -100,7 +100,7 @@ describe('the kit for tests as a package', () => {
     return stdout;
   };
 
-  for (const version of ['20.19.0', '22.12.0']) {
+  for (const version of sampleCases(['20.19.0', '22.12.0'])) {
     test(`serves a suite of node:test on Node ${version}`, async () => {
       await runs(await nodeOf(version), '--test', file('suite.test.js', NODE_SUITE));
     });

@@ -316,7 +316,7 @@ describe('a bad value gets the same sentence everywhere', () => {
     ['permanent', { permanent: true, ttl: '5s' }],
     ['check.interval', { check: { tcp: true, interval: '2h' } }],
   ];
-  for (const [name, values] of sampleCases(mistakes, 3)) {
+  for (const [name, values] of sampleCases(mistakes)) {
     test(`for the fields ${JSON.stringify(values).slice(0, 50)}, which register nothing`, async (t) => {
       const all = { namespace, id, url: LEASED.url, ...values };
       const sentence = await readRefusal(REGISTER.rest?.(t, 'refused', all));
