@@ -44,7 +44,7 @@ export type {
   Entry,
   Table,
 } from './storage/engine.ts';
-export { MemoryEngine } from './storage/memory-engine.ts';
+export { MemoryEngine } from './testing/memory-engine.ts';
 export { needsDryRun } from './txn/dry-run.ts';
 export { isReadOnlyTxn, isSerializableTxn } from './txn/preconditions.ts';
 export {

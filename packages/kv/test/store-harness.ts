@@ -19,7 +19,7 @@ import {
   StateMachine,
   type StateMachineOptions,
 } from '../src/state-machine/state-machine.ts';
-import { MemoryEngine } from '../src/storage/memory-engine.ts';
+import { MemoryEngine } from '../src/testing/memory-engine.ts';
 
 /** `key=value@mod`, with what is out of the ordinary after it: create revision, version and lease. */
 export function kvText(kv: KeyValue | undefined): string {

@@ -8,7 +8,7 @@ import type { PermissionType } from '../api/auth-api.ts';
 import type { RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import { StateMachine } from '../state-machine/state-machine.ts';
-import { MemoryEngine } from '../storage/memory-engine.ts';
+import { MemoryEngine } from '../testing/memory-engine.ts';
 
 const OPTIONS = { minLeaseTtlSeconds: 1 };
 const name = fc.constantFrom('root', 'ann', 'bob', '');

@@ -4,7 +4,7 @@ import { utf8 } from '@muster/base';
 import type { Permission } from '../api/auth-api.ts';
 import type { AuthCommand } from '../commands/commands.ts';
 import { IntervalSet } from '../intervals/interval-set.ts';
-import { MemoryEngine } from '../storage/memory-engine.ts';
+import { MemoryEngine } from '../testing/memory-engine.ts';
 import { AuthStore } from './auth-store.ts';
 
 /** Each user holds all of the roles, and an empty one of their own. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps, utf8, utf8Text } from '@muster/base';
-import { MemoryEngine } from '../storage/memory-engine.ts';
+import { MemoryEngine } from '../testing/memory-engine.ts';
 import { LeaseTable } from './lease-table.ts';
 
 const emptyTable = () => new LeaseTable(new MemoryEngine());

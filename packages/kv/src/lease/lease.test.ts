@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, runSteps, utf8 } from '@muster/base';
 import { eventText, Harness } from '../../test/store-harness.ts';
-import { MemoryEngine } from '../storage/memory-engine.ts';
+import { MemoryEngine } from '../testing/memory-engine.ts';
 import { LeaseTable } from './lease-table.ts';
 
 const LEAST = -(2n ** 63n);

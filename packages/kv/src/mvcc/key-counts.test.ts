@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';
 import { StateMachine } from '../state-machine/state-machine.ts';
 import type { Bounds, Entry, Table } from '../storage/engine.ts';
-import { MemoryEngine } from '../storage/memory-engine.ts';
+import { MemoryEngine } from '../testing/memory-engine.ts';
 
 /** Counts the records that are looked at. */
 class CountingEngine extends MemoryEngine {

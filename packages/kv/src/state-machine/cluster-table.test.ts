@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { expectMarks } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { decodeCommand, encodeCommand } from '../commands/command-codec.ts';
-import { MemoryEngine } from '../storage/memory-engine.ts';
+import { MemoryEngine } from '../testing/memory-engine.ts';
 import { ClusterTable, type MemberChange } from './cluster-table.ts';
 
 const outcome = (table: ClusterTable, change: MemberChange): string => {

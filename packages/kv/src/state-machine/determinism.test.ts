@@ -6,7 +6,7 @@ import type { Origin } from '../api/auth-api.ts';
 import type { PutRequest, RequestOp } from '../api/types.ts';
 import { decodeCommand, encodeCommand } from '../commands/command-codec.ts';
 import type { Command } from '../commands/commands.ts';
-import { MemoryEngine } from '../storage/memory-engine.ts';
+import { MemoryEngine } from '../testing/memory-engine.ts';
 import { type ApplyOutcome, StateMachine, type StateMachineOptions } from './state-machine.ts';
 
 const STEPS = 600;

@@ -1,6 +1,6 @@
 import { compareBytes } from '@muster/base';
 import BTreeModule from 'sorted-btree';
-import type { Bounds, Entry } from './engine.ts';
+import type { Bounds, Entry } from '../storage/engine.ts';
 
 // The package is CommonJS with a default export.
 const BTree = BTreeModule.default;

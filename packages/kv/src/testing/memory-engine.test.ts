@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
-import { engineSuite } from '../testing/engine-suite.ts';
+import { engineSuite } from './engine-suite.ts';
 import { MemoryEngine } from './memory-engine.ts';
 import { SortedTable } from './sorted-table.ts';
 

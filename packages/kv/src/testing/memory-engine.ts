@@ -1,6 +1,6 @@
 import { assert } from '@muster/base';
-import type { Bounds, Engine, EngineView, Entry, Table } from './engine.ts';
-import { TABLES } from './engine.ts';
+import type { Bounds, Engine, EngineView, Entry, Table } from '../storage/engine.ts';
+import { TABLES } from '../storage/engine.ts';
 import { SortedTable } from './sorted-table.ts';
 
 type MemoryEngineOptions = {
