@@ -3,7 +3,6 @@
  * them, random tests could stop reaching such a branch and nobody would notice. Modelled on TigerBeetle's
  * `src/testing/marks.zig` and on FoundationDB's `CODE_PROBE`.
  */
-import { assert } from './assert.ts';
 
 type Listener = (name: string) => void;
 
@@ -24,17 +23,4 @@ export function listenToMarks(hear: Listener): () => void {
     left.delete(hear);
     listeners = left.size > 0 ? left : undefined;
   };
-}
-
-/**
- * The test must reach each of the marks before it ends. `t` is the context that `node:test` hands to it.
- * `test/tools/coverage/marks.test.ts` looks for these calls: every mark has to be expected by some test.
- */
-export function expectMarks(t: { after(run: () => void): void }, ...names: readonly string[]): void {
-  const missing = new Set(names);
-  const stop = listenToMarks((name) => missing.delete(name));
-  t.after(() => {
-    stop();
-    assert(missing.size === 0, () => `marks that were not reached: ${[...missing].join(', ')}`);
-  });
 }

@@ -16,7 +16,7 @@ export {
   utf8Text,
   utf8TextOrUndefined,
 } from './bytes.ts';
-export { type Clock, longTimers, ManualClock, type Timer } from './clock.ts';
+export { type Clock, longTimers, type Timer } from './clock.ts';
 export { binarySearch } from './collections/binary-search.ts';
 export { groupBy } from './collections/group-by.ts';
 export { InFlightMap } from './collections/in-flight-map.ts';
@@ -25,7 +25,7 @@ export { addRecent, setRecent } from './collections/recent.ts';
 export { createObject, isObject, setMember } from './collections/safe-object.ts';
 export { HASHED_CHARS_MAX, TextMap } from './collections/text-map.ts';
 export { Collector, readAtMost } from './collector.ts';
-export { expectMarks, listenToMarks, mark } from './coverage-marks.ts';
+export { listenToMarks, mark } from './coverage-marks.ts';
 export { crc32c } from './crc32c.ts';
 export { withDefaultHost } from './default-host.ts';
 export { type Deferred, deferred } from './deferred.ts';
@@ -47,5 +47,7 @@ export { BYTES_FROM, rawBytes, rawText } from './raw-text.ts';
 export { SAME_SIGNAL_MS } from './signals.ts';
 export { Sorter, sortInSteps } from './sorter.ts';
 export { runSteps, type Steps } from './steps.ts';
+export { expectMarks } from './testing/expect-marks.ts';
+export { ManualClock } from './testing/manual-clock.ts';
 export { drainedOrClosed, onAbort, repeat, sleep, Waiters, waitAtMost } from './waiting.ts';
 export { pickByWeight } from './weighted-pick.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
-import { ManualClock } from './clock.ts';
+import { ManualClock } from './testing/manual-clock.ts';
 import { onAbort, sleep, waitAtMost } from './waiting.ts';
 
 test('onAbort calls at once for a signal that has fired, and not after it was stopped', () => {

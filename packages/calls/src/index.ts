@@ -30,7 +30,7 @@ export { buildLaneHeaders, readLane, replaceLane } from './route/lane-headers.ts
 export type { Route, Subset } from './route/route.ts';
 export type { Session } from './route/session.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
-export { createFixedSource, ListSource } from './source/list-source.ts';
+export { ListSource } from './source/list-source.ts';
 export {
   createProbe,
   type Dial,
@@ -42,3 +42,4 @@ export {
 export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
 export type { Instance, Source } from './source/source.ts';
 export { isSuccessor } from './source/successors.ts';
+export { createFixedSource } from './testing/fixed-source.ts';

@@ -5,13 +5,13 @@ import { decodeCommand, encodeCommand, MemoryEngine, StateMachine } from '@muste
 import { BackendDamaged, BackendImport } from '../../../packages/disk/src/backup/import-buckets.ts';
 import { BoltDamaged } from '../../../packages/disk/src/bolt/format.ts';
 import { BoltFile } from '../../../packages/disk/src/bolt/reader.ts';
-import { memorySource } from '../../../packages/disk/src/bolt/source.ts';
 import {
   encodeSnapshotHeader,
   SnapshotDamaged,
   SnapshotParser,
   type SnapshotRecord,
 } from '../../../packages/disk/src/snapshot/format.ts';
+import { memorySource } from '../../../packages/disk/src/testing/memory-source.ts';
 import {
   decodeAnswer,
   decodeCall,

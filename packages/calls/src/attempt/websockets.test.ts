@@ -3,8 +3,8 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { Target } from '../pick/outlier-detection.ts';
-import { createFixedSource } from '../source/list-source.ts';
 import type { Instance } from '../source/source.ts';
+import { createFixedSource } from '../testing/fixed-source.ts';
 import { closeWebSockets, followWebSocket, GOING_AWAY } from './websockets.ts';
 
 const createFrame = (head: number[], length: number) => Buffer.from([...head, ...Buffer.alloc(length, 0x88)]);

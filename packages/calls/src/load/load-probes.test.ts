@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { ManualClock, Prng } from '@muster/base';
 import { ServicePool } from '../service-pool.ts';
-import { createFixedSource } from '../source/list-source.ts';
+import { createFixedSource } from '../testing/fixed-source.ts';
 import type { LoadReport } from './exchange.ts';
 import { ProbeBudget } from './load-meter.ts';
 

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { SEED, scaleRuns } from '../../../../test/support/stress.ts';
+import { memorySource } from '../testing/memory-source.ts';
 import { BoltDamaged } from './format.ts';
 import { BoltFile } from './reader.ts';
-import { memorySource } from './source.ts';
 import { BoltWriter, PAGE_BYTES } from './writer.ts';
 
 type Content = readonly (readonly [name: string, entries: readonly (readonly [string, Buffer])[]])[];

@@ -26,12 +26,3 @@ export function fileSource(path: string): BoltSource {
     close: () => closeSync(fd),
   };
 }
-
-export function memorySource(bytes: Uint8Array): BoltSource {
-  const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  return {
-    size: all.length,
-    read: (position, length) => all.subarray(position, position + length),
-    close: () => {},
-  };
-}
