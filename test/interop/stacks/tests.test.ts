@@ -1,7 +1,7 @@
 /** Test runners and mock libraries, with the packed packages: the example's suites, and every way to call by name. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -93,7 +93,14 @@ describe('tests of one’s own', { concurrency: 2 }, () => {
 
   for (const [name, { imports, code }] of Object.entries(MOCKS)) {
     test(`${name} mocks a service by its name, and passes other calls on to its instances`, async () => {
-      await node(`${name}.test.mjs`);
+      // The example of a library serves its older release too, which is installed under another name.
+      const [library] = name.split('-');
+      const example = readFileSync(join(cwd, `${library}.test.mjs`), 'utf8');
+      writeFileSync(
+        join(cwd, `example-${name}.mjs`),
+        example.replaceAll(`from '${library}`, `from '${name}`),
+      );
+      await node(`example-${name}.mjs`);
       await node(suite(`under-${name}.mjs`, { ...NODE_TEST, ...imports }, code + UNDER_MOCKS));
     });
   }
