@@ -4,21 +4,13 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { isServing } from '@muster/contract';
 import { fc } from '../../../test/support/fast-check.ts';
-import {
-  createProbe,
-  type Dial,
-  type DialResult,
-  type Instance,
-  ListSource,
-  type ProbeResult,
-  RetainingSource,
-  ServicePool,
-} from './index.ts';
+import { type Instance, ListSource, RetainingSource, ServicePool } from './index.ts';
 import { Target } from './pick/outlier-detection.ts';
 import { PRIORITIES, PrioritySet } from './pick/priority-set.ts';
 import { computeScore } from './pick/rendezvous-hash.ts';
 import { WeightedSet } from './pick/weighted-set.ts';
 import { hashText } from './route/hash.ts';
+import { createProbe, type Dial, type DialResult, type ProbeResult } from './source/probe.ts';
 
 const createInstance = (id: number, more: Partial<Instance> = {}): Instance => ({
   ...{ service: 'orders', id: `${id}`, url: `http://host-${id}/`, zone: `z${id % 3}`, weight: 1 + (id % 3) },

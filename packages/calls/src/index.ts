@@ -31,14 +31,7 @@ export type { Route, Subset } from './route/route.ts';
 export type { Session } from './route/session.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
 export { ListSource } from './source/list-source.ts';
-export {
-  createProbe,
-  type Dial,
-  type DialResult,
-  INSTANCE_CONNECT_TIMEOUT_MS,
-  type Probe,
-  type ProbeResult,
-} from './source/probe.ts';
+export { INSTANCE_CONNECT_TIMEOUT_MS } from './source/probe.ts';
 export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
 export type { Instance, Source } from './source/source.ts';
 export { isSuccessor } from './source/successors.ts';

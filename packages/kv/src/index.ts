@@ -22,20 +22,12 @@ export {
   revokedLease,
 } from './commands/command-codec.ts';
 export type { Command } from './commands/commands.ts';
-export type {
-  Lease,
-  LeaseCheckpoint,
-  LeaseTable,
-} from './lease/lease-table.ts';
+export type { Lease, LeaseTable } from './lease/lease-table.ts';
 export { hashKvSteps, storeHashSteps } from './mvcc/store-hash.ts';
 export { createConcurrency } from './recipes/concurrency.ts';
 export type { ApplyResult } from './state-machine/applier.ts';
 export { type OpenRead, workOf } from './state-machine/command-work.ts';
-export {
-  type ApplyOutcome,
-  StateMachine,
-  type StateMachineOptions,
-} from './state-machine/state-machine.ts';
+export { type ApplyOutcome, StateMachine } from './state-machine/state-machine.ts';
 export type {
   Bounds,
   Engine,
@@ -56,8 +48,5 @@ export {
 } from './txn/request-validation.ts';
 export { commandCost, keepsValues } from './txn/storage-quota.ts';
 export { pendingWatch } from './watch/pending-watch.ts';
-export {
-  WatchHub,
-  type WatchStats,
-} from './watch/watch-hub.ts';
+export { WatchHub } from './watch/watch-hub.ts';
 export { DEFAULT_WATCH_LIMITS, type WatchLimits } from './watch/watch-limits.ts';

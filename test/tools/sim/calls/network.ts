@@ -1,15 +1,13 @@
 /** Servers at their ports, and pools that reach them as undici's do. */
 import type { Clock, Prng } from '@muster/base';
 import {
-  createProbe,
-  type Dial,
   INSTANCE_CONNECT_TIMEOUT_MS,
   MISDIRECTED,
   type OpenProbeConnection,
-  type Probe,
   qualifyName,
   SERVICE_HEADER,
 } from '@muster/calls';
+import { createProbe, type Dial, type Probe } from '@muster/calls/retaining';
 import type { Dispatcher } from 'undici';
 import { isMisdirected } from '../../../../packages/sdk/src/node/registration/misdirected.ts';
 
