@@ -148,7 +148,7 @@ export class StoreApi extends RefusingAdmin implements EtcdApi {
       id,
       ttlSeconds: lease ? left : -1,
       grantedTtlSeconds: lease?.ttlSeconds ?? 0,
-      keys: keys && lease ? this.machine.leases.keysOf(id) : [],
+      keys: keys && lease ? runSteps(this.machine.leases.keysInSteps(id)) : [],
       ...this.#now(),
     };
   }

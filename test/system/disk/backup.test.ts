@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { type TestContext, test } from 'node:test';
-import { expectMarks, Prng, utf8, utf8Text } from '@muster/base';
+import { expectMarks, Prng, runSteps, utf8, utf8Text } from '@muster/base';
 import { type Command, type EngineView, StateMachine } from '@muster/kv';
 import { encodeRaftMeta, RAFT_META_KEY } from '@muster/member';
 import { etcdBuckets } from '../../../packages/disk/src/backup/export-buckets.ts';
@@ -210,7 +210,7 @@ test('what a snapshot holds is restored: history, leases and their keys, alarms,
     );
     for (const id of [77n, -5n]) {
       assert.deepEqual(again.leases.get(id), machine.leases.get(id));
-      assert.deepEqual(again.leases.keysOf(id), machine.leases.keysOf(id));
+      assert.deepEqual(runSteps(again.leases.keysInSteps(id)), runSteps(machine.leases.keysInSteps(id)));
     }
     assert.deepEqual(again.alarms(), machine.alarms());
     assert.deepEqual(again.members(), restored.members);

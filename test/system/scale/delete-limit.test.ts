@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { expectMarks, runSteps, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
 import type { RequestOp } from '../../../packages/kv/src/api/types.ts';
 import type { Command } from '../../../packages/kv/src/commands/commands.ts';
@@ -125,7 +125,7 @@ test('members decide alike, whenever they restart and however far they have comp
       assert.equal(restless.ann(txn(ops)), outcome);
       if (outcome === 'ok') unlimited.root(txn(ops));
       assert.deepEqual(steady.store.all(), unlimited.store.all());
-      assert.ok(steady.store.machine.leases.keysOf(1n).length <= 12);
+      assert.ok(runSteps(steady.store.machine.leases.keysInSteps(1n)).length <= 12);
       restless.root({ type: 'compact', revision: restless.store.machine.currentRevision, physical: false });
       while (!restless.store.machine.compactStep());
       restless.store.seal();

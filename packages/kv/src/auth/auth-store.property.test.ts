@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8 } from '@muster/base';
+import { runSteps, utf8 } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { scaleRuns } from '../../../../test/support/stress.ts';
 import { AuthModel } from '../../test/auth-model.ts';
@@ -144,7 +144,7 @@ test('users, roles and permissions are what the plain rules say, also after a re
         const holder = who === 'anonymous' ? who : { name: who, revision };
         const origin = who === 'anonymous' ? who : { username: who, authRevision: revision };
         for (const id of [1n, 2n]) {
-          const keys = machine.leases.keysOf(id).map((each) => String.fromCharCode(...each));
+          const keys = runSteps(machine.leases.keysInSteps(id)).map((each) => String.fromCharCode(...each));
           model.leases.set(id, new Set(keys));
         }
         const verdict = model.check(holder, command);

@@ -1,13 +1,4 @@
-import {
-  assert,
-  EMPTY_BYTES,
-  IntegerMap,
-  keyAfter,
-  mark,
-  prefixEnd,
-  runSteps,
-  type Steps,
-} from '@muster/base';
+import { assert, EMPTY_BYTES, IntegerMap, keyAfter, mark, prefixEnd, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Bounds, Engine } from '../storage/engine.ts';
 import { PAIR_BYTES } from '../storage/read-memory.ts';
@@ -116,14 +107,9 @@ export class LeaseTable {
     }
   }
 
-  /** The keys attached to a lease, ascending. */
-  keysOf(id: bigint): Uint8Array[] {
-    return runSteps(this.keysInSteps(id));
-  }
-
   /**
-   * Like `keysOf`, but in steps between which the state may change. A key that stays attached throughout is included;
-   * one that is attached or detached meanwhile may or may not be. Each step yields the memory that it has added.
+   * Lists the keys attached to a lease, ascending, in steps between which the state may change. A key that stays attached
+   * throughout is included; one that is attached or detached meanwhile may or may not be. Each step yields the memory that it has added.
    */
   *keysInSteps(id: bigint): Steps<Uint8Array[]> {
     const keys: Uint8Array[] = [];

@@ -13,7 +13,7 @@ const error = (h: Harness, id: bigint, ttlSeconds: number): string => {
   return 'error' in outcome ? outcome.error.message : 'granted';
 };
 const keys = (h: Harness, id: bigint): string[] =>
-  h.machine.leases.keysOf(id).map((key) => new TextDecoder().decode(key));
+  runSteps(h.machine.leases.keysInSteps(id)).map((key) => new TextDecoder().decode(key));
 
 test('grant raises a TTL below the minimum, refuses one too large and an id in use (2.10)', () => {
   const h = new Harness();
@@ -128,7 +128,7 @@ test('leases open without reading the keys attached to them', () => {
   h.engine = { crashCopy: () => copy } as typeof h.engine;
   h.crash();
   assert.deepEqual([...tables].sort(), ['alarms', 'auth', 'leases', 'members']);
-  assert.equal(h.machine.leases.keysOf(1n).length, 100);
+  assert.equal(runSteps(h.machine.leases.keysInSteps(1n)).length, 100);
 });
 
 test('which leases hold keys is found in steps, however many keys one has', () => {

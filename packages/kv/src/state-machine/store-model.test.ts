@@ -228,7 +228,8 @@ function checkAll(h: Harness, model: StoreModel): void {
   checkEvents(h, model, Math.max(0, model.compactRevision), '\0', '\0');
   const leases = [...h.machine.leases.all()].map((lease) => [lease.id, lease.ttlSeconds] as const);
   assert.deepEqual(new Map(leases), model.leases);
-  for (const [id] of leases) assert.deepEqual(h.machine.leases.keysOf(id).map(utf8Text), model.keysOf(id));
+  for (const [id] of leases)
+    assert.deepEqual(runSteps(h.machine.leases.keysInSteps(id)).map(utf8Text), model.keysOf(id));
 }
 
 /** Reads that go on while the store changes; each has to show what the model showed when it began. */

@@ -62,7 +62,7 @@ test('a put with an unknown lease writes nothing; without one it detaches, with 
   h.grant(2n);
   assert.equal(failure(put(h, 'k', 'v', { lease: 3n })), 'etcdserver: requested lease not found @1 0');
   assert.equal(h.get('k'), 'nothing');
-  const keys = (id: bigint): number => h.machine.leases.keysOf(id).length;
+  const keys = (id: bigint): number => runSteps(h.machine.leases.keysInSteps(id)).length;
   h.put('k', 'v', { lease: 1n });
   assert.deepEqual([keys(1n), keys(2n)], [1, 0]);
   h.put('k', 'v', { lease: 2n });
