@@ -96,6 +96,12 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   return new Uint8Array([0]);
 }
 
+/** Returns the range of the keys with a prefix. */
+export function toSpan(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+  const key = utf8(prefix);
+  return { key, rangeEnd: prefixEnd(key) };
+}
+
 /**
  * One char per byte. JavaScript compares such strings in the bytes' own order, so they serve as map keys and as
  * sorted keys where `Uint8Array` cannot.

@@ -12,6 +12,7 @@ export {
   idText,
   keyAfter,
   prefixEnd,
+  toSpan,
   utf8,
   utf8Text,
   utf8TextOrUndefined,

@@ -1,5 +1,5 @@
 /** Scoped tokens, as a layer around `EtcdApi` that every protocol passes (docs/internals/decisions/0043-scoped-tokens.md). */
-import type { Clock } from '@muster/base';
+import { type Clock, toSpan } from '@muster/base';
 import { isScopedToken, KvError } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnRequest } from '@muster/kv';
@@ -7,7 +7,7 @@ import { badRequest } from '../http/problem-details.ts';
 import type { Issuers, Logins } from './issuers.ts';
 import { described, explained, explainMissingSecret, ONLY_READS } from './refusals.ts';
 import { ScopedWatches } from './scoped-watches.ts';
-import { IGNORED, type Span, TokenChecker, toSpan, withoutCredentials } from './token-checker.ts';
+import { IGNORED, type Span, TokenChecker, withoutCredentials } from './token-checker.ts';
 import { signToken, TOKEN_LIMITS } from './token-format.ts';
 
 export type Call = (...args: unknown[]) => Promise<unknown>;

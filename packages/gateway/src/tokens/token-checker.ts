@@ -1,5 +1,5 @@
 import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admission';
-import { type Clock, prefixEnd, utf8 } from '@muster/base';
+import { type Clock, toSpan } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, GrantedPermissions, type KeyPermissions } from '@muster/kv';
 import type { Issuer, Issuers, Logins } from './issuers.ts';
@@ -40,11 +40,6 @@ export const IGNORED: Verified = {
 
 const timeoutError = () =>
   new KvError('TIMEOUT', { detail: "a token's signature had to wait too long: this server is overloaded" });
-
-export const toSpan = (prefix: string): Required<Span> => {
-  const key = utf8(prefix);
-  return { key, rangeEnd: prefixEnd(key) };
-};
 
 /** Checks scoped tokens. Each signature is verified once, with a permit, since forging is cheaper than verifying. */
 export class TokenChecker {

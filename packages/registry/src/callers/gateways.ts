@@ -1,10 +1,10 @@
 /** Stand-alone gateways find each other, and are found by the members, through keys in the store. */
-import { deferred, onAbort, orElse, sleep, utf8, utf8Text, waitAtMost } from '@muster/base';
+import { deferred, onAbort, orElse, sleep, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { isRefusal, serviceOfPrefix } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, WatchHandle } from '@muster/kv';
 import { campaign } from '../election/election.ts';
 import { Session } from '../election/session.ts';
-import { REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
+import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import type { QueryPeers, ServerAnswer } from '../store/peer-queries.ts';
 import type { ObserverQuestion } from './observers.ts';

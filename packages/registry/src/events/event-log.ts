@@ -1,10 +1,9 @@
 /** The recorded events: their keys, and a copy of them in memory. docs/internals/decisions/0057-events.md explains the design. */
-import { deferred, orElse, type Steps, sortInSteps, utf8, utf8Text, waitAtMost } from '@muster/base';
+import { deferred, orElse, type Steps, sortInSteps, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { formatEpoch, KvError, type RegistryEvent } from '@muster/contract';
 import type { KeyValue, RequestOp, WatchBatch } from '@muster/kv';
 import type { Session } from '../election/session.ts';
 import { Follower, listKeys, type Position } from '../follower/follower.ts';
-import { toSpan } from '../store/check-keys.ts';
 import { EVERYWHERE } from './derive.ts';
 
 /**

@@ -3,11 +3,21 @@
  * cursor lets each event be written once. The elected server is only the first to try.
  */
 import { getScheduler } from '@muster/admission';
-import { onAbort, type Steps, sleep, sortInSteps, type Timer, utf8, Waiters, waitAtMost } from '@muster/base';
+import {
+  onAbort,
+  type Steps,
+  sleep,
+  sortInSteps,
+  type Timer,
+  toSpan,
+  utf8,
+  Waiters,
+  waitAtMost,
+} from '@muster/base';
 import { CONFIG_PREFIX, formatEpoch, ifModRevision, KvError, unless } from '@muster/contract';
 import type { Compare, KeyValue, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
-import { REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
+import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 import { type Batch, ChangeQueue } from './change-queue.ts';
 import { buildGap, deriveEvents, type Finding } from './derive.ts';
 import {

@@ -3,7 +3,7 @@
  * this server also knows the expired instances of a service that nobody has asked it for yet.
  */
 import { getScheduler } from '@muster/admission';
-import { EMPTY_BYTES, repeat, type Steps, sleep, utf8, utf8TextOrUndefined } from '@muster/base';
+import { EMPTY_BYTES, repeat, type Steps, sleep, toSpan, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Change,
   type Instance,
@@ -28,7 +28,7 @@ import type { Session } from '../election/session.ts';
 import { Follower, type Position } from '../follower/follower.ts';
 import { parseRoutingKey } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
-import { EXPIRED_KEY, REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
+import { EXPIRED_KEY, REGISTRY_PREFIX } from '../store/check-keys.ts';
 import { decodeChange } from '../store/instances.ts';
 
 /** A service that has suspects, which are expired instances that may still run, or in which an instance is just expiring. */

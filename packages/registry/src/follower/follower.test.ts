@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { deferred, ManualClock, Prng, utf8, utf8Text } from '@muster/base';
+import { deferred, ManualClock, Prng, toSpan, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Session } from '../election/session.ts';
-import { toSpan } from '../store/check-keys.ts';
 import { Follower, listKeys } from './follower.ts';
 
 /** Starts a follower of `p/` on a store that holds `p/a` at revision 2. `steps` records each call of a hook. */

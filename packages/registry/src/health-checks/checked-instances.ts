@@ -3,11 +3,11 @@
  * and then watches both.
  */
 import { getScheduler } from '@muster/admission';
-import { type Steps, utf8Text } from '@muster/base';
+import { type Steps, toSpan, utf8Text } from '@muster/base';
 import type { Event, KeyValue } from '@muster/kv';
 import type { Session } from '../election/session.ts';
 import { Follower, listKeys, type Position } from '../follower/follower.ts';
-import { CHECK_INDEX_PREFIX, parseIndexKey, REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
+import { CHECK_INDEX_PREFIX, parseIndexKey, REGISTRY_PREFIX } from '../store/check-keys.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
 
 const READS_AT_A_TIME = 32;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { ManualClock, Prng, utf8, utf8Text } from '@muster/base';
+import { ManualClock, Prng, toSpan, utf8, utf8Text } from '@muster/base';
 import {
   type InstancePut,
   isServing,
@@ -14,7 +14,7 @@ import type { EtcdApi } from '@muster/kv';
 import { stressTest } from '../../../../test/support/stress.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Registry } from '../registry.ts';
-import { OPINIONS_PREFIX, toSpan } from '../store/check-keys.ts';
+import { OPINIONS_PREFIX } from '../store/check-keys.ts';
 import { decodeInstance, instanceKey } from '../store/instances.ts';
 import { HealthChecks, type Probe, type ProbeResult } from './health-checks.ts';
 

@@ -3,12 +3,12 @@
  * be at fault. The servers talk through the store, which is all that stand-alone gateways share. A question stands for as long as the
  * prober's probes fail, and an answer is written only when it changes.
  */
-import { EMPTY_BYTES, sleep, utf8, utf8Text } from '@muster/base';
+import { EMPTY_BYTES, sleep, toSpan, utf8, utf8Text } from '@muster/base';
 import { ifModRevision, PROBER_ELECTION } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
 import { Follower, listKeys } from '../follower/follower.ts';
-import { OPINIONS_PREFIX, toSpan } from '../store/check-keys.ts';
+import { OPINIONS_PREFIX } from '../store/check-keys.ts';
 import type { InstanceId } from '../store/instances.ts';
 import type { ProbeResult } from './results.ts';
 

@@ -1,11 +1,10 @@
 /** Keeps all rules and lanes in memory. Callers may read only their services, so the server reads the rules for the callers. */
-import { deferred, onAbort, utf8Text, waitAtMost } from '@muster/base';
+import { deferred, onAbort, toSpan, utf8Text, waitAtMost } from '@muster/base';
 import { type CompiledRoute, compileRoutes } from '@muster/calls/rules';
 import { type Instance, isRefusal, type Rollout, type Routing, shownInstance } from '@muster/contract';
 import type { KeyValue, WatchHandle } from '@muster/kv';
 import type { Session } from '../election/session.ts';
 import { Follower, listKeys, type Position } from '../follower/follower.ts';
-import { toSpan } from '../store/check-keys.ts';
 import { decodeRules, parseRoutingKey, ROUTING_PREFIX, type RulesDocument, type ServiceId } from './keys.ts';
 import { Origins } from './origins.ts';
 

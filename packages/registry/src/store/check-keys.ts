@@ -1,5 +1,5 @@
 /** The keys of the health checks. They clash with no namespace, because a namespace's name cannot begin with `_`. */
-import { prefixEnd, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
 import type { InstanceId } from './instances.ts';
 
 /** The prefix of all namespaces, and of the keys below. */
@@ -10,12 +10,6 @@ export const CHECK_INDEX_PREFIX = `${REGISTRY_PREFIX}_health/checks/`;
 export const OPINIONS_PREFIX = `${REGISTRY_PREFIX}_health/opinions/`;
 /** A server writes this empty key to get a new revision when it has found out more about an expired instance. */
 export const EXPIRED_KEY = `${REGISTRY_PREFIX}_health/expired`;
-
-/** Returns the range of the keys with a prefix. */
-export function toSpan(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
-  const key = utf8(prefix);
-  return { key, rangeEnd: prefixEnd(key) };
-}
 
 /** The prefix of the checks' headers. It is outside `REGISTRY_PREFIX`, which the readers of all namespaces may read. */
 export const CHECK_SECRETS_PREFIX = '/muster-secrets/checks/';

@@ -1,7 +1,7 @@
 /** The keys and stored documents of instances, and filters over them. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, equalBytes, utf8, utf8TextOrUndefined } from '@muster/base';
+import { type Clock, equalBytes, toSpan, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Author,
   decodeAuthor,
@@ -21,7 +21,6 @@ import {
   withMembers,
 } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
-import { toSpan } from './check-keys.ts';
 
 /** Names an instance by its namespace, service and id. */
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };

@@ -1,6 +1,6 @@
 /** Writes and deletes the keys that a registration with a health check needs besides its document. */
 
-import { EMPTY_BYTES, equalBytes, utf8, utf8Text } from '@muster/base';
+import { EMPTY_BYTES, equalBytes, toSpan, utf8, utf8Text } from '@muster/base';
 import {
   decodeStored,
   type HealthCheck,
@@ -12,7 +12,7 @@ import {
   type StoredInstance,
 } from '@muster/contract';
 import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
-import { checkIndexKey, toSecretsKey, toSpan } from '../store/check-keys.ts';
+import { checkIndexKey, toSecretsKey } from '../store/check-keys.ts';
 import { encodeSecrets, findDestination } from '../store/check-secrets.ts';
 import type { Change, Transaction } from './compare-and-set.ts';
 
