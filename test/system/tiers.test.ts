@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { files, read } from '../../apps/dev/src/repository.ts';
-import { findImporters, getTestLimitMs, testFiles } from '../../apps/dev/src/test-runner/tiers.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
+import { findImporters, getTestLimitMs, testFiles } from '../tools/runner/tiers.ts';
 
 test('npm test uses no program that has to be installed or downloaded', () => {
   for (const module of ['missing', 'npm', 'packed']) {
@@ -43,7 +43,7 @@ test('a missing program is a warning that names the remedy, and a failure in CI'
 test('a file that ends the process of its package fails the run, even with status 0', () => {
   const file = join(temporaryDirectory('group'), 'exits.mjs');
   writeFileSync(file, 'process.exit(0);');
-  const suites = new URL('../../apps/dev/src/test-runner/suites.ts', import.meta.url);
+  const suites = new URL('../tools/runner/suites.ts', import.meta.url);
   const script = `await (await import("${suites}")).runSuites([process.argv[1]])`;
   const { status, stderr } = spawnSync(process.execPath, ['-e', script, file], { env: {}, encoding: 'utf8' });
   assert.match(stderr, /ended during .*exits\.mjs/);
@@ -78,7 +78,7 @@ for (const [fault, body, explanation] of [
       `test('stuck', async () => { ${body} });`,
     ];
     writeFileSync(file, lines.join('\n'));
-    const watchdog = new URL('../../apps/dev/src/test-runner/watchdog.ts', import.meta.url);
+    const watchdog = new URL('../tools/runner/watchdog.ts', import.meta.url);
     const options = { env: { TEST_LIMIT_MS: '1000' }, encoding: 'utf8' } as const;
     const { status, stderr } = spawnSync(process.execPath, [`--import=${watchdog}`, file], options);
     assert.match(stderr, explanation);

@@ -33,7 +33,7 @@ const [target, ...extra] = process.argv.slice(2);
 /** What the scripts of package.json run, once everything is installed. */
 const PROGRAMS = {
   start: 'apps/dev/src/start/main.ts',
-  test: 'apps/dev/src/test-runner/main.ts',
+  test: 'test/tools/runner/main.ts',
   'setup:interop': 'test/interop/setup/main.ts',
   bench: 'test/tools/bench/main.ts',
   neighbours: 'test/tools/neighbours/main.ts',

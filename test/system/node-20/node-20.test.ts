@@ -22,7 +22,7 @@ const env = {
   TEST_TIER: 'system',
   PROGRAMS_UNDER_TEST:
     process.env.PROGRAMS_UNDER_TEST ??
-    (await (await import('../../../apps/dev/src/test-runner/programs.ts')).bundlePrograms()),
+    (await (await import('../../tools/runner/programs.ts')).bundlePrograms()),
 };
 
 for (const file of files) {

@@ -1,7 +1,7 @@
 /** Runs one test file that is written for Node 24 on Node 20: `run-file.mjs FILE`. */
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
-import { runSuites } from '../../../apps/dev/src/test-runner/suites.ts';
+import { runSuites } from '../../tools/runner/suites.ts';
 
 addPolyfills();
 // Outside a suite, Node 20 may run a file's `after` hooks before its last test.

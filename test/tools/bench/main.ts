@@ -13,10 +13,10 @@
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { bundlePrograms } from '../../../apps/dev/src/test-runner/programs.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { goProgram } from '../../support/go.ts';
 import { SERVER_SOURCES } from '../../support/programs.ts';
+import { bundlePrograms } from '../runner/programs.ts';
 import { comparison } from './compare.ts';
 import { median } from './median.ts';
 import { writePart } from './page.ts';

@@ -1,6 +1,6 @@
 import { relative } from 'node:path';
 import type { TestEvent } from 'node:test/reporters';
-import { ROOT } from '../repository.ts';
+import { ROOT } from '../../../apps/dev/src/repository.ts';
 import { packageOrFile } from './groups.ts';
 
 /** Collects what a reader needs at the end of a long run: the time of each file, what was skipped, and what failed. */

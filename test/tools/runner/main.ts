@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
-import { files, ROOT } from '../repository.ts';
+import { files, ROOT } from '../../../apps/dev/src/repository.ts';
 import { groupByPackage } from './groups.ts';
 import { bundlePrograms } from './programs.ts';
 import { Summary } from './summary.ts';

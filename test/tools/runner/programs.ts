@@ -4,8 +4,8 @@
  */
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundle } from '../bundle.ts';
-import { ROOT } from '../repository.ts';
+import { bundle } from '../../../apps/dev/src/bundle.ts';
+import { ROOT } from '../../../apps/dev/src/repository.ts';
 
 const ENTRIES = {
   'muster-server': 'apps/server/src/main.ts',

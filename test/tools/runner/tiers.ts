@@ -1,6 +1,6 @@
 /** A test's folder decides its tier. docs/internals/testing.md says what each tier may need. */
 import { dirname, join } from 'node:path';
-import { files, read } from '../repository.ts';
+import { files, read } from '../../../apps/dev/src/repository.ts';
 
 const TIERS = ['unit', 'system', 'interop', 'stress'] as const;
 export type Tier = (typeof TIERS)[number];
