@@ -30,7 +30,7 @@ for (const [chooser, first] of Object.entries({ client: ID, member: 0n })) {
     const { m, id } = await replaceWhileStalled(cluster, first, 2, 1750);
     assert.equal((m.member as Member).counters.leasesExpired, 1, 'the expiry was not in flight');
     for (const each of cluster.live())
-      assert.equal(each.member?.runSteps(machine.leases.keysInSteps(id)).length, 1);
+      assert.equal(each.member && runSteps(each.member.machine.leases.keysInSteps(id)).length, 1);
     assert.ok(await cluster.run(101_000, () => !m.member?.machine.leases.has(id)), 'the new lease ends too');
   });
 }

@@ -37,7 +37,7 @@ type WatchHubOptions = {
   readonly prng?: Prng;
 };
 
-export type WatchStats = {
+type WatchStats = {
   /** The number of watchers, without those that were refused. */
   readonly watchers: number;
   /** The number of watchers behind the newest revision, whether or not their sinks are full. */
