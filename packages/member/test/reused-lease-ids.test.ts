@@ -1,6 +1,7 @@
 /** What a leader decides about one lease must not hit a later lease with the same id. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { runSteps } from '@muster/base';
 import type { Member } from '../src/index.ts';
 import { put, SimCluster } from './sim-cluster.ts';
 
