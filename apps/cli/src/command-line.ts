@@ -1,7 +1,17 @@
 /** The other commands of `musterd` share the parser, the help, the types of flags and `Failure` with `ctl`. */
 export { LOOKUP_FLAGS, START_FLAGS } from './commands/service/flags.ts';
+export type { Duration } from './flags/duration.ts';
 export { createFieldFlags, readFieldFlags } from './flags/field-flags.ts';
-export { bool, duration, type Flags, type FlagValues, groupFlags, int, string } from './flags/flag.ts';
+export {
+  bool,
+  duration,
+  type Flag,
+  type Flags,
+  type FlagValues,
+  groupFlags,
+  int,
+  string,
+} from './flags/flag.ts';
 export { LANE_FIELD, resolveLane } from './flags/lane.ts';
 export { describeCommand, formatUsage } from './parser/help.ts';
 export { describeUnknownCommand, parseLine } from './parser/parse.ts';
