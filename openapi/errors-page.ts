@@ -20,7 +20,7 @@ the text and the gRPC status instead, so search this page for the text.
 
 The HTTP status is that of \`/v1\`. *Retryable* means that the same request may succeed later, but not that it had no effect:
 the SDK marks a write that may have been applied as \`ambiguous\`. Requests that are refused before they reach the API get
-plain text without a code: 403 and 421 for [web pages](../operating/browsers.md), and 431 for [long headers](limits.md).
+plain text without a code: 403 and 421 for [web pages](access.md#web-pages), and 431 for [long headers](limits.md).
 `;
 
 function formatRow({ text, http, grpc, retryable }: ErrorRow): string {

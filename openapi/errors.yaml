@@ -152,7 +152,7 @@ Availability:
     remedy: Try again. If it lasts, check the endpoints, the certificates and the members' logs.
   DUPLICATE_ATTEMPT:
     cause: A browser sent a write a second time by itself, after its connection broke. The first attempt may have been applied.
-    remedy: Read before you repeat the write; see [web pages](../operating/browsers.md).
+    remedy: Read before you repeat the write; see [web pages](access.md#web-pages).
 
 Overload:
   TOO_MANY_REQUESTS:
@@ -176,7 +176,7 @@ Storage:
     cause: The member's disk has no room for a write or a backup.
     remedy: Make room on it. The member takes writes again by itself.
   DISK_FAILED:
-    cause: The member got [an I/O error](../operating/alarms.md#the-data-directory) from its disk.
+    cause: The member got [an I/O error](cluster.md#full-and-failing-disks) from its disk.
     remedy: Read its log, and check the disk for faults and free space. Use another member meanwhile.
   CORRUPT:
     cause: A member's data is damaged or differs from the others', so the CORRUPT alarm is raised.
@@ -188,7 +188,7 @@ Storage:
 Logins and permissions:
   USER_EMPTY:
     cause: Authentication is on, and the request has no login. Adding a user with an empty name gets it too.
-    remedy: Send a token, a name and password, or a client certificate; see [users and permissions](../operating/authentication.md).
+    remedy: Send a token, a name and password, or a client certificate; see [users and permissions](../operating/access.md).
   AUTH_FAILED:
     cause: The user or the password is wrong, the `Basic` header is malformed, or this member has no private key to sign tokens.
     remedy: Check the login. Root sets a new password with `musterd ctl user passwd`. For the key, check `--auth-token`.
@@ -200,7 +200,7 @@ Logins and permissions:
     remedy: Leave the login out, or run `musterd ctl auth enable`.
   TOO_MANY_LOGINS:
     cause: Too many logins wait for their password check. The text is the one on which etcd's Go client retries.
-    remedy: Try again in a moment, and reuse tokens. Look for a client that [guesses passwords](../operating/authentication.md#guessing).
+    remedy: Try again in a moment, and reuse tokens. Look for a client that [guesses passwords](access.md#guessing).
   INVALID_AUTH_TOKEN:
     cause: The token is malformed, has expired, was revoked, or is unknown to this server.
     remedy: Log in again, or get a new token. Give the SDK a password, or a function as `auth.token`, and it does so by itself.
@@ -208,7 +208,7 @@ Logins and permissions:
     cause: Users, roles or permissions changed after the token was issued, or while the request was under way.
     remedy: Log in again, and repeat the request.
   PERMISSION_DENIED:
-    cause: The user's roles or the token's scope do not cover the key, lease or service, or the call needs root. A gRPC call from a [web page](../operating/browsers.md) whose origin is not allowed gets it too.
+    cause: The user's roles or the token's scope do not cover the key, lease or service, or the call needs root. A gRPC call from a [web page](access.md#web-pages) whose origin is not allowed gets it too.
     remedy: Grant the permission with `musterd ctl role grant-permission`, or issue a wider token. For a page, add its origin to `--cors`.
   NOT_CAPABLE:
     cause: A server lacks the secret that signs scoped tokens, or a gateway lacks the root login with which it checks them and certificates. etcd itself raises it if its cluster's version is too old for a call.
@@ -291,10 +291,10 @@ Managing members:
     remedy: Check the peer URLs, the data directories and `--initial-cluster-token` of etcd's members.
   DOWNGRADE_BAD_FORMAT:
     cause: The target of `downgrade` is not a version number.
-    remedy: Muster has no downgrades. To go back, [restore a backup](../operating/backup.md) that the older version saved.
+    remedy: Muster has no downgrades. To go back, [restore a backup](../operating/cluster.md#backups) that the older version saved.
   DOWNGRADE_BAD_VERSION:
     cause: Muster refuses every target of `downgrade`.
-    remedy: To go back, [restore a backup](../operating/backup.md) that the older version saved.
+    remedy: To go back, [restore a backup](../operating/cluster.md#backups) that the older version saved.
   DOWNGRADE_NONE:
     cause: There is no downgrade to cancel.
     remedy: Nothing needs to be done.

@@ -17,7 +17,7 @@ export function formatFlagsPage(): string {
 # Flags
 
 These are the flags of a [member](#a-member), a [stand-alone gateway](#a-stand-alone-gateway) and [the proxy](#the-proxy), each with its default.
-[Configuration](../operating/configuration.md) explains files, variables and the differences from etcd.
+[Configuration](cluster.md#configuration) explains files, variables and the differences from etcd.
 
 ## A member
 

@@ -12,7 +12,7 @@ import { type MusterCluster, startMuster } from '../../support/muster.ts';
 const CHROMIUM = debianProgram('chromium');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 
-const document = readFileSync(new URL('../../../docs/operating/browsers.md', import.meta.url), 'utf8');
+const document = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8');
 const example = /```html\n([\s\S]*?)```/.exec(document)?.[1] ?? '';
 
 describe('a plain page', { skip: CHROMIUM === undefined }, () => {

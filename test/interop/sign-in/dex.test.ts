@@ -1,4 +1,4 @@
-/** The recipe for Dex in docs/operating/single-sign-on.md, against an issuer that acts like Dex. */
+/** The recipe for Dex in docs/reference/access.md, against an issuer that acts like Dex. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Page } from 'playwright-core';

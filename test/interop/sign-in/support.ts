@@ -40,10 +40,10 @@ export const describeIssuer = ({ url, ca }: { url: string; ca: string }) => ({
   ],
 });
 
-/** Returns the code blocks under a heading of the guide, with each key of `replacements` replaced by its value. */
+/** Returns the code blocks under a heading of the reference, with each key of `replacements` replaced by its value. */
 export function readRecipe(heading: string, replacements: Readonly<Record<string, string>>): string[] {
-  const guide = readFileSync(new URL('../../../docs/operating/single-sign-on.md', import.meta.url), 'utf8');
-  let section = guide.split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
+  const page = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8');
+  let section = page.split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
   for (const [text, replacement] of Object.entries(replacements))
     section = section.replaceAll(text, replacement);
   return [...section.matchAll(/^```\w+\n(.*?)^```/gms)].map(([, block]) => block as string);

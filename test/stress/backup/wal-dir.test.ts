@@ -1,4 +1,4 @@
-/** The restore of a member whose log is outside its data directory, as docs/operating/backup.md describes it. */
+/** The restore of a member whose log is outside its data directory, as docs/reference/cluster.md describes it. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The recipe for Keycloak in docs/operating/single-sign-on.md, against the real server. */
+/** The recipe for Keycloak in docs/reference/access.md, against the real server. */
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import type { BrowserContext, Page } from 'playwright-core';

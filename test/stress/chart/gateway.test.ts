@@ -22,7 +22,7 @@ import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
 
 const etcd = goProgram('etcd-3.7.5') ?? '';
-const GUIDE = new URL('../../../docs/operating/deploying-gateways.md', import.meta.url);
+const GUIDE = new URL('../../../docs/operating/gateway.md', import.meta.url);
 const ENABLED = '--set gateway.enabled=true'.split(' ');
 const password = 'long enough';
 

@@ -14,12 +14,15 @@ import { until } from '../../support/until.ts';
 import { Hosts, skipWithoutHosts } from './hosts.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const only = process.env.GUIDE_PAGE ?? (IS_STRESS ? undefined : 'backup');
+const only = process.env.GUIDE_PAGE ?? (IS_STRESS ? undefined : 'backups');
 const readPage = (page: string) => readFileSync(join(root, 'docs/operating', page), 'utf8');
 const readBlock = (page: string, language: string) =>
   readPage(page).split(`\`\`\`${language}\n`)[1]?.split('```')[0] as string;
 
 type Step = {
+  /** The page, and on the first page also the anchor of the `##` heading above the step. */
+  readonly part: string;
+  /** The nearest heading of any level. */
   readonly section: string;
   readonly host: string;
   readonly command: string;
@@ -30,6 +33,8 @@ type Step = {
 const pages = [...readPage('README.md').matchAll(/^\| \[.*?\]\(([\w-]+\.md)\)/gm)].map(
   ([, path]) => path as string,
 );
+
+const INSTALLATION = 'cluster.md#installation';
 
 /** Each calls the next, and the last the first. The guide declares the first two. */
 const COUNT = IS_STRESS ? 40 : 4;
@@ -50,12 +55,15 @@ await muster.services.register({ name, server: server.listen(Number(port)) });
 
 function readSteps(page: string): Step[] {
   const steps: Step[] = [];
+  let part = page;
   let section = '';
-  for (const [, heading, block = ''] of readPage(page).matchAll(/^## (.*)$|^```console\n([\s\S]*?)^```/gm)) {
+  const found = readPage(page).matchAll(/^(##+) (.*)$|^```console\n([\s\S]*?)^```/gm);
+  for (const [, level, heading, block = ''] of found) {
     section = heading ?? section;
+    if (level === '##' && page === pages[0]) part = `${page}#${section.toLowerCase()}`;
     for (const line of block.split('\n').slice(0, -1)) {
       const [, host, command] = /^(\w+)\$ (.*)$/.exec(line) ?? [];
-      if (host && command) steps.push({ section, host, command, expected: [] });
+      if (host && command) steps.push({ part, section, host, command, expected: [] });
       else steps.at(-1)?.expected.push(line);
     }
   }
@@ -63,8 +71,8 @@ function readSteps(page: string): Step[] {
 }
 
 /** A line counts as one command only if it has no list, pipe, loop or substitution. */
-function listCommands(page: string, isCounted: (section: string) => boolean): string[] {
-  const commands = readSteps(page).flatMap(({ section, command }) => (isCounted(section) ? [command] : []));
+function listCommands(isCounted: (step: Step) => boolean): string[] {
+  const commands = readSteps('cluster.md').flatMap((step) => (isCounted(step) ? [step.command] : []));
   for (const command of commands) assert.doesNotMatch(command, /[;&|`(]/);
   assert.ok(commands.length > 0);
   return commands;
@@ -83,7 +91,7 @@ function toPattern(expected: readonly string[]): RegExp {
 
 const hosts = new Hosts();
 
-async function check({ host, command, expected }: Omit<Step, 'section'>): Promise<string> {
+async function check({ host, command, expected }: Omit<Step, 'part' | 'section'>): Promise<string> {
   // On a machine that other tests keep busy, even a disk in memory seems slow.
   const flags = command.startsWith('musterd doctor') ? ' --max-sync-duration=4s' : '';
   const { output, status } = await hosts.run(host, command + flags);
@@ -116,7 +124,7 @@ async function writeAccessFile(): Promise<void> {
   await write(
     'admin',
     'access.yaml',
-    readBlock('install.md', 'yaml').replace('  payments: {}\n', more.join('')),
+    readBlock('cluster.md', 'yaml').replace('  payments: {}\n', more.join('')),
   );
 }
 
@@ -293,21 +301,21 @@ const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 
 test('the guide needs 12 commands and one copy for each host, 6 for a restore, and 3 for a new member', () => {
-  const install = listCommands('install.md', (section) => section !== 'Next');
+  const install = listCommands(({ part }) => part === INSTALLATION);
   const copies = install.filter((command) => command.startsWith('scp '));
   const others = install.filter((command) => !copies.includes(command));
   assert.equal(new Set(copies.map((command) => command.split(' ').at(-1))).size, copies.length);
   // No other command names a service, so there are as many for the 40 services with which the stress tier runs them.
   assert.doesNotMatch(others.join('\n'), /orders|payments/);
   assert.ok(others.length <= 12);
-  assert.ok(listCommands('backup.md', (section) => section === 'Restore').length <= 6);
-  assert.ok(listCommands('members.md', (section) => section === 'Replacing a member').length <= 3);
+  assert.ok(listCommands(({ section }) => section === 'Restore').length <= 6);
+  assert.ok(listCommands(({ section }) => section === 'Replacing a member').length <= 3);
 });
 
 describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
   const printed = new Map<string, string>();
   const AFTER: Readonly<Record<string, Record<string, () => Promise<unknown>>>> = {
-    'install.md': {
+    [INSTALLATION]: {
       'each host has only its own keys': checkKeys,
       'the services register and call': async () => {
         await startServices(printed.get('musterd cert issue access.yaml') as string);
@@ -318,8 +326,8 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
       'Prometheus reaches all targets': scrapeWithPrometheus,
       'the script can run again': installAgain,
     },
-    'members.md': { 'a new member refuses a revoked key': checkRevoked },
-    'tls.md': {
+    'cluster.md#members': { 'a new member refuses a revoked key': checkRevoked },
+    'cluster.md#certificates': {
       'the services go on with their new keys': checkServices,
       "a host's key is revoked, and its member returns with the new one": async () => {
         await run('admin', 'musterd cert revoke 10.0.0.12', '...');
@@ -337,7 +345,7 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
         await run('admin', `${served} | diff - muster-cluster/10.0.0.11/member.pem`);
       },
     },
-    'backup.md': {
+    'cluster.md#backups': {
       'the services are back after the restore': checkServices,
       'a revoked key stays revoked': checkRevoked,
       'a removed user stays removed': () => refuse('admin', 'musterd ctl user get ann', /not found/),
@@ -360,19 +368,24 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
   after(() => hosts.close());
 
   assert.ok(pages.length >= 8, `${pages.length} pages`);
-  for (const page of pages.filter((one, i) => i === 0 || only === undefined || one.includes(only))) {
-    const steps = readSteps(page);
-    if (steps.length === 0) continue;
-    step(page, async () => {
+  const parts = Map.groupBy(pages.flatMap(readSteps), ({ part }) => part);
+  for (const part of Object.keys(AFTER)) assert.ok(parts.has(part), `the guide has no commands in ${part}`);
+  for (const [part, steps] of parts) {
+    if (part !== INSTALLATION && !part.includes(only ?? '')) continue;
+    step(part, async () => {
+      // The page tells its reader to add this line.
+      if (part === 'gateway.md')
+        await run('admin', "sed -i '/^users:/a\\  gateway: { role: admin }' access.yaml");
       for (const one of steps) {
         for (const [start, prepare] of Object.entries(BEFORE))
           if (one.command.startsWith(start)) await prepare();
-        if (one.command === 'musterd ctl access apply access.yaml' && page === pages[0]) await removeAnn();
+        if (one.command === 'musterd ctl access apply access.yaml' && part === INSTALLATION)
+          await removeAnn();
         const command = one.command.replace('{orders,payments}', `{${SERVICES}}`);
         printed.set(one.command, await check({ ...one, command }));
       }
     });
-    for (const [name, body] of Object.entries(AFTER[page] ?? {})) step(name, body);
+    for (const [name, body] of Object.entries(AFTER[part] ?? {})) step(name, body);
   }
   if (only === undefined) step('a member moves to a host with a DNS name, and another is added', moveMembers);
 });

@@ -71,7 +71,7 @@ Muster's repository), and: kubectl apply -f kubernetes.yaml`,
       ...listFilesBelow(new URL('chart/', OWN), 'muster'),
     }),
     next: `${HOW_TO_COPY}Then: build the image, push it where your cluster finds it, and:
-helm install my ./muster --set image.registry=YOUR.REGISTRY   (muster/README.md has all values)`,
+helm install my ./muster --set image.registry=YOUR.REGISTRY   (muster/values.yaml has all values)`,
   },
   {
     name: 'alerts',
