@@ -97,7 +97,11 @@ const UPSTREAM = {
 const TLS = {
   'cert-file': flag(parseText, '', 'PEM file of the certificate for https URLs.'),
   'key-file': flag(parseText, '', 'PEM file of its key.'),
-  'trusted-ca-file': flag(parseText, '', "PEM file of callers' authorities. Implies --client-cert-auth."),
+  'trusted-ca-file': flag(
+    parseText,
+    '',
+    "PEM file of callers' authorities. Callers then need a certificate.",
+  ),
   'client-cert-auth': flag(
     parseBoolean,
     'false',
