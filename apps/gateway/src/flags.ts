@@ -97,11 +97,7 @@ const UPSTREAM = {
 const TLS = {
   'cert-file': flag(parseText, '', 'PEM file of the certificate for https URLs.'),
   'key-file': flag(parseText, '', 'PEM file of its key.'),
-  'trusted-ca-file': flag(
-    parseText,
-    '',
-    "PEM file of callers' authorities. Callers then need a certificate.",
-  ),
+  'trusted-ca-file': flag(parseText, '', "PEM file of callers' authorities. Requires certificates."),
   'client-cert-auth': flag(
     parseBoolean,
     'false',
@@ -119,7 +115,15 @@ const SHUTDOWN = {
   'shutdown-timeout': flag(duration, '10s', 'How long running requests may take when the gateway stops.'),
 };
 
-const FLAGS = { ...USUAL, ...UPSTREAM, ...TLS, ...CLIENT_FLAGS, ...ADAPTER_FLAGS, ...PEERS, ...SHUTDOWN };
+export const FLAGS = {
+  ...USUAL,
+  ...UPSTREAM,
+  ...TLS,
+  ...CLIENT_FLAGS,
+  ...ADAPTER_FLAGS,
+  ...PEERS,
+  ...SHUTDOWN,
+};
 
 export type FlagValues = ParsedFlags<typeof FLAGS>;
 
