@@ -1,6 +1,7 @@
 /** What a leader decides about one lease must not hit a later lease with the same id. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { runSteps } from '@muster/base';
 import type { Member } from '../src/index.ts';
 import { put, SimCluster } from './sim-cluster.ts';
 
@@ -29,7 +30,8 @@ for (const [chooser, first] of Object.entries({ client: ID, member: 0n })) {
     const cluster = new SimCluster(3, 1);
     const { m, id } = await replaceWhileStalled(cluster, first, 2, 1750);
     assert.equal((m.member as Member).counters.leasesExpired, 1, 'the expiry was not in flight');
-    for (const each of cluster.live()) assert.equal(each.member?.machine.leases.keysOf(id).length, 1);
+    for (const each of cluster.live())
+      assert.equal(each.member && runSteps(each.member.machine.leases.keysInSteps(id)).length, 1);
     assert.ok(await cluster.run(101_000, () => !m.member?.machine.leases.has(id)), 'the new lease ends too');
   });
 }
