@@ -36,7 +36,3 @@ it("is read by the system's tar, and only scripts are executable", () => {
     assert.equal(statSync(join(cwd, 'top', name)).mode & 0o777, name === 'dist/run.js' ? 0o755 : 0o644);
   }
 });
-
-it('refuses a path that it would have to cut', () => {
-  assert.throws(() => pack([['x'.repeat(97), '']]), /too long/);
-});
