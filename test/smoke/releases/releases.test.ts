@@ -75,7 +75,10 @@ describe('neighbouring releases', { concurrency: true }, () => {
   test("a developer's instance is refused, and not registered without its lane", async (t) => {
     const { muster, register } = openClient(t, older);
     await send(muster, putLanes({ allowed: true }));
-    await assert.rejects(register('copy', { lane: 'alice' }), /does not offer lane: upgrade the registry/);
+    await assert.rejects(register('copy', { lane: 'alice' }), {
+      status: 400,
+      message: /does not offer lane: upgrade the registry/,
+    });
     assert.deepEqual((await muster.services.discover('copy')).instances, []);
   });
 
@@ -106,6 +109,13 @@ describe('neighbouring releases', { concurrency: true }, () => {
       await send<unknown>(muster, { ...request, needs });
     }
     assert.deepEqual(listOmitted(), Object.keys(needs));
+  });
+
+  test('a request to a path that the member lacks says that the member is older', async (t) => {
+    await assert.rejects(send(openClient(t, current).muster, { path: '/v1/next' }), {
+      code: 'NOT_FOUND',
+      message: /is older than this client, and does not offer \/v1\/next: upgrade the registry/,
+    });
   });
 
   test('this member serves an older SDK, which calls and is called by this SDK', async (t) => {

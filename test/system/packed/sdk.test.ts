@@ -277,7 +277,7 @@ describe('the SDK as a package', () => {
     );
     const reading = await bundled('reading', READING);
     t.diagnostic(`connect(): ${whole} bytes; watch, discover and get: ${reading} bytes`);
-    assert.ok(whole <= 27_850, `connect() takes ${whole} bytes`);
+    assert.ok(whole <= 28_450, `connect() takes ${whole} bytes`);
     assert.ok(reading <= 11_730, `watch, discover and get take ${reading} bytes`);
   });
 });

@@ -25,7 +25,12 @@ import type {
 import type { Client } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
-import { type FieldNeeds, listInstanceNeeds, omitUnknownFields } from '../transport/optional-fields.ts';
+import {
+  explainUnknownPath,
+  type FieldNeeds,
+  listInstanceNeeds,
+  omitUnknownFields,
+} from '../transport/optional-fields.ts';
 import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest-client.ts';
 import type { HttpRequest, HttpResponse } from '../transport/transport.ts';
 import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
@@ -91,10 +96,9 @@ export async function send<T>(
   const repeat = method === 'GET' ? 'safe' : 'once';
   const isSingleAttempt = options.retry === false;
   const amend = request.needs && omitUnknownFields(request.needs, { restClient, warnings });
-  const response = await restClient.call(
-    { ...encoded, method, repeat, isSingleAttempt, amend, lacksRevision: true },
-    options,
-  );
+  const response = await restClient
+    .call({ ...encoded, method, repeat, isSingleAttempt, amend, lacksRevision: true }, options)
+    .catch(explainUnknownPath);
   const isJson = response.body.length > 0 && response.header('content-type')?.includes('json');
   const body = isJson ? parseJsonBody(response) : utf8Text(response.body) || undefined;
   return { status: response.status, header: response.header, body: body as T };

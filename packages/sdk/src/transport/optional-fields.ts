@@ -20,6 +20,8 @@ export const listInstanceNeeds = (): FieldNeeds => ({
   permanent: 'essential',
 });
 
+const UNKNOWN_PATH = /^there is nothing at (\/v1\/\S+);/;
+
 /** The fields that each client has warned of. */
 const warned = /* @__PURE__ */ new WeakMap<object, Set<string>>();
 
@@ -31,13 +33,27 @@ export function omitUnknownFields(needs: FieldNeeds, { restClient = {}, warnings
     const name = findUnknownField(refusal) ?? '';
     const amended = Object.hasOwn(needs, name) ? omitField(spec, name) : undefined;
     if (!amended || needs[name] === 'implied') return amended;
-    const cause = `the registry at ${refusal.endpoint} is older than this client, and does not offer ${name}`;
-    if (needs[name] === 'essential') throw new MusterError('BAD_REQUEST', `${cause}: upgrade the registry`);
+    if (needs[name] === 'essential') throw createUpgradeError(refusal, name);
     const names = warned.get(restClient) ?? new Set();
-    if (!names.has(name)) warnings.warn(`Muster: ${cause}. It is left out: upgrade the registry to use it`);
+    if (!names.has(name))
+      warnings.warn(`Muster: ${describeLack(refusal, name)}. It is left out: upgrade the registry to use it`);
     warned.set(restClient, names.add(name));
     return amended;
   };
+}
+
+/** Throws the error. If the server does not know the request's path, the error says why. */
+export function explainUnknownPath(error: unknown): never {
+  const [, path] = (error instanceof MusterError && UNKNOWN_PATH.exec(`${error.problem?.detail}`)) || [];
+  throw path ? createUpgradeError(error as MusterError, path) : error;
+}
+
+const describeLack = ({ endpoint }: MusterError, what: string) =>
+  `the registry at ${endpoint} is older than this client, and does not offer ${what}`;
+
+function createUpgradeError(refusal: MusterError, what: string): MusterError {
+  const detail = `${describeLack(refusal, what)}: upgrade the registry`;
+  return MusterError.fromProblem({ ...refusal.problem, detail }, refusal.status, refusal.endpoint);
 }
 
 /** Servers refuse an unknown name in one of two wordings, which are part of the stable interface. */

@@ -73,7 +73,7 @@ export async function requireInstances(
   throw new Failure(`no instances of service ${service} in ${describeNamespace(call, lane)}${passing}`);
 }
 
-/** A gateway in front of etcd may lack the permission to read the rules. */
+/** A gateway in front of etcd may lack the permission to read the rules, and an older server may not offer rules. */
 export async function readRoutes(
   call: Call,
   registry: RegistryClient,
@@ -82,6 +82,7 @@ export async function readRoutes(
   try {
     return (await registry.send(getRules({ service }))).body.routes;
   } catch (error) {
+    if (isRefusedWith(error, 'NOT_FOUND')) return [];
     if (!isRefusedWith(error, 'PERMISSION_DENIED')) throw error;
     call.io.err(`Warning: traffic rules are ignored, since they cannot be read: ${errorText(error)}\n`);
     return [];
