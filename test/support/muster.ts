@@ -44,6 +44,8 @@ export async function startMuster(
     /** Returns more flags for the member with this index. */
     readonly listFlags?: (index: number) => readonly string[];
     readonly env?: Readonly<Record<string, string>>;
+    /** The script to run instead of `SERVER`. */
+    readonly server?: string;
     /** A wrapper command that execs each member. */
     readonly under?: readonly string[];
     /** Called for each member before any is started. */
@@ -65,6 +67,7 @@ export async function startMuster(
       flags: [...(options.flags ?? []), ...(options.listFlags?.(i) ?? [])],
       env: options.env ?? {},
       under: options.under ?? [],
+      server: options.server ?? SERVER,
     }),
   );
   if (options.prepare) await Promise.all(members.map((m) => options.prepare?.(m, initialCluster)));

@@ -15,6 +15,7 @@ import {
 } from '@muster/sdk/admin';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { SERVER_SOURCES } from '../../support/programs.ts';
 import { countTraffic } from '../../support/reports.ts';
 import { until } from '../../support/until.ts';
 
@@ -37,7 +38,7 @@ function openClient(t: TestContext, { endpoints }: MusterCluster) {
   };
   const call = async (name: string) => (await muster.fetch(`http://${name}.muster/`)).text();
   const listOmitted = () =>
-    warnings.map((text) => /does not offer (\w+)\. It is left out/.exec(text)?.[1] ?? text);
+    warnings.flatMap((text) => /does not offer (\w+)\. It is left out/.exec(text)?.[1] ?? []);
   return { muster, register, call, listOmitted };
 }
 
@@ -46,7 +47,7 @@ describe('neighbouring releases', { concurrency: true }, () => {
   let current: MusterCluster;
   before(async () => {
     [older, current] = await Promise.all([
-      startMuster(1, { env: removeFields(...NEWEST, 'warmup', 'lane') }),
+      startMuster(1, { server: SERVER_SOURCES, env: removeFields(...NEWEST, 'warmup', 'lane') }),
       startMuster(1),
     ]);
   });
