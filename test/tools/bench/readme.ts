@@ -6,7 +6,8 @@ export const README = new URL('../../../README.md', import.meta.url);
 
 /** Names a cell of the page by the start of its row, and by its column. `after` is the start of an earlier row. */
 type Cell = { readonly row: string; readonly column: number; readonly after?: string };
-type Line = { what: string; own: Cell; peer: string; theirs: Cell; unit?: string };
+/** `paired` finds the ratio of paired rounds, which is more exact than the ratio of the two cells. */
+type Line = { what: string; own: Cell; peer: string; theirs: Cell; unit?: string; paired?: RegExp };
 
 const besideEtcd = (what: string, row: string, after = ''): Line => ({
   what,
@@ -27,7 +28,7 @@ const LINES: readonly Line[] = [
   besideEtcd('Registrations', 'Registrations'),
   besideEtcd('Time until a change has reached 5,000 WebSockets, p99', 'One change reaches'),
   besideEtcd("Time without writes after the leader's death", 'Leader killed'),
-  besideEnvoy('CPU of the proxy for a request', 2, ' µs'),
+  { ...besideEnvoy('CPU of the proxy for a request', 2, ' µs'), paired: /A request costs \*\*([\d.]+) x/ },
   besideEnvoy('Memory of the proxy under load', 3, ' MB'),
   besideEtcd('Latency of a write at three members under load, p99', '- p99', 'JSON put, three nodes'),
   besideEtcd('CPU of the members while 2,000 clients start', 'Start of the fleet'),
@@ -50,9 +51,10 @@ function readCell(page: string, { row, column, after = '' }: Cell): string {
 
 const parseFigure = (cell: string) => Number.parseFloat(cell) * (cell.endsWith('k/s') ? 1000 : 1);
 
-function formatLine(page: string, { what, own, peer, theirs, unit = '' }: Line): string {
+function formatLine(page: string, { what, own, peer, theirs, unit = '', paired }: Line): string {
   const [ours, other] = [readCell(page, own), readCell(page, theirs)];
-  const lead = (parseFigure(ours) / parseFigure(other)) ** (ours.endsWith('/s') ? 1 : -1);
+  const ratio = paired ? Number(paired.exec(page)?.[1]) : parseFigure(ours) / parseFigure(other);
+  const lead = ratio ** (ours.endsWith('/s') ? 1 : -1);
   const verdict = lead >= NOISE ? 'ahead' : lead <= 1 / NOISE ? '**behind**' : 'level';
   return `| ${what} | ${ours}${unit} | ${peer}: ${other}${unit} | ${verdict} |\n`;
 }
