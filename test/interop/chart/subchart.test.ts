@@ -11,7 +11,8 @@ const PARENT = {
   apiVersion: 'v2',
   name: 'shop',
   version: '1.0.0',
-  dependencies: [{ name: 'muster', version: '*', alias: 'etcd', condition: 'etcd.enabled' }],
+  // Helm's `*` matches no release candidate.
+  dependencies: [{ name: 'muster', version: '^1.0.0-0', alias: 'etcd', condition: 'etcd.enabled' }],
 };
 
 /** Renders the parent with these values, and returns the StatefulSet if there is one. */
