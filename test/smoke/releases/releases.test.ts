@@ -115,7 +115,8 @@ describe('neighbouring releases', { concurrency: true }, () => {
   test('a request to a path that the member lacks says that the member is older', async (t) => {
     await assert.rejects(send(openClient(t, current).muster, { path: '/v1/next' }), {
       code: 'NOT_FOUND',
-      message: /is older than this client, and does not offer \/v1\/next: upgrade the registry/,
+      message:
+        /is older than this client, and does not offer \/v1\/next: upgrade the registry, or correct the path/,
     });
   });
 

@@ -25,10 +25,10 @@ const UNKNOWN_PATH = /^there is nothing at (\/v1\/\S+);/;
 /** The fields that each client has warned of. */
 const warned = /* @__PURE__ */ new WeakMap<object, Set<string>>();
 
-type Sender = { readonly restClient?: object; readonly warnings?: Logger | undefined };
+type Sender = { readonly restClient: object; readonly warnings?: Logger | undefined };
 
 /** Returns the `amend` of a call. Nothing is remembered about a server, so a server gets all fields again once it is upgraded. */
-export function omitUnknownFields(needs: FieldNeeds, { restClient = {}, warnings = CONSOLE }: Sender) {
+export function omitUnknownFields(needs: FieldNeeds, { restClient, warnings = CONSOLE }: Sender) {
   return (spec: CallSpec, refusal: MusterError): CallSpec | undefined => {
     const name = findUnknownField(refusal) ?? '';
     const amended = Object.hasOwn(needs, name) ? omitField(spec, name) : undefined;
@@ -45,18 +45,20 @@ export function omitUnknownFields(needs: FieldNeeds, { restClient = {}, warnings
 /** Throws the error. If the server does not know the request's path, the error says why. */
 export function explainUnknownPath(error: unknown): never {
   const [, path] = (error instanceof MusterError && UNKNOWN_PATH.exec(`${error.problem?.detail}`)) || [];
-  throw path ? createUpgradeError(error as MusterError, path) : error;
+  throw path
+    ? createUpgradeError(error as MusterError, path, ', or correct the path if it is your own')
+    : error;
 }
 
 const describeLack = ({ endpoint }: MusterError, what: string) =>
   `the registry at ${endpoint} is older than this client, and does not offer ${what}`;
 
-function createUpgradeError(refusal: MusterError, what: string): MusterError {
-  const detail = `${describeLack(refusal, what)}: upgrade the registry`;
+function createUpgradeError(refusal: MusterError, what: string, more = ''): MusterError {
+  const detail = `${describeLack(refusal, what)}: upgrade the registry${more}`;
   return MusterError.fromProblem({ ...refusal.problem, detail }, refusal.status, refusal.endpoint);
 }
 
-/** Servers refuse an unknown name in one of two wordings, which are part of the stable interface. */
+/** Servers refuse an unknown name in these wordings, which test/smoke/releases keeps from changing. */
 function findUnknownField({ problem }: MusterError): string | undefined {
   const { in: where, pointer = '', expected = '' } = (problem as Problem | undefined)?.errors?.[0] ?? {};
   if (pointer === '') return /^no member "(.+)"$/.exec(expected)?.[1];
