@@ -106,12 +106,16 @@ export async function run(options: RunOptions): Promise<number> {
     return Exit.SUCCESS;
   } catch (error) {
     const status = report(error instanceof FieldError ? badArgs(error.message) : error, io, signal);
-    if (OWN_COMMANDS.includes(command) && error instanceof KvError && isRefusal(error) && error.detail)
-      io.err(`${printableLines(error.detail)}\n`);
+    if (OWN_COMMANDS.includes(command)) explainRefusal(error, io);
     return status && (findErrorExit(argv[0], error) ?? status);
   } finally {
     await Promise.allSettled(opened.map(async (client) => (await client).close()));
   }
+}
+
+function explainRefusal(error: unknown, io: Io): void {
+  if (error instanceof KvError && isRefusal(error) && error.detail)
+    io.err(`${printableLines(error.detail)}\n`);
 }
 
 /** Looks the verb up by its name, because the line may not have been parsed. A failure without a message is a result. */

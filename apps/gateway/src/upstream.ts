@@ -54,8 +54,7 @@ export class Upstream {
   /** What `tokenRemote` uses in place of `#pems`. */
   #tokenPems: Pems;
   #brokenPems = '';
-  /** The version in the cluster's latest response. */
-  version: VersionInfo = { server: UNKNOWN, cluster: 'not_decided', storage: UNKNOWN };
+  #version: VersionInfo = { server: UNKNOWN, cluster: 'not_decided', storage: UNKNOWN };
   #reachable: boolean | undefined;
   #wasReached = false;
   #timer: Timer | undefined;
@@ -72,10 +71,8 @@ export class Upstream {
     if ((values['token-cert'] === '') !== (values['token-key'] === ''))
       throw misused('--token-cert and --token-key must be given together');
     this.#tokenPems = readTokenPems(values);
-    const credentials = readCredentials(values.user, values.password);
-    const tokenUser = values['token-user'];
-    if (tokenUser !== '' && !tokenUser.includes(':')) throw misused('--token-user: expected name:password');
-    const tokenCredentials = readCredentials(tokenUser);
+    const credentials = readCredentials(values);
+    const tokenCredentials = readTokenCredentials(values);
     this.user = credentials?.name;
     const needsCheck = (values.user !== '' || values.cert !== '') && !values['allow-anonymous-admin'];
     const adminCheck = needsCheck ? createAdminCheck(() => this.remote.api, clock) : undefined;
@@ -99,7 +96,7 @@ export class Upstream {
         onConnection: () => this.onConnection(),
         counts: { watches: COUNTS.watches, streamGroups: COUNTS.tokensWithStreams },
         coalesceWatches: true,
-        watchesOverlap: () => LOSES_DELETIONS.test(this.version.server),
+        watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
       });
     try {
       this.remote = connect(credentials, {}, adminCheck);
@@ -108,6 +105,11 @@ export class Upstream {
     } catch (error) {
       throw new StartRefused((error as Error).message, { exitCode: error instanceof TypeError ? 2 : 1 });
     }
+  }
+
+  /** The version in the cluster's latest response. */
+  get version(): VersionInfo {
+    return this.#version;
   }
 
   /** Whether the latest status request reached the cluster. */
@@ -161,7 +163,7 @@ export class Upstream {
     try {
       const { version, storageVersion, header } = await this.remote.api.status(call);
       this.isMuster = header.epoch !== undefined;
-      if (CHECKS_FEWER_PERMISSIONS.test(version) && !CHECKS_FEWER_PERMISSIONS.test(this.version.server)) {
+      if (CHECKS_FEWER_PERMISSIONS.test(version) && !CHECKS_FEWER_PERMISSIONS.test(this.#version.server)) {
         this.#log.warn(
           { version },
           'this etcd does not protect everything with its users and roles, and the gateway adds no checks: ' +
@@ -169,7 +171,7 @@ export class Upstream {
         );
       }
       const cluster = version.replace(/^(\d+\.\d+)\..*$/, '$1.0');
-      this.version = { server: version, cluster, storage: storageVersion ?? cluster };
+      this.#version = { server: version, cluster, storage: storageVersion ?? cluster };
       this.#reached({ version });
     } catch (error) {
       if (this.#closed) return;
@@ -242,7 +244,12 @@ function readPems({ cacert = '', cert = '', key = '' }): Pems {
 
 type Login = { readonly name: string; readonly password: string };
 
-function readCredentials(user: string, password = ''): Login | undefined {
+function readTokenCredentials({ 'token-user': user }: FlagValues): Login | undefined {
+  if (user !== '' && !user.includes(':')) throw misused('--token-user: expected name:password');
+  return readCredentials({ user, password: '' });
+}
+
+function readCredentials({ user, password }: Pick<FlagValues, 'user' | 'password'>): Login | undefined {
   if (user === '') {
     if (password !== '') throw misused('--password requires --user');
     return undefined;

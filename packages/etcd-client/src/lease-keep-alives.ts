@@ -102,7 +102,15 @@ class KeepAliveStream {
     else this.#pending.set(id, [answer]);
     this.#size++;
     this.#stream.write({ id });
-    // An abandoned request stays in the queue, so that its response is not mistaken for that of a later request.
+    return this.#within(answer, timeoutMs, signal);
+  }
+
+  close(): void {
+    this.#end(canceled());
+  }
+
+  /** An abandoned request stays in the queue, so that its response is not mistaken for that of a later request. */
+  #within(answer: Deferred<Renewal>, timeoutMs: number | undefined, signal: AbortSignal | undefined) {
     const late = () => answer.reject(deadlineExceeded());
     const abort = () => answer.reject(canceled());
     const timer = timeoutMs === undefined ? undefined : this.#clock.schedule(timeoutMs, late);
@@ -111,10 +119,6 @@ class KeepAliveStream {
       if (timer) this.#clock.cancel(timer);
       signal?.removeEventListener('abort', abort);
     });
-  }
-
-  close(): void {
-    this.#end(canceled());
   }
 
   #take(answer: Renewal): void {

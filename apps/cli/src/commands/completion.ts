@@ -41,8 +41,7 @@ function bash(name: string, nodes: readonly Node[]): string {
   const own = `_${identifier(name)}_complete`;
   const cases = nodes.map(({ path, words, flags }) => {
     const names = words.map(([word]) => word).join(' ');
-    const options = ['help', ...Object.keys(flags)].map((flag) => `--${flag}`).join(' ');
-    return `    '${path.join(' ')}') words='${names}'; flags='${options}' ;;`;
+    return `    '${path.join(' ')}') words='${names}'; flags='${flagWords(flags).join(' ')}' ;;`;
   });
   return `${HEAD('bash', name)}source <(${name} completion bash)
 ${own}() {
@@ -70,7 +69,7 @@ complete -o default -F ${own} ${name}
 }
 
 function valueCases(nodes: readonly Node[]): string {
-  const flags = Object.entries<Flag>(Object.assign({}, ...nodes.map((node) => node.flags)));
+  const flags = Object.entries(allFlags(nodes));
   const lines = flags.flatMap(([flag, { short, choices, file }]) => {
     const names = short ? `--${flag}|-${short}` : `--${flag}`;
     if (choices)
@@ -78,6 +77,14 @@ function valueCases(nodes: readonly Node[]): string {
     return file ? [`    ${names}) COMPREPLY=($(compgen -f -- "$cur")); return ;;\n`] : [];
   });
   return lines.join('');
+}
+
+function allFlags(nodes: readonly Node[]): Record<string, Flag> {
+  return Object.assign({}, ...nodes.map(({ flags }) => flags)) as Record<string, Flag>;
+}
+
+function flagWords(flags: Flags): string[] {
+  return ['--help', ...Object.keys(flags).map((flag) => `--${flag}`)];
 }
 
 function fish(name: string, nodes: readonly Node[], describe: boolean): string {

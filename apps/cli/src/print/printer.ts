@@ -80,6 +80,9 @@ async function rendered(view: View, format: Format, hex: boolean): Promise<Text>
 
 function write(io: Io, text: Text): void {
   if (text.length === 0) return;
-  if (text.every((part) => typeof part === 'string')) io.out(text.join(''));
-  else io.out(Buffer.concat(text.map((part) => (typeof part === 'string' ? Buffer.from(part) : part))));
+  io.out(text.every((part) => typeof part === 'string') ? text.join('') : joined(text));
+}
+
+function joined(text: Text): Uint8Array {
+  return Buffer.concat(text.map((part) => (typeof part === 'string' ? Buffer.from(part) : part)));
 }

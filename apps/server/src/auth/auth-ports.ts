@@ -17,7 +17,7 @@ export async function openAuthPorts(
   const common = {
     passwords: bcryptHasher(config.bcryptCost),
     legacy: config.legacy,
-    randomText: (length: number) => Array.from({ length }, () => LETTERS[randomInt(LETTERS.length)]).join(''),
+    randomText,
     log,
     ...(refusals && { refusals }),
   };
@@ -41,4 +41,10 @@ export function bcryptHasher(cost: number): PasswordHasher {
     verify: async (password, hashed) => (await bcrypt()).verify(password, hashed),
     digest: (text) => createHmac('sha256', key).update(text).digest('base64'),
   };
+}
+
+function randomText(letters: number): string {
+  let text = '';
+  for (let i = 0; i < letters; i++) text += LETTERS[randomInt(LETTERS.length)];
+  return text;
 }

@@ -1,6 +1,7 @@
 import { idText } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
+import type { SplitPeersFile } from '@muster/disk';
 import { computeMemberId } from '@muster/disk/member-ids';
 import { bindRefusal, tcpAddress } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
@@ -49,14 +50,7 @@ export async function openMember(startup: Startup, data: MemberData, hooks: Hook
     compactionMs: config.compactHashCheckMs,
     log: memberLog(logger),
   });
-  if (config.initialCorruptCheck) {
-    // Hashes are compared before clients are accepted. The member starts first, because that needs the peer connections.
-    undo.push(() => new Promise((resolve) => member.stop(resolve)));
-    member.start();
-    await corruption.checkInitial().catch((error) => {
-      throw new StartRefused(error instanceof KvError ? (error.detail ?? error.message) : String(error));
-    });
-  }
+  if (config.initialCorruptCheck) await checkCorruption(member, corruption, undo);
   return { member, transport, api, corruption, lastBackup: backups.last };
 }
 
@@ -71,6 +65,14 @@ function trackBackups(storage: StorageMaintenance) {
     },
   };
   return { maintenance, last };
+}
+
+function saveSplitPeers(file: SplitPeersFile, ids: readonly bigint[], logger: Logger): void {
+  file.save(ids).catch(({ message }: Error) => {
+    const text =
+      'the file STRAYS cannot be written: stop the member that has --force-new-cluster before this one restarts';
+    logger.warn({ error: message }, text);
+  });
 }
 
 function createMember(
@@ -90,12 +92,7 @@ function createMember(
     isCopy: parts.copyDetection.isCopy,
     onCopySettled: () => void parts.copyDetection.settle(),
     splitPeers: parts.splitPeers.ids,
-    onSplitPeers: (ids) =>
-      void parts.splitPeers.save(ids).catch(({ message }: Error) => {
-        const text =
-          'the file STRAYS cannot be written: stop the member that has --force-new-cluster before this one restarts';
-        logger.warn({ error: message }, text);
-      }),
+    onSplitPeers: (ids) => saveSplitPeers(parts.splitPeers, ids, logger),
     membership: {
       strictReconfigCheck: config.membership.strictReconfig,
       learnersMax: config.membership.maxLearners,
@@ -167,6 +164,21 @@ async function openTransport(
       host: address ?? listen[0]?.host ?? '',
       port: port ?? listen[0]?.port ?? 0,
     });
+  }
+}
+
+/** Compares hashes before clients are accepted. It starts the member, because it needs the peer connections. */
+async function checkCorruption(
+  member: Member,
+  corruption: CorruptionMonitor,
+  undo: (() => Promise<void>)[],
+): Promise<void> {
+  undo.push(() => new Promise((resolve) => member.stop(resolve)));
+  member.start();
+  try {
+    await corruption.checkInitial();
+  } catch (error) {
+    throw new StartRefused(error instanceof KvError ? (error.detail ?? error.message) : String(error));
   }
 }
 

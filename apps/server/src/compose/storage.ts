@@ -96,10 +96,7 @@ export const openStorage: OpenStorage = async (paths, logger, hooks) => {
     });
     closers.push(() => new Promise((done) => wal.close(done)));
     closers.push(reportLossOfLog(directory, logger));
-    // A full disk must not prevent the start.
-    await directory.renewPair().catch((error) => {
-      if (!isFull(error)) throw error;
-    });
+    await renewPair(directory);
     // The two still match if this fails, so it must not fail the stop.
     closers.push(() => directory.renewPair().catch(() => {}));
     const snapshots = await openSnapshotStore(directory.snapPath, engine, {
@@ -161,6 +158,15 @@ function keepRenewed(copyDetection: CopyDetection): () => Promise<void> {
     clearInterval(timer);
     return copyDetection.renew();
   };
+}
+
+/** A full disk must not prevent the start. */
+async function renewPair(directory: DataDir): Promise<void> {
+  try {
+    await directory.renewPair();
+  } catch (error) {
+    if (!isFull(error)) throw error;
+  }
 }
 
 /** Turns errors of the disk package into refusals for the operator. Programming errors pass through. */

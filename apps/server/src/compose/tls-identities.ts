@@ -46,12 +46,15 @@ async function open(
 /** Generates a self-signed certificate, and returns its files. As in etcd, later starts reuse it, unless it has expired. */
 export async function ensureCertificate(directory: string, hosts: readonly string[], years: number) {
   const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
-  const validToMs = orElse(() => Date.parse(new X509Certificate(readFileSync(files.cert)).validTo), 0);
-  if (validToMs > Date.now() && existsSync(files.key)) return files;
+  if (isUsable(files.cert) && existsSync(files.key)) return files;
   const { createSelfSigned } = await import('./certificates.ts');
   const { cert, key } = await createSelfSigned([...hosts, 'localhost'], years * 365);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeFileSync(files.key, key, { mode: 0o600 });
   writeFileSync(files.cert, cert);
   return files;
+}
+
+function isUsable(path: string): boolean {
+  return orElse(() => Date.parse(new X509Certificate(readFileSync(path)).validTo) > Date.now(), false);
 }

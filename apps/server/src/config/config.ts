@@ -122,8 +122,7 @@ function readAuth({ values }: CommandLine) {
     /** The unparsed value of `--auth-token`. */
     token: values['auth-token'],
     tokenTtlSeconds: values['auth-token-ttl'],
-    /** An invalid cost falls back to the default, as in etcd. */
-    bcryptCost: values['bcrypt-cost'] >= 4 && values['bcrypt-cost'] <= 31 ? values['bcrypt-cost'] : 10,
+    bcryptCost: checkBcryptCost(values['bcrypt-cost']),
     legacy: values['legacy-auth'],
   };
 }
@@ -277,6 +276,11 @@ function checkSizes({ values }: CommandLine, warnings: string[]): void {
       `--name must be a text without "=", "," and "/" (set to ${JSON.stringify(values.name)})`,
     );
   }
+}
+
+/** An invalid cost falls back to the default, as in etcd. */
+function checkBcryptCost(cost: number): number {
+  return cost >= 4 && cost <= 31 ? cost : 10;
 }
 
 function checkQuota(bytes: number, warnings: string[]): number {

@@ -20,8 +20,7 @@ export function warnBeforeQuota(
   let compacted = { revision: store().compactRevision, atMs: Number.NEGATIVE_INFINITY };
   let warnedLevel = 0;
   return repeat(clock, PERIOD_MS, () => {
-    // A disk that fails is reported by the writes to it. A warning must not end the member.
-    const usedBytes = orElse(() => store().size().inUse, 0);
+    const usedBytes = bytesInUse(store());
     const revision = store().compactRevision;
     if (revision !== compacted.revision) {
       compacted = { revision, atMs: clock.nowMs() };
@@ -36,4 +35,9 @@ export function warnBeforeQuota(
         'unless a client compacts it, set --auto-compaction-retention, for example to 1h',
     );
   });
+}
+
+/** A disk that fails is reported by the writes to it. A warning must not end the member. */
+function bytesInUse(store: Store): number {
+  return orElse(() => store.size().inUse, 0);
 }

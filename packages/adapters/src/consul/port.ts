@@ -113,9 +113,7 @@ class Handler {
     try {
       question = this.#admit(req, res);
       if (question === undefined) return;
-      const { ns, cluster = LOCAL_CLUSTER } = question;
-      if (cluster !== LOCAL_CLUSTER && !this.#listDatacenters(ns).includes(cluster))
-        return refuse(res, 500, NO_DATACENTER, []);
+      if (this.#lacksDatacenter(question)) return refuse(res, 500, NO_DATACENTER, []);
       const client = identifyClient(req.socket);
       const answer =
         question.index > 0
@@ -165,6 +163,10 @@ class Handler {
       .list(ns)
       .filter(({ source }) => source === 'cluster');
     return [...new Set([DATACENTER, ...clusters.map(({ name }) => name)])];
+  }
+
+  #lacksDatacenter({ ns, cluster = LOCAL_CLUSTER }: Question): boolean {
+    return cluster !== LOCAL_CLUSTER && !this.#listDatacenters(ns).includes(cluster);
   }
 
   /** Responds if the request fails the checks of host, origin and rate. */

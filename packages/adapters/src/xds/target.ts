@@ -85,8 +85,7 @@ export class Target {
   #latest: (Response & { readonly version: Version }) | undefined;
   /** What `#latest` was made from. */
   #source: Snapshot | KvError | undefined;
-  /** Whether `latest` is the assignment of a service that has no endpoints. */
-  isEmpty = false;
+  #isEmpty = false;
   #isBusy = false;
   #leftOut = 0;
   /** Waits for the next step of slow start. */
@@ -110,6 +109,11 @@ export class Target {
   /** Whether there is neither a response nor a failure yet. */
   get isLoading(): boolean {
     return this.#latest === undefined;
+  }
+
+  /** Whether `latest` is the assignment of a service that has no endpoints. */
+  get isEmpty(): boolean {
+    return this.#isEmpty;
   }
 
   /** Why the target has no assignment, unless it is still being read. */
@@ -166,7 +170,7 @@ export class Target {
   /** A client may know instances from a member that is ahead of this one. */
   get #isInDoubt(): boolean {
     const state = this.#subscription?.state;
-    return this.isEmpty && state !== undefined && !(state instanceof KvError) && !state.isCurrent;
+    return this.#isEmpty && state !== undefined && !(state instanceof KvError) && !state.isCurrent;
   }
 
   /** Encodes the newest state. Those that come and go meanwhile are skipped. */
@@ -216,7 +220,7 @@ export class Target {
         [this.branches, this.listener] = [branches, encodeListener(this.name, branches)];
     }
     this.isRetired = this.label !== '' && (!labelled || isHashed(this.label) !== Boolean(affinity));
-    [this.#source, this.isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
+    [this.#source, this.#isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
     this.#publish(buildResponse(ASSIGNMENT, [bytes]), revision);
   }
 
@@ -229,7 +233,7 @@ export class Target {
 
   #fail(error: KvError): void {
     const status = this.#toStatus(error);
-    [this.#source, this.isEmpty] = [error, false];
+    [this.#source, this.#isEmpty] = [error, false];
     const text = isRefusal(error) ? 'an xDS client may not read a service' : 'xDS cannot read a service';
     this.#host.warn({ error: status.message }, text);
     this.#publish(buildErrorResponse(this.name, status), undefined);

@@ -130,8 +130,8 @@ class ScopedWatch implements WatchHandle {
     if (refusal) throw refusal;
     const deliver: WatchSink = (response) => this.#take(response);
     const resume = () => this.#handle?.resume();
-    const checkIssuer = async () => issuers.refresh?.([]).catch((error) => this.end(KvError.from(error)));
-    const held = this.verified && issuers.refresh && new HeldResponses(deliver, checkIssuer, resume);
+    const held =
+      this.verified && issuers.refresh && new HeldResponses(deliver, () => this.#checkIssuer(), resume);
     this.#held = held;
     const take: WatchSink = held ? (response) => held.take(response) : deliver;
     const readAs = this.verified && issuers.readAs(this.verified.name, withoutCredentials(options));
@@ -172,6 +172,10 @@ class ScopedWatch implements WatchHandle {
   requestProgress(): void {
     this.#wantsProgress = true;
     this.#handle?.requestProgress();
+  }
+
+  async #checkIssuer(): Promise<void> {
+    await this.#all.issuers.refresh?.([]).catch((error) => this.end(KvError.from(error)));
   }
 
   #leave(): void {

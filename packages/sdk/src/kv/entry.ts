@@ -1,7 +1,7 @@
 import { fromBinaryString } from '@muster/base';
 import type { EntryResource } from '@muster/contract';
 import { MusterError } from '../core/errors.ts';
-import type { Codec } from './codec.ts';
+import type { Codec, RawValue } from './codec.ts';
 
 /** A key with its decoded value. */
 export type Entry<T> = {
@@ -44,17 +44,20 @@ export function decodeKey(wire: WireKey): DecodedKey {
 /** `epoch` identifies the store that the entry was read from. */
 export function toEntry<T>(wire: EntryResource, codec: Codec<T>, epoch?: string): Entry<T> {
   const { createRevision, modRevision, version, lease } = wire;
-  const raw = wire.valueBase64 === undefined ? (wire.value ?? '') : decodeBase64(wire.valueBase64);
   const key = decodeKey(wire);
   return {
     ...key,
-    value: codec.decode(raw, key.key),
+    value: codec.decode(toRawValue(wire), key.key),
     createRevision,
     modRevision,
     version,
     ...(lease !== undefined && { leaseId: lease }),
     ...(epoch !== undefined && { epoch }),
   };
+}
+
+function toRawValue(wire: EntryResource): RawValue {
+  return wire.valueBase64 === undefined ? (wire.value ?? '') : decodeBase64(wire.valueBase64);
 }
 
 function decodeBase64(base64: string): Uint8Array {

@@ -98,9 +98,7 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
       if (!isThere) return handlers.onClose(code, reason);
       // The member may have only just started, so the WebSocket gets a second try.
       if (mayRepeat) return void (current = dial(false));
-      if (!this.refusing.has(endpoint)) this.#options.onRefused(endpoint, reason || `closed with ${code}`);
-      this.refusing.add(endpoint);
-      this.#patience = 0;
+      this.#noteRefusal(endpoint, reason || `closed with ${code}`);
       current = new EventStreams({ transport, clock, endpoint, headers, handlers, closed });
       void probe(clock, open, handlers, signal);
       handlers.onOpen();
@@ -114,6 +112,12 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
         current.close(code, reason);
       },
     };
+  }
+
+  #noteRefusal(endpoint: string, cause: string): void {
+    if (!this.refusing.has(endpoint)) this.#options.onRefused(endpoint, cause);
+    this.refusing.add(endpoint);
+    this.#patience = 0;
   }
 }
 

@@ -1,4 +1,5 @@
 import { rawBytes } from '@muster/base';
+import type { PermissionType } from '@muster/kv';
 import { type KeyRange, parseKeyRange } from '../../client/key-range.ts';
 import { bool, type FlagValues } from '../../flags/flag.ts';
 import { verb } from '../../parser/command.ts';
@@ -55,9 +56,8 @@ export const ROLE_VERBS = [
         );
       }
       const type = kind.toLowerCase();
-      if (type !== 'read' && type !== 'write' && type !== 'readwrite')
-        throw badArgs(`invalid permission type: ${kind}`);
-      const permission = { type, ...permissionRange(range, call.flags) } as const;
+      if (!isPermissionType(type)) throw badArgs(`invalid permission type: ${kind}`);
+      const permission = { type, ...permissionRange(range, call.flags) };
       const result = await call.send((api, options) =>
         api.roleGrantPermission({ name, permission }, options),
       );
@@ -100,6 +100,10 @@ export const ROLE_VERBS = [
 
 function roleName(args: readonly string[], action: string): string {
   return onlyArg(args, `role ${action} command requires role name as its argument`);
+}
+
+function isPermissionType(text: string): text is PermissionType {
+  return text === 'read' || text === 'write' || text === 'readwrite';
 }
 
 /** etcdctl words these errors differently here than for `get` and `del`. */

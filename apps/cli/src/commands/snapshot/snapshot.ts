@@ -46,6 +46,15 @@ async function download(chunks: AsyncIterable<SnapshotChunk>, file: FileHandle, 
   }
 }
 
+async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r');
+  try {
+    await folder.sync();
+  } finally {
+    await folder.close();
+  }
+}
+
 function readStatus<T>(read: (path: string) => T, path: string): T {
   try {
     return read(path);
@@ -138,8 +147,7 @@ export const SNAPSHOT_VERBS = [
         await file.sync();
         await file.close();
         await rename(part, path);
-        const folder = await open(dirname(path), 'r');
-        await folder.sync().finally(() => folder.close());
+        await syncFolder(dirname(path));
       } catch (error) {
         await file.close().catch(() => undefined);
         await rm(part, { force: true });

@@ -84,7 +84,7 @@ export async function install(folder: string, start: boolean): Promise<void> {
   installOnce(join(folder, 'muster.service'), UNIT_FILE, 0o644);
   run('systemctl', ['daemon-reload']);
   const env = readEnvironment(ENV_FILE);
-  const memberId = readJson<{ memberId?: string }>(join(env.ETCD_DATA_DIR ?? '', 'member.json'))?.memberId;
+  const memberId = readMemberId(env);
   if (memberId && readIfThere(join(folder, REMOVED_IDS))?.split('\n').includes(memberId)) {
     run('systemctl', ['stop', 'muster']);
     moveDataAside(env);
@@ -142,6 +142,10 @@ function installOnce(from: string, to: string, mode: number, update = (text: str
 function addRevokedKeys({ ETCD_DATA_DIR: data = '' }: Environment, keys: string[], owner: Owner): void {
   const all = [...new Set([...readRevokedKeys(data), ...keys])];
   if (keys.length > 0) replaceFile(join(data, REVOKED_KEYS), all.join('\n'), 0o600, owner);
+}
+
+function readMemberId({ ETCD_DATA_DIR = '' }: Environment): string | undefined {
+  return readJson<{ memberId?: string }>(join(ETCD_DATA_DIR, 'member.json'))?.memberId;
 }
 
 /** Moves the contents, since a directory may be a mount point. Returns the function that puts them back. */

@@ -191,10 +191,7 @@ export class ClusterWatch {
       term: status.raftTerm,
       revision: getRevision(status.header),
     };
-    this.#polledAtMs = this.#context.clock.nowMs();
-    // A notification is dropped if the state changes during its permission check, which an equal state must not cause.
-    if (JSON.stringify(state) !== JSON.stringify(this.#state)) this.#state = state;
-    if (!this.#isNotifying) void this.#notifyAll();
+    this.#publish(state);
     return state;
   }
 
@@ -216,6 +213,13 @@ export class ClusterWatch {
     const url = info.clientUrls[0];
     if (url === undefined) return 'unknown';
     return ((await this.#sources.probe?.(url)) ?? (await probeUrl(url))) ? 'up' : 'down';
+  }
+
+  #publish(state: ClusterState): void {
+    this.#polledAtMs = this.#context.clock.nowMs();
+    // A notification is dropped if the state changes during its permission check, which an equal state must not cause.
+    if (JSON.stringify(state) !== JSON.stringify(this.#state)) this.#state = state;
+    if (!this.#isNotifying) void this.#notifyAll();
   }
 
   /** Gives each listener the state that is the newest when it is notified. */

@@ -156,10 +156,7 @@ class NextChange {
     const after = since?.revision ?? upTo;
     this.hasReadHistory = after >= upTo;
     const take = (response: WatchResponse): boolean => {
-      if (response.type === 'events') {
-        this.#dirty = true;
-        this.#wake();
-      }
+      if (response.type === 'events') this.#note();
       if (response.type === 'progress') {
         this.hasReadHistory ||= getRevision(response.header) >= upTo;
         // The watch of a stand-alone gateway may be at a member that lags behind the one that answered the read.
@@ -219,6 +216,11 @@ class NextChange {
     this.#handle.cancel();
     this.#context.clock.cancel(this.#timer);
     for (const forget of this.#forget) forget();
+  }
+
+  #note(): void {
+    this.#dirty = true;
+    this.#wake();
   }
 
   #noteGap(gap: 'open' | 'closed'): void {
