@@ -16,7 +16,8 @@ const FLAG = /^ {2}(--[\w-]+).*\n(?: {4}.*\n)*/gm;
 const normalize = (flag: string) => flag.replace(/\(MUSTER_\w+\)|\s/g, '');
 
 export function formatFlagsPage(): string {
-  const [member, gateway] = [readHelp('server'), readHelp('gateway')];
+  const member = readHelp('server');
+  const gateway = readHelp('gateway');
   const ofMember = new Set(member.match(FLAG)?.map(normalize));
   const shared = [...gateway.matchAll(FLAG)].filter(([flag]) => ofMember.has(normalize(flag)));
   const gatewayOnly = shared.reduce((help, [flag]) => help.replace(flag, ''), gateway);

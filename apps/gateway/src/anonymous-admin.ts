@@ -15,7 +15,8 @@ const REFUSAL =
 
 /** Returns the `checkOwnLogin` for the client whose API `getApi` returns. No call is sent before the first check has passed. */
 export function createAdminCheck(getApi: () => EtcdApi, clock: Clock) {
-  let [hasPassed, dueMs] = [false, 0];
+  let hasPassed = false;
+  let dueMs = 0;
   let verdict: Promise<unknown>;
   return async (options: CallOptions | undefined): Promise<void> => {
     if (options === PROBE) return;

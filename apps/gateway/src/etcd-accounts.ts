@@ -133,7 +133,9 @@ export class EtcdAccounts implements Accounts {
   async #read(): Promise<void> {
     const { reader, authRevision } = this.#issuers;
     if (authRevision === 'off') {
-      [this.access, this.#users, this.#readAt] = ['off', new Set(), Number.NaN];
+      this.access = 'off';
+      this.#users = new Set();
+      this.#readAt = Number.NaN;
       return this.#sessions.clear();
     }
     if (authRevision === this.#readAt) return;
@@ -143,7 +145,9 @@ export class EtcdAccounts implements Accounts {
       reader.userList(OWN),
       this.#issuers.fetchGrants(ACCESS_ROLE),
     ]);
-    [this.access, this.#users, this.#readAt] = [decodeAccess(grants), new Set(users), authRevision];
+    this.access = decodeAccess(grants);
+    this.#users = new Set(users);
+    this.#readAt = authRevision;
     this.#revision++;
     for (const user of this.#sessions.keys()) if (!this.has(user)) this.#sessions.delete(user);
     for (const name of users)

@@ -217,7 +217,8 @@ export class Upstream {
         if (isDeepStrictEqual([pems, tokenPems], [this.#pems, this.#tokenPems])) continue;
         this.remote.renewTls(pems);
         if (this.tokenRemote !== this.remote) this.tokenRemote.renewTls({ ...pems, ...tokenPems });
-        [this.#pems, this.#tokenPems] = [pems, tokenPems];
+        this.#pems = pems;
+        this.#tokenPems = tokenPems;
       } catch (error) {
         broken = tlsReason(error as Error);
       }

@@ -155,7 +155,9 @@ export class FairQueue<T> extends RoundRobin<T> {
 
   /** Like `extract`, but a long queue is searched by only some calls, so call it often. */
   sweep(picks: (item: T) => boolean): T[] {
-    if (this.size === 0 || (this.#maySweep += SWEPT_MAX) < this.size) return [];
+    if (this.size === 0) return [];
+    this.#maySweep += SWEPT_MAX;
+    if (this.#maySweep < this.size) return [];
     this.#maySweep = 0;
     return this.extract(picks);
   }

@@ -91,9 +91,12 @@ export class Sorter<T> {
   *#merge(first: readonly T[], second: readonly T[]): Steps<T[]> {
     const out: T[] = [];
     const length = Math.min(this.#limit, first.length + second.length);
-    let [i, k, stepBytes] = [0, 0, 0];
+    let i = 0;
+    let k = 0;
+    let stepBytes = 0;
     while (out.length < length) {
-      const [a, b] = [first[i], second[k]];
+      const a = first[i];
+      const b = second[k];
       if (b === undefined || (a !== undefined && this.#compare(a, b) <= 0)) {
         out.push(a as T);
         i++;

@@ -4,6 +4,10 @@ export function pickByWeight<T extends { readonly weight: number }>(
   draw: number,
 ): T | undefined {
   let left = draw * items.reduce((sum, { weight }) => sum + weight, 0);
+  for (const item of items) {
+    left -= item.weight;
+    if (left < 0) return item;
+  }
   // Rounding can leave a remainder after the last item.
-  return items.find(({ weight }) => (left -= weight) < 0) ?? items.at(-1);
+  return items.at(-1);
 }

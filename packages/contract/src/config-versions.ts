@@ -130,9 +130,11 @@ function forgotten({ versions, unkept }: Config, added: readonly ConfigVersion[]
   const kept = versions.slice(0, versions.length - unkept.length);
   let chars = added.reduce((sum, { text }) => sum + text.length, 0);
   let room = CONFIG_VERSIONS_MAX - added.length;
-  const newestGone = kept.findLastIndex(
-    ({ text }) => --room < 0 || (chars += text.length) > CONFIG_VERSIONS_CHARS_MAX,
-  );
+  const newestGone = kept.findLastIndex(({ text }) => {
+    room--;
+    chars += text.length;
+    return room < 0 || chars > CONFIG_VERSIONS_CHARS_MAX;
+  });
   return kept.slice(0, Math.min(newestGone + 1, FORGOTTEN_MAX));
 }
 

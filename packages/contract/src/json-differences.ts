@@ -14,7 +14,8 @@ export function jsonDifferences(
   before: string | undefined,
   after: string | undefined,
 ): readonly Difference[] {
-  const [old, now] = [collectLeaves(before), collectLeaves(after)];
+  const old = collectLeaves(before);
+  const now = collectLeaves(after);
   const paths = [...new Set([...old.keys(), ...now.keys()])].filter(
     (path) => old.get(path) !== now.get(path),
   );

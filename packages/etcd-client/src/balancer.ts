@@ -16,7 +16,7 @@ export class Balancer {
   readonly #sticky: boolean;
   readonly #allows: (channel: EndpointChannel) => boolean;
   readonly #waiters = new Waiters();
-  channels: readonly EndpointChannel[] = [];
+  #channels: readonly EndpointChannel[] = [];
   #cursor = 0;
   #closed = false;
 
@@ -29,21 +29,25 @@ export class Balancer {
   }
 
   get size(): number {
-    return this.channels.length;
+    return this.#channels.length;
+  }
+
+  get channels(): readonly EndpointChannel[] {
+    return this.#channels;
   }
 
   /** Replaces the endpoints. `cursor` is the index of the one to try first, unless the one that was next stays. */
   use(channels: readonly EndpointChannel[], cursor = this.#cursor): void {
-    const kept = channels.indexOf(this.channels[this.#cursor] as EndpointChannel);
-    this.channels = channels;
+    const kept = channels.indexOf(this.#channels[this.#cursor] as EndpointChannel);
+    this.#channels = channels;
     this.#cursor = kept < 0 ? cursor : kept;
     this.wake();
   }
 
   /** Makes `to` the next endpoint, if `from` is that now. */
   pass(from: EndpointChannel, to: EndpointChannel): void {
-    if (this.channels[this.#cursor] === from && this.channels.includes(to))
-      this.#cursor = this.channels.indexOf(to);
+    if (this.#channels[this.#cursor] === from && this.#channels.includes(to))
+      this.#cursor = this.#channels.indexOf(to);
   }
 
   /** Wakes the waiting calls after a connection has opened or closed. */
@@ -58,10 +62,10 @@ export class Balancer {
 
   /** Returns the endpoint to use now, or `undefined` if none is connected. */
   pick(): EndpointChannel | undefined {
-    const { length } = this.channels;
+    const { length } = this.#channels;
     let second: EndpointChannel | undefined;
     for (let i = 0; i < length; i++) {
-      const channel = this.channels[(this.#cursor + i) % length] as EndpointChannel;
+      const channel = this.#channels[(this.#cursor + i) % length] as EndpointChannel;
       if (!this.#allows(channel)) continue;
       if (channel.healthy) {
         this.#cursor = (this.#cursor + i + (this.#sticky ? 0 : 1)) % length;
@@ -69,7 +73,7 @@ export class Balancer {
       }
       if (channel.ready) second ??= channel;
     }
-    if (second) this.#cursor = (this.channels.indexOf(second) + 1) % length;
+    if (second) this.#cursor = (this.#channels.indexOf(second) + 1) % length;
     return second;
   }
 
@@ -96,7 +100,7 @@ export class Balancer {
   }
 
   #unreachable(): CallFailure {
-    const urls = this.channels
+    const urls = this.#channels
       .map(({ endpoint, ready }) =>
         ready ? `${endpoint.url} (not known to serve this cluster)` : endpoint.url,
       )

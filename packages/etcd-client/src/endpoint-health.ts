@@ -150,7 +150,8 @@ export class EndpointHealthChecker {
   }
 
   #compare(channel: EndpointChannel, known: EndpointState): void {
-    const [store, home] = [this.#getStore(channel), this.#home];
+    const store = this.#getStore(channel);
+    const home = this.#home;
     if (store === undefined || home === undefined) return;
     if (isSame(store, home)) {
       Object.assign(known, { belongs: true, foreignAnswers: 0, isReported: false });

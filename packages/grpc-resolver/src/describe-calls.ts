@@ -21,7 +21,8 @@ function wrapCreateCall(): void {
     const call = createCall.call(this, path, ...rest);
     const muster = schemes.get(this.getTarget().split(':', 1)[0] as string);
     if (!muster) return call;
-    const [lane, start] = [muster.getLane() ?? '', call.start.bind(call)];
+    const lane = muster.getLane() ?? '';
+    const start = call.start.bind(call);
     call.start = (given, listener) => {
       const metadata = given.clone();
       const options: CallOptions = { ...given.getOptions(), path };

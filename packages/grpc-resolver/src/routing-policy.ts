@@ -166,7 +166,8 @@ export function selectRouting({ 'grpc.service_config': text }: ChannelOptions): 
   const own = JSON.parse(text || '{}', (name, value) =>
     name === 'timeout' && typeof value === 'string' ? experimental.parseDuration(value) : value,
   );
-  const [policy, outliers] = [{ [NAME]: {} }, own.loadBalancingConfig?.[0]?.outlier_detection];
+  const policy = { [NAME]: {} };
+  const outliers = own.loadBalancingConfig?.[0]?.outlier_detection;
   const outermost = outliers ? { outlier_detection: { ...outliers, child_policy: [policy] } } : policy;
   return { methodConfig: [], ...own, loadBalancingConfig: [outermost] };
 }

@@ -161,7 +161,8 @@ export function otherStore(
   self: Self,
 ): Refusal | undefined {
   const ours = self.epochs();
-  const [our, their] = [ours[0], theirs[0]];
+  const our = ours[0];
+  const their = theirs[0];
   // One history must continue the other. A common past is not enough, since two restores of one backup have that.
   if (our === undefined || their === undefined || theirs.includes(our) || ours.includes(their))
     return undefined;

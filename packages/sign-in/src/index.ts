@@ -35,7 +35,8 @@ export async function beginSignIn(
     if (!['https:', new URL(issuer.url).protocol].includes(url.protocol))
       throw new Error('it has no authorization endpoint with HTTPS');
     const scopes = issuer.scopes ?? USUAL_SCOPES.filter((scope) => server.scopes_supported?.includes(scope));
-    const [state, nonce] = [oauth.generateRandomState(), oauth.generateRandomNonce()];
+    const state = oauth.generateRandomState();
+    const nonce = oauth.generateRandomNonce();
     const verifier = oauth.generateRandomCodeVerifier();
     const query = {
       ...client,

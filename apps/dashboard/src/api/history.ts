@@ -15,7 +15,8 @@ export async function findRetainedCursor(key: string, signal: AbortSignal): Prom
   const query = { ...rangeParams(keyRange(key)), keysOnly: true };
   const read = (at?: number) => json<KeyPage>({ path: '/v1/kv', query: { ...query, at } }, signal);
   const { revision, cursor } = await read();
-  let [compacted, retained] = [0, revision];
+  let compacted = 0;
+  let retained = revision;
   for (let at = compacted + 1; retained - compacted > 1; at = Math.floor((compacted + retained) / 2)) {
     try {
       await read(at);

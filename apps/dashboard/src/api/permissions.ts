@@ -66,7 +66,8 @@ function decodePermissions(roles: readonly Role[]): Permission[] {
   const all = roles
     .flatMap(({ perm = [] }) => perm)
     .map(({ permType = 'READ', key = '', range_end = '' }) => {
-      const [start, end] = [atob(key), atob(range_end)];
+      const start = atob(key);
+      const end = atob(range_end);
       if (end === '\0')
         return { start: start === '\0' ? '' : start, end: INFINITY, access: ACCESS[permType] };
       return { start, end: end === '' ? `${start}\0` : end, access: ACCESS[permType] };

@@ -47,7 +47,8 @@ function withLineEnds(typed: string, original: string): string {
     { removed: false, added: true, count: lines.length },
   ];
   const origins: number[] = [];
-  let [next, replaced] = [0, 0];
+  let next = 0;
+  let replaced = 0;
   for (const { added, removed, count } of parts) {
     if (!removed)
       for (let i = 0; i < count; i++)

@@ -39,7 +39,8 @@ function comparable(before: string, after: string): [string, string] {
   const ended = (text: string) => (text === '' ? '' : `${text}\n`);
   if (!isText(before) || !isText(after))
     return [ended(hexDump(rawBytes(before))), ended(hexDump(rawBytes(after)))];
-  const [old, now] = [indentedJson(before) ?? before, indentedJson(after) ?? after];
+  const old = indentedJson(before) ?? before;
+  const now = indentedJson(after) ?? after;
   const [a, b] = old === now ? [before, after] : [old, now];
   // A missing line end is worth a note only if the other value has one.
   return a.endsWith('\n') || b.endsWith('\n') ? [a, b] : [ended(a), ended(b)];

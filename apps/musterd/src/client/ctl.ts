@@ -18,7 +18,8 @@ export async function ctl(args: readonly string[]): Promise<void> {
   dropInheritedLogin(process.env);
   const env = { ...process.env };
   const registry = findRegistry(process.env);
-  const [password, token] = [secret('MUSTER_PASSWORD'), secret('MUSTER_TOKEN')];
+  const password = secret('MUSTER_PASSWORD');
+  const token = secret('MUSTER_TOKEN');
   const own: Record<string, string | undefined> = {
     ...env,
     MUSTER_ENDPOINTS: endpoints(registry).join(','),

@@ -65,7 +65,8 @@ export class Copies {
   /** Yields the copies as their source has described them. */
   *list(): Generator<SourceInstance> {
     for (const key of this.own) {
-      const [name, stored] = [instanceOfKey(key), decodeStored(toBytes(this.#entries.get(key)?.value ?? ''))];
+      const name = instanceOfKey(key);
+      const stored = decodeStored(toBytes(this.#entries.get(key)?.value ?? ''));
       if (!name || !stored) continue;
       const { permanent, origin, cluster, registeredAt, override, ...fields } = stored;
       yield { service: name.service, id: name.id.slice(0, -this.#suffix.length), ...fields };

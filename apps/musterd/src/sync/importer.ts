@@ -202,8 +202,12 @@ class Importer implements Sink {
       if (this.#isFull || !this.#lease) await this.#checkRoom();
       if (!this.#isFull && !this.#lease) return;
       this.#reviewMissing();
-      const [keys, pass, status] = [[...this.#dirty], this.#nextPass, this.#describe()];
-      [this.#dirty, this.#work, this.#nextPass] = [new Set(), deferred(), deferred()];
+      const keys = [...this.#dirty];
+      const pass = this.#nextPass;
+      const status = this.#describe();
+      this.#dirty = new Set();
+      this.#work = deferred();
+      this.#nextPass = deferred();
       // Callers must have the new instances before they lose the old ones.
       const rank = (key: string) => Number(this.#wanted.get(key)?.status !== 'up');
       keys.sort((a, b) => rank(a) - rank(b));
@@ -304,7 +308,9 @@ class Importer implements Sink {
   /** Resolves with the new revision, or with `undefined` when it is time to plan again. */
   async #commit(writes: readonly Write[]): Promise<number | undefined> {
     const { muster, ns, name } = this.#options;
-    const [{ signal }, { epoch }, news] = [this.#ended, this.#position, this.#news.promise];
+    const { signal } = this.#ended;
+    const { epoch } = this.#position;
+    const news = this.#news.promise;
     const key = this.#lease && `${toOriginKey(ns, name)}/${leaseInKey(this.#lease)}`;
     const fence = { if: key ? [{ key, exists: true }] : [], then: [] };
     try {
@@ -326,7 +332,8 @@ class Importer implements Sink {
 
   /** Returns `undefined` while it is too early to tell. */
   #describe(): Status | undefined {
-    const [failure, last] = [this.#failure, this.#status];
+    const failure = this.#failure;
+    const last = this.#status;
     if (failure ? performance.now() - failure.atMs < QUIET_MS : this.#store === undefined) return undefined;
     const isEmpty = this.#trustedStore === undefined && this.#wanted.size === 0;
     const {
@@ -350,10 +357,13 @@ class Importer implements Sink {
     const { ns, name, say } = this.#options;
     const isNews = !this.#isStatusWritten || status.state !== this.#status?.state;
     if (!isNews && status.store === this.#status?.store) return;
-    const [key, value, lease] = [toOriginKey(ns, name), JSON.stringify(status), this.#lease as string];
+    const key = toOriginKey(ns, name);
+    const value = JSON.stringify(status);
+    const lease = this.#lease as string;
     const then = [{ put: { key, value } }, { put: { key: `${key}.running`, value, lease } }];
     if ((await this.#commit([{ if: [], then }])) === undefined) return this.#work.resolve();
-    [this.#status, this.#isStatusWritten] = [status, true];
+    this.#status = status;
+    this.#isStatusWritten = true;
     const { size } = this.#copies.own;
     if (isNews && status.reason)
       say(`${name} is out of sync, and its last known instances (${size}) stay: ${status.reason}`);

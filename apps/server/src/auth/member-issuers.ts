@@ -33,7 +33,8 @@ export function memberIssuers(member: Member, api: LocalApi, tokenSecret: string
     const auth = current();
     if (!auth.enabled) return 'off';
     if (issuers.has(name)) return issuers.get(name);
-    const [user, permissions] = [auth.user(name), auth.permissionsOf(name)];
+    const user = auth.user(name);
+    const permissions = auth.permissionsOf(name);
     if (!user || !permissions) return undefined;
     const epoch = formatEpoch(member.header(undefined));
     // A user without a password borrows root's hash, so that a leaked `tokenSecret` alone signs nothing either.

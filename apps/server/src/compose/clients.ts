@@ -22,7 +22,8 @@ export type Clients = Readonly<Awaited<ReturnType<typeof serveClients>>>;
 
 /** Serves the member's API over HTTP and gRPC. `failReadiness` fails the health checks of both. */
 export async function serveClients(startup: Startup, opened: OpenMember, ports: MemberData['tls']) {
-  const [{ config, runtime, undo }, { member, api: local }] = [startup, opened];
+  const { config, runtime, undo } = startup;
+  const { member, api: local } = opened;
   const { clock, budget, metrics, log } = runtime;
   const tls = ports.client;
   void followRevokedKeys(member, local, [tls ?? [], ports.peer ?? []].flat(), config.dataDir);

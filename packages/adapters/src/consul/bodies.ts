@@ -58,7 +58,8 @@ export class Bodies {
     const [open, close, empty] = view.frame;
     const chunks = [utf8(open)];
     const seen = new Set<string>();
-    let [bytes, checksum] = [Buffer.byteLength(open + close) - ','.length, 0];
+    let bytes = Buffer.byteLength(open + close) - ','.length;
+    let checksum = 0;
     for (const { states } of snapshots) {
       for (const [i, service] of states.entries()) {
         const part = view.usesSeen
@@ -92,8 +93,11 @@ export class Bodies {
   ): T {
     const added = KEPT_BYTES + key.length + bytes;
     this.#youngBytes += added;
-    if (this.#budget.isCrowdedBy(this.#youngBytes))
-      [this.#old, this.#young, this.#youngBytes] = [this.#young, new WeakMap(), added];
+    if (this.#budget.isCrowdedBy(this.#youngBytes)) {
+      this.#old = this.#young;
+      this.#young = new WeakMap();
+      this.#youngBytes = added;
+    }
     this.#young.set(owner, (this.#young.get(owner) ?? new Map()).set(key, body));
     return body;
   }
@@ -106,7 +110,8 @@ export function textBody(text: string): Body {
 
 function* encode(texts: Iterable<string>): Steps<Body> {
   const body = { chunks: [] as Uint8Array[], bytes: 0, checksum: 0 };
-  let [pending, items] = ['', 0];
+  let pending = '';
+  let items = 0;
   const flush = (): void => {
     const chunk = utf8(pending);
     body.chunks.push(chunk);

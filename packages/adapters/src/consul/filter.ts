@@ -97,19 +97,24 @@ function parseMatch(tokens: string[]): Test {
   if (tokens[0] === '==' || tokens[0] === '!=') {
     const { name, isList, read } = parseSelector(left);
     if (isList) throw refuse(`"VALUE" in ${name}, because that has several values`, tokens[0]);
-    const [sign, value] = [tokens.shift(), parseValue(tokens.shift())];
+    const sign = tokens.shift();
+    const value = parseValue(tokens.shift());
     return negateIf(sign === '!=', (service, status) => read(service, status) === value);
   }
   if (take(tokens, 'is')) {
-    const [{ read }, isNegated] = [parseSelector(left), take(tokens, 'not')];
+    const { read } = parseSelector(left);
+    const isNegated = take(tokens, 'not');
     if (!take(tokens, 'empty')) throw refuse('empty', tokens[0]);
     return negateIf(isNegated, (service, status) => !read(service, status)?.length);
   }
-  const [isNegated, operator, right] = [take(tokens, 'not'), tokens.shift(), tokens.shift()];
+  const isNegated = take(tokens, 'not');
+  const operator = tokens.shift();
+  const right = tokens.shift();
   if (operator !== 'in' && operator !== 'contains')
     throw refuse('==, !=, in, contains or is empty', operator);
   const [whole, part] = operator === 'in' ? [right, left] : [left, right];
-  const [{ read }, value] = [parseSelector(whole), parseValue(part)];
+  const { read } = parseSelector(whole);
+  const value = parseValue(part);
   return negateIf(isNegated, (service, status) => read(service, status)?.includes(value) === true);
 }
 

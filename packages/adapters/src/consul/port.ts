@@ -254,10 +254,13 @@ function sendShort(res: Response, status: number, headers: string[], { chunks, b
 
 /** Each service has its own chunks, and writing thousands of short ones would take a system call for each. */
 function* joinChunks(chunks: readonly Uint8Array[]): Generator<Uint8Array> {
-  for (let [from, to, bytes] = [0, 1, 0]; to <= chunks.length; to++) {
+  let from = 0;
+  let bytes = 0;
+  for (let to = 1; to <= chunks.length; to++) {
     bytes += (chunks[to - 1] as Uint8Array).length;
     if (bytes < ONE_WRITE_BYTES / 4 && to < chunks.length) continue;
     yield Buffer.concat(chunks.slice(from, to));
-    [from, bytes] = [to, 0];
+    from = to;
+    bytes = 0;
   }
 }

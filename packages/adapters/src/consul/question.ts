@@ -96,7 +96,8 @@ export function parseQuestion(
   const isConsistent = query.has('consistent');
   if (isConsistent && (query.has('stale') || query.has('cached')))
     throw bad('consistent excludes stale and cached: give only one of them');
-  const [index, wait] = [query.get('index') || '0', query.get('wait') || '0'];
+  const index = query.get('index') || '0';
+  const wait = query.get('wait') || '0';
   if (!/^\d{1,20}$/.test(index))
     throw bad(`index ${quoted(index)}: expected the X-Consul-Index of an earlier answer`);
   const waitMs = wait === '0' ? 0 : goDurationMs(wait);

@@ -100,7 +100,8 @@ export const addressRecord = (name: string, data: string): Buffer =>
 export function* buildRecords(snapshot: Snapshot, asked: ServiceName): Steps<ServiceRecords> {
   const endpoints = yield* endpointsWith(snapshot, asked);
   const byFamily: Record<Endpoint['family'], Buffer[]> = { 0: [], 4: [], 6: [] };
-  const [srv, targets]: [Buffer[], Buffer[]] = [[], []];
+  const srv: Buffer[] = [];
+  const targets: Buffer[] = [];
   const hosts = new Set<string>();
   const scale = createScale(endpoints);
   let srvBytes = 0;

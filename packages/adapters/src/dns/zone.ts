@@ -112,7 +112,8 @@ export class Zone {
       ? 'check --dns-user and its permissions'
       : 'name a user who may read services in --dns-user';
     const text = rcode === 'REFUSED' ? `a DNS query was refused: ${remedy}` : 'a DNS query got SERVFAIL';
-    const [ns, service] = [name.namespaces[0], name.services[0]];
+    const ns = name.namespaces[0];
+    const service = name.services[0];
     this.#warn({ ns, service, from: asker.address, error: found.message }, text);
     return this.#send(query, asker, { rcode });
   }

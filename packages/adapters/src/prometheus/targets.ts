@@ -49,15 +49,22 @@ export function* encodeTargetGroups(
   ns: string,
   listings: readonly Listing<Instance>[],
 ): Generator<string, void> {
-  let [chunk, before, covered] = ['[', '', 0];
+  let chunk = '[';
+  let before = '';
+  let covered = 0;
   for (const { entries } of listings) {
     for (const { value, bytes } of entries) {
       let text = encoded.get(value);
       if (text === undefined) encoded.set(value, (text = JSON.stringify(toTargetGroup(ns, value)) ?? ''));
-      if (text !== '') [chunk, before] = [chunk + before + text, ','];
-      if ((covered += bytes) < CHUNK_BYTES) continue;
+      if (text !== '') {
+        chunk += before + text;
+        before = ',';
+      }
+      covered += bytes;
+      if (covered < CHUNK_BYTES) continue;
       yield chunk;
-      [chunk, covered] = ['', 0];
+      chunk = '';
+      covered = 0;
     }
   }
   yield `${chunk}]`;

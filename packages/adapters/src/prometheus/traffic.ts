@@ -40,7 +40,8 @@ export function formatTraffic(table: Registry['traffic'], shown: readonly Namesp
   }
   lines.push(`# HELP ${LATENCY} The time until the headers of a response.`, `# TYPE ${LATENCY} histogram`);
   for (const total of totals) {
-    const [labels, latencies] = [formatLabels(total), [...total.counters.listLatencies()]];
+    const labels = formatLabels(total);
+    const latencies = [...total.counters.listLatencies()];
     const countUpTo = (most: number) =>
       latencies.reduce((sum, [seconds, count]) => sum + (seconds <= most ? count : 0), 0);
     for (const most of BUCKETS_SECONDS)

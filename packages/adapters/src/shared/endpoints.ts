@@ -36,7 +36,10 @@ export class BestRanked<T> {
   }
 
   add(rank: number, item: T): void {
-    if (rank < this.#rank) [this.#rank, this.items] = [rank, []];
+    if (rank < this.#rank) {
+      this.#rank = rank;
+      this.items = [];
+    }
     if (rank === this.#rank) this.items.push(item);
     if (rank === REMOTE_RANK) this.remote.push(item);
   }

@@ -75,7 +75,8 @@ export class SentRoutes {
   /** Notes a response. A repeated one needs no further answer. */
   note(nonce: string, table: BranchTable): void {
     if (nonce === this.nonce && this.#accepted === this.#sent) this.#accepted = table;
-    [this.nonce, this.#sent] = [nonce, table];
+    this.nonce = nonce;
+    this.#sent = table;
   }
 
   settle({ responseNonce, errorDetail }: DiscoveryRequest): void {

@@ -199,7 +199,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
   }
 
   #openWildcard(settings: Settings): Wildcard {
-    const [token, { source }] = [this.#token, this.#stream.options];
+    const token = this.#token;
+    const { source } = this.#stream.options;
     const follow = (names: readonly string[]) => {
       const added = this.#replaceNames(CLUSTER, new Set(names));
       const pending = this.#queue.advance(this.#clientId, this.#subscribe(CLUSTER, added, false));
@@ -250,7 +251,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
 
   #watch(name: string): Watch {
     const { targets, user } = this.#host;
-    const [token, { source }] = [this.#token, this.#stream.options];
+    const token = this.#token;
+    const { source } = this.#stream.options;
     const key = this.#toKey(name);
     const target = targets.get(key) ?? new Target(this.#host, name, token ? { token } : user);
     targets.set(key, target);
@@ -290,7 +292,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const { clock } = this.#host;
     if (clock.nowMs() < this.#restUntilMs) {
       const timer = clock.schedule(this.#restUntilMs - clock.nowMs(), () => {
-        [this.#withdrawFlush, this.#restUntilMs] = [undefined, 0];
+        this.#withdrawFlush = undefined;
+        this.#restUntilMs = 0;
         this.#wake();
       });
       this.#withdrawFlush = () => clock.cancel(timer);
@@ -356,7 +359,9 @@ export class AdsSession implements StreamSession<Uint8Array> {
   #offerAgain(name: string): void {
     const watch = this.#watches.get(this.#toAssignment(name));
     if (watch === undefined) return;
-    [watch.sent, watch.accepted, watch.isUnanswered] = [undefined, undefined, false];
+    watch.sent = undefined;
+    watch.accepted = undefined;
+    watch.isUnanswered = false;
     this.#due.add(watch.target.name);
   }
 
@@ -387,7 +392,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
     for (const name of this.#wildcard?.flush(due) ?? []) {
       const watch = this.#watches.get(name);
       if (watch === undefined) continue;
-      [watch.sent, watch.isUnanswered] = [undefined, false];
+      watch.sent = undefined;
+      watch.isUnanswered = false;
       this.#due.add(name);
     }
     if (!this.#hasResponded) return;
@@ -400,7 +406,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
     };
     for (const [watch, response] of this.#takeDue()) {
       batch.set(watch, response);
-      if ((bytes += response.frame.length) >= BATCH_BYTES) sendBatch();
+      bytes += response.frame.length;
+      if (bytes >= BATCH_BYTES) sendBatch();
     }
     if (batch.size > 0) sendBatch();
   }

@@ -97,7 +97,8 @@ export class Target {
     this.name = name;
     this.#credentials = credentials;
     const [label, rest] = splitLabel(name);
-    [this.label, this.service] = [label, parseTarget(rest)];
+    this.label = label;
+    this.service = parseTarget(rest);
     this.listener = encodeListener(name);
   }
 
@@ -124,7 +125,8 @@ export class Target {
 
   /** Returns the revision up to which a client that has accepted this version knows every change of the endpoints and their shares. */
   seenWith(version: Version | undefined): number {
-    const [state, revision] = [this.#subscription?.state, this.#revision];
+    const state = this.#subscription?.state;
+    const revision = this.#revision;
     if (version?.revision === undefined) return 0;
     const isNewest = version === this.#latest?.version && getSource(state) === this.#source;
     if (isNewest) version.revision = revision;
@@ -178,7 +180,8 @@ export class Target {
     if (this.#isBusy) return;
     this.#isBusy = true;
     for (;;) {
-      const [state, revision] = [this.#subscription?.state, this.#revision];
+      const state = this.#subscription?.state;
+      const revision = this.#revision;
       const source = getSource(state);
       if (source === undefined || (source === this.#source && !this.#isOutdated)) break;
       this.#isOutdated = false;
@@ -216,11 +219,15 @@ export class Target {
     // A service without instances has no rules here. Its routes stay, so that they hold at once when it returns.
     if (snapshot.states[0] && this.label === '') {
       const branches = listBranches(snapshot.states[0], this.branches);
-      if (branches !== this.branches)
-        [this.branches, this.listener] = [branches, encodeListener(this.name, branches)];
+      if (branches !== this.branches) {
+        this.listener = encodeListener(this.name, branches);
+        this.branches = branches;
+      }
     }
     this.isRetired = this.label !== '' && (!labelled || isHashed(this.label) !== Boolean(affinity));
-    [this.#source, this.#isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
+    this.#source = snapshot;
+    this.#isEmpty = isEmpty;
+    this.#leftOut = leftOut.length;
     this.#publish(buildResponse(ASSIGNMENT, [bytes]), revision);
   }
 
@@ -233,7 +240,8 @@ export class Target {
 
   #fail(error: KvError): void {
     const status = this.#toStatus(error);
-    [this.#source, this.#isEmpty] = [error, false];
+    this.#source = error;
+    this.#isEmpty = false;
     const text = isRefusal(error) ? 'an xDS client may not read a service' : 'xDS cannot read a service';
     this.#host.warn({ error: status.message }, text);
     this.#publish(buildErrorResponse(this.name, status), undefined);

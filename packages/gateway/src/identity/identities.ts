@@ -127,7 +127,8 @@ export class Identities {
     if (known) return known;
     if (!token.startsWith(CERTIFICATE)) return this.#verify(token, options);
     const name = Buffer.from(token.slice(CERTIFICATE.length + MAC_CHARS), 'base64url').toString();
-    const [given, expected] = [Buffer.from(token), Buffer.from(this.toToken(name))];
+    const given = Buffer.from(token);
+    const expected = Buffer.from(this.toToken(name));
     if (given.length !== expected.length || !timingSafeEqual(given, expected))
       throw new KvError('INVALID_AUTH_TOKEN');
     return this.#remember(token, { user: name, name });
@@ -237,7 +238,8 @@ export class Identities {
     const known = this.recall(token)?.proof;
     if (known) return known;
     const { kid } = orElse(() => decodeProtectedHeader(token), { kid: undefined });
-    const [resolver, fingerprint] = [await keys.load(), keys.fingerprint(kid)];
+    const resolver = await keys.load();
+    const fingerprint = keys.fingerprint(kid);
     const rules = {
       algorithms: ALGORITHMS,
       requiredClaims: ['exp', 'iat'],

@@ -85,7 +85,9 @@ async function callAs(
   request: unknown,
   send: Call,
 ) {
-  for (let [nth, isRepeated] = [0, false]; ; ) {
+  let nth = 0;
+  let isRepeated = false;
+  for (;;) {
     const acting = actAs(identities, options, nth);
     const { identity, user, call } = acting instanceof Promise ? await acting : acting;
     try {

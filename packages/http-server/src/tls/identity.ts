@@ -332,7 +332,8 @@ export class TlsIdentity {
     const { cert, key, clientCert, clientKey, ca, crl } = contents;
     const { requireCertificate, cipherSuites, minVersion, maxVersion } = this.policy;
     const certificates = (['ca', 'cert', 'clientCert'] as const).flatMap((role): CertificateFile[] => {
-      const [file, bytes] = [this.#files[role], contents[role]];
+      const file = this.#files[role];
+      const bytes = contents[role];
       return file && bytes ? [{ file, kind: role === 'ca' ? 'authority' : 'own', bytes }] : [];
     });
     const { ca: caFile = '', crl: crlFile = '' } = this.#files;

@@ -72,7 +72,8 @@ export function revocationLists(file: string, bytes: Buffer): string[] {
   const lists: string[] = [];
   let at = 0;
   while (at < bytes.length) {
-    const [ofDer, ofPem] = [signedLength(bytes.subarray(at)), measureMatch(pem, at)];
+    const ofDer = signedLength(bytes.subarray(at));
+    const ofPem = measureMatch(pem, at);
     if (ofDer > 0) lists.push(encodePem('X509 CRL', bytes.subarray(at, at + ofDer)));
     else if (ofPem > 0) lists.push(text.slice(at, at + ofPem));
     const length = ofDer || ofPem || measureMatch(comment, at);

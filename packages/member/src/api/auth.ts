@@ -183,7 +183,8 @@ async function change(
   // The change may invalidate the token, so the lookup starts first. Awaiting it here would reorder the client's calls.
   const name = nameOf(calls, options);
   await calls.write(command, options, command.type);
-  const [by, { source }] = [await name, options];
+  const by = await name;
+  const { source } = options;
   const fields = { ...about, ...(by !== undefined && { by }), ...(source !== undefined && { source }) };
   const shown = Object.entries(fields).map(([name, value]) => [name, shortened(value)]);
   calls.ports.log?.('info', text, Object.fromEntries(shown));

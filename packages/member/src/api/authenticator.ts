@@ -68,7 +68,8 @@ export class Authenticator {
 
   #ofCredentials(options: CallOptions): Origin | Promise<Origin> {
     if (!this.enabled) return this.#anonymous();
-    const [own, { impersonate }] = [this.#ofOwnLogin(options), options];
+    const own = this.#ofOwnLogin(options);
+    const { impersonate } = options;
     if (impersonate === undefined) return own;
     const actAs = (origin: Origin): Origin => {
       if (typeof origin === 'object' && this.#member.machine.auth.isRoot(origin.username))

@@ -229,10 +229,15 @@ export class RaftLog {
  * campaign under a configuration two changes old, whose majorities need not overlap with the current ones.
  */
 function provenCommit(reader: LogReader, commit: number): number {
-  let [proven, newest] = [0, 0];
+  let proven = 0;
+  let newest = 0;
   for (let at = Math.max(commit, reader.compactedIndex) + 1; at <= reader.lastIndex; ) {
     const page = reader.entries(at, reader.lastIndex + 1, SCAN_BYTES);
-    for (const { type, index } of page) if (type === 'config') [proven, newest] = [newest, index];
+    for (const { type, index } of page)
+      if (type === 'config') {
+        proven = newest;
+        newest = index;
+      }
     at += page.length;
   }
   if (proven > 0) mark('raft: second-change-proves-the-first');

@@ -212,7 +212,8 @@ export class CachedService {
 
   /** Refreshes until the state has the changes reported so far. That can take two refreshes, if the first began before a change. */
   async #catchUp(source: string | undefined): Promise<void> {
-    const [reported, news] = [this.#reported, this.#news];
+    const reported = this.#reported;
+    const news = this.#news;
     await this.#refresh(source);
     if (this.#known?.isCurrent && (this.#revision < reported || this.#appliedNews < news))
       await this.#refresh(source);
@@ -230,7 +231,9 @@ export class CachedService {
 
   #refresh(source: string | undefined): Promise<void> {
     if (this.#refreshing) return this.#refreshing;
-    const [known, failure, news] = [this.#known, this.#failure, this.#news];
+    const known = this.#known;
+    const failure = this.#failure;
+    const news = this.#news;
     return (this.#refreshing = this.#login
       .call((call) => this.#ask(call), source)
       .then(async (reading) => {
@@ -273,14 +276,18 @@ export class CachedService {
   }
 
   #take({ header, snapshot, changedAt, isCurrent, call }: Reading, overlaid: Snapshot | undefined): void {
-    const [known, epoch, revision] = [this.#known, formatEpoch(header), header.revision ?? 0];
+    const known = this.#known;
+    const epoch = formatEpoch(header);
+    const revision = header.revision ?? 0;
     const isReplaced = known !== undefined && (epoch !== this.#epoch || revision < this.#revision);
     if (isReplaced) {
       this.unwatch();
       this.#reported = 0;
       this.#replacedAtMs = this.#context.clock.nowMs();
     }
-    [this.#epoch, this.#revision, this.#failure] = [epoch, revision, undefined];
+    this.#epoch = epoch;
+    this.#revision = revision;
+    this.#failure = undefined;
     this.#startWatch(call);
     const isEmpty = snapshot.services.entries.length === 0;
     const sinceReplacedMs = this.#context.clock.nowMs() - (this.#replacedAtMs ?? Number.NEGATIVE_INFINITY);

@@ -105,7 +105,8 @@ export class ReadableServices {
     const found = new Set<string>();
     let revision = header.revision ?? 0;
     for (const span of spans) revision = Math.max(revision, await findNames(api, ns, span, found, call));
-    const [names, known] = [[...found].sort(), this.#known];
+    const names = [...found].sort();
+    const known = this.#known;
     const isSame = known !== undefined && known.changedAt <= revision && known.names.join() === names.join();
     return isSame ? known : { names, changedAt: revision };
   }
@@ -124,13 +125,15 @@ function intersect({ type, key, rangeEnd }: Permission, whole: Span): Span[] {
 async function findNames(api: EtcdApi, ns: string, span: Span, names: Set<string>, call: CallOptions) {
   const start = serviceSpan(ns, '*').key.length;
   const first = { rangeEnd: span.rangeEnd, limit: 1, keysOnly: true, uncounted: true, serializable: true };
-  let [from, revision] = [span.key, 0];
+  let from = span.key;
+  let revision = 0;
   for (let reads = 0; compareBytes(from, span.rangeEnd) < 0; reads++) {
     // If a span begins at a service's prefix, the service is listed even while it is empty, so that its first instance shows at once.
     let key: Uint8Array | undefined = from;
     if (reads > 0 || from.indexOf(SLASH, start) !== from.length - 1) {
       const { header, kvs } = await api.range({ ...first, key: from }, call);
-      [key, revision] = [kvs[0]?.key, header.revision ?? 0];
+      key = kvs[0]?.key;
+      revision = header.revision ?? 0;
     }
     if (key === undefined) break;
     const end = key.indexOf(SLASH, start);

@@ -20,7 +20,8 @@ export class RoutedSnapshots {
 
   /** `onChange` says that `apply` may now give another result. */
   constructor(table: RoutingTable, name: ServiceId, onChange: () => void) {
-    [this.table, this.#name] = [table, name];
+    this.table = table;
+    this.#name = name;
     this.close = table.subscribe(name, (service) => {
       // The lanes of a service without rules are no news to an adapter.
       if (!this.#last && !table.getRoutes({ ...name, service })) return;
@@ -48,7 +49,8 @@ export class RoutedSnapshots {
 
 function addRoutes(state: ServiceState, table: RoutingTable, ns: string): ServiceState {
   const name = { ns, service: state.summary.value.name };
-  const [routes, affinity] = [table.getRoutes(name), table.get(name)?.affinity];
+  const routes = table.getRoutes(name);
+  const affinity = table.get(name)?.affinity;
   if (routes === undefined) return state;
   let last = routed.get(state);
   if (last?.routes !== routes) {

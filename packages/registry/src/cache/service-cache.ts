@@ -94,7 +94,8 @@ export class ServiceCache {
   listReadable(query: ServiceQuery, isConsistent = false): Readable | Promise<Readable> {
     const { ns, credentials, source } = query;
     if (credentials === undefined) return WHOLE_NAMESPACE;
-    const [key, all] = [`${ns}/${identifyLogin(credentials)}`, { ...query, service: '*' }];
+    const key = `${ns}/${identifyLogin(credentials)}`;
+    const all = { ...query, service: '*' };
     const known = this.#readable.get(key);
     if (known && !known.isWhole) return known.read(source, isConsistent);
     this.#readable.delete(key);

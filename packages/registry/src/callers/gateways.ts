@@ -167,7 +167,8 @@ export class Gateways {
   /** Enters the election, and resolves after the first attempt. At a member it does nothing. */
   #enter(): Promise<unknown> | undefined {
     if (!this.#own || this.#entered) return this.#entered;
-    const [session, { signal }] = [this.#session, this.#closed];
+    const session = this.#session;
+    const { signal } = this.#closed;
     const tried = deferred<void>();
     const candidate = {
       election: ELECTION,
@@ -211,10 +212,8 @@ export class Gateways {
       .filter(({ lease }) => lease !== 0n)
       .map(({ value }): GatewayEntry => Object(orElse(() => JSON.parse(utf8Text(value)), {})))
       .filter(({ address, publicKey }) => typeof address === 'string' && typeof publicKey === 'string');
-    const [publicKeys, atMs] = [
-      entries.map(({ publicKey }) => publicKey),
-      this.#session.context.clock.nowMs(),
-    ];
+    const publicKeys = entries.map(({ publicKey }) => publicKey);
+    const atMs = this.#session.context.clock.nowMs();
     const before = this.#listed && atMs - this.#listed.atMs < RECENT_MS ? this.#listed.publicKeys : [];
     if (before.some((publicKey) => !publicKeys.includes(publicKey))) this.#options.expectCallers();
     this.#listed = { publicKeys, atMs };

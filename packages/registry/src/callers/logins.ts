@@ -46,7 +46,8 @@ export class CallerLogin {
 
   /** Whether this is a declared caller of a service, or of all services for `*`. The result is `undefined` if the user is unknown. */
   isCallerOf(ns: string, service: string): boolean | undefined {
-    const [{ user }, access] = [this, this.#users ? this.#users.accounts.access : 'off'];
+    const { user } = this;
+    const access = this.#users ? this.#users.accounts.access : 'off';
     if (access === 'off') return true;
     if (this.#hasOnlyLimitedRoles && !access?.calls) return false;
     if (access === undefined || user === undefined)

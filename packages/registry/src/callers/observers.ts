@@ -176,7 +176,8 @@ export class Observers {
 
   /** Makes drains linger for a client that has just been given the instances of a service, and will ask again. */
   noteLookup(followed: Followed, known?: CallerLogin): void {
-    const [key, nowMs] = [toKey(followed.ns, followed.name), this.#clock.nowMs()];
+    const key = toKey(followed.ns, followed.name);
+    const nowMs = this.#clock.nowMs();
     // A busy service is looked up very often, and moving it in the map costs more than checking its last time.
     if (nowMs - (this.#lookups.get(key) ?? Number.NEGATIVE_INFINITY) < POLLED_MS / 100) return;
     const note = (mayCall: boolean) => mayCall && setRecent(this.#lookups, key, nowMs, this.#countMax);
@@ -185,7 +186,8 @@ export class Observers {
 
   /** Makes drains linger for a client that may read the service and waits for its next change. Call the result when the poll is answered. */
   addLongPoll(followed: Followed): () => void {
-    const [login, leave] = [this.findLogin(followed), this.add(followed, POLLER)];
+    const login = this.findLogin(followed);
+    const leave = this.add(followed, POLLER);
     return () => {
       leave(false);
       this.noteLookup(followed, login);
@@ -202,7 +204,8 @@ export class Observers {
     seen?: () => number,
     permission?: Permission,
   ): (isLost: boolean) => void {
-    const [{ ns, name }, login] = [followed, this.findLogin(followed)];
+    const { ns, name } = followed;
+    const login = this.findLogin(followed);
     if (!login) return () => {};
     this.#forgetLost();
     const entry: Entry = {
@@ -218,7 +221,8 @@ export class Observers {
     const entries = this.#byService.get(entry.service) ?? new Set();
     this.#byService.set(entry.service, entries.add(entry));
     const leave = (isLost: boolean, mayCall: boolean) => {
-      const [cluster, atMs] = [mayCall && name === '*' && client.sync?.cluster, this.#clock.nowMs()];
+      const cluster = mayCall && name === '*' && client.sync?.cluster;
+      const atMs = this.#clock.nowMs();
       if (cluster)
         setRecent(this.#lostImporters, toKey(ns, cluster), { ns, cluster, atMs }, LOST_IMPORTERS.count);
       if (isLost && mayCall) this.#lose(entry);
@@ -274,7 +278,8 @@ export class Observers {
   *#listEntries({ ns, service, isLocal }: ObserverQuestion, verdicts: Promise<unknown>[]): Steps<Entry[]> {
     const entries = [service, '*'].flatMap((name) => [...(this.#byService.get(toKey(ns, name)) ?? [])]);
     for (const [at, entry] of entries.entries()) {
-      const [{ permission }, loading] = [entry, entry.login.load()];
+      const { permission } = entry;
+      const loading = entry.login.load();
       if (loading) verdicts.push(loading);
       if (permission?.mayHaveView === false)
         verdicts.push((entry.verdict ??= this.#checkPermission(entry, permission)));
@@ -439,7 +444,8 @@ function listObservers({ clients, logins }: CallerCounts, ns: string, revision: 
     for (const [observer, upTo] of clients) {
       if (names.length === NAMED_MAX) return names;
       if (upTo >= revision !== seen) continue;
-      const [{ address }, user] = [observer, logins.get(observer)?.user];
+      const { address } = observer;
+      const user = logins.get(observer)?.user;
       const client = user ? `${user} (${observer.client})` : observer.client;
       const services = [...listServices(observer, ns, user)];
       names.push({ client, address, revision: upTo, seen, ...(services.length > 0 && { services }) });

@@ -36,7 +36,8 @@ export class Listing<T> {
     let chunkBytes = 0;
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i] as Entry<T>;
-      if ((chunkBytes += entry.bytes) > CHUNK_BYTES && i > 0) {
+      chunkBytes += entry.bytes;
+      if (chunkBytes > CHUNK_BYTES && i > 0) {
         this.#starts.push(i);
         chunkBytes = entry.bytes;
       }

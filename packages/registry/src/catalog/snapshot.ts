@@ -158,13 +158,16 @@ export class Snapshot {
     limit = Number.POSITIVE_INFINITY,
   ): Steps<Entry<Instance>[]> {
     const found: Entry<Instance>[] = [];
-    let [lookedBytes, reported] = [0, 0];
+    let lookedBytes = 0;
+    let reported = 0;
     for (const { instances } of this.states) {
       for (const entry of instances) {
         if (passes(entry.value) && found.push(entry) === limit) return found;
-        if ((lookedBytes += entry.bytes) < STEP_BYTES) continue;
+        lookedBytes += entry.bytes;
+        if (lookedBytes < STEP_BYTES) continue;
         yield (found.length - reported) * REFERENCE_BYTES;
-        [lookedBytes, reported] = [0, found.length];
+        lookedBytes = 0;
+        reported = found.length;
       }
     }
     return found;

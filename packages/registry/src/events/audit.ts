@@ -19,7 +19,8 @@ type Audited = { readonly action: string; readonly key: string; readonly author?
 /** A program that uses the store as it would etcd may write under `config/` at any rate. */
 const CONFIG_LINES = { lines: 100, periodMs: 10_000 };
 const KEY_BYTES_MAX = 512;
-const [REGISTRY, CONFIG] = [utf8(REGISTRY_PREFIX), utf8(CONFIG_PREFIX)];
+const REGISTRY = utf8(REGISTRY_PREFIX);
+const CONFIG = utf8(CONFIG_PREFIX);
 const ACTIONS = {
   register: 'declared an instance',
   override: 'changed an override',
@@ -75,7 +76,8 @@ export function withAudit(api: EtcdApi, { clock, log, identify }: AuditOptions):
       return audited ? logWhenDone(audited, call, api.put(request, call)) : api.put(request, call);
     },
     deleteRange(request, call = {}) {
-      const [audited, done] = [findAudited(request, call), api.deleteRange(request, call)];
+      const audited = findAudited(request, call);
+      const done = api.deleteRange(request, call);
       return audited ? logWhenDone(audited, call, done) : done;
     },
     txn(request, call = {}) {

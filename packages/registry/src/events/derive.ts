@@ -96,7 +96,8 @@ function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undef
   const before = decodeStored(prevKv.value) ?? MALFORMED;
   const events: Description[] = [];
   if (!isSameOverride(before.override, after.override)) {
-    const [from, to] = [formatOverride(before.override), formatOverride(after.override)];
+    const from = formatOverride(before.override);
+    const to = formatOverride(after.override);
     events.push({ type: 'override', ...common, from, to, reason });
   }
   const changed = (['url', 'address', 'port', 'version', 'zone', 'weight'] as const).filter(
@@ -108,7 +109,8 @@ function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undef
   const why = after.healthReason === before.healthReason ? undefined : abridge(after.healthReason);
   if (before.status !== after.status)
     events.push({ type: 'status', ...common, from: before.status, to: after.status, reason: why });
-  const [was, is] = [findHealth(before), findHealth(after)];
+  const was = findHealth(before);
+  const is = findHealth(after);
   if (was.health !== is.health)
     events.push({ type: 'health', ...common, from: was.health, to: is.health, reason: abridge(is.reason) });
   return events;

@@ -164,7 +164,8 @@ export class EventLog {
   }
 
   #follow(): Following {
-    const [loaded, closed] = [deferred<void>(), new AbortController()];
+    const loaded = deferred<void>();
+    const closed = new AbortController();
     const follower = new Follower(this.#session, {
       request: EVENTS_SPAN,
       list: () => this.#load(),

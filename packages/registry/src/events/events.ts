@@ -123,7 +123,8 @@ export class Events {
       query.sinceMs ?? 0,
       this.#context.clock.wallMs() - this.#limits.eventRetentionMs,
     );
-    const [before, after] = [parseCursor(query.before, header), parseCursor(query.after, header)];
+    const before = parseCursor(query.before, header);
+    const after = parseCursor(query.after, header);
     const { position: end, chunks: all } = this.#log;
     const chunks = [...all.values()].filter(
       (chunk) =>

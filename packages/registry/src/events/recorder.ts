@@ -174,7 +174,8 @@ export class Recorder {
     const following = this.#following;
     const known = Math.max(0, ...(following?.queues ?? []).map((queue) => queue.revision));
     const { header, kvs } = await this.#session.range({ key: CURSOR_KEY });
-    const [epoch, revision] = [formatEpoch(header), header.revision ?? 0];
+    const epoch = formatEpoch(header);
+    const revision = header.revision ?? 0;
     // etcd has no epoch. A revision that has gone back shows that it was wiped or restored.
     if (following && (epoch !== following.epoch || revision < known)) {
       following.ended.abort();
@@ -234,7 +235,10 @@ export class Recorder {
 
   /** Gives each event its index, its time and its stream. */
   #number(findings: readonly Timed[], lastMs: number): Entry[] {
-    let [index, revision, previousMs, time] = [0, 0, lastMs, ''];
+    let index = 0;
+    let revision = 0;
+    let previousMs = lastMs;
+    let time = '';
     return findings.map(({ ns, event, timeMs }) => {
       index = event.revision === revision ? index + 1 : 0;
       revision = event.revision;

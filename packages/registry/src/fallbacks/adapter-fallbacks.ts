@@ -81,7 +81,10 @@ class FallbackOverlay implements Overlay {
   #isAwaitingNames = false;
 
   constructor(fallbacks: AdapterFallbacks, ns: string, service: string, onChange: () => void) {
-    [this.#fallbacks, this.#ns, this.#service, this.#onChange] = [fallbacks, ns, service, onChange];
+    this.#fallbacks = fallbacks;
+    this.#ns = ns;
+    this.#service = service;
+    this.#onChange = onChange;
     const key = `${ns}/${service}`;
     fallbacks.listeners.set(key, (fallbacks.listeners.get(key) ?? new Set()).add(onChange));
   }
@@ -135,7 +138,8 @@ class FallbackOverlay implements Overlay {
     const nowMs = context.clock.nowMs();
     const isStale = nowMs - this.#appliedAtMs > 2 * RESOLVE_MS;
     this.#appliedAtMs = nowMs;
-    const [awaited, others]: [Promise<void>[], Promise<void>[]] = [[], []];
+    const awaited: Promise<void>[] = [];
+    const others: Promise<void>[] = [];
     for (const name of this.#names) {
       const lookup = hosts.refresh(name, `${this.#ns}/${this.#service}`);
       if (lookup) (isStale || !this.#last?.hosts.has(name) ? awaited : others).push(lookup);

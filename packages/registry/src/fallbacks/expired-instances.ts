@@ -124,7 +124,8 @@ export class ExpiredInstances {
    */
   async #resume(previous: Position | undefined): Promise<Position> {
     const { header } = await this.#session.range({ key: utf8(EXPIRED_KEY) });
-    const [epoch, revision] = [formatEpoch(header), header.revision ?? 0];
+    const epoch = formatEpoch(header);
+    const revision = header.revision ?? 0;
     // etcd has no epoch. A revision that has gone back shows that etcd was wiped or restored.
     if (previous?.epoch === epoch && previous.revision <= revision) return previous;
     for (const old of this.#listFollowed()) {

@@ -56,7 +56,9 @@ export class ServiceFeeds implements FeedHost {
     let feed = this.#find(subscriber);
     if (!feed) {
       const feeds = this.#joinable.get(subscriber.key) ?? [];
-      if (feeds.push((feed = new ServiceFeed(this, subscriber))) > JOINABLE_MAX) feeds.splice(1, 1);
+      feed = new ServiceFeed(this, subscriber);
+      feeds.push(feed);
+      if (feeds.length > JOINABLE_MAX) feeds.splice(1, 1);
       this.#joinable.set(feed.key, feeds);
     }
     feed.add(subscriber);

@@ -87,7 +87,9 @@ export class Follower {
     try {
       const previous = this.#canResume ? { epoch: this.epoch, revision: this.#appliedRevision } : undefined;
       const { epoch, revision } = await list(previous);
-      [this.epoch, this.#appliedRevision, this.#canResume] = [epoch, revision, true];
+      this.epoch = epoch;
+      this.#appliedRevision = revision;
+      this.#canResume = true;
       const call = { ...(await this.#session.watchOptions()), ...getCallOptions?.() };
       signal.throwIfAborted();
       const sink = (response: WatchResponse) => this.#receive(response);

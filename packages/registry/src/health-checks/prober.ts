@@ -89,7 +89,8 @@ export class Prober {
   set(name: InstanceId, kv: KeyValue | undefined): void {
     const { clock, prng } = this.#session.context;
     const id = `${name.ns}/${name.service}/${name.id}`;
-    const [known, declared] = [this.#running.get(id), this.#isClosed ? undefined : decodeDeclaration(kv)];
+    const known = this.#running.get(id);
+    const declared = this.#isClosed ? undefined : decodeDeclaration(kv);
     const isReset = known?.verdict !== undefined && declared?.verdict === undefined;
     if (known && known.signature === declared?.signature && !isReset)
       return this.#note(known, declared.verdict);

@@ -34,7 +34,8 @@ export class Results {
     if (!verdict || (!verdict.hasPassed && result.health !== 'critical'))
       return { ...result, hasPassed: result.health !== 'critical' };
     const compareSeverity = ({ health }: ProbeResult) => SEVERITY[health] - SEVERITY[verdict.health];
-    const [change, last] = [compareSeverity(result), this.#nearest];
+    const change = compareSeverity(result);
+    const last = this.#nearest;
     const continues =
       last !== undefined &&
       Math.sign(compareSeverity(last)) === Math.sign(change) &&

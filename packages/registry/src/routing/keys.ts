@@ -47,10 +47,8 @@ export function parseRoutingKey(key: string): RoutingKey | undefined {
     return isNamespace(ns) && service && isServiceName(service) && more === undefined
       ? { kind, ns, service }
       : undefined;
-  const [instance, [, lane = '', own = ''] = []] = [
-    instanceOfKey(key),
-    /^(.+?)\.(.+)$/.exec(kind) ?? undefined,
-  ];
+  const instance = instanceOfKey(key);
+  const [, lane = '', own = ''] = /^(.+?)\.(.+)$/.exec(kind) ?? [];
   if (!instance || !isLaneName(lane) || !isNamespace(own)) return undefined;
   return { kind: 'instance', ns: own, service: instance.service, lane, id: instance.id };
 }

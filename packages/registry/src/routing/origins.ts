@@ -48,7 +48,8 @@ export class Origins {
 
   list(ns: string): Origin[] {
     const origins = [...this.#written].flatMap(([key, written]): Origin | [] => {
-      const [{ origin }, since] = [written, this.#stoppedSince.get(key)];
+      const { origin } = written;
+      const since = this.#stoppedSince.get(key);
       if (written.ns !== ns) return [];
       return since ? { ...origin, ...STOPPED, ...(origin.state === 'synced' && { since }) } : origin;
     });
@@ -61,7 +62,8 @@ export class Origins {
     for (const { type, kv } of changes) {
       const { ns, name = '', isLeased } = parseOriginKey(utf8Text(kv.key)) ?? {};
       if (ns === undefined) continue;
-      const [key, origin] = [toOriginKey(ns, name), type === 'put' && decodeOrigin(name, kv.value)];
+      const key = toOriginKey(ns, name);
+      const origin = type === 'put' && decodeOrigin(name, kv.value);
       if (!origin) (isLeased ? this.#running : this.#written).delete(key);
       else if (isLeased) this.#running.add(key);
       else this.#written.set(key, { ns, origin });

@@ -226,7 +226,9 @@ export class RoutingTable {
       .slice(0, LANES_MAX.instances)
       .filter((instance) => {
         const { length } = JSON.stringify(instance);
-        return length <= roomChars && (roomChars -= length) >= 0;
+        if (length > roomChars) return false;
+        roomChars -= length;
+        return true;
       });
     if (lanes.length < all.length)
       this.#session.warn(

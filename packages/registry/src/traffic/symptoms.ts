@@ -35,12 +35,18 @@ export function findSymptoms(cells: readonly (Cell | undefined)[]): Symptoms {
  * hide the errors. This takes the stretch up to now with the most errors beyond those that are tolerated, as a CUSUM test does.
  */
 function findErrorShare(cells: readonly (Cell | undefined)[]): number {
-  let [calls, errors, share, most] = [0, 0, 0, FAILING.excess];
+  let calls = 0;
+  let errors = 0;
+  let share = 0;
+  let most = FAILING.excess;
   for (const [age, cell] of cells.entries()) {
     calls += cell?.calls ?? 0;
     errors += cell?.errors ?? 0;
     const excess = errors - FAILING.share * calls;
-    if (excess > most) [share, most] = [Math.min(1, errors / calls), excess];
+    if (excess > most) {
+      share = Math.min(1, errors / calls);
+      most = excess;
+    }
     // Older slots are left out once the later ones show either a failure or a recovery.
     if ((share > 0 && errors >= 2 * FAILING.errors) || (age > 0 && excess < -FAILING.excess)) break;
   }

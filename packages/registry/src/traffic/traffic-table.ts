@@ -191,8 +191,10 @@ export class TrafficTable {
         slot[used]++;
       }
       cell.add(counts).reports++;
-      if (row.avoided && by === 'instance')
-        [cell.avoided, cell.avoidances] = [row.avoided, cell.avoidances + 1];
+      if (row.avoided && by === 'instance') {
+        cell.avoided = row.avoided;
+        cell.avoidances++;
+      }
       // An ejected instance gets no calls that could fail, which is no recovery.
       if (errors > 0 || row.ejected)
         cell.failingSince ??= this.#findIncident(name, by, label) ?? new Date(nowMs).toISOString();
@@ -223,7 +225,8 @@ export class TrafficTable {
 
   /** Lists the cells of a row by their age in slots. */
   #listCells(name: string, by: Kind, label: Label): (Cell | undefined)[] {
-    const [cells, nowMs]: [(Cell | undefined)[], number] = [[], this.#clock.wallMs()];
+    const cells: (Cell | undefined)[] = [];
+    const nowMs = this.#clock.wallMs();
     for (const { timeMs, services } of this.#slots)
       if (nowMs - timeMs < WINDOW_MS)
         cells[Math.trunc((nowMs - timeMs) / SLOT_MS)] = services.get(name)?.[by].get(label);

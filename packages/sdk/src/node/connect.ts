@@ -106,7 +106,8 @@ export function connect(given: ConnectOptions = {}): Client {
 
 /** Puts calls that have no lane in that of the client's registrations, from the moment when one begins and unless it fails. */
 function createLaneAdopter(calls: CallsByName) {
-  const [own, lanes] = [calls.lane, new Set<string | undefined>()];
+  const own = calls.lane;
+  const lanes = new Set<string | undefined>();
   // A program that also serves ordinary requests must not take those into a lane.
   const adopt = () => (calls.lane = own ?? (lanes.size === 1 ? [...lanes][0] : undefined));
   return <T>(lane: string | undefined, registering: Promise<T>): Promise<T> => {

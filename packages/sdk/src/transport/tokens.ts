@@ -41,7 +41,11 @@ export function createTokens(auth: TokenAuth, options: RenewalOptions): Tokens {
   return {
     token: async () => (current ??= auth.token) as string,
     // A getter may have another token by now.
-    refused: (token, status) => needsLogin(token, status) && (current = auth.token) !== token,
+    refused: (token, status) => {
+      if (!needsLogin(token, status)) return false;
+      current = auth.token;
+      return current !== token;
+    },
   };
 }
 

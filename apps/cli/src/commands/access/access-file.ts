@@ -218,7 +218,8 @@ class Reader {
 
   #readRule(at: string, line: unknown): ClaimRule {
     const fields = this.readFields(at, line, ['claim', 'value', 'service', ...GRANT_FIELDS]);
-    const [{ claim, value, service }, grant] = [fields, this.#readGrant(at, fields)];
+    const { claim, value, service } = fields;
+    const grant = this.#readGrant(at, fields);
     const isEmpty = Object.keys(grant).length === 0;
     this.#expect(at, isEmpty !== (service === undefined), 'either service, or role, lanes or rollouts');
     const match = {

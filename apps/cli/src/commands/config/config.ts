@@ -189,7 +189,8 @@ async function earlierThan(
 async function findVersion(call: Call, { name, versions }: Config, wanted: string): Promise<ConfigVersion> {
   const found = versions.find(({ number }) => String(number) === wanted);
   if (found) return found;
-  const [oldest, newest] = [versions[0], versions.at(-1)];
+  const oldest = versions[0];
+  const newest = versions.at(-1);
   if (!oldest || !newest) throw await missing(call, name);
   throw new Failure(
     `${name} has no version ${wanted}: expected one from ${oldest.number} to ${newest.number}`,

@@ -12,7 +12,8 @@ const FOUNDERS = ['root', 'admin'];
 /** Compares the store with `--access-file`. A comparison that was asked for and cannot be made is an error. */
 export const checkAccess: Check = async (survey) => {
   const { flags, io, signal } = survey.call;
-  const [path, client] = [flags['access-file'], findClient(survey)];
+  const path = flags['access-file'];
+  const client = findClient(survey);
   if (path === '' || !client) return [];
   const { text, name: source } = await readInput(path, io);
   const state = await readState(client, signal);

@@ -63,7 +63,8 @@ function checkDates({ tls, call }: Survey, ports: readonly Shown[]): Remark[] {
   const all = [...leaves, ...chains.flatMap(({ chain }) => chain), ...bundle];
   return [...new Map(all.map((certificate) => [certificate.fingerprint256, certificate])).values()].flatMap(
     (certificate) => {
-      const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
+      const from = new Date(certificate.validFrom);
+      const to = new Date(certificate.validTo);
       const holders = chains.filter(({ chain }) => chain[0]?.raw.equals(certificate.raw));
       const what = holders.length
         ? `The certificate of ${holders.map(({ url }) => url).join(' and ')}`

@@ -20,7 +20,8 @@ export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeo
   });
   for (const document of documents) balancer.set(document);
   const router = new Router({ routes: await readRoutes(call, registry, service), lanes: [] }, prng);
-  const [serving, served] = [documents.filter(isServing), new Map<object, boolean>()];
+  const serving = documents.filter(isServing);
+  const served = new Map<object, boolean>();
   const instances = router.explain(balancer.explain().instances, (subset) => {
     if (!served.has(subset)) served.set(subset, serving.some(subset.includes));
     return served.get(subset) as boolean;

@@ -54,7 +54,8 @@ export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
   };
   const registry = await openRegistry(call);
   const events: RegistryEvent[] = [];
-  let [after, before]: (string | undefined)[] = [];
+  let after: string | undefined;
+  let before: string | undefined;
   do {
     const limit = Math.min(PAGE_MAX, flags.limit - events.length);
     const request = listEvents({ ...filter, since: flags.since || undefined, limit, before });
@@ -76,7 +77,8 @@ export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
       const request = listEvents({ ...filter, after, limit: PAGE_MAX, wait: `${WAIT_MS}ms` });
       const { body: page } = await registry.poll(request, WAIT_MS);
       events.push(...page.events.toReversed());
-      [after, isAway] = [page.cursor, false];
+      after = page.cursor;
+      isAway = false;
     } catch (error) {
       if (signal.aborted) return;
       if (!isOutage(error)) throw error;
@@ -111,14 +113,17 @@ export const serviceTraffic: Run<typeof TRAFFIC_FLAGS> = async (call) => {
 
 export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
   const selection = call.args.length > 0 && { service: readServiceName(call.args, 'status') };
-  const [by, registry] = [selection ? 'instance' : 'service', await openRegistry(call)] as const;
+  const by = selection ? 'instance' : 'service';
+  const registry = await openRegistry(call);
   const { rows, unknown } = (await registry.send(getTraffic({ ...selection, by, window: '30s' }))).body;
   for (const text of unknown) call.io.err(`Warning: this lacks ${text}\n`);
-  const [traffics, isComplete] = [new Map(rows.map((row) => [row[by], row])), unknown.length === 0];
+  const traffics = new Map(rows.map((row) => [row[by], row]));
+  const isComplete = unknown.length === 0;
   const states: { name: string; state: string; why: string }[] = [];
   if (selection) {
     for (const instance of await requireInstances(call, registry, selection)) {
-      const [name, traffic] = [instance.id, traffics.get(instance.id)];
+      const name = instance.id;
+      const traffic = traffics.get(instance.id);
       const why =
         traffic?.failingShare || traffic?.avoided ? describeProblem({ ...traffic, by, label: name }) : '';
       states.push({ name, state: classifyInstance(instance, { traffic, isComplete }).state, why });

@@ -69,7 +69,10 @@ async function follow(
   service: string,
   first: Rollout,
 ): Promise<void> {
-  let [rollout, shown, shownAtMs, isAway] = [first, '', 0, false];
+  let rollout = first;
+  let shown = '';
+  let shownAtMs = 0;
+  let isAway = false;
   while (!signal.aborted) {
     const { version, state, changedAt, startedAt } = rollout;
     if (startedAt !== first.startedAt)
@@ -77,14 +80,16 @@ async function follow(
         `a rollout of ${version} has followed that of ${first.version}: events say how that ended`,
       );
     if (shown !== state + changedAt || (!isAway && performance.now() - shownAtMs >= PROGRESS_MS)) {
-      [shown, shownAtMs] = [state + changedAt, performance.now()];
+      shown = state + changedAt;
+      shownAtMs = performance.now();
       await printer.print(toView(rollout));
     }
     if (state === 'promoted') return;
     if (state === 'rolled-back') throw new Failure(`${version} was rolled back`, Exit.ROLLED_BACK);
     await pause(POLL_MS, signal);
     try {
-      [rollout, isAway] = [(await registry.poll(getRollout({ service }))).body, false];
+      rollout = (await registry.poll(getRollout({ service }))).body;
+      isAway = false;
     } catch (error) {
       if (signal.aborted || !isOutage(error)) throw error;
       if (!isAway) io.err(`Warning: ${errorText(error)}. Trying again\n`);

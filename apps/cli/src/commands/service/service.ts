@@ -130,7 +130,9 @@ async function warnWithoutProber({ io, signal }: Call, { client }: RegistryClien
 }
 
 export const serviceShow: Run<Flags> = async (call) => {
-  const [service, filter, lane] = [readServiceName(call.args, 'show'), readFilter(call), readLane(call)];
+  const service = readServiceName(call.args, 'show');
+  const filter = readFilter(call);
+  const lane = readLane(call);
   const registry = await openRegistry(call);
   const instances = await requireInstances(call, registry, { service, lane }, filter);
   const hasChecks = instances.some((instance) => instance.check);
@@ -209,7 +211,8 @@ export function toJson(instance: Instance): GoValue {
 
 /** Prints the current instances as `added`, then each change. After an outage, the SDK's view reports the difference. */
 export const serviceWatch: Run<Flags> = async (call) => {
-  const [service, filter] = [readServiceName(call.args, 'watch'), readFilter(call)];
+  const service = readServiceName(call.args, 'watch');
+  const filter = readFilter(call);
   const registry = await openRegistry(call);
   // A view would wait where this request fails with a reason, such as at etcd.
   await registry.send(listInstances({ service }, filter));

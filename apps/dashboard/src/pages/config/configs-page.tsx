@@ -49,7 +49,8 @@ const COLUMNS: readonly Column<Summary>[] = [
 function ListPage() {
   const typed = route.value.query.get('q') ?? '';
   const prefix = configKey(typed);
-  const [ranges, start] = [readableRanges(prefix), pageStart()];
+  const ranges = readableRanges(prefix);
+  const start = pageStart();
   const list = useKeys(ranges, (signal) => listConfigs({ prefix, ranges, start }, signal), [start], [prefix]);
   const [isNaming, setNaming] = useState(false);
   return (

@@ -56,7 +56,8 @@ export async function readHistory(
 /** No read shows when a key was deleted, so this has the server replay its history. Returns the last page up to `until`. */
 async function findDeletions(key: string, until: number, signal: AbortSignal): Promise<readonly number[]> {
   const query = { ...rawParam('key', key), since: await findRetainedCursor(key, signal), only: 'delete' };
-  let [revisions, last] = [[] as number[], until];
+  let revisions: number[] = [];
+  let last = until;
   for await (const frame of readFrames(query, AbortSignal.any([signal, AbortSignal.timeout(30_000)]))) {
     if (frame.t === 'subd') last = Math.min(until, frame.newest ?? frame.rev);
     if (frame.t === 'ev' && frame.rev <= until) revisions = [...revisions.slice(-PAGE_VERSIONS), frame.rev];

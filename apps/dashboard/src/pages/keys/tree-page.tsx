@@ -36,7 +36,8 @@ function folderAround(ranges: readonly KeyRange[]): string {
 export function TreePage(props: { readonly prefix: string | undefined }) {
   const prefix = props.prefix ?? folderAround(readableRanges(''));
   const ranges = readableRanges(prefix);
-  const [start, opened] = [pageStart(), route.value.query.get('open')];
+  const start = pageStart();
+  const opened = route.value.query.get('open');
   const open = parseOpen(opened);
   const tree = useKeys(
     ranges,

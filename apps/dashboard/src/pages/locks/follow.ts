@@ -19,7 +19,8 @@ const READS_AT_ONCE = 100;
 
 /** Returns `undefined` for a range that the SDK cannot name, because a bound is not UTF-8. */
 function toSelector({ start, end }: KeyRange): WatchSelector | undefined {
-  const [first, last] = [keyOfBound(start), keyOfBound(end)];
+  const first = keyOfBound(start);
+  const last = keyOfBound(end);
   if (!first.isWellFormed()) return undefined;
   if (end === prefixRange(first).end) return { prefix: first };
   if (end === INFINITY) return { start: first };

@@ -58,7 +58,8 @@ export async function search(
     fruitless = [];
     return prefixRange(outer);
   };
-  let [from, pages] = ['', 0];
+  let from = '';
+  let pages = 0;
   for (const { start, end } of ranges) {
     if (from < start) from = start;
     while (from < end) {
@@ -66,7 +67,8 @@ export async function search(
       const keys = page.items.map(toKeyEntry);
       const wanted = keys.filter((entry) => isLockCandidate(entry, prefix));
       entries.push(...wanted);
-      const [first, last] = [keys[0], keys.at(-1)];
+      const first = keys[0];
+      const last = keys.at(-1);
       if (!page.more || !first || !last) break;
       fruitless = wanted.length > 0 ? [] : [...fruitless, first.key];
       from = skipFrom(last.key).end;

@@ -196,7 +196,8 @@ type TileProps = {
 
 function Tile({ node, box: { x, y, width }, getState, isFocus, isFaint, onActive, onTab }: TileProps) {
   const { tone, text } = getState(node);
-  const [enter, leave] = [() => onActive(node.id), () => onActive(undefined)];
+  const enter = () => onActive(node.id);
+  const leave = () => onActive(undefined);
   const isService = node.kind === 'service';
   const left = isService ? 28 : 14;
   const body = (

@@ -58,7 +58,8 @@ export function layOut(
   }
   const lines = new Map<string, Line>();
   for (const { id, from, to } of edges) {
-    const [source, target] = [boxes.get(from.id), boxes.get(to.id)] as [Box, Box];
+    const source = boxes.get(from.id);
+    const target = boxes.get(to.id);
     if (source === target) {
       lines.set(id, loopAbove(source));
       continue;
@@ -76,7 +77,8 @@ export function layOut(
 /** Returns a point on the side that faces `bend`. It leans towards the bend, so that edges fan out in their order. */
 function placePort({ x, y, width }: Box, bend: Point, isVertical: boolean, gap: number): Point {
   const center = { x: x + width / 2, y: y + NODE_HEIGHT / 2 };
-  const [dx, dy] = [bend.x - center.x, bend.y - center.y];
+  const dx = bend.x - center.x;
+  const dy = bend.y - center.y;
   const lean = (offset: number, side: number) => 0.4 * side * Math.tanh(offset / side);
   return isVertical
     ? { x: center.x + lean(dx, width), y: center.y + Math.sign(dy) * (NODE_HEIGHT / 2 + gap) }
@@ -87,7 +89,8 @@ function placePort({ x, y, width }: Box, bend: Point, isVertical: boolean, gap: 
 function curveThrough(points: readonly Point[], isVertical: boolean): string {
   const [along, across] = isVertical ? (['y', 'x'] as const) : (['x', 'y'] as const);
   const slopes = points.map((point, i) => {
-    const [before, after] = [points[i - 1], points[i + 1]];
+    const before = points[i - 1];
+    const after = points[i + 1];
     if (!before || !after) return 0;
     const [a, b] = [before, after].map(
       (other) => (other[across] - point[across]) / (other[along] - point[along]),

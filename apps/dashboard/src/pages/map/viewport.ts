@@ -52,7 +52,8 @@ export class Viewport {
   press(key: string): boolean {
     const factor = { '+': ZOOM_STEP, '=': ZOOM_STEP, '-': 1 / ZOOM_STEP, 0: 0 }[key];
     const step = PAN_STEP / this.#getScale();
-    const [x, y] = [{ ArrowLeft: step, ArrowRight: -step }[key], { ArrowUp: step, ArrowDown: -step }[key]];
+    const x = { ArrowLeft: step, ArrowRight: -step }[key];
+    const y = { ArrowUp: step, ArrowDown: -step }[key];
     // A factor of 0 ends at the smallest scale, at which everything fits.
     if (factor !== undefined) this.#zoom.scaleBy(this.#frame, factor);
     else if (x || y) this.#zoom.translateBy(this.#frame, x ?? 0, y ?? 0);

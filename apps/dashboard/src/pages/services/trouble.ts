@@ -27,7 +27,8 @@ export function assessServices(services: readonly ServiceSummary[], reports: Rep
     .sort()
     .map((name) => summarizeService(name, []));
   const assessed = [...gone, ...services].map((service) => {
-    const [traffic, outage] = [traffics.get(service.name), outages?.get(service.name)];
+    const traffic = traffics.get(service.name);
+    const outage = outages?.get(service.name);
     const callers = (calls.get(service.name) ?? []).flatMap(({ from, program }) => from ?? program ?? []);
     const wasStopped = outage && outage.type !== 'expired' && !/critical|down/.test(outage.to ?? '');
     const evidence = { traffic, isComplete, wasStopped, hasCallers: calls.has(service.name) };

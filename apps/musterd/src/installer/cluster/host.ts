@@ -72,7 +72,8 @@ export async function install(folder: string, start: boolean): Promise<void> {
   const owner = findOwner(USER);
   fs.mkdirSync(CERTIFICATES, { recursive: true });
   for (const name of [...PEM_FILES, TOKEN_SECRET]) {
-    const [pem, path] = [fs.readFileSync(join(folder, name), 'utf8'), join(CERTIFICATES, name)];
+    const pem = fs.readFileSync(join(folder, name), 'utf8');
+    const path = join(CERTIFICATES, name);
     if (name.endsWith('-key.pem') || name === TOKEN_SECRET) replaceFile(path, pem, 0o600, owner);
     else replaceFile(path, pem, 0o644);
   }

@@ -47,7 +47,8 @@ export async function addMember(folder: ClusterFolder, host: string, replaced?: 
 }
 
 export function revokeKeys(folder: ClusterFolder, name: string): Promise<void> {
-  const [admin, keys] = [clusterAdmin(folder.adminVariables, undefined), folder.revokeFormerKeys(name)];
+  const admin = clusterAdmin(folder.adminVariables, undefined);
+  const keys = folder.revokeFormerKeys(name);
   return retry('told of the revocation', () => admin.revokeKeys(keys));
 }
 

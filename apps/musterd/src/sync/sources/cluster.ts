@@ -109,7 +109,8 @@ function openCluster({ muster, ns, values }: Invocation): Source {
     logger: { info() {}, warn() {} },
   };
   try {
-    const [auth, readTls] = [readAuth(env), createTlsReader(env)];
+    const auth = readAuth(env);
+    const readTls = createTlsReader(env);
     const open = () => connect({ ...options, tls: readTls(), ...(auth && { auth }) });
     // A mistake must show now, and not when this copy is elected.
     void open().close();
@@ -212,7 +213,8 @@ class Follower {
       this.#isItself = status.epoch === this.#local.epoch && status.epoch !== this.#local.clusterId;
       if (this.#isItself) return close();
       for (const other of this.#attempts) if (other !== attempt) other.close();
-      [this.#current, this.#paceMs] = [attempt, PACE_MS.unreachable];
+      this.#current = attempt;
+      this.#paceMs = PACE_MS.unreachable;
       this.#report();
     });
     const selection = { service: { name: '*', ns, cluster: LOCAL_CLUSTER, calls: true } };
@@ -258,10 +260,8 @@ class Follower {
       ...missing.map((identity) => ({ type: 'delete', identity }) as const),
     ]) {
       const identity = change.type === 'put' ? instanceIdentity(change.item) : change.identity;
-      const [before, after] = [
-        this.#known.get(identity),
-        change.type === 'put' && this.#translate(change.item),
-      ];
+      const before = this.#known.get(identity);
+      const after = change.type === 'put' && this.#translate(change.item);
       if (after) this.#known.set(identity, after);
       else this.#known.delete(identity);
       if (!synced && after) this.#sink.put(after);

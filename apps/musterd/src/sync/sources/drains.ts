@@ -75,7 +75,8 @@ export class Drains {
 
   async #ask(name: string, pending: Pending): Promise<void> {
     const { muster, signal, onChange } = this.#options;
-    const [{ question }, nowMs] = [pending, performance.now()];
+    const { question } = pending;
+    const nowMs = performance.now();
     if (!question || nowMs < question.askAtMs) return;
     question.askAtMs = nowMs + Math.min((nowMs - question.sinceMs) / 2, PAUSE_MS.most);
     const request = {
@@ -92,7 +93,8 @@ export class Drains {
     if (report?.allSeen) this.#unknown.delete(name);
     else
       this.#unknown.set(name, setTimeout(() => this.#unknown.delete(name) && onChange(), UNKNOWN_MS).unref());
-    [pending.seen, pending.question] = [question.upTo, undefined];
+    pending.seen = question.upTo;
+    pending.question = undefined;
     if (pending.seen === pending.latest) this.#pending.delete(name);
     onChange();
   }

@@ -116,7 +116,8 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
     // A store that refuses at once never makes this wait, so all queued batches would run in one iteration of the event loop.
     await yieldIfBusy();
     if (caller?.aborted || leftMs() <= 0) return [];
-    const [some, timeoutMs] = [ids.slice(results.length, results.length + RENEWED_AT_ONCE), leftMs()];
+    const some = ids.slice(results.length, results.length + RENEWED_AT_ONCE);
+    const timeoutMs = leftMs();
     return Promise.all(some.map((text) => renewLease(text, timeoutMs)));
   };
   if (ids.length <= SMALL_BATCH && !caller?.aborted && leftMs() > 0)

@@ -118,7 +118,8 @@ export const SERVICE_HANDLERS = {
   },
 
   async deleteOverride(context, request) {
-    const [{ registry }, name] = [context, parseInstanceId(request)];
+    const { registry } = context;
+    const name = parseInstanceId(request);
     const header = await (request.query.field === 'status'
       ? registry.undrain(name, request.call)
       : registry.clearOverride(name, request.call));
@@ -167,7 +168,8 @@ export function parseFilter(query: Readonly<Record<string, unknown>>): InstanceF
 }
 
 function parseInstanceQuery(request: V1Request<'listInstances'> | V1Request<'pickInstance'>, limit?: number) {
-  const [ns, { serializable }] = [toLaneNamespace(request.ns, readLane(request)), request];
+  const ns = toLaneNamespace(request.ns, readLane(request));
+  const { serializable } = request;
   return { ns, service: request.path('name'), serializable, filter: parseFilter(request.query), limit };
 }
 

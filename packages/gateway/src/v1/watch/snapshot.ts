@@ -52,7 +52,8 @@ function* sendKeys(
     const item = JSON.stringify(toEntry(kv, 'auto', keysOnly));
     if (items.length > 0 && size + item.length > frameBytes) {
       send(`[${items.join(',')}]`, true);
-      [items, size] = [[], 0];
+      items = [];
+      size = 0;
     }
     items.push(item);
     size += item.length;

@@ -44,7 +44,8 @@ export class MemberCheck {
   }
 
   #start(key: string): Check {
-    const [clock, connection] = [this.#clock, this.#connection];
+    const clock = this.#clock;
+    const connection = this.#connection;
     const check: Check = { listeners: new Set(), timers: [] };
     const link = connection.link();
     const sinceMs = clock.nowMs();

@@ -89,12 +89,15 @@ export class TrafficReporter {
 }
 
 function* splitRows(rows: readonly ReportRow[]): Generator<ReportRow[]> {
-  let [some, bytes]: [ReportRow[], number] = [[], 0];
+  let some: ReportRow[] = [];
+  let bytes = 0;
   for (const row of rows) {
     const size = Buffer.byteLength(JSON.stringify(row)) + 1;
-    if ((bytes += size) > ROWS_BYTES_MAX) {
+    bytes += size;
+    if (bytes > ROWS_BYTES_MAX) {
       yield some;
-      [some, bytes] = [[], size];
+      some = [];
+      bytes = size;
     }
     some.push(row);
   }

@@ -30,7 +30,9 @@ function copyEnvironment(env: Environment): Environment {
 export function readAuth(given: Environment): Auth | undefined {
   const env = copyEnvironment(given);
   const secret = (name: string) => reloading(() => readPassword(env, name, readFileSync, wrong));
-  const [user, password, token] = [env.MUSTER_USER, secret('MUSTER_PASSWORD'), secret('MUSTER_TOKEN')];
+  const user = env.MUSTER_USER;
+  const password = secret('MUSTER_PASSWORD');
+  const token = secret('MUSTER_TOKEN');
   if (token() && user) throw wrong('MUSTER_TOKEN and MUSTER_USER are both set: expected one of them');
   const auth = credentialsFrom(user, password, token);
   if (auth) return auth;

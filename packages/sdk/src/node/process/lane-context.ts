@@ -64,7 +64,8 @@ export function bindToLane(value: unknown): void {
   const { storage } = context;
   const emitter = value as Emitter | undefined;
   if (!storage || typeof emitter?.emit !== 'function') return;
-  const [emit, getLane] = [emitter.emit.bind(emitter), storage.getStore()];
+  const emit = emitter.emit.bind(emitter);
+  const getLane = storage.getStore();
   emitter.emit = (event, ...values) => {
     if (event === 'response') storage.run(getLane, bindToLane, values[0]);
     return storage.run(getLane, emit, event, ...values);

@@ -128,7 +128,8 @@ export class AppServer {
 
 /** Replaces the server's `close`, once for all its registrations. */
 function guard(server: Server): void {
-  const [close, hooks] = [server.close.bind(server), [] as CloseHook[]];
+  const close = server.close.bind(server);
+  const hooks: CloseHook[] = [];
   guards.set(server, { connections: new OpenConnections(server), hooks });
   server.close = (done) => {
     void Promise.all(hooks.map(({ leave }) => leave())).then(() =>

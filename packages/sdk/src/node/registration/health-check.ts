@@ -67,8 +67,10 @@ export function createHealthCheck(
     last = verdict;
     differing = verdict.health === shown?.health ? 0 : differing + 1;
     const isBetter = verdict.health === 'passing' || shown?.health === 'critical';
-    if (shown === undefined || differing >= ((isBetter ? check.passes : check.failures) ?? 1))
-      [shown, differing] = [verdict, 0];
+    if (shown === undefined || differing >= ((isBetter ? check.passes : check.failures) ?? 1)) {
+      shown = verdict;
+      differing = 0;
+    }
     const { health, reason } = shown;
     return health === 'passing' ? { health } : { health, reason };
   };

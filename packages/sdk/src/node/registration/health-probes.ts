@@ -76,7 +76,8 @@ export function hangUp(socket: Socket, timeoutMs: number): void {
  */
 export function probeHttp(target: ProbeTarget, path: string, isHttp2 = false): Promise<Verdict> {
   return probe(`GET ${path}`, target, async (signal) => {
-    for (let [at, redirects] = [path, 0]; ; redirects++) {
+    let at = path;
+    for (let redirects = 0; ; redirects++) {
       const head = await requestHead(target, at, isHttp2, signal);
       const { status, location } = head;
       isHttp2 = head.isHttp2;

@@ -79,7 +79,8 @@ export class OpenConnections {
       case 'request':
       case 'checkContinue':
       case 'checkExpectation': {
-        const [request, response] = [first as IncomingMessage, second as ServerResponse];
+        const request = first as IncomingMessage;
+        const response = second as ServerResponse;
         if (request.httpVersionMajor !== 1) return;
         if (this.#isEnding) response.setHeader('connection', 'close');
         return this.#add(request.socket, new Http1Exchange(request, response));

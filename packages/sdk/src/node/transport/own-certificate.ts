@@ -18,7 +18,8 @@ export function monitorCertificate(readTls: () => Tls, endpoints: readonly strin
   const check = () => {
     const tls = readTls();
     if (String(tls.cert) !== String(cert)) {
-      [cert, dueMs] = [tls.cert, 0];
+      cert = tls.cert;
+      dueMs = 0;
       void showCertificate(tls, endpoints);
     }
     const nowMs = Date.now();

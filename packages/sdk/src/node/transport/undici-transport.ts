@@ -112,7 +112,8 @@ export function createUndiciTransport(
   const agent = new Agent(pooled);
   /** Behind a load balancer, one frozen member can hold every connection of the first pool. */
   const urgent = new Agent(pooled);
-  const [sendOrdinary, sendUrgent] = [queued(agent), queued(urgent)];
+  const sendOrdinary = queued(agent);
+  const sendUrgent = queued(urgent);
   /** Event streams stay open indefinitely, so they must not occupy the pool. */
   let streams: Agent | undefined;
   return {

@@ -20,8 +20,10 @@ import {
 export const REMOVAL_DELAY_MS = 5000;
 /** The API server creates this Service in every new store. */
 const API_SERVICE = 'default/kubernetes';
-/** From this metadata, the next importer learns which Service has a name, which port was chosen, and which pod has served. */
-const [SERVICE, PORT, UID] = ['kubernetes_service', 'kubernetes_port', 'kubernetes_uid'];
+// From this metadata, the next importer learns which Service has a name, which port was chosen, and which pod has served.
+const SERVICE = 'kubernetes_service';
+const PORT = 'kubernetes_port';
+const UID = 'kubernetes_uid';
 
 type Imported = { readonly instance: SourceInstance; readonly removeAtMs?: number };
 /** All that is known under the key `NAMESPACE/NAME` of a Service. */
