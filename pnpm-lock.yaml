@@ -202,6 +202,9 @@ importers:
       '@muster/gateway-app':
         specifier: workspace:*
         version: link:../gateway
+      '@muster/proxy':
+        specifier: workspace:*
+        version: link:../../packages/proxy
       '@muster/sdk':
         specifier: workspace:*
         version: link:../../packages/sdk
@@ -622,6 +625,24 @@ importers:
       '@muster/raft':
         specifier: workspace:*
         version: link:../raft
+
+  packages/proxy:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/calls':
+        specifier: workspace:*
+        version: link:../calls
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@muster/sdk':
+        specifier: workspace:*
+        version: link:../sdk
+      undici:
+        specifier: ^7.30.5
+        version: 7.30.5
 
   packages/raft:
     dependencies:

@@ -70,6 +70,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   },
   'packages/calls': { values: ['base', 'contract'], types: [] },
   'packages/sdk': { values: ['base', 'admission', 'contract', 'calls'], types: [] },
+  'packages/proxy': { values: ['base', 'contract', 'calls', 'sdk'], types: [] },
   'packages/sign-in': { values: [], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },
   'apps/server': {
@@ -105,7 +106,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: [],
   },
   'apps/musterd': {
-    values: ['base', 'calls', 'cli', 'contract', 'gateway-app', 'sdk', 'server', 'sign-in'],
+    values: ['base', 'calls', 'cli', 'contract', 'gateway-app', 'proxy', 'sdk', 'server', 'sign-in'],
     types: [],
   },
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
@@ -247,7 +248,7 @@ test('the private names of Node and of other libraries are in one file on each s
   const holders = sources
     .filter(
       ({ path }) =>
-        /^packages\/(calls|sdk|grpc-resolver|http-server|peer|etcd-client)\/src\//.test(path) &&
+        /^packages\/(calls|sdk|proxy|grpc-resolver|http-server|peer|etcd-client)\/src\//.test(path) &&
         !isTest(path),
     )
     .filter(({ text }) => isPrivate.test(withoutComments(text).replace(documented, '')));

@@ -11,7 +11,7 @@ import { IS_STRESS } from '../../support/stress.ts';
 const ALWAYS =
   /^(?:test\/system\/(?:proxy\/(?!(?:run|routing|clusters)\.)|sdk\/(?:agent|app-server|calls|http2)\.)|packages\/calls\/src\/attempt\/)/;
 const IN_STRESS =
-  /^(?:test\/(?:system\/(?:proxy|sdk)|interop\/proxy\/differential)|packages\/(?:calls|sdk|grpc-resolver)|apps\/musterd\/src\/proxy)\//;
+  /^(?:test\/(?:system\/(?:proxy|sdk)|interop\/proxy\/differential)|packages\/(?:calls|sdk|proxy|grpc-resolver))\//;
 const RUN_FILE = fileURLToPath(new URL('run-file.mjs', import.meta.url));
 
 const node = await nodeOf('20.19.0');

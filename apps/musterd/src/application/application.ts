@@ -4,7 +4,6 @@ import { closeWebSockets, STREAMS_MS } from '@muster/calls';
 import { Exit, Failure } from '@muster/cli/command-line';
 import type { CallList, RolloutStart } from '@muster/contract';
 import { getRollout, patchRollout, send, startRollout } from '@muster/sdk/admin';
-import { CALLS_OF_CLIENTS } from '@muster/sdk/calls';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import { Agent, type Say } from '../supervisor/agent.ts';
 import { checkPortFree, type Stop } from '../supervisor/instance.ts';
@@ -132,8 +131,7 @@ export class Application {
       );
       const after = Promise.race([Promise.all(callers.map((caller) => stopped.get(caller))), finished]).then(
         () => {
-          for (const { registry } of agents)
-            CALLS_OF_CLIENTS.get(registry.muster)?.forget(replica.service.name);
+          for (const { registry } of agents) registry.calls.forget(replica.service.name);
         },
       );
       stopped.set(replica, replica.stop({ ...STOP, ...how, after }));

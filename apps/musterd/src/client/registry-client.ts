@@ -3,7 +3,8 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { bool, Failure, groupFlags, string } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, servicesPrefix, toLaneNamespace } from '@muster/contract';
-import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
+import { type Client, type ConnectOptions, MusterError } from '@muster/sdk';
+import { type ClientWithCalls, connectWithCalls } from '@muster/sdk/calls';
 import { findRegistry, type Registry } from '@muster/sdk/project';
 import { dropInheritedLogin, findOtherCredentials, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
@@ -30,7 +31,7 @@ export const REGISTRY_FLAGS = groupFlags(
 export const formatClientName = (name: string): string =>
   `${name} on ${hostname().slice(0, 40)}, process ${process.pid}`;
 
-export type OpenRegistry = Registry & { readonly muster: Client; readonly env: NodeJS.ProcessEnv };
+export type OpenRegistry = Registry & ClientWithCalls & { readonly env: NodeJS.ProcessEnv };
 
 /** Connects to the registry. The flags and the login are copied into `env`, so that child programs use them too. */
 export async function openRegistry(
@@ -61,22 +62,22 @@ export async function openRegistry(
     (await useLogin(endpoints(registry)).catch((error) => Promise.reject(new Failure(error.message))));
   if (file) env.MUSTER_TOKEN_FILE = file;
   try {
-    const muster = connectIn(env, options);
+    const { muster, calls } = connectIn(env, options);
     // If the port is another project's, leave child programs to find the registry themselves.
     if (!describeForeign(registry)) env.MUSTER_ENDPOINTS = endpoints(registry).join(',');
-    return { ...registry, muster, env };
+    return { ...registry, muster, calls, env };
   } catch (error) {
     if (error instanceof MusterError) throw new Failure(error.message, 2);
     throw error;
   }
 }
 
-/** Calls `connect`, which reads the variables only once, as if the process had the environment `env`. */
-function connectIn(env: NodeJS.ProcessEnv, options: ConnectOptions): Client {
+/** Creates a client, which reads the variables only once, as if the process had the environment `env`. */
+function connectIn(env: NodeJS.ProcessEnv, options: ConnectOptions): ClientWithCalls {
   const own = process.env;
   try {
     process.env = env;
-    return connect(options);
+    return connectWithCalls(options);
   } finally {
     process.env = own;
   }
@@ -148,7 +149,7 @@ export async function describeRefusal(
 export async function describeTlsFailure(env = process.env): Promise<string | undefined> {
   const { MUSTER_ENDPOINTS: members = '', MUSTER_CERT: own } = env;
   if (!members.includes('https:')) return undefined;
-  await using client = connectIn(env, { auth: { token: 'none' } });
+  await using client = connectIn(env, { auth: { token: 'none' } }).muster;
   try {
     await client.kv.get('none', { timeout: PROBE_TIMEOUT_MS });
     return undefined;

@@ -11,13 +11,12 @@ import {
   resolveLane,
 } from '@muster/cli/command-line';
 import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
+import { ServiceProxy, splitAuthority } from '@muster/proxy';
+import { PROXY_PORT } from '@muster/proxy/port';
 import { formatClientName, openRegistry, REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { onStop } from '../process/stop-signals.ts';
-import { splitAuthority } from './access.ts';
 import { PROXY_FIELDS, parseUpstreams } from './options.ts';
-import { PROXY_PORT } from './port.ts';
-import { ServiceProxy } from './proxy.ts';
 
 /** After SIGTERM the proxy serves until it has been unused for `quietMs`, which outlasts a drain. Docker kills it after ten seconds. */
 const OUTLIVE = { quietMs: 3_500, mostMs: 9_000 } as const;
@@ -92,8 +91,8 @@ async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
     ...options
   } = values;
   const { host, port } = parseAddress(listen) as { host: string; port: number };
-  const { muster } = await openRegistry(flags, { ...options, clientName: formatClientName(name) });
-  const proxy = new ServiceProxy(muster, say, allowLanes, allowHosts);
+  const { muster, calls } = await openRegistry(flags, { ...options, clientName: formatClientName(name) });
+  const proxy = new ServiceProxy({ muster, calls, warn: say, allowsLanes: allowLanes, hosts: allowHosts });
   const stopped = new Promise<string>((resolve) => onStop(resolve, () => process.exit(0)));
   const shown = host.includes(':') ? `[${host}]` : host;
   try {

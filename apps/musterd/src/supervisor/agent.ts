@@ -1,12 +1,12 @@
 /** The client and the proxy that the programs with one login share. */
 import { Failure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, describeLanesOff, isLoopback } from '@muster/contract';
+import type { ServiceProxy } from '@muster/proxy';
 import { MusterError } from '@muster/sdk';
 import { listLanes, send } from '@muster/sdk/admin';
 import { describeForeign, endpoints } from '../client/project.ts';
 import { checkPermission, describeRefusal, type OpenRegistry } from '../client/registry-client.ts';
 import { addressTowards } from '../process/ports.ts';
-import type { ServiceProxy } from '../proxy/proxy.ts';
 import type { RunOptions } from './run-options.ts';
 
 /** How long the permission check may take before the program is started anyway. */
@@ -33,8 +33,9 @@ export class Agent {
   }
 
   loadProxy(): Promise<ServiceProxy> {
-    return (this.#proxy ??= import('../proxy/proxy.ts').then(
-      ({ ServiceProxy }) => new ServiceProxy(this.registry.muster, this.#say),
+    const { muster, calls } = this.registry;
+    return (this.#proxy ??= import('@muster/proxy').then(
+      ({ ServiceProxy }) => new ServiceProxy({ muster, calls, warn: this.#say }),
     ));
   }
 

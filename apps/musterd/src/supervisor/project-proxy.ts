@@ -1,7 +1,7 @@
 /** The proxy of plain `musterd`. It is loaded at its first connection, so an unused one costs neither time nor memory. */
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
-import { openPort, PROXY_PORT } from '../proxy/port.ts';
+import { openPort, PROXY_PORT } from '@muster/proxy/port';
 import type { MemberPlan } from './cluster-plan.ts';
 
 const PORTS_TRIED = 100;
@@ -15,16 +15,16 @@ export type LoadProxy = () => Promise<{ serve(server: Server): unknown; close?()
 
 async function loadOwnProxy(plans: readonly MemberPlan[]): ReturnType<LoadProxy> {
   const [{ ServiceProxy }, { formatClientName, openRegistry }] = await Promise.all([
-    import('../proxy/proxy.ts'),
+    import('@muster/proxy'),
     import('../client/registry-client.ts'),
   ]);
   // The option `endpoints` would keep the client from reading a login from the environment.
   process.env.MUSTER_ENDPOINTS = plans.map(({ url }) => url).join();
-  const { muster } = await openRegistry(
+  const { muster, calls } = await openRegistry(
     {},
     { namespace: DEFAULT_NAMESPACE, clientName: formatClientName('proxy') },
   );
-  const proxy = new ServiceProxy(muster, warn);
+  const proxy = new ServiceProxy({ muster, calls, warn });
   return { serve: (server) => proxy.serve(server), close: () => proxy.close().then(() => muster.close()) };
 }
 

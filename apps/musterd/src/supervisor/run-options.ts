@@ -23,16 +23,11 @@ import {
   REGISTRATION_FIELDS,
   readVariables,
 } from '@muster/contract';
+import { addProxyVariables } from '@muster/proxy/variables';
 import { endpoints } from '../client/project.ts';
 import { REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { Invocation } from '../process/command.ts';
-import {
-  addProxyVariables,
-  formatUpstreamVariables,
-  PROXY_FIELDS,
-  parseUpstreams,
-  type Upstream,
-} from '../proxy/options.ts';
+import { formatUpstreamVariables, PROXY_FIELDS, parseUpstreams, type Upstream } from '../proxy/options.ts';
 import { expand } from './references.ts';
 
 const SECONDS = {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { Failure } from '@muster/cli/command-line';
 import { parseUrlPort } from '@muster/contract';
+import { PROXY_PORT } from '@muster/proxy/port';
 import {
   type CommandLine,
   readCommandLine,
@@ -16,7 +17,6 @@ import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
 import { describePortUser, Project } from '../client/project.ts';
 import { ignoreUserSignals, onStop } from '../process/stop-signals.ts';
-import { PROXY_PORT } from '../proxy/port.ts';
 import {
   type MemberPlan,
   parseServeOptions,

@@ -29,9 +29,6 @@ import { getCurrentLane } from './process/lane-context.ts';
 import { keepNextTickFast } from './process/next-tick.ts';
 import { detached } from './process/trace-context.ts';
 
-/** For `musterd proxy`, which starts calls without the detour of a dispatcher. */
-export const CALLS_OF_CLIENTS = new WeakMap<object, CallsByName>();
-
 /** Calls by name for one client: `fetch`, the dispatcher, and load balancing on views. */
 export class CallsByName {
   readonly fetch: Fetch;

@@ -9,7 +9,7 @@ import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { SOCKET_CONTEXTS, type SocketContext } from '../watch/socket-context.ts';
 import { type InstanceTls, parseInstanceTls } from './calls/instance-tls.ts';
 import { listServices } from './calls/service-names.ts';
-import { CALLS_OF_CLIENTS, CallsByName } from './calls-by-name.ts';
+import { CallsByName } from './calls-by-name.ts';
 import type { Client } from './client-types.ts';
 import { withWarning } from './codec-warning.ts';
 import { type CoreClient, createCoreClient } from './core-client.ts';
@@ -77,6 +77,18 @@ export type ConnectOptions = CommonOptions & {
  * await using muster = connect({ endpoints: 'http://127.0.0.1:2379', zone: 'eu-1' });
  */
 export function connect(given: ConnectOptions = {}): Client {
+  return connectWithCalls(given).muster;
+}
+
+export type ClientWithCalls = {
+  /** The client that `connect` returns. */
+  readonly muster: Client;
+  /** The calls by name behind the client's `fetch`. They end when the client closes. */
+  readonly calls: CallsByName;
+};
+
+/** Works like `connect`, for the proxy, which starts calls without the detour of a dispatcher. It is not published. */
+export function connectWithCalls(given: ConnectOptions): ClientWithCalls {
   if (typeof given === 'string') {
     throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${given}' }), got a string`);
   }
@@ -129,7 +141,7 @@ function buildClient(
   lane: string | undefined,
   readTls: () => Tls,
   options: ViewManagerOptions,
-): Client {
+): ClientWithCalls {
   const { client: common, watchOnAnySocket: watch } = core;
   const { restClient, namespace, prng, logger, cache } = options;
   const kv = withListRetry(common.kv);
@@ -189,8 +201,7 @@ function buildClient(
     [Symbol.asyncDispose]: () => client.close(),
   };
   SOCKET_CONTEXTS.set(client, SOCKET_CONTEXTS.get(common) as SocketContext);
-  CALLS_OF_CLIENTS.set(client, calls);
-  return client;
+  return { muster: client, calls };
 }
 
 /** Returns a name by which a person can find this process from a drain report. */

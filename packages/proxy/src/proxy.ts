@@ -13,8 +13,8 @@ import {
 } from '@muster/calls';
 import { DEFAULT_NAMESPACE, isLoopback, isServiceName, LOCAL_CLUSTER, parseUrl } from '@muster/contract';
 import type { Client } from '@muster/sdk';
-import { CALLS_OF_CLIENTS, type CallsByName } from '@muster/sdk/calls';
-import { checkPage, isPrivateName, splitAuthority } from './access.ts';
+import type { CallsByName } from '@muster/sdk/calls';
+import { checkPage, isPrivateName } from './access.ts';
 import { type Exchange, filterTrailers, Refusal } from './exchange.ts';
 import { serveHttp1 } from './http1.ts';
 import { serveHttp2 } from './http2.ts';
@@ -22,6 +22,7 @@ import { DottedNames, removeLane } from './lanes.ts';
 import { openPort } from './port.ts';
 import { awaitProtocol } from './protocol-detection.ts';
 import { Relay } from './relay.ts';
+import { splitAuthority } from './request-target.ts';
 import { explainFailure, Forwarder, isGrpc, join, sendRefusal, sendText } from './responses.ts';
 
 /**
@@ -56,6 +57,19 @@ type Listener = {
 
 type Destination = Partial<Pick<Listener, 'lane' | 'caller'>> & { readonly service: string };
 
+export type ProxyOptions = {
+  /** The client with which the proxy lists services and lanes. */
+  readonly muster: Client;
+  /** The calls by name of that client, which pick an instance for each request and retry it. */
+  readonly calls: CallsByName;
+  /** Receives the failures that no response can report, such as a TCP connection without an instance. */
+  readonly warn: (text: string) => void;
+  /** Whether requests may choose their lane also on ports beyond loopback. The default is false. */
+  readonly allowsLanes?: boolean | undefined;
+  /** The DNS names by which the proxy may be called, as `--allow-host` gives them. */
+  readonly hosts?: readonly string[] | undefined;
+};
+
 export class ServiceProxy {
   /** When a request or a connection last began. */
   usedAtMs = Number.NEGATIVE_INFINITY;
@@ -75,22 +89,13 @@ export class ServiceProxy {
   readonly #sockets = new Set<Socket>();
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
-  /**
-   * `warn` receives the failures that no response can report, such as a TCP connection without an instance. With `allowsLanes`,
-   * requests may choose their lane also on ports beyond loopback. `hosts` are the DNS names by which the proxy may be called.
-   * The proxy variables of the environment are read now.
-   */
-  constructor(
-    muster: Client,
-    warn: (text: string) => void,
-    allowsLanes = false,
-    hosts: readonly string[] = [],
-  ) {
+  /** Reads the proxy variables of the environment, and opens no port yet. */
+  constructor({ muster, calls, warn, allowsLanes = false, hosts = [] }: ProxyOptions) {
     this.#hosts = new Set(hosts.map((host) => host.toLowerCase()));
     this.#allowsLanes = allowsLanes;
     this.#dottedNames = new DottedNames(muster);
     this.#muster = muster;
-    this.#calls = CALLS_OF_CLIENTS.get(muster) as CallsByName;
+    this.#calls = calls;
     this.#warn = warn;
   }
 

@@ -3,13 +3,6 @@ import { isIP } from 'node:net';
 import { isLoopback, isWildcard, parseUrl } from '@muster/contract';
 import { type Exchange, type Head, Refusal } from './exchange.ts';
 
-/** Splits `host:port`. The name is in lowercase, and without the brackets of IPv6. */
-export function splitAuthority(authority: string): { name: string; port: number | undefined } | undefined {
-  const [, v6, other, port] = /^(?:\[([\da-f:.]+)\]|([\w.-]*))(?::(\d{0,5}))?$/i.exec(authority) ?? [];
-  const name = v6 ?? other;
-  return name === undefined ? undefined : { name: name.toLowerCase(), port: port ? Number(port) : undefined };
-}
-
 /** Whether a host name is safe from DNS rebinding: no site on the internet can own the name and point it at the proxy. */
 export const isPrivateName = (name: string): boolean =>
   !name.includes('.') || isIP(name) !== 0 || /\.(?:localhost|muster)$/.test(name);

@@ -1,0 +1,2 @@
+export { type ProxyOptions, ServiceProxy } from './proxy.ts';
+export { splitAuthority } from './request-target.ts';
