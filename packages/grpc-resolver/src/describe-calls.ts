@@ -5,7 +5,7 @@
 import { Channel, type Metadata, type MetadataOptions } from '@grpc/grpc-js';
 import type { Client } from '@muster/sdk';
 
-type Lanes = Pick<Client, 'getLane' | 'getLaneHeaders'>;
+type Lanes = Pick<Client, 'getLane' | 'lowLevel'>;
 /** All copies of a call's metadata share these options. The policy sets `rewrite`, which changes the response's metadata. */
 export type CallOptions = MetadataOptions & { path?: string; rewrite?: (response: Metadata) => void };
 const schemes = new Map<string, Lanes>();
@@ -27,7 +27,8 @@ function wrapCreateCall(): void {
       const metadata = given.clone();
       const options: CallOptions = { ...given.getOptions(), path };
       metadata.setOptions(options);
-      for (const [name, value] of Object.entries(muster.getLaneHeaders((key) => given.get(key).join(), lane)))
+      const laneHeaders = muster.lowLevel.getLaneHeaders((key) => given.get(key).join(), lane);
+      for (const [name, value] of Object.entries(laneHeaders))
         if (value) metadata.set(name, value);
         else metadata.remove(name);
       const receive = listener.onReceiveMetadata.bind(listener);

@@ -59,7 +59,7 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
   pick(call: experimental.PickArgs): experimental.PickResult {
     const view: ServiceView = this.#options[VIEW_OPTION];
     const { path, headers } = toRequest(call.metadata);
-    const sessionless = { ...headers, [view.readSession(headers)?.requestHeader ?? '']: '' };
+    const sessionless = { ...headers, [view.lowLevel.readSession(headers)?.requestHeader ?? '']: '' };
     let details = `no connection to an instance: ${this.#lastError}`;
     try {
       for (const shown of [headers, sessionless, { ...sessionless, baggage: 'muster-lane=' }]) {
@@ -93,14 +93,14 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
     const view: ServiceView = this.#options[VIEW_OPTION];
     // A remote instance may be behind an edge proxy, which takes the service from this header.
     if (endpoint.cluster) call.metadata.set('muster-service', `${view.namespace}/${endpoint.service}@`);
-    const session = view.readSession(toRequest(call.metadata).headers);
+    const session = view.lowLevel.readSession(toRequest(call.metadata).headers);
     for (const [name, value] of Object.entries(session?.headers ?? {})) call.metadata.set(name, value);
     (call.metadata.getOptions() as CallOptions).rewrite = (response) =>
       response.get(session?.responseHeader ?? '').forEach((line, at, lines) => {
         if (session && typeof line === 'string') lines[at] = session.addPrefix(line, endpoint);
       });
     let end: ((status: number) => void) | undefined;
-    const onCallStarted = () => (end = view.track(endpoint, toRequest(call.metadata)));
+    const onCallStarted = () => (end = view.lowLevel.track(endpoint, toRequest(call.metadata)));
     return { ...policy.getPicker().pick(call), onCallStarted, onCallEnded: (status) => end?.(status) };
   }
 

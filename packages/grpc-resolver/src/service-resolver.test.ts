@@ -24,7 +24,7 @@ class ShownView {
   stale: ServiceView['stale'] = false;
   called = true;
   routes = [];
-  readSession = () => undefined;
+  lowLevel = { readSession: () => undefined };
   refreshes = 0;
   readonly #listeners = new Map<string, (diff: Diff) => void>();
 

@@ -17,7 +17,7 @@ const COOLDOWN_FACTOR = 4;
 /** An error message lists at most this many names. */
 const LISTED_MAX = 20;
 
-export type Registry = Pick<Client, 'services' | 'status' | 'getLane' | 'getLaneHeaders'>;
+export type Registry = Pick<Client, 'services' | 'status' | 'getLane' | 'lowLevel'>;
 
 /** Keeps one channel informed of the instances of a service. */
 export class ServiceResolver implements experimental.Resolver {
@@ -139,7 +139,7 @@ export class ServiceResolver implements experimental.Resolver {
     if (endpoints.length === 0 && view.stale && this.#published !== '') return;
     const isRouted =
       view.routes.length > 0 ||
-      view.readSession({}) !== undefined ||
+      view.lowLevel.readSession({}) !== undefined ||
       endpoints.some(({ lane, cluster, isLastResort }) => lane || cluster || isLastResort);
     const text = endpoints.length > 0 ? JSON.stringify([isRouted, endpoints]) : whyNoPick(view);
     // Many changes to an instance leave its endpoint as it is, and every update costs the channel work.

@@ -21,7 +21,7 @@ after(async () => {
 });
 
 test("createToken takes the SDK's durations and the client's namespace, and names a mistake", async () => {
-  const { token, ttl, expiresAt } = await root.auth.createToken({ services: ['orders'], ttl: 90_000 });
+  const { token, ttl, expiresAt } = await root.auth.createToken({ services: ['orders'], ttl: '90000ms' });
   assert.deepEqual([ttl, new Date(expiresAt).toISOString().slice(0, 19)], [90, expiresAt.slice(0, 19)]);
   await using inside = open({ auth: { token }, namespace: 'staging' });
   await using outside = open({ auth: { token } });

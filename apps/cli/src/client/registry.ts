@@ -59,7 +59,7 @@ export async function connectRegistry(
   const core = createCoreClient(
     {
       endpoints,
-      timeout: timeoutMs,
+      timeout: `${timeoutMs}ms`,
       allowCleartextPassword: call.globals['allow-cleartext-password'],
       logger: { info() {}, warn },
       ...(namespace && { namespace }),

@@ -171,7 +171,10 @@ export class SupervisedInstance {
       told.resolve();
       await this.program?.ended;
     };
-    const times = { ...(linger !== undefined && { linger }), ...(isCtrlC && { timeout: CTRL_C.drainMs }) };
+    const times = {
+      ...(linger !== undefined && { linger: `${linger}ms` as const }),
+      ...(isCtrlC && { timeout: `${CTRL_C.drainMs}ms` as const }),
+    };
     const left = this.#registration?.drain({ waitForObservers: !isLast, ...times, stop });
     await Promise.race([told.promise, left, agent.awaitAbsence().then(() => pause(linger ?? 0))]);
   }

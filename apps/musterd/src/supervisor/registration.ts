@@ -187,8 +187,8 @@ export async function register(service: Service, started: Started) {
     id,
     url: publish(host),
     status: isLate ? 'starting' : status,
-    ...(ttl !== undefined && { ttl: ttlSeconds * 1000 }),
-    ...(warmup !== undefined && { warmup: (parseSeconds(warmup) as number) * 1000 }),
+    ...(ttl !== undefined && { ttl: `${ttlSeconds}s` }),
+    ...(warmup !== undefined && { warmup: `${parseSeconds(warmup) as number}s` }),
     ...(check.interval !== undefined && { healthInterval: check.interval as `${number}s` }),
     health: async () => {
       let probed = await probe();

@@ -1,12 +1,15 @@
 import { MusterError } from './errors.ts';
 
-/** Milliseconds as a number, or text such as `500ms`, `15s`, `2m`, `1h`. */
-export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h'}`;
+/** A time with its unit, such as `'500ms'`, `'15s'`, `'2m'` or `'1h'`. Only 0 needs no unit. */
+export type Duration = `${number}${'ms' | 's' | 'm' | 'h'}` | 0;
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
-/** Converts a duration to milliseconds. An invalid one throws `BAD_REQUEST` with the name of the option. */
-export function durationMs(value: Duration, option: string): number {
+/**
+ * Converts a duration to milliseconds. A bare number, which plain JavaScript can pass, counts milliseconds. An invalid value
+ * throws `BAD_REQUEST` with the name of the option.
+ */
+export function durationMs(value: Duration | number, option: string): number {
   if (typeof value === 'number') {
     if (Number.isFinite(value) && value >= 0) return value;
   } else {

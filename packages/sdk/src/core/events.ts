@@ -1,5 +1,8 @@
 export { Listeners, type Off } from '@muster/contract/client';
 
+/** The names in a table of listeners. Unlike a bare `keyof`, it makes the compiler list them when a name is misspelt. */
+export type EventName<Events> = keyof Events & string;
+
 /** The state of the socket that watches and views share. HTTP calls work without it. */
 export type ConnectionStatus =
   /** Nothing is watched, so there is no socket. */

@@ -20,7 +20,7 @@ import type { DiscoverOptions } from '../services/service-view.ts';
 import { warnOfDnsLookups } from './calls/dns-warning.ts';
 import { createNameDispatcher, installDispatch } from './calls/global-dispatcher.ts';
 import { isByName, parseService } from './calls/service-names.ts';
-import type { Client, Fetch, ServiceView } from './client-types.ts';
+import type { Fetch, LowLevelClient, ServiceView } from './client-types.ts';
 import { CalledServices } from './discovery/called-services.ts';
 import { ViewManager, type ViewManagerOptions } from './discovery/view-manager.ts';
 import type { Dispatch, Integration, SendFetch } from './integrations/integration.ts';
@@ -74,7 +74,7 @@ export class CallsByName {
 
   readonly getLane = (): string | undefined => getCurrentLane() ?? this.lane;
 
-  readonly getLaneHeaders: Client['getLaneHeaders'] = (getHeader, own = this.getLane()) => {
+  readonly getLaneHeaders: LowLevelClient['getLaneHeaders'] = (getHeader, own = this.getLane()) => {
     const lane = readLane(getHeader) ?? (own || undefined);
     return lane === undefined ? {} : buildLaneHeaders(getHeader, lane);
   };
@@ -134,7 +134,6 @@ export class CallsByName {
       get routes() {
         return view.routing.get(name)?.routes ?? [];
       },
-      readSession: (headers) => pool.router?.readSession?.({ getHeader: (name) => headers[name] }),
       on: (event: string, listener: (value: never) => void) => {
         checkEvent('a view', event, 'change', 'stale', 'suspects', 'routing');
         const own = listener as (value: unknown) => void;
@@ -148,7 +147,10 @@ export class CallsByName {
         const added = new Map(Object.entries(this.getLaneHeaders((name) => readHeader(given, name))));
         return pool.pick({ ...request, getHeader: (name) => added.get(name) ?? readHeader(given, name) });
       },
-      track: (to, { path, headers }) => pool.track(to, path, (name) => Reflect.get(headers, name)),
+      lowLevel: {
+        readSession: (headers) => pool.router?.readSession?.({ getHeader: (name) => headers[name] }),
+        track: (to, { path, headers }) => pool.track(to, path, (name) => Reflect.get(headers, name)),
+      },
       refresh: () => void pool.refresh(),
       explain: () => pool.explain(),
       close: () => pool.close(),

@@ -3,11 +3,17 @@
 import type { Explanation, Session } from '@muster/calls';
 import type { RouteRule } from '@muster/contract';
 import type { Client as CommonClient } from '../client.ts';
-import type { Off } from '../core/events.ts';
+import type { EventName, Off } from '../core/events.ts';
 import type { StandardSchema } from '../kv/codec.ts';
 import type { Locks } from '../locks/locks.ts';
-import type { ServiceView as CommonView, DiscoverOptions, Instance } from '../services/service-view.ts';
+import type {
+  ServiceView as CommonView,
+  ViewEvents as CommonViewEvents,
+  DiscoverOptions,
+  Instance,
+} from '../services/service-view.ts';
 import type { LiveConfig } from './live-config.ts';
+import type { Agent, Dispatcher } from './platform-types.ts';
 import type { RegisterOptions, Registration } from './registration/register.ts';
 
 export type Affinity = {
@@ -37,8 +43,6 @@ export interface ServiceView extends CommonView {
   pick(
     options?: Affinity & { readonly path?: string; readonly headers?: Readonly<Record<string, string>> },
   ): Instance;
-  /** Counts a gRPC call as traffic. Call the result with the number of the call's status when it ends. Names of headers are in lowercase. */
-  track(to: Pick<Instance, 'id' | 'lane'>, call: { path: string; headers: object }): (status: number) => void;
   /**
    * Has the client check in the background that its member is up to date, and move to another if not. Call it when you cannot
    * reach the instances that `pick` gave you. `fetch` does so by itself.
@@ -46,18 +50,53 @@ export interface ServiceView extends CommonView {
   refresh(): void;
   /** The service's traffic rules. */
   readonly routes: readonly RouteRule[];
-  /** Tells a caller of `pick` how to remove and add a session's prefix, if the rules have `affinity`. Names of headers are in lowercase. */
-  readSession(headers: Readonly<Record<string, string>>): Session | undefined;
   /** Explains which instances get requests and why, and where the last request went. */
   explain(): Explanation;
   /**
-   * `suspects` lists the expired instances that this client may still call, whenever a probe or a call has changed that.
-   * Listen to it besides `change` if you keep a copy of `explain()`, and to `routing`, which says that the `routes` or the
-   * instances in lanes may have changed.
+   * Calls `listener` at each event, until the returned function is called.
+   *
+   * - `change`: instances were added, changed or removed. The listener gets the `Diff`.
+   * - `stale`: the view has lost or regained the registry. The listener gets the new value of `stale`.
+   * - `suspects`: the list of expired instances that this client may still call has changed. The listener gets that list.
+   * - `routing`: the `routes` or the instances in lanes may have changed.
+   *
+   * @example
+   * orders.on('change', ({ added, removed }) => console.log(added.length, removed.length));
    */
-  readonly on: CommonView['on'] &
-    ((event: 'suspects', listener: (suspects: readonly Instance[]) => void) => Off) &
-    ((event: 'routing', listener: () => void) => Off);
+  on<Name extends EventName<ViewEvents>>(event: Name, listener: ViewEvents[Name]): Off;
+  /** For authors of other clients, such as one for gRPC. `fetch` does all of this by itself. */
+  readonly lowLevel: LowLevelView;
+}
+
+/** The listener of each event of a view. */
+export type ViewEvents = CommonViewEvents & {
+  readonly suspects: (suspects: readonly Instance[]) => void;
+  readonly routing: () => void;
+};
+
+/** What a client that sends its own requests to the result of `pick` needs from a view. */
+export interface LowLevelView {
+  /** Counts a gRPC call as traffic. Call the result with the number of the call's status when the call ends. */
+  track(
+    to: Pick<Instance, 'id' | 'lane'>,
+    call: {
+      /** The path of the method, such as `/shop.Orders/Get`. */
+      readonly path: string;
+      /** The call's headers, by lowercase name. */
+      readonly headers: object;
+    },
+  ): (status: number) => void;
+  /** Tells how to remove and add a session's prefix, if the rules have `affinity`. Names of headers are in lowercase. */
+  readSession(headers: Readonly<Record<string, string>>): Session | undefined;
+}
+
+/** What a client that sends its own requests needs in order to pass lanes on. */
+export interface LowLevelClient {
+  /**
+   * Returns the headers, by lowercase name, that carry a lane on a request. An empty value removes its header.
+   * `getHeader` reads the request's own headers. A lane in those comes before `lane`, whose default is `getLane()`.
+   */
+  getLaneHeaders(getHeader: (name: string) => string | undefined, lane?: string): Record<string, string>;
 }
 
 export interface Services {
@@ -94,21 +133,16 @@ export interface Client extends Omit<CommonClient, 'services'>, Locks {
   readonly fetch: Fetch;
   /** Returns the lane of a call that is made now: that of the request being handled, or else the program's own. */
   getLane(): string | undefined;
-  /**
-   * Returns the headers, by lowercase name, that carry a lane on a request of another client. An empty value removes its header.
-   * `getHeader` reads the request's own headers. A lane in those comes before `lane`, whose default is `getLane()`.
-   */
-  getLaneHeaders(getHeader: (name: string) => string | undefined, lane?: string): Record<string, string>;
+  /** For authors of other clients, such as one for gRPC. `fetch`, `dispatcher` and `agent` do all of this by themselves. */
+  readonly lowLevel: LowLevelClient;
   /** An undici `Dispatcher` that routes by service name. It works with undici 6 and later. */
-  // biome-ignore lint/suspicious/noExplicitAny: each version of undici has a type of its own for it.
-  readonly dispatcher: any;
+  readonly dispatcher: Dispatcher;
   /**
    * An `http.Agent` that routes by service name, for `node:http`, `node:https` and the libraries that build on them. A
    * request goes on to another instance if it cannot connect, and fails with `NO_INSTANCE` if there is none. Other hosts
    * are left to Node's global agents.
    */
-  // biome-ignore lint/suspicious/noExplicitAny: these types must compile without Node's.
-  readonly agent: any;
+  readonly agent: Agent;
   /**
    * Makes the global `fetch` and Node's global agents route by service name, until the client is closed or the returned
    * function is called.

@@ -143,7 +143,7 @@ test('an option that is misspelt is refused by every call, with the one that was
     [(o) => kv.list('k', o), { keyOnly: true }, 'kv.list has no option keyOnly: did you mean keysOnly?'],
     [(o) => kv.update('k', () => 'v', o), { codek: 1 }, 'kv.update has no option codek: did you mean codec?'],
     [(o) => kv.txn({}, o), { epoc: '' }, 'kv.txn has no option epoc: did you mean epoch?'],
-    [(o) => leases.grant(5000, o), { frobnicate: 1 }, 'leases.grant has no option frobnicate'],
+    [(o) => leases.grant('5s', o), { frobnicate: 1 }, 'leases.grant has no option frobnicate'],
     [(o) => muster.watch('k', o), { form: 'a' }, 'watch has no option form: did you mean from?'],
     [(o) => muster.watch(o), { prefx: 'a' }, 'watch has no option prefx: did you mean prefix?'],
     [connect, { endpoint: url }, 'connect has no option endpoint: did you mean endpoints?'],

@@ -186,9 +186,9 @@ function buildClient(
     },
     fetch: calls.fetch,
     getLane: calls.getLane,
-    getLaneHeaders: calls.getLaneHeaders,
+    lowLevel: { getLaneHeaders: calls.getLaneHeaders },
     get dispatcher() {
-      return calls.dispatcher;
+      return calls.dispatcher as Client['dispatcher'];
     },
     agent: createAgent(calls.start),
     install: () => calls.install(),

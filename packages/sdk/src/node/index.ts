@@ -7,9 +7,19 @@ export type { Lock } from '../locks/lock-attempt.ts';
 export type { Holder, LeaderOptions, LockOptions, SemaphoreOptions } from '../locks/locks.ts';
 export type * from '../public-types.ts';
 export type { InstanceTls } from './calls/instance-tls.ts';
-export type { Affinity, Client, Fetch, Services, ServiceView } from './client-types.ts';
+export type {
+  Affinity,
+  Client,
+  Fetch,
+  LowLevelClient,
+  LowLevelView,
+  Services,
+  ServiceView,
+  ViewEvents,
+} from './client-types.ts';
 export { type ConnectOptions, connect } from './connect.ts';
 export type { ConfigChange, InvalidConfig, LiveConfig } from './live-config.ts';
+export type { Agent, Dispatcher, DispatcherResponse } from './platform-types.ts';
 export type { Tls } from './process/environment.ts';
 export type { NodeServer } from './registration/app-server.ts';
 export type { DrainOptions, ShutdownOptions } from './registration/graceful-shutdown.ts';

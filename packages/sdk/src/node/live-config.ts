@@ -8,7 +8,7 @@ import {
 } from '@muster/contract';
 import type { Client } from '../client.ts';
 import { closedError, MusterError, toMusterError } from '../core/errors.ts';
-import { Listeners, type Logger, type Off } from '../core/events.ts';
+import { type EventName, Listeners, type Logger, type Off } from '../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../core/limits.ts';
 import { checkEvent } from '../core/options.ts';
 import { type RawValue, rawCodec, type StandardIssue, type StandardSchema } from '../kv/codec.ts';
@@ -32,15 +32,25 @@ export type InvalidConfig = {
   readonly message: string;
 };
 
+/** The listener of each event of a configuration. */
+type ConfigEvents<T> = {
+  readonly change: (change: ConfigChange<T>) => void;
+  readonly invalid: (invalid: InvalidConfig) => void;
+};
+
 /** A configuration that follows its key and ignores invalid values. */
 export interface LiveConfig<T> extends AsyncDisposable {
   /** The latest valid value. Its objects and arrays are frozen because the whole program shares them. */
   readonly value: T;
   /** Describes the stored value while that is invalid. */
   readonly invalid: InvalidConfig | undefined;
-  on(event: 'change', listener: (change: ConfigChange<T>) => void): Off;
-  /** Fires when an invalid value is written. `value` does not change. */
-  on(event: 'invalid', listener: (invalid: InvalidConfig) => void): Off;
+  /**
+   * Calls `listener` at each event, until the returned function is called.
+   *
+   * - `change`: a new valid value was written. The listener gets it together with the value before.
+   * - `invalid`: an invalid value was written, and `value` stays as it is. The listener gets the reason.
+   */
+  on<Name extends EventName<ConfigEvents<T>>>(event: Name, listener: ConfigEvents<T>[Name]): Off;
   close(): Promise<void>;
 }
 

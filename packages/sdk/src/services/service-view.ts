@@ -9,7 +9,7 @@ import {
 } from '@muster/contract';
 import { abortable } from '../core/abort.ts';
 import { closedError, MusterError } from '../core/errors.ts';
-import { Listeners, type Off } from '../core/events.ts';
+import { type EventName, Listeners, type Off } from '../core/events.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
 import { SERVICE_SHAPE } from '../watch/item-shapes.ts';
 import type { SocketContext } from '../watch/socket-context.ts';
@@ -61,6 +61,12 @@ export type Diff = {
 /** This is `false` while the view is current. Otherwise it says since when and why the view may be outdated. */
 export type Stale = false | { readonly since: Date; readonly cause: string };
 
+/** The listener of each event of a view. */
+export type ViewEvents = {
+  readonly change: (diff: Diff) => void;
+  readonly stale: (stale: Stale) => void;
+};
+
 /** The live instances of a service. A watch keeps the view up to date, and it keeps its last state while disconnected. */
 export interface ServiceView extends AsyncDisposable {
   /**
@@ -73,8 +79,13 @@ export interface ServiceView extends AsyncDisposable {
   readonly all: readonly Instance[];
   readonly stale: Stale;
   readonly revision: number;
-  on(event: 'change', listener: (diff: Diff) => void): Off;
-  on(event: 'stale', listener: (stale: Stale) => void): Off;
+  /**
+   * Calls `listener` at each event, until the returned function is called.
+   *
+   * - `change`: instances were added, changed or removed. The listener gets the `Diff`.
+   * - `stale`: the view has lost or regained the registry. The listener gets the new value of `stale`.
+   */
+  on<Name extends EventName<ViewEvents>>(event: Name, listener: ViewEvents[Name]): Off;
   close(): Promise<void>;
 }
 

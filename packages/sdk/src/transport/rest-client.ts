@@ -25,9 +25,9 @@ import { type HttpRequest, type HttpResponse, type Transport, TransportError } f
 export type CallOptions = {
   /**
    * The time allowed for the whole call, including retries. After it the call rejects with `DEADLINE`. Default: the
-   * `timeout` of `connect`, or 10 s.
+   * `timeout` of `connect`, or 10 s. A number, such as the time that is left of your own deadline, counts milliseconds.
    */
-  readonly timeout?: Duration;
+  readonly timeout?: Duration | number;
   readonly signal?: AbortSignal;
   /**
    * Declares that applying this write twice is harmless, so it is retried even if the server may have received it.

@@ -42,7 +42,7 @@ WebSocket.prototype.dispatchEvent = function (event: Event & { data?: unknown })
 
 async function register(i: number, id: string) {
   const client = connect({ ...connection, logger: QUIET });
-  const instance = { name: nameService(i), id, url: makeUrl(i), ttl: ttlSeconds * 1000 };
+  const instance = { name: nameService(i), id, url: makeUrl(i), ttl: `${ttlSeconds}s` as const };
   registrations.push(await client.services.register({ ...instance, shutdown: false }));
   return client;
 }

@@ -221,7 +221,7 @@ function startClient(
       id: `${index}`,
       address,
       port: 80,
-      ttl: TTL_MS,
+      ttl: `${TTL_MS}ms`,
     });
     const names = Array.from({ length: follows }, (_, offset) => nameService(-1 - offset + clients));
     client.views = await Promise.all(names.map((name) => services.discover(name, { calls: true })));

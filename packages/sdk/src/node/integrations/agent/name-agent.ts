@@ -47,7 +47,7 @@ function createInterceptor(start: StartCall): Interceptor {
 }
 
 /** Returns an agent for both `http:` and `https:`. It leaves other hosts to the global agents, whose settings it inherits. */
-export function createAgent(start: StartCall): http.Agent {
+export function createAgent(start: StartCall): https.Agent {
   const intercept = createInterceptor(start);
   const addRequest: Agent['addRequest'] = (request, options) => {
     if (intercept(request, options)) return;
