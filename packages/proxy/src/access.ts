@@ -1,57 +1,155 @@
-/** Keeps web pages of other sites from using the proxy. A browser lets any page send requests to loopback. */
+/**
+ * Every reason for which the proxy answers 403. `findDestination` calls the three checks in this order, and each throws a `Refusal`.
+ *
+ * 1. `checkPage`: "a page of … may not use this proxy". A browser lets a page of any site send requests to loopback.
+ * 2. `checkHost`: "… is not a name of this proxy". A site can point its own name at the proxy, which is called DNS rebinding.
+ * 3. `checkRelay`: "… is no service". A proxy that other machines reach must not be an open relay.
+ *
+ * A 403 with any other text comes from the instance, from the other host, or from an earlier proxy.
+ */
 import { isIP } from 'node:net';
+import { SERVICE_HEADER } from '@muster/calls';
 import { isLoopback, isWildcard, parseUrl } from '@muster/contract';
-import { type Exchange, type Head, Refusal } from './exchange.ts';
-
-/** Whether a host name is safe from DNS rebinding: no site on the internet can own the name and point it at the proxy. */
-export const isPrivateName = (name: string): boolean =>
-  !name.includes('.') || isIP(name) !== 0 || /\.(?:localhost|muster)$/.test(name);
-
-function isOwnPage(page: string | undefined, host: string | undefined): boolean {
-  const url = parseUrl(page ?? '');
-  return (
-    url !== undefined && (isLoopback(url.origin) || url.hostname.endsWith('.muster') || url.host === host)
-  );
-}
+import { isGrpc, type ParsedHeaders, Refusal, type RequestHead } from './exchange.ts';
+import type { Listener, ProxyIdentity } from './listener.ts';
+import type { RequestTarget } from './request-target.ts';
 
 /** Without TLS, browsers send `Sec-Fetch-Site` only to these hosts, which they call potentially trustworthy. */
-const TRUSTWORTHY = /^(?:127(?:\.\d+){3}|::1|(?:.+\.)?localhost)$/;
+const TRUSTWORTHY_HOST = /^(?:127(?:\.\d+){3}|::1|(?:.+\.)?localhost)$/;
+const PAGE_REMEDY =
+  'Enter the address in the browser yourself, with localhost for this machine. A server that passes on such requests must add X-Forwarded-For';
 
-/** At any other name of this machine, an image's request need not show its page, so every request of a browser may be cross-site. */
-function mayBeCrossSite(headers: Head['parsedHeaders'], name: string, isLocal: boolean): boolean {
-  // A prefetch may have `Sec-Fetch-Site: none` although a page has asked for it.
-  if (headers['sec-purpose'] && headers['sec-fetch-site'] === 'none') return true;
-  if (headers['sec-fetch-site']) return headers['sec-fetch-site'] === 'cross-site';
-  if (headers.referer === undefined && !headers['user-agent']?.startsWith('Mozilla/')) return false;
-  return !TRUSTWORTHY.test(name) && (isLocal || isLoopback(name) || isWildcard(name));
+/** Refuses a request that a browser has sent for a page of a foreign site. */
+export function checkPage(
+  request: RequestHead,
+  target: RequestTarget,
+  listener: Listener,
+  proxy: ProxyIdentity,
+): void {
+  const headers = request.parsedHeaders;
+  const page = headers.origin ?? headers.referer;
+
+  if (!mayBeCrossSite(headers, target, listener, proxy)) return;
+  if (isTopLevelNavigation(request)) return;
+  if (isPassedOnByServer(headers)) return;
+  if (isOwnPage(page, headers.host)) return;
+
+  throw forbid(`a page of ${page ?? 'another site'} may not use this proxy. ${PAGE_REMEDY}`);
 }
 
-/** Whether a whole window loads the URL, unlike a frame or a prefetch. The destination is `empty` behind the site's own service worker. */
-const isTopLevel = (headers: Head['parsedHeaders']): boolean =>
-  headers['sec-fetch-mode'] === 'navigate' &&
-  /^(?:document|empty)$/.test(headers['sec-fetch-dest'] ?? '') &&
-  headers['sec-purpose'] === undefined;
+/** Refuses a `Host` that a foreign site may own. `isImported` says that the request names its service as other clusters do. */
+export function checkHost(
+  request: RequestHead,
+  target: RequestTarget,
+  listener: Listener,
+  proxy: ProxyIdentity,
+  isImported: boolean,
+): void {
+  const { name } = target;
+
+  // A whole URL or a CONNECT names the destination and not the proxy, and no page can send either.
+  if (target.form !== 'path') return;
+  if (isPrivateName(target)) return;
+  if (proxy.hosts.has(name)) return;
+  if (isFromReverseProxy(target, listener)) return;
+  if (isImported && isFromOtherCluster(request)) return;
+
+  throw forbid(
+    `${name} is not a name of this proxy: use its address, NAME.muster or NAME.localhost, or give musterd proxy --allow-host ${name}`,
+  );
+}
+
+/** Refuses a request for a host that is no service, if other machines can reach the listener. */
+export function checkRelay(url: URL, listener: Listener): void {
+  if (listener.isLoopback) return;
+
+  throw forbid(`${url.host} is no service, and this proxy relays other hosts only on loopback`);
+}
+
+function forbid(detail: string): Refusal {
+  return new Refusal(403, 'PERMISSION_DENIED', detail);
+}
+
+/** Whether a page of another site may have caused the request. The first rule that applies decides. */
+function mayBeCrossSite(
+  headers: ParsedHeaders,
+  target: RequestTarget,
+  listener: Listener,
+  proxy: ProxyIdentity,
+): boolean {
+  const site = headers['sec-fetch-site'];
+
+  // These marks count before `Origin`, because under `Referrer-Policy: no-referrer` even a page's own forms have `Origin: null`.
+  if (site === 'same-origin') return false;
+  if (site === 'same-site' && TRUSTWORTHY_HOST.test(target.name)) return false;
+  if (headers.origin !== undefined) return true;
+
+  // A prefetch may have `Sec-Fetch-Site: none` although a page has asked for it.
+  if (site === 'none' && headers['sec-purpose']) return true;
+  if (site) return site === 'cross-site';
+
+  // Where browsers send no mark, an image's request need not show its page at all.
+  return (
+    isFromBrowser(headers) && !TRUSTWORTHY_HOST.test(target.name) && namesThisMachine(target, listener, proxy)
+  );
+}
+
+function isFromBrowser(headers: ParsedHeaders): boolean {
+  return headers.referer !== undefined || headers['user-agent']?.startsWith('Mozilla/') === true;
+}
+
+/** Whether the host is an address of this machine such as `0.0.0.0`, or an unknown name that has led the client to loopback. */
+function namesThisMachine(
+  { form, name, port }: RequestTarget,
+  listener: Listener,
+  proxy: ProxyIdentity,
+): boolean {
+  if (isLoopback(name) || isWildcard(name)) return true;
+
+  const namesListener = form === 'path' && port === listener.port;
+  return namesListener && listener.isLoopback && !proxy.hosts.has(name);
+}
+
+/** Whether a whole window loads the URL with a GET, as for a link. A frame or a prefetch does not count. */
+function isTopLevelNavigation({ method, parsedHeaders: headers }: RequestHead): boolean {
+  const isNavigation = method === 'GET' && headers['sec-fetch-mode'] === 'navigate';
+  // The destination is `empty` behind the site's own service worker.
+  const isWindow = headers['sec-fetch-dest'] === 'document' || headers['sec-fetch-dest'] === 'empty';
+  const isPrefetch = headers['sec-purpose'] !== undefined;
+  return isNavigation && isWindow && !isPrefetch;
+}
 
 /**
- * Throws a `Refusal` if a browser has sent the request for a page that is not on this machine. `name` is the request's host, and
- * `isLocal` says that this name has led the client to a port on loopback.
+ * A server may pass on the `Origin` of its own users, and then adds one of these headers. A page can add such a header only after a
+ * CORS preflight, which lacks the header and is therefore refused.
  */
-export function checkPage({ method, parsedHeaders }: Exchange, name: string, isLocal: boolean): void {
-  const { origin, referer, host, 'sec-fetch-site': site } = parsedHeaders;
-  // Under `Referrer-Policy: no-referrer`, even a page's own forms have `Origin: null`.
-  if (site === 'same-origin' || (site === 'same-site' && TRUSTWORTHY.test(name))) return;
-  if (method === 'GET' && isTopLevel(parsedHeaders)) return;
-  if (origin === undefined && !mayBeCrossSite(parsedHeaders, name, isLocal)) return;
-  // A server may pass on the `Origin` of its own users, and then adds one of the headers below. A page can add such a header only
-  // after a CORS preflight, which lacks the header and is therefore refused.
-  const { via, forwarded } = parsedHeaders;
-  if (via ?? forwarded ?? parsedHeaders['x-forwarded-for'] ?? parsedHeaders['x-forwarded-host']) return;
-  if (parsedHeaders['muster-service'] || isOwnPage(origin ?? referer, host)) return;
-  const remedy =
-    'Enter the address in the browser yourself, with localhost for this machine. A server that passes on such requests must add X-Forwarded-For';
-  throw new Refusal(
-    403,
-    'PERMISSION_DENIED',
-    `a page of ${origin ?? referer ?? 'another site'} may not use this proxy. ${remedy}`,
-  );
+function isPassedOnByServer(headers: ParsedHeaders): boolean {
+  const forwarding =
+    headers.via ?? headers.forwarded ?? headers['x-forwarded-for'] ?? headers['x-forwarded-host'];
+  return Boolean(forwarding || headers[SERVICE_HEADER]);
+}
+
+/** Whether the page comes from this machine, from a service, or from the host that it calls. */
+function isOwnPage(page: string | undefined, host: string | undefined): boolean {
+  const url = parseUrl(page ?? '');
+  if (!url) return false;
+
+  return isLoopback(url.origin) || url.hostname.endsWith('.muster') || url.host === host;
+}
+
+/** Whether no site on the internet can own the host: a name under `.muster` or `.localhost`, a name without a dot, or an address. */
+function isPrivateName({ name, domain }: RequestTarget): boolean {
+  if (domain !== undefined) return true;
+
+  return !name.includes('.') || isIP(name) !== 0 || /\.(?:localhost|muster)$/.test(name);
+}
+
+/** A reverse proxy in front of an upstream port keeps its own `Host`. A page's `Host` would have the port of the listener. */
+function isFromReverseProxy({ port = 80 }: RequestTarget, listener: Listener): boolean {
+  return listener.service !== undefined && port !== listener.port;
+}
+
+/** Browsers speak no gRPC over HTTP/2 without TLS. Another cluster's proxy has checked the host already, and no page can send `Via`. */
+function isFromOtherCluster(request: RequestHead): boolean {
+  return isGrpc(request) || request.parsedHeaders.via?.includes(' muster-') === true;
 }

@@ -39,61 +39,90 @@ const IS_PASSED_ON = new Map<string, boolean>([
   ...HOP_BY_HOP.map((name) => [name, false] as const),
 ]);
 
+export type ParsedHeaders = Partial<
+  Record<(typeof END_TO_END)[number] | (typeof HOP_BY_HOP)[number], string>
+>;
+
+/** The headers of a request or of a response. */
 export type Head = {
   /** The headers that are passed on, as alternating names and values, in their original case and order. */
   readonly headers: string[];
   /** The headers that the proxy reads, by lowercase name. The values of a repeated header are joined by commas. */
-  readonly parsedHeaders: Partial<Record<(typeof END_TO_END)[number] | (typeof HOP_BY_HOP)[number], string>>;
+  readonly parsedHeaders: ParsedHeaders;
 };
 
 /** Sorts a message's headers, given as alternating names and values, into the headers to pass on and the headers to read. */
 export function splitHeaders(list: readonly string[]): Head {
   const headers: string[] = [];
   const parsedHeaders: Record<string, string> = {};
+
   for (let i = 0; i < list.length; i += 2) {
-    const [name, value] = [list[i] as string, list[i + 1] as string];
+    const name = list[i] as string;
+    const value = list[i + 1] as string;
     const lower = name.toLowerCase();
     const isPassedOn = IS_PASSED_ON.get(lower);
-    if (isPassedOn !== undefined)
-      parsedHeaders[lower] = lower in parsedHeaders ? `${parsedHeaders[lower]}, ${value}` : value;
-    if (isPassedOn !== false) headers.push(name, value);
+    const isRead = isPassedOn !== undefined;
+
+    if (isRead) parsedHeaders[lower] = lower in parsedHeaders ? `${parsedHeaders[lower]}, ${value}` : value;
+    if (isPassedOn || !isRead) headers.push(name, value);
   }
-  const { connection } = parsedHeaders;
-  if (connection === undefined || /^(?:keep-alive|close|upgrade)$/i.test(connection))
-    return { headers, parsedHeaders };
-  const named = new Set(
-    connection
-      .toLowerCase()
-      .split(',')
-      .map((name) => name.trim()),
-  );
-  // The headers that `Connection` names are removed, except `Content-Length`: without it, the body would be read as the next message.
-  named.delete('content-length');
-  return {
-    headers: headers.filter((_, i) => !named.has(headers[i - (i % 2)]?.toLowerCase() ?? '')),
-    parsedHeaders,
-  };
+
+  return { headers: removeConnectionOptions(headers, parsedHeaders.connection), parsedHeaders };
 }
 
-/** Returns a list of alternating names and values without the header `name`, which is given in lowercase. */
-export const removeHeader = (list: readonly string[], name: string): string[] =>
-  list.filter((_, i) => list[i - (i % 2)]?.toLowerCase() !== name);
+/** Returns the headers without those that `Connection` names. */
+function removeConnectionOptions(headers: string[], connection: string | undefined): string[] {
+  if (connection === undefined || /^(?:keep-alive|close|upgrade)$/i.test(connection)) return headers;
+
+  const options = new Set(connection.split(',').map((name) => name.trim().toLowerCase()));
+  // Without `Content-Length`, the body would be read as the next message.
+  options.delete('content-length');
+
+  return filterHeaders(headers, (name) => !options.has(name));
+}
+
+/** Returns a list of alternating names and values without the header `unwanted`, which is given in lowercase. */
+export function removeHeader(list: readonly string[], unwanted: string): string[] {
+  return filterHeaders(list, (name) => name !== unwanted);
+}
 
 /** Returns a request's trailers without the fields that the proxy reads, which would otherwise get past its checks. */
-export const filterTrailers = (list: readonly string[]): string[] =>
-  list.filter((_, i) => !IS_PASSED_ON.has(list[i - (i % 2)]?.toLowerCase() ?? ''));
+export function filterTrailers(list: readonly string[]): string[] {
+  return filterHeaders(list, (name) => !IS_PASSED_ON.has(name));
+}
 
-export type Exchange = Head & {
+function filterHeaders(list: readonly string[], keeps: (lowercaseName: string) => boolean): string[] {
+  const kept: string[] = [];
+  for (let i = 0; i < list.length; i += 2) {
+    const name = list[i] as string;
+    if (keeps(name.toLowerCase())) kept.push(name, list[i + 1] as string);
+  }
+  return kept;
+}
+
+/** The part of a request that decides where it goes. */
+export type RequestHead = Head & {
+  /** The method as the client has sent it, also if Node does not know it. */
   readonly method: string;
   /** A path, a whole URL, or the `host:port` of a CONNECT. */
   readonly target: string;
+  /** Whether the client speaks HTTP/2. The instance may speak another version. */
+  readonly isHttp2: boolean;
+};
+
+export function isGrpc({ isHttp2, parsedHeaders }: RequestHead): boolean {
+  return isHttp2 && /^application\/grpc($|[+;])/.test(parsedHeaders['content-type'] ?? '');
+}
+
+/** A request with its body, and the means to respond to it. */
+export type Exchange = RequestHead & {
   /** A small body of known length is a `Buffer`, which a retry can send again. Any other body is streamed. */
   readonly body: Buffer | AsyncIterable<Buffer> | null;
   /** The trailers of the request, as alternating names and values. They are there once a streamed body has ended. */
   readonly trailers: readonly string[];
-  readonly isHttp2: boolean;
   /** Whether the client has gone or the response has ended. From then on, the methods below send nothing. */
   readonly isOver: boolean;
+  /** Whether the final status has been given, so that no refusal can follow. */
   readonly hasResponded: boolean;
   /** The code that responds sets this callback to learn that the client has gone. */
   onCancel: (() => void) | undefined;
@@ -103,6 +132,7 @@ export type Exchange = Head & {
   respond(status: number, head: Head, text?: string): void;
   /** Sends a part of the response's body. Returns false if nothing more should be written before `onDrain`. */
   write(chunk: Buffer): boolean;
+  /** Completes the response. `trailers` are alternating names and values. */
   end(trailers: readonly string[]): void;
   /** Cuts a response short, so that the client cannot mistake it for a complete response. `rstCode` is an error code of HTTP/2. */
   destroy(rstCode?: number): void;
@@ -112,7 +142,9 @@ export type Exchange = Head & {
 
 /** An error with which the proxy itself answers a request, as a problem document or a status of gRPC. */
 export class Refusal extends Error {
+  /** The status of HTTP, from which the status of gRPC follows. */
   readonly status: number;
+  /** The `code` of the problem document, such as `NO_INSTANCE`. */
   readonly code: string;
 
   constructor(status: number, code: string, detail: string) {

@@ -11,10 +11,18 @@ let bytes = 0;
 let collect: ((options: { type: 'minor' }) => void) | undefined;
 
 export function countChunk(chunk: Buffer): void {
-  if ((bytes += chunk.length) < COLLECT_EVERY_BYTES) return;
+  bytes += chunk.length;
+  if (bytes < COLLECT_EVERY_BYTES) return;
+
   bytes = 0;
-  if (!collect) setFlagsFromString('--expose-gc');
-  (collect ??= runInNewContext('globalThis.gc'))?.({ type: 'minor' });
+  collect ??= exposeCollector();
+  collect?.({ type: 'minor' });
+}
+
+/** V8 gives the function `gc` only to contexts that are created after the flag was set. */
+function exposeCollector(): typeof collect {
+  setFlagsFromString('--expose-gc');
+  return runInNewContext('globalThis.gc');
 }
 
 export async function* countChunks(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {

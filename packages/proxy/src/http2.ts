@@ -99,7 +99,8 @@ class Http2Exchange implements Exchange {
   }
 
   #sendHead(isAll: boolean): void {
-    const [stream, head] = [this.#stream, this.#head];
+    const stream = this.#stream;
+    const head = this.#head;
     if (!head) return;
     this.#head = undefined;
     stream.once('wantTrailers', () => {

@@ -14,9 +14,13 @@ export async function openPort(host: string, port: number, service?: string): Pr
     keepAliveInitialDelay: 60_000,
   });
   server.maxConnections = CONNECTIONS_MAX;
-  await once(server.listen({ host, port, backlog: 4096 }), 'listening').catch(({ code, message }) => {
+
+  server.listen({ host, port, backlog: 4096 });
+  await once(server, 'listening').catch(({ code, message }) => {
+    const purpose = service ? ` for ${service}` : '';
     const why = code === 'EADDRINUSE' ? 'another program has that port: end it, or choose another' : message;
-    throw new Error(`the proxy cannot listen on ${host}:${port}${service ? ` for ${service}` : ''}: ${why}`);
+    throw new Error(`the proxy cannot listen on ${host}:${port}${purpose}: ${why}`);
   });
+
   return server;
 }

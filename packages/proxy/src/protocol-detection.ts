@@ -8,15 +8,19 @@ const PREFACE = 'PRI * HTTP/2.0';
 const HTTP1 = /^[\r\n]*(?:CONNECT |[!#$%&'*+.^`|~\w-]+ +(?:[/*]|https?:\/\/))/i;
 /** A page chooses its method, which may be so long that the first packet ends before the path. */
 const LONG_METHOD = /^[!#$%&'*+.^`|~\w-]{500}/;
+/** A method, or a method and the beginning of `https://`. */
 const MAY_BECOME_HTTP1 = /^(?:\r\n)*[A-Z][\w-]{0,62}(?: (?:h(?:t(?:t(?:ps?(?::\/?)?)?)?)?)?)?$/;
 const DETECTION_BYTES_MAX = 512;
 
-function detectProtocol(bytes: Buffer): Protocol | undefined {
+/** Returns undefined while more bytes are needed. */
+export function detectProtocol(bytes: Buffer): Protocol | undefined {
   const text = bytes.toString('latin1', 0, DETECTION_BYTES_MAX);
+
   if (text.startsWith(PREFACE)) return 'http2';
   if (PREFACE.startsWith(text)) return undefined;
   if (HTTP1.test(text) || LONG_METHOD.test(text)) return 'http1';
-  return text.length < DETECTION_BYTES_MAX && MAY_BECOME_HTTP1.test(text) ? undefined : 'tcp';
+  if (text.length < DETECTION_BYTES_MAX && MAY_BECOME_HTTP1.test(text)) return undefined;
+  return 'tcp';
 }
 
 /**
@@ -25,17 +29,23 @@ function detectProtocol(bytes: Buffer): Protocol | undefined {
  */
 export function awaitProtocol(socket: Socket, done: (protocol: Protocol) => void): () => void {
   let seen: Buffer = Buffer.alloc(0);
+
   const stop = () => {
-    socket.pause().off('data', take).off('end', end);
+    socket.pause();
+    socket.off('data', take).off('end', end);
     if (seen.length > 0) socket.unshift(seen);
   };
   const take = (chunk: Buffer) => {
-    const protocol = detectProtocol((seen = Buffer.concat([seen, chunk])));
+    seen = Buffer.concat([seen, chunk]);
+    const protocol = detectProtocol(seen);
     if (!protocol) return;
+
     stop();
     done(protocol);
   };
   const end = () => socket.destroy();
-  socket.on('data', take).on('end', end).resume();
+
+  socket.on('data', take).on('end', end);
+  socket.resume();
   return stop;
 }

@@ -4,11 +4,17 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { getErrorCode, type LegacyHandler } from '@muster/calls';
 import { GrpcCode } from '@muster/contract';
-import { type Exchange, Refusal, splitHeaders } from './exchange.ts';
+import { type Exchange, isGrpc, Refusal, splitHeaders } from './exchange.ts';
 import { countChunk } from './garbage.ts';
 
-export const isGrpc = ({ isHttp2, parsedHeaders }: Exchange): boolean =>
-  isHttp2 && /^application\/grpc($|[+;])/.test(parsedHeaders['content-type'] ?? '');
+/** The status of gRPC for a refusal's status of HTTP. Any other refusal is INTERNAL. */
+const GRPC_CODES: Readonly<Record<number, number>> = {
+  403: GrpcCode.PERMISSION_DENIED,
+  502: GrpcCode.UNAVAILABLE,
+  503: GrpcCode.UNAVAILABLE,
+};
+/** `grpc-message` must have `%`, and all that is not printable ASCII, percent-encoded. */
+const UNSAFE_IN_GRPC_MESSAGE = /[^ -$&-~]+/g;
 
 export function sendText(exchange: Exchange, status: number, type: string, text: string): void {
   const body = Buffer.from(text);
@@ -17,20 +23,23 @@ export function sendText(exchange: Exchange, status: number, type: string, text:
   exchange.end([]);
 }
 
-export function sendRefusal(exchange: Exchange, { status, code, message }: Refusal): void {
-  if (!isGrpc(exchange)) {
-    const type = `urn:muster:problem:${code.toLowerCase().replaceAll('_', '-')}`;
-    const problem = { type, title: STATUS_CODES[status], status, code, detail: message };
-    return sendText(exchange, status, 'application/problem+json', `${JSON.stringify(problem)}\n`);
-  }
-  const grpcCode =
-    status === 403
-      ? GrpcCode.PERMISSION_DENIED
-      : status > 501 && status < 505
-        ? GrpcCode.UNAVAILABLE
-        : GrpcCode.INTERNAL;
-  const text = message.toWellFormed().replace(/[^ -$&-~]+/g, encodeURIComponent);
+export function sendRefusal(exchange: Exchange, refusal: Refusal): void {
+  if (isGrpc(exchange)) sendGrpcStatus(exchange, refusal);
+  else sendProblem(exchange, refusal);
+}
+
+function sendProblem(exchange: Exchange, { status, code, message }: Refusal): void {
+  const type = `urn:muster:problem:${code.toLowerCase().replaceAll('_', '-')}`;
+  const problem = { type, title: STATUS_CODES[status], status, code, detail: message };
+
+  sendText(exchange, status, 'application/problem+json', `${JSON.stringify(problem)}\n`);
+}
+
+function sendGrpcStatus(exchange: Exchange, { status, message }: Refusal): void {
+  const grpcCode = GRPC_CODES[status] ?? GrpcCode.INTERNAL;
+  const text = message.toWellFormed().replace(UNSAFE_IN_GRPC_MESSAGE, encodeURIComponent);
   const fields = ['content-type', 'application/grpc', 'grpc-status', String(grpcCode), 'grpc-message', text];
+
   exchange.respond(200, splitHeaders(fields));
   exchange.end([]);
 }
@@ -38,10 +47,12 @@ export function sendRefusal(exchange: Exchange, { status, code, message }: Refus
 const BAD_REQUESTS = /^(?:BAD_REQUEST|UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH))$/;
 
 /** Turns a failed call into a response. The status is 503 if the request has reached nobody, and 502 if it may have had an effect. */
-export function explainFailure(error: Error, destination: string, wasSent: boolean): Refusal {
+export function explainFailure(error: Error, destination: string, wasSent = false): Refusal {
+  if (error instanceof Refusal) return error;
+
   const code = String(getErrorCode(error));
   const reason = error.message || code;
-  if (error instanceof Refusal) return error;
+
   if (code === 'NO_INSTANCE') return new Refusal(503, code, reason);
   if (BAD_REQUESTS.test(code)) return new Refusal(400, 'BAD_REQUEST', `${destination}: ${reason}`);
   if (wasSent) return new Refusal(502, 'CONNECTION_LOST', `${destination} has not responded: ${reason}`);
@@ -50,21 +61,24 @@ export function explainFailure(error: Error, destination: string, wasSent: boole
 
 /** Copies bytes between two sockets, both ways. Either direction may end while the other direction goes on. */
 export function join(client: Socket, server: Socket): void {
-  for (const [from, to] of [
-    [client, server],
-    [server, client],
-  ] as const) {
-    const close = () => (from.readableEnded ? to.destroySoon() : to.destroy());
-    if (from.destroyed) close();
-    from
-      .on('error', () => {})
-      .on('close', close)
-      .pipe(to);
-    from.on('data', countChunk);
-  }
+  copyBytes(client, server);
+  copyBytes(server, client);
 }
 
-const toTexts = (list: readonly unknown[] | null): string[] =>
+function copyBytes(from: Socket, to: Socket): void {
+  const passCloseOn = () => {
+    if (from.readableEnded) to.destroySoon();
+    else to.destroy();
+  };
+  if (from.destroyed) passCloseOn();
+  from.on('error', () => {});
+  from.on('close', passCloseOn);
+
+  from.pipe(to);
+  from.on('data', countChunk);
+}
+
+const decodeHeaders = (list: readonly unknown[] | null): string[] =>
   list?.map((item) => (item as Buffer).toString('latin1')) ?? [];
 
 /** Passes the response of an instance or of another host on to the client. If the client leaves, the request is aborted. */
@@ -87,16 +101,22 @@ export class Forwarder implements LegacyHandler {
 
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
     this.#exchange.onDrain = resume;
-    this.#exchange.respond(status, splitHeaders(toTexts(headers)), text);
+    this.#exchange.respond(status, splitHeaders(decodeHeaders(headers)), text);
     return true;
   }
 
   onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void {
     const exchange = this.#exchange;
-    if (exchange.isOver || !exchange.hijack) return void socket.on('error', () => {}).destroy();
+    if (exchange.isOver || !exchange.hijack) {
+      socket.on('error', () => {});
+      socket.destroy();
+      return;
+    }
+
     // An open tunnel is confirmed with a bare 200. A 101, or an earlier proxy's refusal of the tunnel, keeps its status and headers.
-    const head = exchange.method === 'CONNECT' && status < 300 ? undefined : toTexts(headers);
-    join(exchange.hijack(head ? status : 200, head ?? []), socket as Socket);
+    const isOpenTunnel = exchange.method === 'CONNECT' && status < 300;
+    const client = isOpenTunnel ? exchange.hijack(200, []) : exchange.hijack(status, decodeHeaders(headers));
+    join(client, socket as Socket);
   }
 
   onData(chunk: Buffer): boolean {
@@ -105,19 +125,23 @@ export class Forwarder implements LegacyHandler {
   }
 
   onComplete(trailers: string[] | null): void {
-    this.#exchange.end(toTexts(trailers));
+    this.#exchange.end(decodeHeaders(trailers));
   }
 
   onError(error: Error & { rstCode?: number }): void {
     const exchange = this.#exchange;
-    const refusal = explainFailure(error, this.#destination, this.#wasSent);
     exchange.onCancel = undefined;
     if (exchange.isOver) return;
-    if (error.rstCode && exchange.isHttp2) exchange.destroy(error.rstCode);
-    else if (!exchange.hasResponded) sendRefusal(exchange, refusal);
-    // A gRPC client would report a reset of the stream as INTERNAL, and would not retry the call.
-    else if (isGrpc(exchange))
+
+    if (error.rstCode && exchange.isHttp2) {
+      exchange.destroy(error.rstCode);
+    } else if (!exchange.hasResponded) {
+      sendRefusal(exchange, explainFailure(error, this.#destination, this.#wasSent));
+    } else if (isGrpc(exchange)) {
+      // A gRPC client would report a reset of the stream as INTERNAL, and would not retry the call.
       exchange.end(['grpc-status', String(GrpcCode.UNAVAILABLE), 'grpc-message', 'the instance broke off']);
-    else exchange.destroy();
+    } else {
+      exchange.destroy();
+    }
   }
 }
