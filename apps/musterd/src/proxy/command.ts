@@ -64,44 +64,52 @@ service a port of its own with --upstream NAME=PORT.`,
   run: runProxy,
 };
 
-type Values = Partial<Record<'listen' | 'cacheFile' | 'name' | 'namespace' | 'zone' | 'lane', string>> & {
-  allowLanes?: boolean;
-  allowHosts?: string[];
-  upstream?: string[];
+/** The values of `FIELDS`, whose help says what each means. */
+type Values = {
+  readonly listen?: string;
+  readonly upstream?: string[];
+  readonly cacheFile?: string;
+  readonly name?: string;
+  readonly namespace?: string;
+  readonly zone?: string;
+  lane?: string;
+  readonly allowLanes?: boolean;
+  readonly allowHosts?: string[];
 };
 
-function parseAddress(text: string): { readonly host: string; readonly port: number } | undefined {
-  const { name, port = -1 } = splitAuthority(/^\d+$/.test(text) ? `:${text}` : text) ?? {};
-  return port < 0 || port > 65_535 ? undefined : { host: name || '127.0.0.1', port };
+type Address = { readonly host: string; readonly port: number };
+
+function parseAddress(text: string): Address | undefined {
+  const isOnlyPort = /^\d+$/.test(text);
+  const { name, port } = splitAuthority(isOnlyPort ? `:${text}` : text) ?? {};
+  if (port === undefined || port > 65_535) return undefined;
+
+  return { host: name || '127.0.0.1', port };
+}
+
+function formatAddress(host: string, port: number): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
 async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
   if (word) throw new Failure(`expected only flags, got ${word}: did you mean --upstream ${word}=PORT?`, 2);
+
   const values = readFieldFlags(FIELDS, flags) as Values;
   const lane = resolveLane(values.lane ?? process.env.MUSTER_LANE);
   if (lane) values.lane = lane;
-  const {
-    listen = String(PROXY_PORT),
-    upstream,
-    name = 'proxy',
-    allowLanes,
-    allowHosts,
-    ...options
-  } = values;
-  const { host, port } = parseAddress(listen) as { host: string; port: number };
+  const { listen, upstream, name = 'proxy', allowLanes, allowHosts, ...options } = values;
+
   const { muster, calls } = await openRegistry(flags, { ...options, clientName: formatClientName(name) });
   const proxy = new ServiceProxy({ muster, calls, warn: say, allowsLanes: allowLanes, hosts: allowHosts });
   const stopped = new Promise<string>((resolve) => onStop(resolve, () => process.exit(0)));
-  const shown = host.includes(':') ? `[${host}]` : host;
+
   try {
-    const bound = await proxy.listen(host, port);
-    for (const { service, port } of parseUpstreams(upstream))
-      say(`${service} is at ${shown}:${await proxy.listen(host, port, service)}`);
-    if (options.lane) say(`requests that name no lane are in the lane ${options.lane}`);
-    say(`the proxy serves all services at http://${shown}:${bound}`);
-    if ((await stopped) === 'SIGTERM') await outlive(proxy);
+    await openPorts(proxy, values);
+
+    const signal = await stopped;
+    if (signal === 'SIGTERM') await outlive(proxy);
   } catch (error) {
     throw new Failure((error as Error).message);
   } finally {
@@ -111,13 +119,30 @@ async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
   process.exit(0);
 }
 
+/** Opens the port for all services and the upstream ports, and says where they are. */
+async function openPorts(proxy: ServiceProxy, values: Values): Promise<void> {
+  const { host, port } = parseAddress(values.listen ?? String(PROXY_PORT)) as Address;
+  const portForAll = await proxy.listen(host, port);
+
+  for (const upstream of parseUpstreams(values.upstream)) {
+    const upstreamPort = await proxy.listen(host, upstream.port, upstream.service);
+    say(`${upstream.service} is at ${formatAddress(host, upstreamPort)}`);
+  }
+
+  if (values.lane) say(`requests that name no lane are in the lane ${values.lane}`);
+  say(`the proxy serves all services at http://${formatAddress(host, portForAll)}`);
+}
+
 /** A sidecar gets the signal together with its program, which still makes calls while it drains. */
 async function outlive(proxy: ServiceProxy): Promise<void> {
   const sinceMs = performance.now();
   say(`the proxy ends when it is no longer used, within ${OUTLIVE.mostMs / 1000} s`);
   setTimeout(closeWebSockets, STREAMS_MS);
-  for (let nowMs = sinceMs; nowMs - sinceMs < OUTLIVE.mostMs; nowMs = performance.now()) {
-    if (proxy.connections === 0 && nowMs - Math.max(sinceMs, proxy.usedAtMs) >= OUTLIVE.quietMs) return;
+
+  while (performance.now() - sinceMs < OUTLIVE.mostMs) {
+    const unusedMs = performance.now() - Math.max(sinceMs, proxy.usedAtMs);
+    if (proxy.connections === 0 && unusedMs >= OUTLIVE.quietMs) return;
+
     await pause(100);
   }
 }

@@ -34,6 +34,7 @@ export const parseUpstreams = (texts: readonly string[] = []): Upstream[] =>
   texts.map((text) => parseUpstream(text) as Upstream);
 
 export function formatUpstreamVariables(service: string, port: number): Record<string, string> {
-  const [prefix, address] = [toPrefix(service), `127.0.0.1:${port}`];
+  const prefix = toPrefix(service);
+  const address = `127.0.0.1:${port}`;
   return { [`${prefix}_URL`]: `http://${address}`, [`${prefix}_ADDR`]: address };
 }
