@@ -1,13 +1,15 @@
-/** Checks docs/internals/architecture.md against the tree, and its two paths against what V8 sees a real member run. */
+/** Checks docs/internals/architecture.md against the tree, and each of its tables of steps against what V8 sees this process run. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { Session } from 'node:inspector/promises';
-import { after, test } from 'node:test';
+import { after, type TestContext, test } from 'node:test';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { freePorts } from '../../support/ports.ts';
 
 const ROOT = new URL('../../..', import.meta.url);
 const PAGE = readFileSync(new URL('docs/internals/architecture.md', ROOT), 'utf8');
+const SECTIONS = PAGE.split(/^## /m);
 
 const inspector = new Session();
 inspector.connect();
@@ -20,6 +22,10 @@ const { openStorage } = await import('../../../apps/server/src/compose/storage.t
 const { readCommandLine } = await import('../../../apps/server/src/config/command-line.ts');
 const { buildConfig } = await import('../../../apps/server/src/config/config.ts');
 const { createLogger } = await import('../../../packages/daemon/src/logger.ts');
+const { ServiceProxy } = await import('../../../packages/proxy/src/index.ts');
+const { connectWithCalls } = await import('@muster/sdk/calls');
+const { addInstance } = await import('../../support/musterd-proxy.ts');
+const { call } = await import('../proxy/stage.ts');
 
 const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
 const flags = [
@@ -41,13 +47,52 @@ const post = (path: string, body: object) =>
   fetch(url + path, { method: 'POST', body: JSON.stringify(body) });
 const put = async () => assert.match(await (await post('/v3/kv/put', { key: 'YQ==' })).text(), /revision/);
 
-async function assertPath(heading: string, request: () => Promise<void>): Promise<void> {
-  const section = PAGE.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
+async function watch(): Promise<void> {
+  const { body } = await post('/v3/watch', { create_request: { key: 'YQ==' } });
+  let text = '';
+  for await (const chunk of body ?? []) {
+    if (text === '') await put();
+    text += Buffer.from(chunk);
+    if (text.includes('"events"')) return;
+  }
+  assert.fail(`the watch ended without an event: ${text}`);
+}
+
+async function prepareProxiedCall(t: TestContext): Promise<Action> {
+  const { muster, calls } = connectWithCalls({ endpoints: url });
+  const proxy = new ServiceProxy({ muster, calls, warn: assert.fail });
+  t.after(async () => {
+    await proxy.close();
+    await muster.close();
+  });
+
+  const instance = createServer((_, response) => response.end('ordered'));
+  await addInstance(muster, 'orders', instance);
+  const port = await proxy.listen('127.0.0.1', 0);
+
+  return async () => {
+    const { body } = await call('HTTP/1.1', port, `orders.localhost:${port}`);
+    assert.equal(body, 'ordered');
+  };
+}
+
+/** Does what a table follows, in this process. Only the functions that run meanwhile count. */
+type Action = () => Promise<void>;
+
+/** Each heading with a table of steps has a function here, which sets up what the action needs and returns the action. */
+const PATHS: Record<string, (t: TestContext) => Action | Promise<Action>> = {
+  'A put': () => put,
+  'A watch': () => watch,
+  'A call through the proxy': prepareProxiedCall,
+};
+
+async function assertPath(heading: string, act: Action): Promise<void> {
+  const section = SECTIONS.find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const steps = [...section.matchAll(/^\| `(\S+)` \| (?:`(\S+)` )?\|/gm)];
   assert.notEqual(steps.length, 0, `the page has no table under ${heading}`);
 
   await inspector.post('Profiler.takePreciseCoverage');
-  await request();
+  await act();
   const { result } = await inspector.post('Profiler.takePreciseCoverage');
   for (const [, file = '', name = ''] of steps) {
     const functions = result.find((script) => script.url === new URL(file, ROOT).href)?.functions ?? [];
@@ -67,16 +112,11 @@ test('every file and folder that the page names exists', () => {
   );
 });
 
-test('a put takes the steps of its table', () => assertPath('A put', put));
+test('every table of steps is checked', () => {
+  const withTable = SECTIONS.filter((text) => text.includes('\n| file | function |'));
+  const headings = withTable.map((text) => text.split('\n')[0]);
+  assert.deepEqual(new Set(headings), new Set(Object.keys(PATHS)));
+});
 
-test('a watch takes the steps of its table', () =>
-  assertPath('A watch', async () => {
-    const { body } = await post('/v3/watch', { create_request: { key: 'YQ==' } });
-    let text = '';
-    for await (const chunk of body ?? []) {
-      if (text === '') await put();
-      text += Buffer.from(chunk);
-      if (text.includes('"events"')) return;
-    }
-    assert.fail(`the watch ended without an event: ${text}`);
-  }));
+for (const [heading, prepare] of Object.entries(PATHS))
+  test(`"${heading}" takes the steps of its table`, async (t) => assertPath(heading, await prepare(t)));
