@@ -1,8 +1,9 @@
-export { type Attempt, getErrorCode, mayBeIdleClose } from './attempt/attempt.ts';
+export type { Attempt } from './attempt/attempt.ts';
 export { Call, type CallSpan } from './attempt/call.ts';
 export type { Connections } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
+export { getErrorCode, mayBeIdleClose } from './attempt/failure.ts';
 export type { LegacyHandler } from './attempt/forwarding-handler.ts';
 export {
   copyHeaders,

@@ -1,5 +1,5 @@
 /** The rule for expired instances, without the rest of a call, and so without undici. Servers apply it for the clients of their adapters. */
-export { getErrorCode } from './attempt/attempt.ts';
+export { getErrorCode } from './attempt/failure.ts';
 export {
   createProbe,
   type Dial,

@@ -17,7 +17,8 @@ import { ProbeBudget } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 import { Balancer, type Choice, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
-import type { Result, Target } from './pick/outlier-detection.ts';
+import type { Result } from './pick/outlier-detection.ts';
+import type { Target } from './pick/target.ts';
 import { readLane } from './route/lane-headers.ts';
 import { Operations, type RequestKind } from './route/operation.ts';
 import type { Route, RoutedRequest, Subset } from './route/route.ts';
@@ -139,7 +140,12 @@ export class ServicePool extends Dispatcher implements Upstream {
       return;
     }
     if (target) {
-      if (target.isCutOff || target.isFailing || target.errorRate(nowMs) === 1 || !isServing(target.instance))
+      if (
+        target.isCutOff ||
+        target.detector.isFailing ||
+        target.errorRate(nowMs) === 1 ||
+        !isServing(target.instance)
+      )
         this.refresh();
       if (!this.#probe(call, target, subset, nowMs)) call.start(this, target, subset, nowMs);
     } else {
@@ -278,9 +284,9 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   record(target: Target, result: Result, nowMs?: number): void {
-    const { ejectedUntilMs } = target;
+    const ejectedUntilMs = target.ejection.untilMs;
     this.#balancer.record(target, result, nowMs);
-    if (target.ejectedUntilMs > ejectedUntilMs) this.#freshUntilMs = 0;
+    if (target.ejection.untilMs > ejectedUntilMs) this.#freshUntilMs = 0;
     if (result.status === 'refused') this.#source.reportConnectionRefused?.(target.instance);
   }
 

@@ -27,14 +27,14 @@ export const CALL_BUGS = [
   bug(
     'timeout-is-no-failure',
     'unbounded',
-    'attempt/attempt.ts',
-    "isLate ? 'timeout' : 'cancelled'",
+    'attempt/failure.ts',
+    "isLate ? 'deadlineExceeded' : 'cancelled'",
     "'cancelled'",
   ),
   bug(
     'stall-goes-unnoticed',
     'unbounded',
-    'pick/outlier-detection.ts',
+    'pick/target.ts',
     ' || this.isStalled(nowMs, kind)) return 1',
     ') return 1',
   ),

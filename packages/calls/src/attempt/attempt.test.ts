@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { Balancer } from '../pick/balancer.ts';
-import { Target } from '../pick/outlier-detection.ts';
+import { Target } from '../pick/target.ts';
 import { Operation } from '../route/operation.ts';
 import type { Instance } from '../source/source.ts';
 import { Attempt } from './attempt.ts';

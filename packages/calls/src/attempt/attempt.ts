@@ -1,52 +1,30 @@
 import type { Socket } from 'node:net';
 import { type CallStatus, classifyStatus, type Instance, isError } from '@muster/contract';
 import { MusterError } from '@muster/contract/client';
-import { isConnectFailure, type Target } from '../pick/outlier-detection.ts';
+import { isConnectFailure } from '../pick/outlier-detection.ts';
+import type { Target } from '../pick/target.ts';
 import type { Call, Upstream } from './call.ts';
 import type { Connections } from './connections.ts';
+import {
+  type AttemptState,
+  CONSEQUENCES,
+  classifyEnding,
+  classifyFailure,
+  isCausedByCaller,
+  isHeadersTimeout,
+  type Symptoms,
+} from './failure.ts';
 import { parseGrpcTimeoutMs, type RawHeaders, rewriteHeader } from './headers.ts';
 import { removePrefix } from './redirects.ts';
-import { type Ending, ResponseProgress } from './response-progress.ts';
+import { ResponseProgress } from './response-progress.ts';
 import { followWebSocket } from './websockets.ts';
 
-/** These errors mean that the request is invalid, so a retry on another instance would fail too. */
-const INVALID_REQUEST_CODES: ReadonlySet<unknown> = new Set([
-  'UND_ERR_INVALID_ARG',
-  'UND_ERR_NOT_SUPPORTED',
-  'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH',
-]);
-/** While a request is being sent, errors with these names come from a body that cannot be encoded or read. */
-const INVALID_BODY_NAMES: ReadonlySet<unknown> = new Set(['TypeError', 'NotReadableError']);
-/**
- * These errors mean that this machine is out of descriptors or buffers, so they do not count against the instance.
- * EADDRNOTAVAIL does count, because it depends on the destination: there is no local address or port for it.
- */
-const LOCAL_RESOURCE_CODES: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOBUFS']);
-/** The codes of undici's `bodyTimeout`, and of the timeouts of libraries such as axios. */
-const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDOUT']);
 /** `node:http` gives a request no error if its response is cut short. */
 const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
 /** An attempt that lasts this long is reported before its end. */
 export const LONG_MS = 2_000;
 /** A client's deadline began before its request arrived here, so this part of it counts as all. */
 const DEADLINE_PART = 0.8;
-
-/** Returns the code of an error. If a host name has several addresses, the code is ECONNREFUSED only if every address refused. */
-export function getErrorCode(error: unknown): unknown {
-  const { code, errors } = (error ?? {}) as { code?: unknown; errors?: unknown };
-  const codes = Array.isArray(errors) ? errors.map(getErrorCode) : [];
-  return (
-    codes.find((addressCode) => addressCode !== 'ECONNREFUSED' && addressCode !== 'EADDRNOTAVAIL') ?? code
-  );
-}
-
-/** Whether the server may have closed the connection as idle just as the request arrived. undici's error shows if the connection was new. */
-export function mayBeIdleClose(error: unknown): boolean {
-  const { code, socket } = (error ?? {}) as { code?: unknown; socket?: { bytesRead?: number } };
-  return (
-    code === 'ECONNRESET' || code === 'EPIPE' || (code === 'UND_ERR_SOCKET' && Boolean(socket?.bytesRead))
-  );
-}
 
 /** The call that an attempt belongs to. */
 type ParentCall = Pick<
@@ -80,7 +58,7 @@ export class Attempt {
   virtualHost: string | undefined;
   readonly #service: Service;
   readonly #call: ParentCall & Pick<Call, 'session'>;
-  #state: 'connecting' | 'overtaken' | 'sent' | 'misdirected' = 'connecting';
+  #state: AttemptState = 'connecting';
   #response: ResponseProgress | undefined;
   #isOver = false;
   #isLong = false;
@@ -129,16 +107,19 @@ export class Attempt {
       // If the request's body cannot be sent again, the 421 is passed on. `fetch` then repeats the request if it still has the body.
       if (this.#call.isBodyWhole) throw createMisdirectedError(this.target.instance);
     }
+
     this.#response = response;
     this.#call.span?.answered(status);
     this.target.isCutOff = false;
     // An instance can send headers and then hang, so headers count as a sign of life only for an upgrade or a stream.
     if (status === 101 || response.isLabelledStream) this.target.responded();
+
     this.#hasBegun = status < 500 && this.#state !== 'misdirected';
     if (this.#hasBegun) {
       this.#call.kind.operation.addLatency(response.latencyMs);
       this.#service.recordHead(this.target, this.#call.kind, nowMs);
     } else this.#record(status < 500 ? 'refused' : String(status), nowMs);
+
     if (status === 101) this.#count('101', response.latencyMs);
     this.#call.settled();
   }
@@ -164,18 +145,19 @@ export class Attempt {
   finished(trailers: RawHeaders = null): void {
     this.#end(true);
     this.target.responded();
-    this.#recordEnding(
-      this.isHttp2 ? this.#response?.readStatus(trailers) : undefined,
-      undefined,
-      this.#response?.heardMs,
-    );
+
+    const status = this.isHttp2 ? this.#response?.readStatus(trailers) : undefined;
+    this.#recordEnding(status, undefined, this.#response?.heardMs);
   }
 
   /** Counts a stream without waiting for its end, and a request that hangs without a deadline. Returns whether it has. */
   #reportIfLong(): boolean {
     const [response, waitedMs] = [this.#response, this.#service.clock.nowMs() - this.sinceMs];
-    if (waitedMs < LONG_MS || !(response ? this.#hasBegun : this.#call.kind.operation.isOverdue(waitedMs)))
-      return false;
+    if (waitedMs < LONG_MS) return false;
+
+    const isLong = response ? this.#hasBegun : this.#call.kind.operation.isOverdue(waitedMs);
+    if (!isLong) return false;
+
     if (response?.hasData) this.#count(String(response.status), response.latencyMs);
     else this.#count('pending');
     return true;
@@ -191,8 +173,8 @@ export class Attempt {
     return nowMs - this.sinceMs >= DEADLINE_PART * parseGrpcTimeoutMs(this.#call.getHeader('grpc-timeout'));
   }
 
-  /** Whether an abort is really a timeout. Neither a proxy's client nor an `AbortController` says why it leaves. */
-  #isLate(nowMs: number): boolean {
+  /** Records an abort, and returns whether it is really a timeout. Neither a proxy's client nor an `AbortController` says why it leaves. */
+  #recordAbort(nowMs: number): boolean {
     const [{ operation }, waitedMs] = [this.#call.kind, nowMs - this.sinceMs];
     if (this.#hasExpired(nowMs)) return true;
     return operation.addAbort(waitedMs, nowMs) || (!this.#response && operation.isOverdue(waitedMs));
@@ -203,12 +185,18 @@ export class Attempt {
     this.answered(status, headers);
     if (this.#response?.isWebSocket) followWebSocket(socket, this.target, head);
     this.#call.span?.end();
+    this.#endOnClose(socket);
+  }
+
+  /** Ends the attempt when its upgraded connection closes. */
+  #endOnClose(socket: Socket): void {
     const read = socket.bytesRead - socket.readableLength;
     const written = socket.bytesWritten;
     let isEndedByInstance = false;
     socket.prependOnceListener('end', () => {
       isEndedByInstance = !socket.writableEnded;
     });
+
     socket.once('close', () => {
       const isReset = (socket.errored as { code?: unknown } | null)?.code === 'ECONNRESET';
       // A WebSocket that closes in order carries a frame in each direction.
@@ -230,58 +218,62 @@ export class Attempt {
     // undici also calls this method with an error that the caller's handler throws at the end of a response.
     if (this.#isOver) return !this.#response;
     this.#end(false);
-    const nowMs = this.#service.clock.nowMs();
-    const code = getErrorCode(error);
-    const { name } = (error ?? {}) as { name?: unknown };
-    const wasSent = this.#state === 'sent';
-    // Every failure to connect has a code. A `URIError` comes from encoding the query.
-    const isMalformed = wasSent
-      ? !this.#response && INVALID_BODY_NAMES.has(name)
-      : this.#state === 'connecting' && (code === undefined || name === 'URIError');
-    const isOwn = isAborted || isMalformed || INVALID_REQUEST_CODES.has(code) || this.#call.hasBodyFailed;
-    const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
-    if (this.#response) {
-      const ending: Ending = isTimeout
-        ? 'timeout'
-        : isOwn || LOCAL_RESOURCE_CODES.has(code)
-          ? 'cancelled'
-          : 'cut';
-      const status = this.#response.incomplete(ending, isPaused, nowMs, this.#hasExpired(nowMs));
-      if (!status) this.target.responded();
-      this.#recordEnding(status === 'cancelled' && this.#isLate(nowMs) ? 'timeout' : status, error ?? CUT);
-      return false;
-    }
-    const isLate =
-      isTimeout || code === 'UND_ERR_HEADERS_TIMEOUT' || (isAborted && wasSent && this.#isLate(nowMs));
-    const reported = isAborted && !isLate ? undefined : (error ?? CUT);
-    if (
-      !isOwn &&
-      this.connections.learnFrom(error, this.isHttp2, this.#call.scheme === 'grpc') &&
-      this.#call.isBodyWhole
-    )
-      return this.#handOver('unread', error, reported);
-    if (this.#state === 'overtaken' || (isAborted && !wasSent))
-      this.target.measureNoFaster(nowMs - this.sinceMs, nowMs);
-    else if (isAborted) this.#record(isLate ? 'timeout' : 'cancelled');
-    else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#record('refused');
-    else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code))
-      this.#record(wasSent ? (isLate ? 'timeout' : 'reset') : 'unreachable');
-    if (!isOwn && wasSent) this.target.isCutOff = true;
-    if (!isOwn && this.#state !== 'overtaken') this.#call.span?.attemptFailed(this.target.instance, reported);
-    return this.#handOver(isOwn ? 'never' : wasSent ? 'sent' : 'unsent', error, reported);
+
+    const symptoms: Symptoms = {
+      error,
+      state: this.#state,
+      hasResponse: this.#response !== undefined,
+      isAborted,
+      hasBodyFailed: this.#call.hasBodyFailed,
+    };
+    if (!this.#response) return this.#failBeforeResponse(symptoms);
+
+    this.#failDuringResponse(this.#response, symptoms, isPaused);
+    return false;
   }
 
-  #handOver(retry: Parameters<Call['tryNext']>[1], error: unknown, reported: unknown): boolean {
-    const goesOn = this.#call.tryNext(this, retry, error as Error);
-    if (!goesOn) this.#call.span?.end(reported);
-    return goesOn;
+  /** Classifies the failure, and carries out its row of `CONSEQUENCES`. Returns whether the request goes on. */
+  #failBeforeResponse(symptoms: Symptoms): boolean {
+    const { error, state, isAborted } = symptoms;
+    const nowMs = this.#service.clock.nowMs();
+    const isLate = isHeadersTimeout(error) || (isAborted && state === 'sent' && this.#recordAbort(nowMs));
+    const isUnread = !isCausedByCaller(symptoms) && this.#learnProtocol(error);
+    const failure = classifyFailure(symptoms, { isLate, isUnread });
+
+    const { status, boundsLatency, cutsOff, isTraced, retry } = CONSEQUENCES[failure];
+    if (status) this.#record(status);
+    if (boundsLatency) this.target.latency.measureNoFaster(nowMs - this.sinceMs, nowMs);
+    if (cutsOff) this.target.isCutOff = true;
+    if (isTraced) this.#call.span?.attemptFailed(this.target.instance, error ?? CUT);
+    if (this.#call.tryNext(this, retry, error as Error)) return true;
+
+    const isCancelled = isAborted && !isLate;
+    this.#call.span?.end(isCancelled ? undefined : (error ?? CUT));
+    return false;
+  }
+
+  #failDuringResponse(response: ResponseProgress, symptoms: Symptoms, isPaused: boolean): void {
+    const nowMs = this.#service.clock.nowMs();
+    const status = response.incomplete(classifyEnding(symptoms), isPaused, nowMs, this.#hasExpired(nowMs));
+    if (!status) this.target.responded();
+
+    const isLate = status === 'cancelled' && this.#recordAbort(nowMs);
+    this.#recordEnding(isLate ? 'timeout' : status, symptoms.error ?? CUT);
+  }
+
+  /** Lets the connections learn from an error. Returns whether the instance has left the request unread, and it can be sent again. */
+  #learnProtocol(error: unknown): boolean {
+    const needsHttp2 = this.#call.scheme === 'grpc';
+    return this.connections.learnFrom(error, this.isHttp2, needsHttp2) && this.#call.isBodyWhole;
   }
 
   #record(status: CallStatus, nowMs = this.#service.clock.nowMs()): void {
     const { sinceMs } = this;
     const tookMs = this.#response?.latencyMs ?? nowMs - sinceMs;
     // An aborted request gives a lower bound for the latency.
-    const latencyMs = this.#isLong ? Number.NaN : status === 'cancelled' ? undefined : tookMs;
+    const measuredMs = status === 'cancelled' ? undefined : tookMs;
+    const latencyMs = this.#isLong ? Number.NaN : measuredMs;
+
     const result = { status, sinceMs, latencyMs, kind: this.#call.kind, hasBegun: this.#hasBegun };
     this.#service.record(this.target, result, nowMs);
     this.#count(status, isConnectFailure(status) ? undefined : tookMs);
@@ -291,6 +283,7 @@ export class Attempt {
   #count(status: CallStatus, latencyMs?: number): void {
     if (this.#isCounted && !isError(classifyStatus(status))) return;
     this.#isCounted = status !== 'pending';
+
     const { name } = this.#call.kind.operation;
     this.#service.meter
       ?.forCaller(this.#call.caller)
@@ -303,6 +296,7 @@ export class Attempt {
     const hasFailed = ending !== undefined && isError(classifyStatus(ending));
     span?.end(hasFailed ? (error ?? { code: ending }) : undefined);
     if (!this.#hasBegun || !this.#response) return;
+
     const status = ending ?? String(this.#response.status);
     // The caller can report a body that does not decompress. That report is ignored for a redirect, because `fetch` returns a later body.
     if (decoding && !hasFailed && this.#response.status < 300 && this.#response.isEncoded)

@@ -3,16 +3,17 @@ import { type Instance, isServing } from '@muster/contract';
 import { MusterError, toMusterError } from '@muster/contract/client';
 import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../pick/balancer.ts';
 import { REMOTE_TRIES } from '../pick/failover.ts';
-import type { Target } from '../pick/outlier-detection.ts';
+import type { Target } from '../pick/target.ts';
 import { buildLaneHeaders, readLane } from '../route/lane-headers.ts';
 import type { Operation } from '../route/operation.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
 import type { Session } from '../route/session.ts';
-import { Attempt, getErrorCode, mayBeIdleClose } from './attempt.ts';
+import { Attempt } from './attempt.ts';
 import { joinBasePath } from './base-path.ts';
 import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
+import { getErrorCode, mayBeIdleClose, type Retry } from './failure.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
 import type { WaitQueue } from './wait-queue.ts';
@@ -222,7 +223,7 @@ export abstract class Call implements RoutedRequest {
    * Called after an attempt has failed without a response. Returns whether the request goes on at another instance. In that case, the
    * caller gets `error` only if no instance is left to try.
    */
-  tryNext(failed: Attempt, retry: 'unread' | 'unsent' | 'sent' | 'never', error: Error): boolean {
+  tryNext(failed: Attempt, retry: Retry, error: Error): boolean {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
     if (retry === 'sent' && this.#mayRepeat(failed)) {

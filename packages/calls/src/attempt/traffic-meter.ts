@@ -1,5 +1,5 @@
 import { type CallStatus, classifyStatus, isError, LATENCY_SKETCH, type ReportRow } from '@muster/contract';
-import type { Target } from '../pick/outlier-detection.ts';
+import type { Target } from '../pick/target.ts';
 
 const { relativeAccuracy, lastBin } = LATENCY_SKETCH;
 const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { Target } from '../pick/outlier-detection.ts';
+import { Target } from '../pick/target.ts';
 import type { Instance } from '../source/source.ts';
 import { createFixedSource } from '../testing/fixed-source.ts';
 import { closeWebSockets, followWebSocket, GOING_AWAY } from './websockets.ts';

@@ -1,7 +1,7 @@
 /** Closes WebSockets in their instance's stead. The client gets a close frame, and its answer tells the instance. */
 import type { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Target } from '../pick/outlier-detection.ts';
+import type { Target } from '../pick/target.ts';
 
 /** A close frame with the code 1001, "going away" (RFC 6455, 7.4.1). */
 export const GOING_AWAY = Uint8Array.of(0x88, 0x02, 0x03, 0xe9);

@@ -7,7 +7,7 @@ import type { Chance } from '@muster/base';
 import { isServing } from '@muster/contract';
 import type { CallClock } from '../attempt/connect-timer.ts';
 import type { Choice } from '../pick/balancer.ts';
-import type { Target } from '../pick/outlier-detection.ts';
+import type { Target } from '../pick/target.ts';
 import type { LoadReport } from './exchange.ts';
 import type { ProbeBudget } from './load-meter.ts';
 import type { ProbeConnection } from './probe-connection.ts';
@@ -168,7 +168,7 @@ export class LoadProbes {
       target.errorRate(nowMs) <= errorRateMax;
     // If the subset is full, an idle member of it replaces the drawn instance. A member that this caller keeps busy would be a poor choice.
     const standsIn = ({ target }: Probed) =>
-      target.inFlight === 0 && candidates?.has(target) && accepts(target);
+      target.load.inFlight === 0 && candidates?.has(target) && accepts(target);
     for (let next: Target | undefined = chosen; next; ) {
       const probed: Probed | undefined = this.#find(next, nowMs) ?? this.#drawProbed(standsIn);
       const { weight } = probed?.target ?? next;
@@ -234,7 +234,7 @@ export class LoadProbes {
     )
       return listener?.({
         ...report,
-        requests: Math.max(0, report.requests - own) + probed.target.countQueued(),
+        requests: Math.max(0, report.requests - own) + probed.target.load.countQueued(),
       });
     if (listener) probed.listeners.push(listener);
     if (probed.askedAtMs !== undefined) return;
@@ -252,7 +252,7 @@ export class LoadProbes {
 
   #take(probed: Probed, report: LoadReport | undefined): void {
     const nowMs = this.#options.clock.nowMs();
-    probed.answer = report && { report, atMs: nowMs, own: probed.target.countQueued() };
+    probed.answer = report && { report, atMs: nowMs, own: probed.target.load.countQueued() };
     if (report) {
       const tookMs = nowMs - (probed.askedAtMs ?? nowMs);
       const isRepeated = Math.abs(tookMs - probed.lastTookMs) <= SAME_DISTANCE * tookMs;

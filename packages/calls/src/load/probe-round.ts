@@ -2,7 +2,7 @@ import type { Timer } from '@muster/base';
 import type { CallClock } from '../attempt/connect-timer.ts';
 import type { Choice } from '../pick/balancer.ts';
 import { isSooner } from '../pick/least-loaded.ts';
-import type { Target } from '../pick/outlier-detection.ts';
+import type { Target } from '../pick/target.ts';
 import type { LoadReport } from './exchange.ts';
 
 export type Hear = (report: LoadReport | undefined) => void;
@@ -70,7 +70,7 @@ export class ProbeRound {
       const { target, ask } = this.#questions[this.#asked++] as Question;
       this.#askedAtMs = this.#clock.nowMs();
       // This caller's own requests may already show that the answer will not end the search.
-      if (target.countQueued() > this.#goodLoad) upTo++;
+      if (target.load.countQueued() > this.#goodLoad) upTo++;
       ask((report) => this.#hear(target, report));
     }
   }
@@ -88,7 +88,7 @@ export class ProbeRound {
 
   /** Returns the reported load, but at least this caller's own requests. Otherwise calls that share a probe would all pick the same instance. */
   #getLoad(target: Target): number {
-    return Math.max(this.#reports.get(target) ?? 0, target.countQueued());
+    return Math.max(this.#reports.get(target) ?? 0, target.load.countQueued());
   }
 
   #decide(): void {

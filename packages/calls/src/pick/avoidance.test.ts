@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import type { Instance } from '../source/source.ts';
 import { Balancer } from './balancer.ts';
-import type { Target } from './outlier-detection.ts';
+import type { Target } from './target.ts';
 
 function setup() {
   const clock = new ManualClock();

@@ -6,7 +6,9 @@ import { RetryBudget } from '../attempt/retry-budget.ts';
 import { Operation } from '../route/operation.ts';
 import type { Instance } from '../source/source.ts';
 import { Balancer } from './balancer.ts';
-import { CONSECUTIVE_FAILURES, EJECTION, type Target } from './outlier-detection.ts';
+import { EJECTION } from './ejection.ts';
+import { CONSECUTIVE_FAILURES } from './outlier-detection.ts';
+import type { Target } from './target.ts';
 
 const instance = (id: string, more: Partial<Instance> = {}): Instance => ({
   service: 'orders',

@@ -6,8 +6,9 @@ import type { Instance } from '../source/source.ts';
 import { listStandIns, orderForRetry, Trials } from './failover.ts';
 import { FailureLog } from './failure-log.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
-import { ERROR_RATE, isConnectFailure, type Result, Target } from './outlier-detection.ts';
+import { ERROR_RATE, isConnectFailure, type Result } from './outlier-detection.ts';
 import { explainExclusion, getPriority, type Priority, PrioritySet } from './priority-set.ts';
+import { Target } from './target.ts';
 import type { Accepts, WeightedSet } from './weighted-set.ts';
 
 type BalancerOptions = {
@@ -164,7 +165,7 @@ export class Balancer {
     const first = this.#chooseFirst(priorities, affinity, kind, nowMs);
     if (!first || subset.tolerates === 'anything') return first;
     const isDown = first.isDown(nowMs, kind);
-    if (first.needsComparison && !(isDown && first.wasEjected) && first.errorRate(nowMs, kind) > 0)
+    if (first.detector.needsComparison && !(isDown && first.wasEjected) && first.errorRate(nowMs, kind) > 0)
       return this.#compare(first, subset, affinity, nowMs);
     const target = isDown ? this.#widen(first, subset, affinity, nowMs) : first;
     if (target !== first && !first.isRemote && first.isEjected(nowMs) && this.#trials.admit(first, nowMs))
@@ -183,11 +184,11 @@ export class Balancer {
 
   /** Gives one call of an instance that keeps failing to the nearest instance that is not known to fail too. */
   #compare(failing: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
-    failing.needsComparison = false;
+    failing.detector.needsComparison = false;
     const tests: Accepts[] = [
-      (other) => !other.lastFailure,
-      (other) => other.isUntriedBeside(failing, 'success'),
-      (other) => other.isUntriedBeside(failing, 'comparison'),
+      (other) => !other.detector.lastFailure,
+      (other) => other.detector.isUntriedBeside(failing.detector, 'success'),
+      (other) => other.detector.isUntriedBeside(failing.detector, 'comparison'),
     ];
     return this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs) ?? failing;
   }
@@ -223,7 +224,11 @@ export class Balancer {
     const other = this.#search(subset, tests, listStandIns(down.isRemote), affinity, nowMs);
     if (!other) return down;
     const [own, others] = [down.instance, other.instance];
-    if (other.lastFailure || own.cluster !== others.cluster || getPriority(own) !== getPriority(others))
+    if (
+      other.detector.lastFailure ||
+      own.cluster !== others.cluster ||
+      getPriority(own) !== getPriority(others)
+    )
       return other;
     // An equivalent instance is healthy, so the usual choice holds: affinity keys stay, and the first instance to recover does not attract all calls.
     this.last = last;
@@ -263,7 +268,7 @@ export class Balancer {
   /** Records that a response has begun with good headers. */
   recordHead(target: Target, kind: RequestKind, nowMs: number): void {
     this.#failures.head.addSuccess(kind);
-    target.recordHead(nowMs);
+    target.detector.recordHead(nowMs);
   }
 
   record(target: Target, result: Result, nowMs = this.#options.clock.nowMs()): void {
@@ -306,8 +311,8 @@ export class Balancer {
         why:
           explainExclusion(target.instance) ??
           this.#describe(target, findPriorities(target), nowMs) + describeExpiry(target.instance),
-        inFlight: target.inFlight,
-        latencyMs: target.latencyMs,
+        inFlight: target.load.inFlight,
+        latencyMs: target.latency.averageMs,
       })),
       last: this.last && {
         instance: this.last.target.instance,
@@ -321,14 +326,14 @@ export class Balancer {
   explainAvoidance(target: Target, tolerated: number = ERROR_RATE.reliable): string | undefined {
     const nowMs = this.#options.clock.nowMs();
     if (!this.has(target) || target.instance.status !== 'up' || target.isUnused(nowMs)) return undefined;
-    if (target.wasEjected) return `ejected after ${target.ejectionReason}`;
-    if (target.isStalled(nowMs)) return `called less while its ${target.inFlight} calls get no response`;
-    const [errorRate, latencyMs = 0] = [target.errorRate(nowMs), target.latencyMs];
+    if (target.wasEjected) return `ejected after ${target.ejection.reason}`;
+    if (target.isStalled(nowMs)) return `called less while its ${target.load.inFlight} calls get no response`;
+    const [errorRate, latencyMs = 0] = [target.errorRate(nowMs), target.latency.averageMs];
     if (errorRate > tolerated)
       return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
-    const [tookMs, usualMs] = [Math.min(...target.latestMs), this.latencyMs];
+    const [tookMs, usualMs] = [Math.min(...target.latency.latestMs), this.latencyMs];
     const isSlow = usualMs > 0 && latencyMs > 2 * usualMs && tookMs > SLOW.times * usualMs + SLOW.plusMs;
-    return isSlow && target.isMeasured && this.size > 1
+    return isSlow && target.latency.isMeasured && this.size > 1
       ? `called less because it takes ${Math.round(tookMs)} ms`
       : undefined;
   }
@@ -440,7 +445,7 @@ export class Balancer {
   #describe(target: Target, priorities: PrioritySet, nowMs: number): string {
     const priority = priorities.getPriority(target);
     if (!priority) return `its url does not fit a request over ${this.#scheme}`;
-    const ejectionReason = `${target.ejectionReason}, for ${Math.ceil((target.ejectedUntilMs - nowMs) / 1000)} s more`;
+    const ejectionReason = `${target.ejection.reason}, for ${Math.ceil((target.ejection.untilMs - nowMs) / 1000)} s more`;
     if (priority.endsWith('failing')) return `left out after ${ejectionReason}`;
     if (priority !== 'serving' && priority !== 'remote') return `${priority}: called when no other is left`;
     if (target.isEjected(nowMs)) return `called less after ${ejectionReason}: half are left out already`;

@@ -1,7 +1,7 @@
 /** Decides when calls leave their cluster, and when they return. */
 import { isServing } from '@muster/contract';
-import type { Target } from './outlier-detection.ts';
 import { PRIORITIES, type Priority } from './priority-set.ts';
+import type { Target } from './target.ts';
 
 /** After a request has tried this many remote instances, the link to them may be cut, so even local instances that are not serving come first. */
 export const REMOTE_TRIES = 2;
@@ -30,9 +30,11 @@ export class Trials {
   #nextMs = 0;
 
   /** Counts a call that has failed over, and returns whether it is to try the ejected instance instead. */
-  admit({ instance, lastFailure }: Target, nowMs: number): boolean {
-    const isAffordable = ++this.#calls > TRIAL.calls || lastFailure === 'refused';
+  admit({ instance, detector }: Target, nowMs: number): boolean {
+    this.#calls++;
+    const isAffordable = this.#calls > TRIAL.calls || detector.lastFailure === 'refused';
     if (!isAffordable || nowMs < this.#nextMs || !isServing(instance)) return false;
+
     this.#calls = 0;
     this.#nextMs = nowMs + TRIAL.pauseMs;
     return true;

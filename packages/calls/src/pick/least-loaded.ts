@@ -1,5 +1,5 @@
 import type { Chance } from '@muster/base';
-import type { Target } from './outlier-detection.ts';
+import type { Target } from './target.ts';
 import type { Accepts, WeightedSet } from './weighted-set.ts';
 
 /** An instance counts as slower than another instance only if it takes more than this many times as long. */
@@ -25,7 +25,10 @@ export function pickLeastLoaded(
   const [first, second] = candidates.pickTwo(chance, accepts);
   if (!first) return undefined;
   if (!second) return { target: first, why: () => `the only one${remark}` };
-  const [firstLoad, secondLoad] = [first.getLoad(latencyMs, nowMs), second.getLoad(latencyMs, nowMs)];
+  const [firstLoad, secondLoad] = [
+    first.load.estimate(latencyMs, nowMs),
+    second.load.estimate(latencyMs, nowMs),
+  ];
   const isSecond = isSooner(second, secondLoad, first, firstLoad, LATENCY_TOLERANCE, nowMs);
   const why = () => {
     const loads = `${first.instance.id} had ${firstLoad} calls in flight, and ${second.instance.id} ${secondLoad}`;
@@ -57,11 +60,12 @@ export function isSooner(
 
 /** Returns the latency of `target` divided by the latency of `other`, or 1 if the ratio is within the tolerance. */
 function compareLatencies(target: Target, other: Target, tolerance: number, nowMs: number): number {
-  if (!target.isMeasured || !other.isMeasured) return 1;
+  if (!target.latency.isMeasured || !other.latency.isMeasured) return 1;
   // Adding 1 makes differences below a millisecond irrelevant.
-  const [own, others] = [(target.latencyMs as number) + 1, (other.latencyMs as number) + 1];
+  const [own, others] = [(target.latency.averageMs as number) + 1, (other.latency.averageMs as number) + 1];
   if (own <= others * tolerance && others <= own * tolerance) return 1;
   // A slow instance gets no calls, so its latency has to fade for it to be tried again.
-  const ratio = own > others ? (own * target.fade(nowMs)) / others : (others * other.fade(nowMs)) / own;
+  const ratio =
+    own > others ? (own * target.latency.fade(nowMs)) / others : (others * other.latency.fade(nowMs)) / own;
   return ratio <= tolerance ? 1 : own > others ? ratio : 1 / ratio;
 }

@@ -1,5 +1,5 @@
 import type { Chance } from '@muster/base';
-import type { Target } from './outlier-detection.ts';
+import type { Target } from './target.ts';
 import { WeightedSet } from './weighted-set.ts';
 
 /** Splits the serving instances into two sets: the instances in the client's zone, and the instances in all other zones. */

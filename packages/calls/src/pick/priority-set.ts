@@ -3,7 +3,7 @@ import { binarySearch, type Chance } from '@muster/base';
 import { isServing, parseUrl } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
 import { Locality } from './locality.ts';
-import type { Target } from './outlier-detection.ts';
+import type { Target } from './target.ts';
 import { WeightedSet } from './weighted-set.ts';
 
 /** The priority levels, best first. A level is used only if the better levels have no instance left for the request. */
@@ -103,7 +103,7 @@ export class PrioritySet {
     const { instance } = target;
     if (explainExclusion(instance) !== undefined) return;
     const isUp = instance.status === 'up';
-    const untilMs = isUp && target.isEjected(nowMs) ? target.ejectedUntilMs : 0;
+    const untilMs = isUp && target.isEjected(nowMs) ? target.ejection.untilMs : 0;
     const side = target.isRemote ? this.#remote : this.#local;
     const member: Member = { target, instance, side, untilMs, priority: getPriority(instance) };
     this.#members.set(target, member);

@@ -1,6 +1,6 @@
 /** With rendezvous hashing, all clients that see the same instances map a key to the same instance, without coordination. */
 import { hashText, mix } from '../route/hash.ts';
-import type { Target } from './outlier-detection.ts';
+import type { Target } from './target.ts';
 import type { Accepts } from './weighted-set.ts';
 
 /** An instance's hash puts it into one of `SLOTS` slots. The few instances that share a slot also share the slot's keys. */

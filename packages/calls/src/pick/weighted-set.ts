@@ -1,6 +1,6 @@
 import { assert, type Chance, pickByWeight } from '@muster/base';
-import type { Target } from './outlier-detection.ts';
 import { RendezvousHash } from './rendezvous-hash.ts';
+import type { Target } from './target.ts';
 
 /** Narrows a pick to some of a set's instances. */
 export type Accepts = (target: Target) => boolean;

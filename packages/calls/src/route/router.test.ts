@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { longTimers, Prng } from '@muster/base';
 import { isCatchAll, type RouteRule, setVersionShare } from '@muster/contract';
-import type { Target } from '../pick/outlier-detection.ts';
+import type { Target } from '../pick/target.ts';
 import { ServicePool } from '../service-pool.ts';
 import type { Instance } from '../source/source.ts';
 import { createFixedSource } from '../testing/fixed-source.ts';
