@@ -145,7 +145,8 @@ for (const [what, id] of [
 
 test('a session outlasts a bad request, but leaves an issuer that hangs', async (t) => {
   const clock = new ManualClock();
-  let [hung, controller] = ['', new AbortController()];
+  let hung = '';
+  let controller = new AbortController();
   const start = async (id: string) => {
     const { url } = await listen(t, (request, response) => {
       if (id === hung) controller.abort(new DOMException('too late', 'TimeoutError'));

@@ -161,7 +161,8 @@ function countReads(size: number, status: Instance['status']): number {
 
 test('a change and the picks after it look at no more instances in a larger service', () => {
   for (const status of ['up', 'starting'] as const) {
-    const [small, large] = [countReads(1_000, status), countReads(4_000, status)];
+    const small = countReads(1_000, status);
+    const large = countReads(4_000, status);
     assert.ok(large < 1.2 * small, `${status}: ${small} and ${large} reads`);
   }
 });

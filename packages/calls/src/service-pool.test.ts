@@ -158,7 +158,8 @@ test('a handler that throws at the end of a response ends its request once', asy
 });
 
 test('the span and the meter agree on whether an abort is a timeout', async (t) => {
-  let [nowMs, onHang] = [1, () => {}];
+  let nowMs = 1;
+  let onHang = () => {};
   const { url } = await listen(t, ({ url }, response) => (url === '/?hang' ? onHang() : response.end()));
   const clock = {
     ...longTimers<NodeJS.Timeout>(setTimeout, clearTimeout),

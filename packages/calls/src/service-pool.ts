@@ -102,6 +102,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#balancer = new Balancer({ clock, prng, zone });
     this.meter = options.meter;
     if (this.meter) this.meter.explainAvoidance = (target) => this.#balancer.explainAvoidance(target);
+
     const open = options.openProbeConnection ?? openProbeConnection;
     const connect = (target: Target, onAnswer: Parameters<typeof open>[1]) => {
       const connections = this.getConnections(target);
@@ -113,8 +114,9 @@ export class ServicePool extends Dispatcher implements Upstream {
       clock,
       prng,
       connect,
-      budget: options.probeBudget ?? (probeBudget ??= new ProbeBudget()),
+      budget: options.probeBudget ?? getSharedProbeBudget(),
     });
+
     this.#onChange({ added: source.all, changed: [], removed: [] });
     this.#off = source.on('change', (change) => this.#onChange(change));
   }
@@ -139,35 +141,35 @@ export class ServicePool extends Dispatcher implements Upstream {
       queueMicrotask(() => call.fail(error as Error));
       return;
     }
-    if (target) {
-      if (
-        target.isCutOff ||
-        target.detector.isFailing ||
-        target.errorRate(nowMs) === 1 ||
-        !isServing(target.instance)
-      )
-        this.refresh();
-      if (!this.#probe(call, target, subset, nowMs)) call.start(this, target, subset, nowMs);
-    } else {
-      call.prepareToWait();
-      const retry = () => this.start(call);
-      const giveUp = (remark = '') => {
-        this.meter?.forCaller(call.caller).record(undefined, call.kind.operation.name, 'unreachable');
-        const problem = this.#describeNoInstance(subset) + remark;
-        const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
-        void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
-      };
-      if (this.waitQueue.add(call, false, retry, giveUp)) this.refresh();
-      else if (!this.refresh(retry)) giveUp();
-    }
+
+    if (!target) return this.#awaitInstance(call, subset);
+    if (mayBeGone(target, nowMs)) this.refresh();
+    if (!this.#probe(call, target, subset, nowMs)) call.start(this, target, subset, nowMs);
+  }
+
+  /** Lets a call that has found no instance wait for an instance or for a refresh. If neither is to be expected, the call fails. */
+  #awaitInstance(call: Call, subset: Subset | undefined): void {
+    call.prepareToWait();
+    const retry = () => this.start(call);
+    const giveUp = (remark = '') => {
+      this.meter?.forCaller(call.caller).record(undefined, call.kind.operation.name, 'unreachable');
+      const problem = this.#describeNoInstance(subset) + remark;
+      const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
+      void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
+    };
+
+    if (this.waitQueue.add(call, false, retry, giveUp)) this.refresh();
+    else if (!this.refresh(retry)) giveUp();
   }
 
   /** Replaces the service's rules and the instances in its lanes. Calls that have begun keep their route. */
   setRouting(routing: Omit<Routing, 'service'> | undefined): void {
-    const [before, lanes] = [this.#routing, routing?.lanes ?? []];
+    const before = this.#routing;
+    const lanes = routing?.lanes ?? [];
     if (routing === before) return;
     this.#routing = routing;
     this.router = routing && new Router(routing, this.#prng);
+
     const kept = new Set(lanes.map(instanceIdentity));
     const gone = before?.lanes.filter((instance) => !kept.has(instanceIdentity(instance))) ?? [];
     // An ordinary instance that has expired must not pass for alive because a lane's server has its port.
@@ -178,9 +180,14 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   /** Routes a request and picks its first instance. It also gives the request its session. */
   #chooseFirst(request: RoutedRequest & Partial<Call>, nowMs?: number) {
-    const [router, { scheme, kind }] = [this.router, request];
-    const { key, issuer } = (request.session = router?.readSession?.(request)) ?? {};
-    const affinity = (request.affinity ??= key);
+    const router = this.router;
+    const { scheme, kind } = request;
+    const session = router?.readSession?.(request);
+    request.session = session;
+    request.affinity ??= session?.key;
+
+    const { affinity } = request;
+    const issuer = session?.issuer;
     const subset = (this.#options.route ?? router?.route)?.(request, this.#isServing);
     const own = issuer && this.#balancer.chooseIssuer(issuer, (at) => !!router?.allows(at, subset), kind);
     return {
@@ -204,7 +211,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     const context = new AsyncResource('MusterCall');
     improve((choice) =>
       context.runInAsyncScope(() => {
-        const { target: chosen } = (balancer.last = choice);
+        balancer.last = choice;
+        const chosen = choice.target;
         const isValid = balancer.has(chosen) && isServing(chosen.instance);
         if (isValid) call.start(this, chosen, subset, this.clock.nowMs());
         else this.start(call);
@@ -230,16 +238,20 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   /** Counts a gRPC call of a client that connects by itself. The result takes the call's status. The balancer learns nothing. */
   track(to: Pick<Instance, 'id' | 'lane'>, path: string, getHeader: RoutedRequest['getHeader']) {
-    const [{ clock }, sinceMs] = [this, this.clock.nowMs()];
+    const { clock } = this;
+    const sinceMs = this.clock.nowMs();
     const target = this.#balancer.get(instanceIdentity({ ...to, service: this.#name }));
-    const [meter, operation] = [target && this.meter, this.#operations.find('POST', path, true)];
+    const meter = target && this.meter;
+    const operation = this.#operations.find('POST', path, true);
     const subset = this.router?.route({ method: '', path, affinity: undefined, getHeader }, this.#isServing);
     const isRandom = !target?.isRemote && !subset?.isPinned;
+
     const unwatch = meter?.watch(() => {
       const isLong = operation.isOverdue(clock.nowMs() - sinceMs - LONG_MS);
       if (isLong) meter.record(target, operation.name, 'pending', undefined, isRandom);
       return isLong;
     });
+
     return (code: number): void => {
       unwatch?.();
       if (code === GrpcCode.OK) operation.addLatency(clock.nowMs() - sinceMs);
@@ -322,30 +334,38 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   #onChange({ added, changed, removed }: Change): void {
-    const idle: string[] = [];
-    for (const instance of added.concat(changed.map(({ after }) => after))) {
-      const identity = instanceIdentity(instance);
-      // A supervisor marks a crashed instance as down before it deregisters the instance and starts another.
-      const before = instance.status === 'down' ? this.#balancer.get(identity)?.instance : undefined;
-      if (before && before.status !== 'down') this.#noteDeparture(instance);
-      this.#balancer.set(instance);
-      if (instance.status !== 'up' || (instance.suspect && !instance.trusted)) idle.push(identity);
-      if (instance.status === 'up' || instance.status === 'starting') this.waitQueue.endOutage();
-      this.waitQueue.starting[instance.status === 'starting' ? 'add' : 'delete'](identity);
-    }
-    for (const { instance, reason } of removed) {
-      const identity = instanceIdentity(instance);
-      this.#balancer.delete(identity);
-      this.waitQueue.starting.delete(identity);
-      if (reason === 'deregistered') this.#noteDeparture(instance);
-      idle.push(identity);
-    }
-    for (const identity of idle) {
+    const present = added.concat(changed.map(({ after }) => after));
+    for (const instance of present) this.#setInstance(instance);
+    for (const removal of removed) this.#removeInstance(removal);
+
+    // Calls that wait for a probe go on when it is forgotten, so the balancer must have all changes by now.
+    const idle = [...present.filter(isIdle), ...removed.map(({ instance }) => instance)];
+    for (const identity of idle.map(instanceIdentity)) {
       this.#disconnect(identity);
       this.#probes.forget(identity);
     }
+
     this.#freshUntilMs = 0;
     for (const resume of this.#waiting?.splice(0) ?? []) resume();
+  }
+
+  #setInstance(instance: Instance): void {
+    const identity = instanceIdentity(instance);
+    // A supervisor marks a crashed instance as down before it deregisters the instance and starts another.
+    const before = instance.status === 'down' ? this.#balancer.get(identity)?.instance : undefined;
+    if (before && before.status !== 'down') this.#noteDeparture(instance);
+    this.#balancer.set(instance);
+
+    if (instance.status === 'up' || instance.status === 'starting') this.waitQueue.endOutage();
+    if (instance.status === 'starting') this.waitQueue.starting.add(identity);
+    else this.waitQueue.starting.delete(identity);
+  }
+
+  #removeInstance({ instance, reason }: Change['removed'][number]): void {
+    const identity = instanceIdentity(instance);
+    this.#balancer.delete(identity);
+    this.waitQueue.starting.delete(identity);
+    if (reason === 'deregistered') this.#noteDeparture(instance);
   }
 
   #noteDeparture({ lane, suspect }: Instance): void {
@@ -368,7 +388,26 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 }
 
+/** Whether an instance is at most a last resort, so that its connections are not worth keeping. */
+const isIdle = ({ status, suspect, trusted }: Instance) => status !== 'up' || (suspect && !trusted);
+
+/** Whether an instance does so badly that the source may have missed its end. */
+function mayBeGone(target: Target, nowMs: number): boolean {
+  return (
+    target.isCutOff ||
+    target.detector.isFailing ||
+    target.errorRate(nowMs) === 1 ||
+    !isServing(target.instance)
+  );
+}
+
 let probeBudget: ProbeBudget | undefined;
+
+/** The pools of a process share one event loop, and so one budget. */
+function getSharedProbeBudget(): ProbeBudget {
+  probeBudget ??= new ProbeBudget();
+  return probeBudget;
+}
 
 const createSystemClock = (): CallClock => ({
   nowMs: () => performance.now(),

@@ -126,7 +126,9 @@ export class Attempt {
 
   /** Adapts a response's redirect and session to the caller, in each form in which the client has the headers. */
   rewriteHeaders(status: number, ...forms: unknown[]): void {
-    const [{ prefix }, { session }, { instance }] = [this.connections, this.#call, this.target];
+    const { prefix } = this.connections;
+    const { session } = this.#call;
+    const { instance } = this.target;
     for (const headers of forms) {
       if (prefix && status >= 300 && status < 400)
         rewriteHeader(headers, 'location', (to) => removePrefix(to, prefix, this.virtualHost));
@@ -152,7 +154,8 @@ export class Attempt {
 
   /** Counts a stream without waiting for its end, and a request that hangs without a deadline. Returns whether it has. */
   #reportIfLong(): boolean {
-    const [response, waitedMs] = [this.#response, this.#service.clock.nowMs() - this.sinceMs];
+    const response = this.#response;
+    const waitedMs = this.#service.clock.nowMs() - this.sinceMs;
     if (waitedMs < LONG_MS) return false;
 
     const isLong = response ? this.#hasBegun : this.#call.kind.operation.isOverdue(waitedMs);
@@ -175,7 +178,8 @@ export class Attempt {
 
   /** Records an abort, and returns whether it is really a timeout. Neither a proxy's client nor an `AbortController` says why it leaves. */
   #recordAbort(nowMs: number): boolean {
-    const [{ operation }, waitedMs] = [this.#call.kind, nowMs - this.sinceMs];
+    const { operation } = this.#call.kind;
+    const waitedMs = nowMs - this.sinceMs;
     if (this.#hasExpired(nowMs)) return true;
     return operation.addAbort(waitedMs, nowMs) || (!this.#response && operation.isOverdue(waitedMs));
   }

@@ -141,7 +141,8 @@ export abstract class Call implements RoutedRequest {
 
   /** The headers that a subclass sends in place of the caller's, by lowercase name. An empty value removes its header. */
   protected get addedHeaders(): Readonly<Record<string, string>> | undefined {
-    const [added, lane] = [this.span?.headers, this.#findLane()];
+    const added = this.span?.headers;
+    const lane = this.#findLane();
     if (lane === undefined) return added;
     return { ...added, ...buildLaneHeaders((name) => added?.[name] ?? this.readHeader(name), lane) };
   }
@@ -186,6 +187,7 @@ export abstract class Call implements RoutedRequest {
         'BAD_REQUEST',
         `${target.identity} is registered with ${connections.url}: expected an http or https url`,
       );
+
     const path = this.scheme === 'tcp' ? getTcpPath(target) : joinBasePath(connections.prefix, this.path);
     // The request itself is wrong, so it is not retried.
     if (path instanceof MusterError) {
@@ -195,6 +197,7 @@ export abstract class Call implements RoutedRequest {
     }
     if (this.scheme === 'https' && !connections.origin.startsWith('https:'))
       throw createNotEncryptedError(target);
+
     if (target === this.#hungUp) connections.renewPool();
     const attempt = new Attempt(this.#service, target, connections, this, nowMs);
     this.#attempts = append(this.#attempts, attempt);
@@ -212,6 +215,7 @@ export abstract class Call implements RoutedRequest {
     const lane = this.#findLane();
     if (lane) this.#service.meter?.forCaller(this.caller).recordLane(attempt.target, lane);
     if (this.#attempts.length === 1) return true;
+
     // The instances that were only slower remain candidates for a retry.
     const slower = this.#attempts.filter((other) => other !== attempt).map(({ target }) => target);
     this.#tried = this.#tried.filter((target) => !slower.includes(target));
@@ -226,15 +230,12 @@ export abstract class Call implements RoutedRequest {
   tryNext(failed: Attempt, retry: Retry, error: Error): boolean {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
+
     if (retry === 'sent' && this.#mayRepeat(failed)) {
-      // A healthy instance that has only closed an idle connection is a better choice than a draining or critical instance.
-      if (!failed.wasCutOff && mayBeIdleClose(error) && !this.#hasServingLeft(failed.target)) {
-        this.#tried = this.#tried.filter((target) => target !== failed.target);
-        this.#hungUp = failed.target;
-      }
-      this.#service.clock.schedule(RETRY_PAUSE_MS, () => this.#goOn(true, error) || this.#giveUp(error));
+      this.#repeatAfterPause(failed, error);
       return true;
     }
+
     // The instance has not read the request, because it wants another protocol or a new connection. So it is tried once more.
     if (retry === 'unread' && this.#secondChance !== failed.target && !failed.connections.isClosed) {
       this.#secondChance = failed.target;
@@ -242,6 +243,7 @@ export abstract class Call implements RoutedRequest {
       this.#send(failed.target);
       return true;
     }
+
     if (retry !== 'sent' && REFUSALS.includes(getErrorCode(error)) && !failed.target.instance.suspect)
       this.#refused = append(this.#refused, failed.target);
     if ((retry === 'unsent' || retry === 'unread') && this.#goOn(false, error)) return true;
@@ -249,19 +251,33 @@ export abstract class Call implements RoutedRequest {
     return false;
   }
 
+  #repeatAfterPause(failed: Attempt, error: Error): void {
+    // A healthy instance that has only closed an idle connection is a better choice than a draining or critical instance.
+    if (!failed.wasCutOff && mayBeIdleClose(error) && !this.#hasServingLeft(failed.target)) {
+      this.#tried = this.#tried.filter((target) => target !== failed.target);
+      this.#hungUp = failed.target;
+    }
+
+    this.#service.clock.schedule(RETRY_PAUSE_MS, () => this.#goOn(true, error) || this.#giveUp(error));
+  }
+
   /** Returns whether the request is on its way to an instance, or waits for the source to report further instances. */
   #goOn(wasSent: boolean, error: Error): boolean {
     if (this.#sendAgain(wasSent) || this.#attempts.length > 0) return true;
     this.#endWait();
+
     const resume = () => this.#goOn(wasSent, error) || this.#giveUp(error);
     const retry = () => {
       this.#tried = this.#tried.filter((target) => !this.#refused.includes(target));
-      [this.#refused, this.#ejectedTried, this.#onlyRemote] = [NONE, 0, false];
+      this.#refused = NONE;
+      this.#ejectedTried = 0;
+      this.#onlyRemote = false;
       resume();
     };
     // Calls on one connection share their error, so the remark goes into a copy.
     const giveUp = (remark: string) =>
       this.#giveUp(Object.assign(new Error(`${error.message || getErrorCode(error)}${remark}`), error));
+
     const mayWait = !wasSent && !this.isBodyLost && !(error instanceof MusterError);
     const isQueued = mayWait && this.#service.waitQueue.add(this, this.#refused.length > 0, retry, giveUp);
     return this.#awaitInstances(() => isQueued || resume()) || isQueued;
@@ -279,7 +295,11 @@ export abstract class Call implements RoutedRequest {
   }
 
   #mayRepeat({ wasCutOff }: Attempt): boolean {
-    const isWithinLimits = (wasCutOff || ++this.#crashes < CRASHES_MAX) && this.#retries++ < RETRIES_MAX;
+    if (!wasCutOff) this.#crashes++;
+    const mayCauseCrashes = !wasCutOff && this.#crashes >= CRASHES_MAX;
+    if (!mayCauseCrashes) this.#retries++;
+
+    const isWithinLimits = !mayCauseCrashes && this.#retries <= RETRIES_MAX;
     return this.isBodyWhole && this.isIdempotent && (isWithinLimits || this.#leaveCluster());
   }
 
@@ -290,7 +310,8 @@ export abstract class Call implements RoutedRequest {
   #leaveCluster(): boolean {
     if (!this.canLeaveCluster()) return false;
     this.#ejectedTried = 0;
-    return (this.#onlyRemote = true);
+    this.#onlyRemote = true;
+    return true;
   }
 
   protected canLeaveCluster(): boolean {
@@ -336,6 +357,7 @@ export abstract class Call implements RoutedRequest {
     const slow = this.#attempts.at(-1);
     // Another instance would not know the session, so its issuer gets the full time to connect.
     if (!slow || (slow.target.hash === this.session?.issuer && !slow.target.wasEjected)) return;
+
     this.#service.refresh();
     const next = this.#next();
     const nowMs = this.#service.clock.nowMs();
@@ -345,6 +367,7 @@ export abstract class Call implements RoutedRequest {
       this.#awaitInstances(() => this.#slow === slow && this.connectToAnother());
       return;
     }
+
     // The budget protects a service that is slow to accept connections. A slow connection to an ejected or stalled instance is no sign of that.
     const isFree = slow.target.errorRate(nowMs) === 1 || (isRemote && this.#tried.length <= REMOTE_TRIES);
     if (isFree || this.#service.budget.spend()) this.#send(next);
@@ -368,8 +391,10 @@ export abstract class Call implements RoutedRequest {
   #next(): Target | undefined {
     if (this.isBodyLost) return undefined;
     const next = this.#choose(this.#onlyRemote);
-    const isEjected = next?.isEjected(this.#service.clock.nowMs());
-    return isEjected && this.#ejectedTried++ >= EJECTED_TRIED_MAX ? undefined : next;
+    if (!next?.isEjected(this.#service.clock.nowMs())) return next;
+
+    this.#ejectedTried++;
+    return this.#ejectedTried <= EJECTED_TRIED_MAX ? next : undefined;
   }
 }
 

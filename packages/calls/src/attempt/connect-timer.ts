@@ -21,7 +21,8 @@ export class Wait {
   end(): void {
     this.previous.next = this.next;
     this.next.previous = this.previous;
-    this.previous = this.next = this;
+    this.previous = this;
+    this.next = this;
   }
 }
 
@@ -42,7 +43,9 @@ export class ConnectTimer {
     const wait = new Wait(call, nowMs);
     wait.next = this.#ring;
     wait.previous = this.#ring.previous;
-    wait.previous.next = this.#ring.previous = wait;
+    wait.previous.next = wait;
+    this.#ring.previous = wait;
+
     this.#timer ??= this.#clock.schedule(CONNECT_ATTEMPT_DELAY_MS, this.#fire);
     return wait;
   }

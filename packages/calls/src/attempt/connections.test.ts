@@ -9,7 +9,8 @@ const open = (url: string, options: ConnectionOptions = {}) =>
 const getPool = (connections: Connections) => connections.getPool(false) as Pool;
 
 test('the users of an origin share a pool, which any of them renews and the last one closes', () => {
-  const [first, second] = [open('http://shared/one'), open('http://shared/two')];
+  const first = open('http://shared/one');
+  const second = open('http://shared/two');
   const former = getPool(first);
   assert.equal(getPool(second), former);
   first.renewPool();

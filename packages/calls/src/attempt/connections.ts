@@ -57,14 +57,18 @@ export class Connections {
     this.url = instance.url as string;
     this.#isHttp2 = HTTP2_URL.test(this.url) || undefined;
     this.#guess = guess;
+
     const { protocol, origin, host, pathname } = new URL(this.url.replace(HTTP2_URL, 'http$1:'));
     this.origin = /^https?:/.test(protocol) ? origin : '';
     this.prefix = this.origin && pathname.replace(/\/+$/, '');
     this.serviceHeader = `${qualifyName(namespace, instance.service)}@${host}`;
     this.tls = protocol === 'https:' ? getTls?.(instance) : undefined;
+
     this.#openPool = openPool;
-    if (!this.tls && !openPool)
-      SHARED_POOLS.set(this.origin, (this.#http1 = SHARED_POOLS.get(this.origin) ?? this.#http1));
+    if (!this.tls && !openPool) {
+      this.#http1 = SHARED_POOLS.get(this.origin) ?? this.#http1;
+      SHARED_POOLS.set(this.origin, this.#http1);
+    }
     this.#http1.users++;
   }
 
@@ -73,13 +77,21 @@ export class Connections {
   }
 
   getPool(isHttp2: boolean): HttpPool {
-    if (isHttp2) return (this.#http2 ??= openHttp2Pool(this.origin, this.tls));
-    if (this.#http1.pool) return this.#http1.pool;
+    if (isHttp2) {
+      this.#http2 ??= openHttp2Pool(this.origin, this.tls);
+      return this.#http2;
+    }
+
+    this.#http1.pool ??= this.#openHttp1Pool();
+    return this.#http1.pool;
+  }
+
+  #openHttp1Pool(): HttpPool {
     const dial = buildConnector({ ...this.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
     // The certificate must have the name in the instance's URL, whereas undici would expect the request's.
     const connect: typeof dial = (to, done) => dial({ ...to, servername: '' }, done);
     const options = { keepAliveTimeout: INSTANCE_IDLE_MS, maxHeaderSize: RESPONSE_HEAD_BYTES_MAX, connect };
-    return (this.#http1.pool = this.#openPool?.(this.origin) ?? new Pool(this.origin, options));
+    return this.#openPool?.(this.origin) ?? new Pool(this.origin, options);
   }
 
   /**
@@ -93,7 +105,9 @@ export class Connections {
       code === 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL' ||
       (wasHttp2 ? code === NO_HTTP2 : name === 'HTTPParserError' && startsWithSettings(String(data)));
     if (!isWrongProtocol || (wasHttp2 && (needsHttp2 || this.#isHttp2))) return false;
-    this.#isHttp2 = this.#guess.isHttp2 = !wasHttp2;
+
+    this.#isHttp2 = !wasHttp2;
+    this.#guess.isHttp2 = !wasHttp2;
     return true;
   }
 
@@ -108,7 +122,9 @@ export class Connections {
     this.isClosed = true;
     void this.#http2?.close();
     this.agent?.close();
-    if (--this.#http1.users > 0) return;
+
+    this.#http1.users--;
+    if (this.#http1.users > 0) return;
     void this.#http1.pool?.close();
     if (SHARED_POOLS.get(this.origin) === this.#http1) SHARED_POOLS.delete(this.origin);
   }

@@ -58,7 +58,8 @@ export class DispatcherCall extends Call {
     // The caller's headers may be an iterator, which can be read only once.
     this.#copied = copyHeaders(this.#options.headers);
     const added = this.addedHeaders;
-    return added ? (this.#copied = copyHeaders(this.#copied, added)) : this.#copied;
+    if (added) this.#copied = copyHeaders(this.#copied, added);
+    return this.#copied;
   }
 
   protected readHeader(name: string): string | undefined {
@@ -95,17 +96,21 @@ export class DispatcherCall extends Call {
   protected transmit(attempt: Attempt, path: string): void {
     const { connections } = attempt;
     const { origin, serviceHeader } = connections;
-    const host = (attempt.virtualHost = HTTPS_DOMAIN.test(origin) ? undefined : this.#options.virtualHost);
+    const host = HTTPS_DOMAIN.test(origin) ? undefined : this.#options.virtualHost;
+    attempt.virtualHost = host;
     const handler = createForwardingHandler(this.#handler, attempt);
     if (this.scheme === 'tcp') return dispatchOverTcp(connections.url, handler);
+
     let headers = this.#headers;
     headers[headers.length - 1] = host ? serviceHeader + HOST_PARAMETER + host : serviceHeader;
     if (host) headers = ['host', host, ...headers];
+
     // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
     const options = { ...this.#options, origin, path, headers };
     // undici reconnects whenever this option changes, whose default is `Host`. The handshake does not use the value.
     if (origin.startsWith('https:')) options.servername = 'instance';
     if (options.body) options.body = this.#body.forAttempt() ?? null;
+
     if (needsNode(options) && !attempt.isHttp2) return dispatchWithNode(options, handler, connections.tls);
     const pool = connections.getPool(attempt.isHttp2);
     if (this.span) this.span.suppress(() => pool.dispatch(options, handler));

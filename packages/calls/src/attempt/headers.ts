@@ -30,25 +30,32 @@ type Given = Dispatcher.DispatchOptions['headers'];
  */
 export function copyHeaders(given: Given, trace?: Readonly<Record<string, string>>): string[] {
   if (!given && !trace) return [SERVICE_HEADER, ''];
-  const headers: NonNullable<Given> = given ?? [];
+
   const list: unknown[] = trace ? Object.entries(trace).flatMap((header) => (header[1] ? header : [])) : [];
   const add = (name: unknown, value: unknown) => {
     const lower = String(name).toLowerCase();
     if (lower !== 'host' && lower !== SERVICE_HEADER && !(trace && Object.hasOwn(trace, lower)))
       list.push(name, value);
   };
-  if (Array.isArray(headers) && !Array.isArray(headers[0])) {
-    if (headers.length % 2 !== 0) throw malformed();
-    for (let i = 0; i < headers.length; i += 2) add(headers[i], headers[i + 1]);
-  } else {
-    const pairs = Symbol.iterator in headers ? headers : Object.entries(headers);
-    for (const pair of pairs as Iterable<unknown>) {
-      if (!Array.isArray(pair) || pair.length !== 2) throw malformed();
-      add(pair[0], pair[1]);
-    }
-  }
+
+  visitHeaders(given ?? [], add);
   list.push(SERVICE_HEADER, '');
   return list as string[];
+}
+
+/** Visits headers in any form that undici takes: a list of alternating names and values, pairs, or an object. */
+function visitHeaders(headers: NonNullable<Given>, visit: (name: unknown, value: unknown) => void): void {
+  if (Array.isArray(headers) && !Array.isArray(headers[0])) {
+    if (headers.length % 2 !== 0) throw malformed();
+    for (let i = 0; i < headers.length; i += 2) visit(headers[i], headers[i + 1]);
+    return;
+  }
+
+  const pairs = Symbol.iterator in headers ? headers : Object.entries(headers);
+  for (const pair of pairs as Iterable<unknown>) {
+    if (!Array.isArray(pair) || pair.length !== 2) throw malformed();
+    visit(pair[0], pair[1]);
+  }
 }
 
 const malformed = () => new errors.InvalidArgumentError('expected a name and a value for each header');
@@ -86,7 +93,8 @@ const SINGLE = /^(?:access-control-.*|authorization|content-type|date|user-agent
 export function groupHeaders(list: readonly string[]): Record<string, string | string[]> {
   const grouped: Record<string, string | string[]> = Object.create(null);
   for (let i = 0; i < list.length; i += 2) {
-    const [name, value] = [String(list[i]).toLowerCase(), list[i + 1]];
+    const name = String(list[i]).toLowerCase();
+    const value = list[i + 1];
     if (value === undefined || OF_HTTP1.test(name) || (name === 'te' && value !== 'trailers')) continue;
     if (name in grouped && SINGLE.test(name)) grouped[name] += `, ${value}`;
     else grouped[name] = name in grouped ? [grouped[name] as string, value].flat() : value;

@@ -7,6 +7,7 @@ import { Readable } from 'node:stream';
 import { Agent, Dispatcher } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import type { LegacyHandler } from './forwarding-handler.ts';
+import { createGuard } from './guard.ts';
 import { groupHeaders, toBuffers } from './headers.ts';
 import type { ProxyOptions } from './node-request.ts';
 
@@ -81,6 +82,7 @@ class Http2Pool extends Dispatcher {
         resolve();
       });
     }).finally(() => clearTimeout(timer));
+
     const pooled: Session = { session, ready, streams: 0 };
     session.setTimeout(IDLE_MS);
     session.on('timeout', () => pooled.streams === 0 && session.close());
@@ -111,60 +113,73 @@ function exchange(session: ClientHttp2Session, options: ProxyOptions, handler: L
       if (!error && options.scheme === 'grpc' && stream?.writableLength === 0) stream.end();
       else if (error || !stream?.writableEnded) cancelled.abort();
       stream?.removeAllListeners('readable').resume();
-      error ? reject(error) : resolve();
+      if (error) reject(error);
+      else resolve();
     };
-    /** An error that a handler throws fails the request, as in undici. */
-    const guard =
-      <T extends unknown[]>(run: (...values: T) => void) =>
-      (...values: T) => {
-        try {
-          if (!isOver) run(...values);
-        } catch (error) {
-          end(error as Error);
-        }
-      };
+
     handler.onConnect((reason) => end(reason ?? createError('UND_ERR_ABORTED', 'the request was aborted')));
     if (isOver) return;
-    const opened = (stream = send(session, options, cancelled.signal, end));
-    let [hasResponded, isPaused, trailers]: [boolean, boolean, string[]] = [false, false, []];
-    const respond = (head: { ':status'?: number }, _: number, raw: string[]) => {
-      hasResponded ||= (head[':status'] as number) >= 200;
-      // The status is the only pseudo-header, and comes first.
-      isPaused = handler.onHeaders(head[':status'] as number, toBuffers(raw.slice(2)), resume, '') === false;
-    };
-    // The rest of a closed stream is passed on at once, because Node drops it when the connection ends.
-    const read = guard(() => {
-      while (!isOver && (!isPaused || opened.closed)) {
-        const chunk = opened.read();
-        if (chunk === null) return;
-        isPaused = handler.onData(chunk) === false;
-      }
-    });
-    const resume = () => {
-      isPaused = false;
-      queueMicrotask(read);
-    };
-    const fail = () => {
-      const isRefused = opened.rstCode === constants.NGHTTP2_REFUSED_STREAM;
-      const error = createError(
-        isRefused ? REFUSED_STREAM : 'UND_ERR_SOCKET',
-        'the instance has ended the stream',
-      );
-      // Node also gives a code to the streams of a connection that broke.
-      const isReset = !session.closed && !session.destroyed && !isRefused;
-      end(Object.assign(error, isReset && { rstCode: opened.rstCode }));
-    };
-    const finish = () => {
-      // Node also ends a stream that was reset, or whose connection broke.
-      if (!hasResponded || opened.rstCode) return fail();
-      handler.onComplete(toBuffers(trailers) as never);
-      end();
-    };
-    opened.on('headers', guard(respond)).on('response', guard(respond as never));
-    opened.on('trailers', (_, __, raw: string[]) => (trailers = raw));
-    opened.on('readable', () => (isPaused ? setImmediate(read) : read()));
-    opened.on('end', guard(finish)).on('error', fail).on('close', fail);
+
+    const opened = send(session, options, cancelled.signal, end);
+    stream = opened;
+    receive(opened, session, handler, end, () => isOver);
   });
+}
+
+/** Passes the response on a stream to the handler. */
+function receive(
+  stream: ClientHttp2Stream,
+  session: ClientHttp2Session,
+  handler: LegacyHandler,
+  end: (error?: Error) => void,
+  isOver: () => boolean,
+): void {
+  const guard = createGuard(isOver, end);
+  let hasResponded = false;
+  let isPaused = false;
+  let trailers: string[] = [];
+
+  const respond = (head: { ':status'?: number }, _: number, raw: string[]) => {
+    hasResponded ||= (head[':status'] as number) >= 200;
+    // The status is the only pseudo-header, and comes first.
+    isPaused = handler.onHeaders(head[':status'] as number, toBuffers(raw.slice(2)), resume, '') === false;
+  };
+  // The rest of a closed stream is passed on at once, because Node drops it when the connection ends.
+  const read = guard(() => {
+    while (!isOver() && (!isPaused || stream.closed)) {
+      const chunk = stream.read();
+      if (chunk === null) return;
+      isPaused = handler.onData(chunk) === false;
+    }
+  });
+  const resume = () => {
+    isPaused = false;
+    queueMicrotask(read);
+  };
+
+  const fail = () => {
+    const isRefused = stream.rstCode === constants.NGHTTP2_REFUSED_STREAM;
+    const error = createError(
+      isRefused ? REFUSED_STREAM : 'UND_ERR_SOCKET',
+      'the instance has ended the stream',
+    );
+    // Node also gives a code to the streams of a connection that broke.
+    const isReset = !session.closed && !session.destroyed && !isRefused;
+    end(Object.assign(error, isReset && { rstCode: stream.rstCode }));
+  };
+  const finish = () => {
+    // Node also ends a stream that was reset, or whose connection broke.
+    if (!hasResponded || stream.rstCode) return fail();
+    handler.onComplete(toBuffers(trailers) as never);
+    end();
+  };
+
+  stream.on('headers', guard(respond)).on('response', guard(respond as never));
+  stream.on('trailers', (_, __, raw: string[]) => {
+    trailers = raw;
+  });
+  stream.on('readable', () => (isPaused ? setImmediate(read) : read()));
+  stream.on('end', guard(finish)).on('error', fail).on('close', fail);
 }
 
 /** Opens a stream, and starts to write the body to it. */

@@ -8,6 +8,7 @@ import { Readable } from 'node:stream';
 import { type Dispatcher, errors } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import type { LegacyHandler } from './forwarding-handler.ts';
+import { createGuard } from './guard.ts';
 import { pairHeaders, readHeader, toBuffers } from './headers.ts';
 
 /**
@@ -52,16 +53,8 @@ export function dispatchWithNode(
     source?.destroy();
     if (error) handler.onError(error);
   };
-  /** An error that the handler throws fails the request, as in undici. */
-  const guard =
-    <T extends unknown[]>(run: (...values: T) => void) =>
-    (...values: T) => {
-      try {
-        if (!isOver) run(...values);
-      } catch (error) {
-        end(error as Error);
-      }
-    };
+  const guard = createGuard(() => isOver, end);
+
   const upload = (to: ClientRequest) => {
     handler.onConnect((reason) => end(reason ?? new errors.RequestAbortedError()));
     if (isOver) return;
@@ -70,6 +63,7 @@ export function dispatchWithNode(
     const addTrailers = () => to.addTrailers(pairHeaders(getTrailers?.() ?? []));
     source.on('end', guard(addTrailers)).pipe(to);
   };
+
   const inform = ({ statusCode, rawHeaders, statusMessage }: http.InformationEvent) =>
     handler.onHeaders(statusCode, toBuffers(rawHeaders), () => {}, statusMessage);
   const download = (response: IncomingMessage) => {
@@ -82,7 +76,11 @@ export function dispatchWithNode(
     };
     response.on('data', guard(passOn)).on('end', guard(complete));
   };
-  guard(() => (request = openRequest(options, tls, guard(upload), end).on('response', guard(download))))();
+
+  const open = guard(() => {
+    request = openRequest(options, tls, guard(upload), end).on('response', guard(download));
+  });
+  open();
   request?.on('information', guard(inform)).on('upgrade', () => end(new errors.SocketError('bad upgrade')));
 }
 
@@ -93,20 +91,18 @@ function openRequest(
   onConnect: (request: ClientRequest) => void,
   onError: (error: Error) => void,
 ): ClientRequest {
-  const [url, fields] = [new URL(origin as string), given as string[]];
+  const url = new URL(origin as string);
   const isSecure = url.protocol === 'https:';
-  const headers = pairHeaders(fields).flatMap((field) => (/^content-length$/i.test(field[0]) ? [] : field));
-  if (!readHeader(fields, 'host')) headers.unshift('host', url.host);
-  // Only a chunked body can have trailers. Node would re-encode a `Content-Disposition` that follows the length.
-  const length =
-    readHeader(fields, 'trailer') === undefined && (body ? readHeader(fields, 'content-length') : '0');
-  headers.push(...(length ? ['content-length', length] : ['transfer-encoding', 'chunked']));
+  const headers = completeHeaders(given as string[], url.host, Boolean(body));
+
   const client = isSecure ? https : http;
-  const agent = (agents[url.protocol] ??= new client.Agent({ keepAlive: true, timeout: INSTANCE_IDLE_MS }));
+  agents[url.protocol] ??= new client.Agent({ keepAlive: true, timeout: INSTANCE_IDLE_MS });
+  const agent = agents[url.protocol];
   const limits = { timeout: INSTANCE_CONNECT_TIMEOUT_MS, maxHeaderSize: RESPONSE_HEAD_BYTES_MAX };
   // Node does not look for `Host` in a list of headers, so it expects the name of the URL in the certificate.
   const request = client.request(url, { ...tls, ...limits, method, path, headers, agent });
   request.maxHeadersCount = 0;
+
   request.on('socket', (socket) => {
     const begin = () => onConnect(request.setTimeout(0));
     if (request.reusedSocket) return begin();
@@ -124,4 +120,16 @@ function openRequest(
       error.rawPacket ? Object.assign(error, { name: 'HTTPParserError', data: error.rawPacket }) : error,
     ),
   );
+}
+
+/** Adds `Host` if it is missing, and puts the header that frames the body last. */
+function completeHeaders(fields: readonly string[], host: string, hasBody: boolean): string[] {
+  const headers = pairHeaders(fields).flatMap((field) => (/^content-length$/i.test(field[0]) ? [] : field));
+  if (!readHeader(fields, 'host')) headers.unshift('host', host);
+
+  // Only a chunked body can have trailers. Node would re-encode a `Content-Disposition` that follows the length.
+  const length =
+    readHeader(fields, 'trailer') === undefined && (hasBody ? readHeader(fields, 'content-length') : '0');
+  headers.push(...(length ? ['content-length', length] : ['transfer-encoding', 'chunked']));
+  return headers;
 }

@@ -44,7 +44,8 @@ export class ResponseProgress {
     this.status = status;
     this.latencyMs = nowMs - sinceMs;
     this.#headers = headers;
-    this.#beganMs = this.heardMs = nowMs;
+    this.#beganMs = nowMs;
+    this.heardMs = nowMs;
   }
 
   received(nowMs: number): void {
@@ -87,20 +88,26 @@ export class ResponseProgress {
    * the caller was not reading, so the instance could not send more. `hasExpired` means that the deadline of a gRPC call has passed.
    */
   incomplete(ending: Ending, isPaused: boolean, nowMs: number, hasExpired = false): CallStatus | undefined {
-    const hasLength = this.#header('content-length') !== undefined;
+    if (isPaused) return undefined;
+
     const flowedMs = this.heardMs - this.#beganMs;
     const silentMs = nowMs - this.heardMs;
-    if (hasExpired && !isPaused && silentMs > flowedMs) return 'timeout';
+    if (hasExpired && silentMs > flowedMs) return 'timeout';
+    if (this.#isEndOfStream(ending, flowedMs, nowMs)) return undefined;
+    if (ending === 'cut') return 'reset';
+    if (ending === 'timeout') return silentMs > flowedMs ? 'timeout' : undefined;
+
+    const wasWaiting = silentMs > Math.min(this.latencyMs, AT_ONCE_MS) + flowedMs;
+    return wasWaiting ? 'cancelled' : undefined;
+  }
+
+  /** The end of a stream is no failure: a caller leaves when it has got enough, and proxies often cut streams that have lasted long. */
+  #isEndOfStream(ending: Ending, flowedMs: number, nowMs: number): boolean {
+    const hasLength = this.#header('content-length') !== undefined;
     const isStream = !hasLength && (this.isLabelledStream || flowedMs >= STREAM_STABLE_MS);
-    // The end of a stream is no failure: a caller leaves when it has got enough, and proxies often cut streams that have lasted long.
-    if (isStream && (ending === 'cut' ? nowMs - this.#beganMs >= STREAM_STABLE_MS : this.hasData))
-      return undefined;
-    if (ending === 'cancelled') {
-      const wasWaiting = !isPaused && silentMs > Math.min(this.latencyMs, AT_ONCE_MS) + flowedMs;
-      return wasWaiting ? 'cancelled' : undefined;
-    }
-    if (isPaused) return undefined;
-    return ending === 'cut' ? 'reset' : silentMs > flowedMs ? 'timeout' : undefined;
+    if (!isStream) return false;
+
+    return ending === 'cut' ? nowMs - this.#beganMs >= STREAM_STABLE_MS : this.hasData;
   }
 
   #header(name: string): string | undefined {

@@ -6,6 +6,11 @@ const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy
 /** This many instances get a row each, or twice as many if they have errors. Further instances share a row for each version and zone. */
 const ROWS_MAX = 250;
 
+function findBin(latencyMs: number): number {
+  const microseconds = Math.max(1, latencyMs * 1000);
+  return Math.min(Math.ceil(Math.log(microseconds) * BINS_PER_LOG), lastBin);
+}
+
 type Labels = Omit<ReportRow, 'service' | 'calls' | 'errors'>;
 
 class Row {
@@ -23,11 +28,13 @@ class Row {
   }
 
   toReport(service: string): ReportRow {
-    let [calls, errors] = [0, 0];
+    let calls = 0;
+    let errors = 0;
     for (const [status, count] of this.#statuses) {
       if (status !== 'pending') calls += count;
       if (isError(classifyStatus(status))) errors += count;
     }
+
     const latency: number[] = [];
     for (const [bin, count] of this.#bins) latency.push(bin, count);
     const statuses = Object.fromEntries(this.#statuses);
@@ -57,7 +64,10 @@ export class TrafficMeter {
   forCaller(caller: string | undefined): TrafficMeter {
     if (caller === undefined) return this;
     let meter = this.#callers.get(caller);
-    if (!meter) this.#callers.set(caller, (meter = new TrafficMeter(this.#service, () => this.#markDue())));
+    if (!meter) {
+      meter = new TrafficMeter(this.#service, () => this.#markDue());
+      this.#callers.set(caller, meter);
+    }
     meter.explainAvoidance = this.explainAvoidance;
     return meter;
   }
@@ -90,27 +100,37 @@ export class TrafficMeter {
     // Calls to a lane are not reported, because a developer's broken copy of a service is no incident.
     if (target?.instance.lane !== undefined) return;
     this.#markDue();
-    const bin =
-      latencyMs && Math.min(Math.ceil(Math.log(Math.max(1, latencyMs * 1000)) * BINS_PER_LOG), lastBin);
-    (this.#rows.get(target) ?? this.#add(target, isError(classifyStatus(status)))).add(status, bin);
+
+    const bin = latencyMs && findBin(latencyMs);
+    const row = this.#rows.get(target) ?? this.#add(target, isError(classifyStatus(status)));
+    row.add(status, bin);
+
     const version = random ? (target?.instance.version ?? '') : undefined;
+    this.#findOperationRow(operation, version)?.add(status, bin);
+  }
+
+  /** Finds the row of an operation, or adds it if there is room. `version` is given for a call whose version chance has chosen. */
+  #findOperationRow(operation: string, version: string | undefined): Row | undefined {
     const key = version === undefined ? operation : `${operation}\n${version}`;
-    if (!this.#operations.has(key) && this.#operations.size < 4 * ROWS_MAX)
-      this.#operations.set(
-        key,
-        new Row({ operation, ...(random && { random, version: cut(version ?? '', 64) }) }),
-      );
-    this.#operations.get(key)?.add(status, bin);
+    const known = this.#operations.get(key);
+    if (known || this.#operations.size >= 4 * ROWS_MAX) return known;
+
+    const labels = version === undefined ? {} : { random: true, version: cut(version, 64) };
+    const row = new Row({ operation, ...labels });
+    this.#operations.set(key, row);
+    return row;
   }
 
   /** Returns the rows of a report, and empties the meter. An instance that is avoided stays, because no call may bring it back. */
   take(): ReportRow[] {
     for (const reportIfLong of this.#running) if (reportIfLong()) this.#running.delete(reportIfLong);
+
     const taken = [...this.#rows, ...this.#operations];
     this.#rows.clear();
     this.#operations.clear();
     this.#isDue = false;
     if (this.#running.size > 0) this.#markDue();
+
     const rows: ReportRow[] = taken.map(([key, row]) => {
       const avoided = typeof key === 'object' && this.explainAvoidance(key);
       if (avoided) this.#add(key, false);

@@ -33,19 +33,25 @@ export class WaitQueue {
 
   /** Returns false if no instance is expected soon. Otherwise it later calls `retry`, or `giveUp` with the end of an error message. */
   add(call: WaitingCall, wasRefused: boolean, retry: () => void, giveUp: (remark: string) => void): boolean {
-    const [nowMs, isStarting] = [this.#clock.nowMs(), this.starting.size > 0];
+    const nowMs = this.#clock.nowMs();
+    const isStarting = this.starting.size > 0;
     // Without calls, the end of an outage goes unnoticed.
     const sinceMs = this.#outage && nowMs - this.#outage.seenAtMs < WAIT_MS ? this.#outage.sinceMs : nowMs;
     this.#outage = { sinceMs, seenAtMs: nowMs };
-    const untilMs = isStarting ? sinceMs + START_MS : (wasRefused ? sinceMs : this.leftAtMs) + WAIT_MS;
+
+    const goneAtMs = wasRefused ? sinceMs : this.leftAtMs;
+    const untilMs = isStarting ? sinceMs + START_MS : goneAtMs + WAIT_MS;
     if (this.isOpen && nowMs < untilMs && this.#waiting.length < WAITING_MAX) call.waitingSinceMs ??= nowMs;
     if (call.waitingSinceMs === undefined) return false;
-    if (this.#waiting.push({ call, retry, giveUp }) === 1) this.#clock.schedule(RETRY_EVERY_MS, this.#resume);
+
+    this.#waiting.push({ call, retry, giveUp });
+    if (this.#waiting.length === 1) this.#clock.schedule(RETRY_EVERY_MS, this.#resume);
     return true;
   }
 
   readonly #resume = (): void => {
-    const [mayAllRetry, first] = [this.#mayAllRetry, this.#waiting.splice(0, 1)];
+    const mayAllRetry = this.#mayAllRetry;
+    const first = this.#waiting.splice(0, 1);
     this.#mayAllRetry = false;
     for (const waiter of [...this.#waiting.splice(0), ...first]) {
       const waitedMs = Math.floor(this.#clock.nowMs() - (waiter.call.waitingSinceMs as number));

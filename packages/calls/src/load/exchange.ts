@@ -27,6 +27,7 @@ const WAIT = /(?:^|,)\s*wait=(\d{1,9}(?:\.\d+)?)\s*(?:,|$)/;
 /** Takes the head of a response. Returns `undefined` if it declines or is malformed. */
 export function parseAnswer(head: string): LoadReport | undefined {
   const field = (head.startsWith('HTTP/1.1 204') && FIELD.exec(head)?.[1]) || '';
-  const [requests, wait] = [REQUESTS.exec(field)?.[1], WAIT.exec(field)?.[1]];
+  const requests = REQUESTS.exec(field)?.[1];
+  const wait = WAIT.exec(field)?.[1];
   return requests && wait ? { requests: Number(requests), waitMs: Number(wait) } : undefined;
 }

@@ -37,9 +37,12 @@ export class LoopMeter {
 
   /** Returns the loop's recent utilization, its requests in a millisecond, and the wait that an M/M/1 queue has with both. */
   measure(): { readonly utilization: number; readonly rate: number; readonly waitMs: number } {
-    const [last, now, recent] = [this.#last, this.#read(), this.#recent];
+    const last = this.#last;
+    const now = this.#read();
+    const recent = this.#recent;
     const active = now.active - last.active;
     const all = active + now.idle - last.idle;
+
     const kept = Math.exp(-all / LOOP_DECAY_MS);
     // An average over a long time without probes says little about the present, so it gets less weight.
     const weight = all > LOOP_DECAY_MS ? (LOOP_DECAY_MS / all) ** 2 : 1;
@@ -48,6 +51,7 @@ export class LoopMeter {
     recent.requests = recent.requests * kept + this.requests * weight;
     this.#last = now;
     this.requests = 0;
+
     const utilization = Math.min(recent.active / recent.all || 0, LOOP_SATURATED);
     const workMs = recent.requests >= 1 ? recent.active / recent.requests : 0;
     const waitMs = workMs < WORK_MIN_MS ? 0 : (workMs * utilization) / (1 - utilization);
@@ -109,12 +113,11 @@ export class LoadMeter {
   end(request: Metered, status: number, nowMs: number): void {
     this.#open.delete(request);
     this.count(status);
-    const [x, y, sums, kept] = [
-      request.ahead,
-      Math.log1p(nowMs - request.sinceMs),
-      this.#sums,
-      1 - 1 / REQUESTS_KEPT,
-    ];
+
+    const x = request.ahead;
+    const y = Math.log1p(nowMs - request.sinceMs);
+    const sums = this.#sums;
+    const kept = 1 - 1 / REQUESTS_KEPT;
     sums.n = sums.n * kept + 1;
     sums.x = sums.x * kept + x;
     sums.y = sums.y * kept + y;

@@ -103,18 +103,22 @@ export class LoadProbes {
   prepare(choice: Choice, latencyMs: number, nowMs: number) {
     const { target, candidates } = choice;
     if (!candidates || latencyMs < 2 * WAIT.leastMs || !isServing(target.instance)) return undefined;
+
     const waitMs = this.#getWaitMs(nowMs);
     if (waitMs < WAIT.leastMs) {
       if (this.#pause.elapse(nowMs)) this.#sample(target, nowMs);
       return undefined;
     }
+
     this.#pause.reset();
     const budgetLeft = this.#options.budget.measureLeft();
     if (budgetLeft === 0) return undefined;
+
     const asked = this.#draw(choice, waitMs, nowMs);
     // An instance that has left a probe unanswered for longer than the reported wait is busy, so the call does not wait for it.
     const awaited = asked.filter(({ askedAtMs = nowMs }) => nowMs - askedAtMs < waitMs);
     if (asked.length < 2 || awaited.length === 0) return undefined;
+
     const { clock } = this.#options;
     const questions = awaited.map((probed) => ({
       target: probed.target,
@@ -169,6 +173,7 @@ export class LoadProbes {
     // If the subset is full, an idle member of it replaces the drawn instance. A member that this caller keeps busy would be a poor choice.
     const standsIn = ({ target }: Probed) =>
       target.load.inFlight === 0 && candidates?.has(target) && accepts(target);
+
     for (let next: Target | undefined = chosen; next; ) {
       const probed: Probed | undefined = this.#find(next, nowMs) ?? this.#drawProbed(standsIn);
       const { weight } = probed?.target ?? next;
@@ -194,23 +199,25 @@ export class LoadProbes {
       if (nowMs - (known.askedAtMs ?? nowMs) > TIMEOUT_MS) this.#take(known, undefined);
       return known;
     }
+
     if (known) this.forget(identity);
     else if (this.#probed.size >= SUBSET.size) {
       if (nowMs - this.#replacedAtMs < SUBSET.periodMs) return undefined;
       this.#replacedAtMs = nowMs;
       this.forget(this.#probed.keys().next().value as string);
     }
-    const pause = new Pause(INSTANCE_PAUSE);
-    const idle = {
+
+    const probed: Probed = {
+      target,
+      url: instance.url,
       connection: undefined,
       askedAtMs: undefined,
       listeners: [],
       answer: undefined,
       lastTookMs: 0,
       roundTripMs: 0,
-      pause,
+      pause: new Pause(INSTANCE_PAUSE),
     };
-    const probed: Probed = { target, url: instance.url, ...idle };
     this.#probed.set(identity, probed);
     return probed;
   }
@@ -226,23 +233,16 @@ export class LoadProbes {
   /** Probes an instance. If a probe is under way or has just been answered, `listener` gets the answer to that probe. */
   #ask(probed: Probed, nowMs: number, listener?: Hear): void {
     if (this.#probed.get(probed.target.identity) !== probed) return listener?.(undefined);
-    const { report, atMs = 0, own = 0 } = probed.answer ?? {};
-    if (
-      report &&
-      nowMs - atMs < SHARED_PART * Math.min(report.waitMs, this.#getWaitMs(nowMs)) &&
-      report.requests > 0
-    )
-      return listener?.({
-        ...report,
-        requests: Math.max(0, report.requests - own) + probed.target.load.countQueued(),
-      });
+
+    const recent = this.#reuseAnswer(probed, nowMs);
+    if (recent) return listener?.(recent);
+
     if (listener) probed.listeners.push(listener);
     if (probed.askedAtMs !== undefined) return;
     probed.askedAtMs = nowMs;
     try {
-      (probed.connection ??= this.#options.connect(probed.target, (report) =>
-        this.#take(probed, report),
-      )).ask();
+      probed.connection ??= this.#options.connect(probed.target, (report) => this.#take(probed, report));
+      probed.connection.ask();
       this.#options.budget.spend(this.#options.clock.nowMs() - nowMs);
     } catch {
       // If the instance's URL or TLS settings are wrong, the call itself will say so.
@@ -250,16 +250,21 @@ export class LoadProbes {
     }
   }
 
+  /** Returns the last answer of a busy instance while calls may share it, with this caller's own requests brought up to date. */
+  #reuseAnswer({ answer, target }: Probed, nowMs: number): LoadReport | undefined {
+    if (!answer) return undefined;
+
+    const { report, atMs, own } = answer;
+    const isRecent = nowMs - atMs < SHARED_PART * Math.min(report.waitMs, this.#getWaitMs(nowMs));
+    if (!isRecent || report.requests <= 0) return undefined;
+    return { ...report, requests: Math.max(0, report.requests - own) + target.load.countQueued() };
+  }
+
   #take(probed: Probed, report: LoadReport | undefined): void {
     const nowMs = this.#options.clock.nowMs();
     probed.answer = report && { report, atMs: nowMs, own: probed.target.load.countQueued() };
     if (report) {
-      const tookMs = nowMs - (probed.askedAtMs ?? nowMs);
-      const isRepeated = Math.abs(tookMs - probed.lastTookMs) <= SAME_DISTANCE * tookMs;
-      // An instance whose work blocks its event loop has no request in flight when it answers. Any other delay is a cost of the probe.
-      const weight = isRepeated ? 1 : report.requests > 0 ? DELAY_WEIGHT : 0;
-      probed.roundTripMs = weight * tookMs + (1 - weight) * Math.min(tookMs, probed.roundTripMs);
-      probed.lastTookMs = tookMs;
+      measureRoundTrip(probed, report, nowMs);
       this.#usualLoad += (Math.min(report.requests, 2 * this.#usualLoad + 1) - this.#usualLoad) * LOAD_WEIGHT;
       if (report.waitMs > this.#getWaitMs(nowMs))
         Object.assign(this.#wait, { ms: Math.min(report.waitMs, WAIT.mostMs), atMs: nowMs });
@@ -267,7 +272,19 @@ export class LoadProbes {
       probed.roundTripMs = Number.POSITIVE_INFINITY;
       probed.connection?.close();
     }
+
     probed.askedAtMs = undefined;
     for (const listener of probed.listeners.splice(0)) listener(report);
   }
+}
+
+function measureRoundTrip(probed: Probed, report: LoadReport, nowMs: number): void {
+  const tookMs = nowMs - (probed.askedAtMs ?? nowMs);
+  const isRepeated = Math.abs(tookMs - probed.lastTookMs) <= SAME_DISTANCE * tookMs;
+  // An instance whose work blocks its event loop has no request in flight when it answers. Any other delay is a cost of the probe.
+  const delayWeight = report.requests > 0 ? DELAY_WEIGHT : 0;
+  const weight = isRepeated ? 1 : delayWeight;
+
+  probed.roundTripMs = weight * tookMs + (1 - weight) * Math.min(tookMs, probed.roundTripMs);
+  probed.lastTookMs = tookMs;
 }

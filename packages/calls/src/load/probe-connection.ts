@@ -35,7 +35,8 @@ export const openProbeConnection: OpenProbeConnection = ({ origin, tls }, onAnsw
   let head: string | undefined;
   const close = () => {
     socket?.destroy();
-    socket = head = undefined;
+    socket = undefined;
+    head = undefined;
   };
   const fail = () => {
     const wasDue = head !== undefined;
@@ -63,7 +64,8 @@ export const openProbeConnection: OpenProbeConnection = ({ origin, tls }, onAnsw
   return {
     ask() {
       head = '';
-      (socket ??= open()).write(probe);
+      socket ??= open();
+      socket.write(probe);
     },
     close,
   };

@@ -21,7 +21,8 @@ function setup() {
   /** Calls for some seconds, in which one instance answers as given. Returns what is reported of that instance. */
   const run = (seconds: number, tookMs: number, status = '200') => {
     for (const endMs = clock.nowMs() + 1000 * seconds; clock.nowMs() < endMs; clock.advance(50)) {
-      const [target, sinceMs] = [balancer.choose() as Target, clock.nowMs()];
+      const target = balancer.choose() as Target;
+      const sinceMs = clock.nowMs();
       target.requestStarted(sinceMs);
       clock.advance(target === odd ? tookMs : 5);
       target.requestEnded(sinceMs, true);

@@ -101,9 +101,11 @@ function measureShare(
   { id = 'small', inFlight = 4, calls = 4_000 },
   getTookMs: (id: string, call: number) => number,
 ): number {
-  let [sent, got] = [0, 0];
+  let sent = 0;
+  let got = 0;
   const send = () => {
-    const [target, sinceMs] = [choose(view), clock.nowMs()];
+    const target = choose(view);
+    const sinceMs = clock.nowMs();
     if (target.instance.id === id) got++;
     target.requestStarted(sinceMs);
     clock.schedule(getTookMs(target.instance.id, sent++), () => {
@@ -195,7 +197,8 @@ test('an instance that turns to quick refusals does not attract calls', () => {
 test('a balancer tries one that was slow again after a while', () => {
   const view = many(2);
   const { clock, choose, hear, findTarget } = balancerWith();
-  const [slow, quick] = [findTarget(view, 'i-0'), findTarget(view, 'i-1')];
+  const slow = findTarget(view, 'i-0');
+  const quick = findTarget(view, 'i-1');
   for (const target of [slow, slow, quick, quick]) hear(target, '200', target === slow ? 500 : 5);
   let last = '';
   for (let i = 0; i < 60 && last !== 'i-0'; i++) {

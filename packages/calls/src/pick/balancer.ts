@@ -63,7 +63,7 @@ const LATENCY_WEIGHT = 0.1;
 const SLOW = { times: 4, plusMs: 50 } as const;
 
 /** The priority levels for each scheme. `seen` is the value of `Balancer.#changes` when the levels were last updated. */
-type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; seen: number }>;
+type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; readonly seen: number }>;
 
 const IN_LANES: Subset = { name: 'lanes', includes: ({ lane }) => lane !== undefined };
 
@@ -139,6 +139,7 @@ export class Balancer {
     this.#byHash.set(target.hash, target);
     if (target.isRemote) this.#remote.add(target);
     else this.#remote.delete(target);
+
     this.#weigh(target);
     this.#logChange(target);
   }
@@ -161,20 +162,30 @@ export class Balancer {
     this.#scheme = scheme;
     this.#subset = subset;
     if (not) return this.#chooseForRetry(subset, not, onlyRemote, affinity, nowMs);
+
     const priorities = this.#getPriorities(subset, scheme, nowMs);
     const first = this.#chooseFirst(priorities, affinity, kind, nowMs);
     if (!first || subset.tolerates === 'anything') return first;
+
     const isDown = first.isDown(nowMs, kind);
-    if (first.detector.needsComparison && !(isDown && first.wasEjected) && first.errorRate(nowMs, kind) > 0)
-      return this.#compare(first, subset, affinity, nowMs);
+    const mayCompare = first.detector.needsComparison && !(isDown && first.wasEjected);
+    if (mayCompare && first.errorRate(nowMs, kind) > 0) return this.#compare(first, subset, affinity, nowMs);
+
     const target = isDown ? this.#widen(first, subset, affinity, nowMs) : first;
-    if (target !== first && !first.isRemote && first.isEjected(nowMs) && this.#trials.admit(first, nowMs))
-      return this.#try(first);
+    const replacesEjected = target !== first && !first.isRemote && first.isEjected(nowMs);
+    if (replacesEjected && this.#trials.admit(first, nowMs)) return this.#try(first);
     if (this.#remote.size === 0) return target;
+
     const chosen = isDown && target === first ? this.#failOver(target, subset, affinity, nowMs) : target;
-    if (!chosen.isRemote && priorities.hasLocal) return chosen;
+    return this.#tryFailback(chosen, priorities, nowMs) ?? chosen;
+  }
+
+  /** Now and then gives a call that has failed over to an ejected instance of the cluster that it has left. */
+  #tryFailback(chosen: Target, priorities: PrioritySet, nowMs: number): Target | undefined {
+    if (!chosen.isRemote && priorities.hasLocal) return undefined;
+
     const ejected = priorities.pickEjected(!chosen.isRemote, this.#options.prng);
-    return ejected && this.#trials.admit(ejected, nowMs) ? this.#try(ejected) : chosen;
+    return ejected && this.#trials.admit(ejected, nowMs) ? this.#try(ejected) : undefined;
   }
 
   #try(target: Target): Target {
@@ -195,7 +206,8 @@ export class Balancer {
 
   /** Chooses the instance that has issued a session, whatever its weight and its errors, unless it is out of service or ejected as down. */
   chooseIssuer(hash: number, allows: (instance: Instance) => boolean, kind?: RequestKind) {
-    const [target, nowMs] = [this.#byHash.get(hash), this.#options.clock.nowMs()];
+    const target = this.#byHash.get(hash);
+    const nowMs = this.#options.clock.nowMs();
     if (!target || target.instance.health === 'critical' || !allows(target.instance)) return undefined;
     if (explainExclusion({ ...target.instance, weight: 1 })) return undefined;
     if (target.isEjected(nowMs) && target.isDown(nowMs, kind)) return undefined;
@@ -223,7 +235,9 @@ export class Balancer {
     if (down.isEjected(nowMs)) tests.push((candidate) => !candidate.isEjected(nowMs));
     const other = this.#search(subset, tests, listStandIns(down.isRemote), affinity, nowMs);
     if (!other) return down;
-    const [own, others] = [down.instance, other.instance];
+
+    const own = down.instance;
+    const others = other.instance;
     if (
       other.detector.lastFailure ||
       own.cluster !== others.cluster ||
@@ -249,11 +263,13 @@ export class Balancer {
   ): Target | undefined {
     const { first, groups, locality } = priorities;
     if (!first) return undefined;
+
     const usual = locality && affinity === undefined ? locality.pick(this.#options.prng) : groups[first];
     const target = this.#pick(usual, undefined, affinity, describePriority(first), nowMs) as Target;
     const errorRate = target.errorRate(nowMs, kind);
     // An affinity key moves only if its instance has been ejected, also if the limit on ejections keeps that instance in its level.
     if (affinity === undefined ? errorRate <= ERROR_RATE.tolerated : !target.isEjected(nowMs)) return target;
+
     const most = Math.min(ERROR_RATE.reliable, errorRate - ERROR_RATE.tolerated);
     const isReliable = (candidate: Target) => candidate.errorRate(nowMs, kind) <= most;
     const remark = ` in place of ${target.instance.id}, which has errors`;
@@ -271,20 +287,29 @@ export class Balancer {
     target.detector.recordHead(nowMs);
   }
 
+  /** Records the result of an attempt. `outlier-detection.ts` says what each status does to the instance. */
   record(target: Target, result: Result, nowMs = this.#options.clock.nowMs()): void {
     const { status, latencyMs, kind = {}, hasBegun } = result;
     const outcome = classifyStatus(status);
     const log = this.#failures[hasBegun ? 'body' : 'head'];
     if (outcome === 'success' || outcome === 'clientError') log.addSuccess(kind);
     const isOwn = !isError(outcome) || isConnectFailure(status) || log.addFailure(target, kind);
-    if (outcome === 'success' && (latencyMs ?? Number.NaN) >= 0) {
-      const sample = Math.log1p(latencyMs as number);
-      this.#logLatency = sample + ((this.#logLatency ?? sample) - sample) * (1 - LATENCY_WEIGHT);
-    }
-    if (!target.record(result, nowMs, isOwn)) return;
+    if (outcome === 'success' && latencyMs !== undefined && latencyMs >= 0) this.#addLatency(latencyMs);
+
+    const hasEjectionChanged = target.record(result, nowMs, isOwn);
+    if (!hasEjectionChanged) return;
+
     this.#logChange(target);
-    if (!target.isRemote || !isConnectFailure(status)) return;
-    // All instances behind the same edge proxy share its URL, so they become unreachable together.
+    if (target.isRemote && isConnectFailure(status)) this.#recordBehindSameProxy(target, result, nowMs);
+  }
+
+  #addLatency(latencyMs: number): void {
+    const sample = Math.log1p(latencyMs);
+    this.#logLatency = sample + ((this.#logLatency ?? sample) - sample) * (1 - LATENCY_WEIGHT);
+  }
+
+  /** All instances behind the same edge proxy share its URL, so they become unreachable together. */
+  #recordBehindSameProxy(target: Target, result: Result, nowMs: number): void {
     for (const other of this.#remote)
       if (other !== target && other.instance.url === target.instance.url && other.record(result, nowMs))
         this.#logChange(other);
@@ -300,8 +325,12 @@ export class Balancer {
     const standIns = groups.remote.size > 0 ? listStandIns(first === 'remote') : [];
     const level =
       standIns.find((priority) => groups[priority].some((target) => !target.isDown(nowMs))) ?? first;
+
     const targets: Target[] = [];
-    for (const target of this.#targets.values()) if (targets.push(target) >= limit) break;
+    for (const target of this.#targets.values()) {
+      targets.push(target);
+      if (targets.length >= limit) break;
+    }
     const rank = ({ instance }: Target) => (instance.suspect ? 1 : 0);
     targets.sort((a, b) => rank(a) - rank(b) || (a.identity < b.identity ? -1 : 1));
     return {
@@ -328,10 +357,14 @@ export class Balancer {
     if (!this.has(target) || target.instance.status !== 'up' || target.isUnused(nowMs)) return undefined;
     if (target.wasEjected) return `ejected after ${target.ejection.reason}`;
     if (target.isStalled(nowMs)) return `called less while its ${target.load.inFlight} calls get no response`;
-    const [errorRate, latencyMs = 0] = [target.errorRate(nowMs), target.latency.averageMs];
+
+    const errorRate = target.errorRate(nowMs);
     if (errorRate > tolerated)
       return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
-    const [tookMs, usualMs] = [Math.min(...target.latency.latestMs), this.latencyMs];
+
+    const latencyMs = target.latency.averageMs ?? 0;
+    const tookMs = Math.min(...target.latency.latestMs);
+    const usualMs = this.latencyMs;
     const isSlow = usualMs > 0 && latencyMs > 2 * usualMs && tookMs > SLOW.times * usualMs + SLOW.plusMs;
     return isSlow && target.latency.isMeasured && this.size > 1
       ? `called less because it takes ${Math.round(tookMs)} ms`
@@ -342,7 +375,11 @@ export class Balancer {
     const { clock } = this.#options;
     const { part, risesInMs } = computeSlowStart(target.instance, clock.wallMs());
     target.weight = target.instance.weight * part;
-    if (part === 1) return void this.#warming.delete(target);
+    if (part === 1) {
+      this.#warming.delete(target);
+      return;
+    }
+
     this.#warming.add(target);
     this.#reweighAtMs = Math.min(this.#reweighAtMs, clock.nowMs() + Math.max(risesInMs, REWEIGH_MS));
   }
@@ -359,32 +396,42 @@ export class Balancer {
   /** Logs a change. The log keeps as many changes as there are instances, because levels that have missed more are quicker to build again. */
   #logChange(target: Target): void {
     this.#changes++;
-    if (this.#log.push(target) > 2 * this.size) this.#log.splice(0, this.#log.length - this.size);
+    this.#log.push(target);
+    if (this.#log.length > 2 * this.size) this.#log.splice(0, this.#log.length - this.size);
   }
 
   #getPriorities(subset: Subset, scheme: Scheme | undefined, nowMs: number): PrioritySet {
     if (nowMs >= this.#reweighAtMs) this.#reweigh();
-    let levels = this.#levels.get(subset);
-    if (!levels) this.#levels.set(subset, (levels = new Map()));
-    let known = levels.get(scheme);
-    if (known?.seen !== this.#changes) {
-      const from = known ? this.#log.length - (this.#changes - known.seen) : -1;
-      if (!known || from < 0)
-        levels.set(scheme, (known = { priorities: new PrioritySet(this.#options.zone), seen: 0 }));
-      for (const target of from < 0 ? this.#targets.values() : this.#log.slice(from)) {
-        const { instance } = target;
-        known.priorities.delete(target);
-        const fits = !scheme || fitsScheme(instance, scheme);
-        if (fits && this.has(target) && subset.includes(instance)) known.priorities.add(target, nowMs);
-      }
-      known.seen = this.#changes;
-    }
-    const { priorities } = known;
+
+    const priorities = this.#updatePriorities(subset, scheme, nowMs);
     priorities.settle(nowMs);
     if (!scheme || priorities.hasLocal) return priorities;
+
     const all = this.#getPriorities(subset, undefined, nowMs);
     // A remote instance whose URL fits the scheme is no reason to leave the cluster, unless the request must be encrypted.
     return !priorities.first || (all.hasLocal && scheme !== 'https') ? all : priorities;
+  }
+
+  /** Applies the changes that a subset's priority levels have missed. If the log no longer has them all, the levels are built again. */
+  #updatePriorities(subset: Subset, scheme: Scheme | undefined, nowMs: number): PrioritySet {
+    const levels: Levels = this.#levels.get(subset) ?? new Map();
+    const known = levels.get(scheme);
+    if (known?.seen === this.#changes) return known.priorities;
+
+    const missed = this.#changes - (known?.seen ?? 0);
+    const canCatchUp = known !== undefined && missed <= this.#log.length;
+    const priorities = canCatchUp ? known.priorities : new PrioritySet(this.#options.zone);
+    const changed = canCatchUp ? this.#log.slice(-missed) : this.#targets.values();
+    for (const target of changed) {
+      const { instance } = target;
+      priorities.delete(target);
+      const fits = !scheme || fitsScheme(instance, scheme);
+      if (fits && this.has(target) && subset.includes(instance)) priorities.add(target, nowMs);
+    }
+
+    levels.set(scheme, { priorities, seen: this.#changes });
+    this.#levels.set(subset, levels);
+    return priorities;
   }
 
   /** A retry prefers an instance that neither fails nor is stalled. Among equal instances, it prefers the request's own subset. */
@@ -414,6 +461,7 @@ export class Balancer {
     const levels: PrioritySet[] = [];
     for (let current: Subset | undefined = subset; current; current = current.fallback)
       levels.push(this.#getPriorities(current, this.#scheme, nowMs));
+
     for (const accepts of tests) {
       for (const priority of order)
         for (const { groups } of levels) {
@@ -449,12 +497,14 @@ export class Balancer {
     if (priority.endsWith('failing')) return `left out after ${ejectionReason}`;
     if (priority !== 'serving' && priority !== 'remote') return `${priority}: called when no other is left`;
     if (target.isEjected(nowMs)) return `called less after ${ejectionReason}: half are left out already`;
+
     const avoidance = !target.wasEjected && this.explainAvoidance(target, ERROR_RATE.tolerated);
     if (avoidance) return avoidance;
     if (target.isRemote)
       return `serving in the cluster ${target.instance.cluster}, as a fallback for the local ones`;
     if (this.#warming.has(target))
       return `warming up, with ${Math.round((100 * target.weight) / target.instance.weight)} % of its weight`;
+
     const { zone } = this.#options;
     if (!priorities.locality) return 'serving';
     const percent = Math.round(priorities.locality.localRatio * 100);

@@ -2,6 +2,8 @@ import { setRecent } from '@muster/base';
 import type { RequestKind } from '../route/operation.ts';
 
 const KINDS_MAX = 200;
+/** Every request has this key, beside the keys of its operation and its path. */
+const ANY_REQUEST = '';
 
 /** Remembers which requests have failed at which instances, and have not succeeded at any instance since. */
 export class FailureLog {
@@ -18,14 +20,19 @@ export class FailureLog {
   addFailure(target: object, request: RequestKind): boolean {
     const keys = listKeys(request);
     const isOwn = !keys.some((key) => this.#failed.get(key)?.has(target));
-    for (const key of keys.slice(isOwn ? 0 : 1))
-      setRecent(this.#failed, key, (this.#failed.get(key) ?? new WeakSet()).add(target), KINDS_MAX);
+
+    const marked = isOwn ? keys : keys.filter((key) => key !== ANY_REQUEST);
+    for (const key of marked) {
+      const targets = this.#failed.get(key) ?? new WeakSet();
+      targets.add(target);
+      setRecent(this.#failed, key, targets, KINDS_MAX);
+    }
     return isOwn;
   }
 }
 
 const listKeys = ({ operation, path }: RequestKind) => [
-  '',
+  ANY_REQUEST,
   `${operation?.name}`,
   `${operation?.name} ${path}`,
 ];

@@ -25,10 +25,9 @@ export function pickLeastLoaded(
   const [first, second] = candidates.pickTwo(chance, accepts);
   if (!first) return undefined;
   if (!second) return { target: first, why: () => `the only one${remark}` };
-  const [firstLoad, secondLoad] = [
-    first.load.estimate(latencyMs, nowMs),
-    second.load.estimate(latencyMs, nowMs),
-  ];
+
+  const firstLoad = first.load.estimate(latencyMs, nowMs);
+  const secondLoad = second.load.estimate(latencyMs, nowMs);
   const isSecond = isSooner(second, secondLoad, first, firstLoad, LATENCY_TOLERANCE, nowMs);
   const why = () => {
     const loads = `${first.instance.id} had ${firstLoad} calls in flight, and ${second.instance.id} ${secondLoad}`;
@@ -47,6 +46,7 @@ export function isSooner(
   nowMs: number,
 ): boolean {
   if (rival.isEjected(nowMs) !== drawn.isEjected(nowMs)) return drawn.isEjected(nowMs);
+
   const weight = drawn.weight + rival.weight;
   const skew = Math.abs(drawn.weight - rival.weight) / weight;
   const ratio = compareLatencies(drawn, rival, latencyTolerance + skew * UNEQUAL_TOLERANCE.latency, nowMs);
@@ -54,6 +54,7 @@ export function isSooner(
     const work = (requests: number, target: Target) => (requests * weight) / 2 / target.weight + 1;
     return work(rivalLoad, rival) < work(load, drawn) * ratio;
   }
+
   const beyondShare = load - ((load + rivalLoad) * drawn.weight) / weight;
   return beyondShare > 0.25 + skew * UNEQUAL_TOLERANCE.requests;
 }
@@ -62,10 +63,12 @@ export function isSooner(
 function compareLatencies(target: Target, other: Target, tolerance: number, nowMs: number): number {
   if (!target.latency.isMeasured || !other.latency.isMeasured) return 1;
   // Adding 1 makes differences below a millisecond irrelevant.
-  const [own, others] = [(target.latency.averageMs as number) + 1, (other.latency.averageMs as number) + 1];
+  const own = (target.latency.averageMs as number) + 1;
+  const others = (other.latency.averageMs as number) + 1;
   if (own <= others * tolerance && others <= own * tolerance) return 1;
   // A slow instance gets no calls, so its latency has to fade for it to be tried again.
   const ratio =
     own > others ? (own * target.latency.fade(nowMs)) / others : (others * other.latency.fade(nowMs)) / own;
-  return ratio <= tolerance ? 1 : own > others ? ratio : 1 / ratio;
+  if (ratio <= tolerance) return 1;
+  return own > others ? ratio : 1 / ratio;
 }

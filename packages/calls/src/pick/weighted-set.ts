@@ -81,7 +81,8 @@ export class WeightedSet {
   }
 
   pickByHash(key: string, accepts?: Accepts): Target | undefined {
-    return (this.#hash ??= new RendezvousHash(this.#targets)).pick(key, accepts);
+    this.#hash ??= new RendezvousHash(this.#targets);
+    return this.#hash.pick(key, accepts);
   }
 
   #draw(chance: Chance, accepts: Accepts | undefined, except?: Target): Target | undefined {

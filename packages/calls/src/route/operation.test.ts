@@ -37,14 +37,16 @@ test('a route that is called again and again gets its operation although a scann
 });
 
 test('100,000 different paths make a bounded number of operations', () => {
-  const [operations, found] = [new Operations(), new Set()];
+  const operations = new Operations();
+  const found = new Set();
   for (let i = 0; i < 100_000; i++)
     found.add(operations.find('GET', `/${[...spell(i)].join('/')}`, i % 2 === 0));
   assert.equal(found.size, 201);
 });
 
 test('users who leave after similar waits by chance are no timer, and a later timer is still found', () => {
-  const [operation, prng] = [new Operation('GET /events'), new Prng(1)];
+  const operation = new Operation('GET /events');
+  const prng = new Prng(1);
   let atMs = 0;
   const countTimeouts = (length: number, drawWaitMs: () => number) =>
     Array.from({ length }, drawWaitMs).filter((waitMs) => operation.addAbort(waitMs, (atMs += 100))).length;

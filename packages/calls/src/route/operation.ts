@@ -63,10 +63,12 @@ export class Operations {
 
   #add(template: string, isGrpc: boolean): Operation {
     if (template.length > NAMES_MAX.length || !/^[ -~]+$/.test(template)) return this.#other;
+
     const repeats = (this.#repeats.get(template) ?? 0) + 1;
     setRecent(this.#repeats, template, repeats, REPEATED.recent);
     const room = repeats < REPEATED.times ? 1 : 2;
     const hasRoom = this.#known.size < room * NAMES_MAX.all;
+
     // Names of users or articles look like fixed segments, but there are many of them.
     const extend = (prefix: string, segment: string) => {
       const seen = this.#branches.get(prefix) ?? new Set();
@@ -84,8 +86,10 @@ export class Operations {
 export type RequestKind = { readonly operation?: Operation | undefined; readonly path?: string | undefined };
 
 /** Returns the narrowest kind that includes both kinds. */
-export const mergeKinds = (a: RequestKind, { operation, path }: RequestKind): RequestKind =>
-  a.operation !== operation ? {} : a.path !== path ? { operation } : a;
+export function mergeKinds(kind: RequestKind, { operation, path }: RequestKind): RequestKind {
+  if (kind.operation !== operation) return {};
+  return kind.path === path ? kind : { operation };
+}
 
 /** Whether a request can be of both kinds. */
 export const mayOverlap = (a: RequestKind, b: RequestKind = {}): boolean =>

@@ -33,6 +33,7 @@ export class Router {
   readonly route: Route = (request, isServing) => {
     const lane = this.#lanes.size > 0 && this.#lanes.get(readLane((name) => request.getHeader(name)) ?? '');
     if (lane && isServing(lane)) return lane;
+
     const route = this.#routes.find(({ matches }) => matches(request));
     if (!route) return undefined;
     const draw = (to?: readonly CompiledTarget[]) => this.#draw(to?.filter(isServing), request.affinity);
@@ -46,6 +47,7 @@ export class Router {
     const isChosen = (target: Subset) => target === subset || target === subset.fallback;
     const route = this.#routes.find(({ targets }) => targets.some(isChosen));
     if (!route || !ORDINARY.includes(issuer)) return false;
+
     const owners = this.#routes.filter(({ all }) => all.includes(issuer));
     if (owners.length > 0) return owners.includes(route);
     return route === findCatchAll(this.#routes) && !route.listed.some(({ includes }) => includes(issuer));
@@ -96,12 +98,16 @@ export class Router {
    */
   #draw(targets: readonly CompiledTarget[] = [], affinity?: string): CompiledTarget | undefined {
     if (targets.length < 2) return targets[0];
-    let [first, soonest] = [targets[0], Number.POSITIVE_INFINITY];
+    let first = targets[0];
+    let soonest = Number.POSITIVE_INFINITY;
     for (const target of targets) {
       const draw =
         affinity === undefined ? this.#prng.float() : (hashText(`${target.key} ${affinity}`) >>> 0) / 2 ** 32;
       const time = -Math.log1p(-draw) / target.weight;
-      if (time < soonest) [first, soonest] = [target, time];
+      if (time < soonest) {
+        first = target;
+        soonest = time;
+      }
     }
     return first;
   }

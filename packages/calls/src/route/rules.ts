@@ -53,6 +53,8 @@ function compileTarget({ weight: _, ...filter }: RouteTarget): ((instance: Insta
     : undefined;
 }
 
+const hasExactVersion = ({ version = '' }: RouteTarget) => version !== '' && !version.startsWith('^');
+
 function compileRoute(rule: RouteRule, at: number, fallback?: CompiledRoute): CompiledRoute {
   const name = `route ${rule.name ?? at + 1}`;
   const tests = rule.to.map(compileTarget);
@@ -60,6 +62,7 @@ function compileRoute(rule: RouteRule, at: number, fallback?: CompiledRoute): Co
   const includes = (instance: Instance) => targets.some((target) => target.includes(instance));
   // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.
   const all: Subset = { name, includes, fallback: fallback?.all ?? ORDINARY, tolerates: 'stalls' };
+
   const half = rule.to.reduce((sum, { weight = 1 }) => sum + weight, 0) / 2;
   const rolledBack = fallback?.rule.to.flatMap(({ version, weight }) => (weight === 0 && version) || []);
   const listed: CompiledTarget[] = rule.to.map((target, at) => ({
@@ -72,9 +75,10 @@ function compileRoute(rule: RouteRule, at: number, fallback?: CompiledRoute): Co
       (instance.version === target.version || !rolledBack?.includes(instance.version ?? '')) &&
       (tests[at] ?? isLeftOver)(instance),
     fallback: all,
-    isPinned: !isCatchAll(rule) && rule.to.length === 1 && /^[^^]/.test(target.version ?? ''),
+    isPinned: !isCatchAll(rule) && rule.to.length === 1 && hasExactVersion(target),
     ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
   }));
+
   const targets = listed.filter(({ weight }) => weight > 0);
   for (const target of targets.filter(({ isPinned }) => !isPinned))
     target.targets = fallback?.targets.map((share) => ({
@@ -105,6 +109,7 @@ export function computeShares<T extends Instance>(
     .map(({ weight, includes, targets = [] }) => ({ weight, targets, members: serving.filter(includes) }))
     .filter(({ members }) => members.length > 0);
   if (sides.length === 0) return route?.fallback && computeShares(route.fallback, serving, weigh);
+
   const total = sides.reduce((sum, { weight }) => sum + weight, 0);
   const shares = new Map<T, number>();
   for (const { weight, targets, members } of sides) {
@@ -131,6 +136,7 @@ export function pickServing<T extends Instance>(
   const serving = instances.filter((instance) =>
     isServing(filter.status ? { ...instance, status: 'up' } : instance),
   );
+
   const shares = computeShares(findCatchAll(compileRoutes(rules)), serving, weigh);
   const weighted = [...(shares?.keys() ?? preferLocal(serving))].map((instance) => ({
     instance,

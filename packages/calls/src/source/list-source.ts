@@ -13,7 +13,8 @@ export class ListSource implements Source {
   }
 
   get all(): readonly Instance[] {
-    return (this.#all ??= [...this.#instances.values()]);
+    this.#all ??= [...this.#instances.values()];
+    return this.#all;
   }
 
   get isUnused(): boolean {

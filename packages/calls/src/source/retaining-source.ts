@@ -1,7 +1,7 @@
 import type { Chance, Clock, Timer } from '@muster/base';
 import { instanceIdentity, isServing, REGISTRATION_TTL_MS } from '@muster/contract';
 import { Listeners, type Off } from '@muster/contract/client';
-import type { Probe } from './probe.ts';
+import type { Probe, ProbeResult } from './probe.ts';
 import type { Change, Instance, Source } from './source.ts';
 
 /** A retained instance is probed about this often. */
@@ -113,11 +113,13 @@ export class RetainingSource implements Source {
       for (const instance of written) this.#setRegistered(instance, true);
       for (const { instance } of removed) this.#setRegistered(instance, false);
     }
+
     for (const { instance, reason } of removed) {
       if (reason === 'deregistered') this.#vacate(instance);
       else if (reason === 'expired') this.#retain(instance);
     }
     for (const { url = '', cluster } of written) if (cluster === undefined) this.#vacant.delete(url);
+
     if (!this.#hasRetained) return this.#changes.emit(change);
     for (const instance of written.concat(removed.map((removal) => removal.instance)))
       this.#touched.set(instanceIdentity(instance), instance);
@@ -149,6 +151,7 @@ export class RetainingSource implements Source {
       if (untilMs > nowMs && this.#vacant.size < VACANT_URLS_MAX) break;
       this.#vacant.delete(oldest);
     }
+
     this.#vacant.delete(url);
     // The URL stays vacant for twice the ttl, because an election of the cluster's leader extends a lease.
     this.#vacant.set(url, nowMs + 2 * (ttl === undefined ? REGISTRATION_TTL_MS : ttl * 1000));
@@ -160,10 +163,12 @@ export class RetainingSource implements Source {
     const { probe } = this.#options;
     const identity = instanceIdentity(instance);
     if (!probe || url === undefined || !isServing(instance) || instance.cluster !== undefined) return;
+
     if (!this.#hasRetained) for (const registered of this.#source.all) this.#setRegistered(registered, true);
     this.#hasRetained = true;
     if (this.#registered.has(identity) || this.#registeredAt.has(url)) return;
     if ((this.#vacant.get(url) ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs()) return;
+
     this.#dropLike(instance);
     const suspect: Instance = { ...instance, suspect: true };
     const retained: Retained = { instance: suspect, missed: PROBES_MISSED_MAX - 1, cancel() {} };
@@ -190,8 +195,7 @@ export class RetainingSource implements Source {
   #probe(probe: Probe, url: string, retained: Retained): void {
     const { clock, prng } = this.#options;
     retained.cancel = probe(url, (result) => {
-      // A server that is only overloaded may recover, so it stays as a last resort.
-      const missed = result === 'accepted' ? 0 : result === 'stalled' ? 1 : retained.missed + 1;
+      const missed = countMissed(result, retained.missed);
       if (result === 'refused' || missed >= PROBES_MISSED_MAX) this.#dropAt(url);
       else {
         this.#setMissed(retained, missed);
@@ -250,6 +254,7 @@ export class RetainingSource implements Source {
       for (const retained of this.#retained.values()) this.#updateTrust(retained);
     }
     if (this.#touched.size === 0) return;
+
     const changed: Change['changed'][number][] = [];
     const removed: Change['removed'][number][] = [];
     for (const [identity, instance] of this.#touched) {
@@ -258,6 +263,7 @@ export class RetainingSource implements Source {
       if (after) changed.push({ after });
       else removed.push({ instance, reason: 'deregistered' });
     }
+
     this.#touched.clear();
     this.#changes.emit({ added: [], changed, removed });
   }
@@ -274,4 +280,11 @@ export class RetainingSource implements Source {
     void this.#unfiltered?.then((whole) => whole?.close());
     this.#unfiltered = undefined;
   }
+}
+
+/** Returns `Retained.missed` after a probe. */
+function countMissed(result: ProbeResult, before: number): number {
+  if (result === 'accepted') return 0;
+  // A server that is only overloaded may recover, so it stays as a last resort.
+  return result === 'stalled' ? 1 : before + 1;
 }
