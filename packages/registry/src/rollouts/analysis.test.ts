@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { ManualClock } from '@muster/base';
 import type { Instance, Rollout } from '@muster/contract';
 import { Analysis } from './analysis.ts';
-import { decide, measureCapacity } from './verdict.ts';
+import { measureCapacity } from './capacity.ts';
+import { decide } from './verdict.ts';
 
 const ROLLOUT = {
   version: '2',
@@ -115,7 +116,8 @@ test('a login with endless operations neither fills the memory nor crowds out an
 });
 
 test('a server that misses an answer keeps its figures', () => {
-  const [own, other] = [createRig().analysis, createRig().analysis];
+  const own = createRig().analysis;
+  const other = createRig().analysis;
   own.gather([{ server: 'b', report: other.report() }]);
   assert.deepEqual(own.gather([{ server: 'b' }])[1], other.report());
 });

@@ -62,9 +62,14 @@ export class Analysis {
   /** Begins a step, unless it has begun. Of the earlier steps, only the statuses stay. */
   enter(step: Rollout): this {
     if (step.changedAt === this.step.changedAt) return this;
+
     const samples = [...this.#present.samples.values()];
-    for (const { canary, baseline } of samples) canary.latency = baseline.latency = [];
+    for (const { canary, baseline } of samples) {
+      canary.latency = [];
+      baseline.latency = [];
+    }
     this.#earlier = [...this.#earlier, samples].slice(-STEPS_KEPT);
+
     this.#present = createStep(this.#clock.nowMs());
     this.step = step;
     return this;
@@ -77,24 +82,22 @@ export class Analysis {
       const { instance, operation = 'other', calls, errors, latency = [] } = row;
       const side = row.version === this.step.version ? 'canary' : 'baseline';
       if (row.remote) continue;
+
       if (row.ejected)
         this.#ejections.set(side, { text: `${caller} reports ${instance} as ${row.avoided}`, atMs });
       if (instance !== undefined) this.#present[side].add({ calls, errors, noInstance: 0, latency });
+
       // An older client reports neither operations nor statuses.
       if (!row.random && (row.statuses || instance === undefined)) continue;
       const results = this.#findSample(user, caller, operation)[side];
-      const { statuses = { OK: Math.max(0, calls - errors), UNKNOWN: errors } } = row;
-      for (const [status, count] of Object.entries(statuses)) {
-        const outcome = classifyStatus(status);
-        results.outcomes[outcome] = { count: count + (results.outcomes[outcome]?.count ?? 0), status };
-        results.calls += count;
-      }
+      addStatuses(results, row);
       addLatencies(results, latency, Math.floor(atMs / 1000));
     }
   }
 
   report(): Findings {
-    const [{ canary, baseline, samples, sinceMs }, nowMs] = [this.#present, this.#clock.nowMs()];
+    const { canary, baseline, samples, sinceMs } = this.#present;
+    const nowMs = this.#clock.nowMs();
     const recent = [...this.#ejections].filter(([, { atMs }]) => nowMs - atMs < EJECTION_KEPT_MS);
     return {
       canary: canary.toCounts(),
@@ -114,11 +117,14 @@ export class Analysis {
   }
 
   #findSample(user: string, caller: string, operation: string): Sample {
-    const [{ samples, perUser }, { changedAt, share }] = [this.#present, this.step];
-    const [key, own] = [[user, caller, operation].join('\n'), perUser.get(user) ?? 0];
+    const { samples, perUser } = this.#present;
+    const { changedAt, share } = this.step;
+    const key = [user, caller, operation].join('\n');
+    const own = perUser.get(user) ?? 0;
     const known = samples.get(key);
     if (known) return known;
     if (samples.size + own >= SAMPLES_MAX && caller) return this.#findSample(user, '', 'other');
+
     const sample = {
       changedAt,
       share,
@@ -134,10 +140,21 @@ export class Analysis {
   }
 }
 
+function addStatuses(results: Results, row: ReportRow): void {
+  const { calls, errors } = row;
+  const { statuses = { OK: Math.max(0, calls - errors), UNKNOWN: errors } } = row;
+  for (const [status, count] of Object.entries(statuses)) {
+    const outcome = classifyStatus(status);
+    results.outcomes[outcome] = { count: count + (results.outcomes[outcome]?.count ?? 0), status };
+    results.calls += count;
+  }
+}
+
 function addLatencies(results: Results, pairs: readonly number[], second: number): void {
   if (second !== results.second)
     results.peaks = [...results.peaks.sort((a, b) => b - a).slice(0, RECURRING_SECONDS), 0];
   results.second = second;
+
   for (let at = 0; at < pairs.length; at += 2) {
     const bin = Math.floor((pairs[at] as number) / BINS_JOINED);
     for (let i = 0; i <= bin; i++) results.latency[i] = (results.latency[i] ?? 0) + (pairs[at + 1] as number);

@@ -81,6 +81,7 @@ export function compare(samples: readonly Sample[], changedAt: string): Comparis
     .filter((time) => time !== changedAt)
     .sort()
     .map((time) => bySteps.get(time) ?? []);
+
   const outcomes = new Set(samples.flatMap(({ canary }) => Object.keys(canary.outcomes) as Outcome[]));
   const failures = [...outcomes].flatMap((outcome) =>
     outcome === 'success'
@@ -96,7 +97,9 @@ function compareFailures(
   outcome: Exclude<Outcome, 'success'>,
 ): Comparison {
   const countBad = (results: Results) => countCalls(results, outcome);
-  let [logEvidence, isClear, table] = [0, false, tabulate([], countBad)];
+  let logEvidence = 0;
+  let isClear = false;
+  let table = tabulate([], countBad);
   for (const samples of steps) {
     table = tabulate(samples, countBad);
     const fair = restoreShare(table, samples[0]?.share ?? 0);
@@ -105,6 +108,7 @@ function compareFailures(
     logEvidence = Math.max(0, logEvidence) + Math.min(most, weighEvidence(fair));
   }
   isClear &&= sum(steps.flat(), ({ canary }) => countBad(canary)) >= FAILURES_MIN;
+
   const name = ({ outcomes }: Results) => `got ${outcomes[outcome]?.status}`;
   const describe = () => describeWorst(steps.flat(), countBad, name);
   return {
@@ -135,8 +139,11 @@ function compareLatency(samples: readonly Sample[]): Comparison {
     const table = tabulate(samples, countFrom(slowBin), countFrom(bin));
     return { bin, ms, slowBin, table, allowed: TOLERANCE.times * computeRate(table.baseline) };
   };
+
   const cuts = [cutAt(Math.max(0, ...samples.map(({ baseline }) => baseline.latency.length)))];
+  // The loop also visits the cuts that it adds, and so walks down from the highest bin.
   for (const { bin, allowed } of cuts) if (bin > 0 && allowed < 1) cuts.push(cutAt(bin - 1));
+
   const { ms, slowBin, table } = findMost(cuts, (cut) => computeRate(cut.table.canary) - cut.allowed);
   return {
     table,

@@ -16,16 +16,15 @@ import {
   splitCatchAll,
 } from '@muster/contract';
 import type { RulesDocument } from '../routing/keys.ts';
-import { DEADLINE_SECONDS, findNextShare, measureCapacity, type Verdict } from './verdict.ts';
+import { DEADLINE_SECONDS, findNextShare } from './assessment.ts';
+import { measureCapacity } from './capacity.ts';
+import type { Verdict } from './verdict.ts';
 
 const DEFAULTS = { steps: [5, 25, 50], every: 60 };
 /** A route has at most eight targets. The new version needs one target, and all unlisted versions need another. */
 const KEPT_TARGETS_MAX = 6;
 
-/**
- * Returns the rules with which a rollout begins. The targets of the versions that have instances stay, so
- * that a version which was rolled back or replaced does not get calls again. Throws a `FieldError`.
- */
+/** Returns the rules with which a rollout begins. Throws a `FieldError`. */
 export function planStart(
   routes: readonly RouteRule[],
   start: RolloutStart,
@@ -38,27 +37,14 @@ export function planStart(
     every = DEFAULTS.every,
     deadline = DEADLINE_SECONDS,
   } = start;
-  const versions = new Set(instances.map((instance) => instance.version));
   checkValue('version', INSTANCE_FILTERS.version, version);
   if (version.startsWith('^')) throw new FieldError('version', `an exact version, got ${version}`);
   checkValue('every', INSTANCE_FIELDS.warmup, every);
   checkValue('deadline', INSTANCE_FIELDS.warmup, deadline);
-  // With all calls on the new version there is nothing to compare, so a last step of 100 is the promotion.
-  const steps = given.at(-1) === 100 ? given.slice(0, -1) : given;
-  const [share] = steps;
-  if (share === undefined || !steps.every((step, at) => step > (steps[at - 1] ?? 0) && step < 100))
-    throw new FieldError('steps', `rising shares between 0 and 100, such as 5,25,50, got ${given}`);
-  const { local: before, remote } = splitCatchAll(routes);
-  const room = KEPT_TARGETS_MAX - remote.length;
-  if (room < 0)
-    throw new FieldError('routes', `at most ${KEPT_TARGETS_MAX} targets in other clusters during a rollout`);
-  const isRest = ({ weight: _, ...filter }: RouteTarget) => Object.keys(filter).length === 0;
-  const isPlain = ({ weight: _, version: own, ...filter }: RouteTarget) =>
-    own !== undefined && own !== version && versions.has(own) && isRest(filter);
-  const kept = [...before.filter(isPlain).slice(0, room), ...before.filter(isRest)];
-  const old = kept.some(({ weight }) => weight !== 0)
-    ? kept
-    : [...kept.filter((target) => !isRest(target)), {}];
+  const steps = parseSteps(given);
+
+  const old = listKeptTargets(routes, version, instances);
+  const share = steps[0] as number;
   const rollout = { version, steps, every: parseSeconds(every) as number, startedAt: time };
   const reason = `started at ${share} %`;
   return planShare(replaceCatchAll(routes, old), {
@@ -72,11 +58,41 @@ export function planStart(
   });
 }
 
+function parseSteps(given: Rollout['steps']): Rollout['steps'] {
+  // With all calls on the new version there is nothing to compare, so a last step of 100 is the promotion.
+  const steps = given.at(-1) === 100 ? given.slice(0, -1) : given;
+  const isRising = steps.every((step, at) => step > (steps[at - 1] ?? 0) && step < 100);
+  if (steps.length === 0 || !isRising)
+    throw new FieldError('steps', `rising shares between 0 and 100, such as 5,25,50, got ${given}`);
+  return steps;
+}
+
+/** The targets of the versions that have instances stay, so that a version which was rolled back or replaced does not get calls again. */
+function listKeptTargets(
+  routes: readonly RouteRule[],
+  version: string,
+  instances: readonly Instance[],
+): RouteTarget[] {
+  const { local: before, remote } = splitCatchAll(routes);
+  const room = KEPT_TARGETS_MAX - remote.length;
+  if (room < 0)
+    throw new FieldError('routes', `at most ${KEPT_TARGETS_MAX} targets in other clusters during a rollout`);
+
+  const versions = new Set(instances.map((instance) => instance.version));
+  const isRest = ({ weight: _, ...filter }: RouteTarget) => Object.keys(filter).length === 0;
+  const isPlain = ({ weight: _, version: own, ...filter }: RouteTarget) =>
+    own !== undefined && own !== version && versions.has(own) && isRest(filter);
+  const kept = [...before.filter(isPlain).slice(0, room), ...before.filter(isRest)];
+
+  return kept.some(({ weight }) => weight !== 0) ? kept : [...kept.filter((target) => !isRest(target)), {}];
+}
+
 /** Returns the rollout after a verdict other than to wait. */
 export function planNextStep(rollout: Rollout, { action, ...found }: Verdict, time: string): Rollout {
-  const share = action === 'roll back' ? 0 : action === 'repeat' ? rollout.share : findNextShare(rollout);
-  const state = share === 0 ? 'rolled-back' : share === 100 ? 'promoted' : 'running';
-  return { ...rollout, ...found, state, share, changedAt: time };
+  const next = { ...rollout, ...found, changedAt: time };
+  const share = action === 'repeat' ? rollout.share : findNextShare(rollout);
+  if (action === 'roll back' || share === 0) return { ...next, state: 'rolled-back', share: 0 };
+  return { ...next, state: share === 100 ? 'promoted' : 'running', share };
 }
 
 /** Returns the document in which the rollout's version has its `share`. */

@@ -20,12 +20,14 @@ import { decodeInstance, serviceSpan } from '../store/instances.ts';
 import { identify, type PeerQueries } from '../store/peer-queries.ts';
 import type { TrafficTable } from '../traffic/traffic-table.ts';
 import { Analysis, type Findings } from './analysis.ts';
+import { measureCapacity } from './capacity.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
-import { decide, measureCapacity } from './verdict.ts';
+import { decide } from './verdict.ts';
 
 const EVALUATE_EVERY_MS = 1000;
 /** Only every so many rounds read all instances of a service. */
 const SCAN_EVERY_ROUNDS = 3;
+const STATE_WORDS = { promoted: 'promoted', 'rolled-back': 'rolled back' } as const;
 
 /** Rollouts ignore remote instances, because another cluster has rollouts of its own. */
 const isLocal = ({ cluster }: Instance) => cluster === undefined;
@@ -49,6 +51,7 @@ export class Rollouts {
   /** The analyses of the running rollouts, by `<ns>/<service>`. */
   #analyses = new Map<string, Analysis>();
   readonly #instances = new WeakMap<Rollout, readonly Instance[]>();
+  #hasPinned = false;
   #isDriving = false;
 
   constructor(host: RolloutHost) {
@@ -59,44 +62,48 @@ export class Rollouts {
 
   /** Follows the rollouts until the signal fires, and advances them while this server `isElected`. */
   drive(isElected: () => boolean, signal: AbortSignal): void {
-    const { table, session, context } = this.#host;
-    let hasPinned = false;
-    const hasWork = () => this.#analyses.size > 0 || hasPinned;
-    const run = async () => {
-      this.#isDriving = true;
-      for (
-        let round = 0;
-        hasWork() && !signal.aborted;
-        await sleep(context.clock, EVALUATE_EVERY_MS, signal)
-      ) {
-        const isDue = ++round % SCAN_EVERY_ROUNDS === 0;
-        const pinned = isDue ? table.listPinned() : [];
-        const evaluations = isElected()
-          ? [
-              ...table.listRunningRollouts().map((entry) => this.#evaluate(entry, entry.rollout, isDue)),
-              ...pinned.map((entry) => this.#unpin(entry, entry.rollout)),
-            ]
-          : [];
-        await Promise.all(
-          evaluations.map((evaluation) =>
-            evaluation.catch((error) => session.failed('cannot advance a rollout', error)),
-          ),
-        );
-      }
-      this.#isDriving = false;
+    this.#host.table.onChange = () => {
+      this.#followRules();
+      if (!this.#isDriving) void this.#runRounds(isElected, signal);
     };
-    table.onChange = () => {
-      const running = table.listRunningRollouts().map(({ ns, service, rollout }) => {
-        const key = `${ns}/${service}`;
-        const known = this.#analyses.get(key);
-        const analysis =
-          known?.step.startedAt === rollout.startedAt ? known : new Analysis(rollout, context.clock);
-        return [key, analysis.enter(rollout)] as const;
-      });
-      this.#analyses = new Map(running);
-      hasPinned = table.listPinned().length > 0;
-      if (!this.#isDriving) void run();
-    };
+  }
+
+  /** Keeps an analysis for each running rollout, at that rollout's present step. */
+  #followRules(): void {
+    const { table, context } = this.#host;
+    const running = table.listRunningRollouts().map(({ ns, service, rollout }) => {
+      const key = `${ns}/${service}`;
+      const known = this.#analyses.get(key);
+      const analysis =
+        known?.step.startedAt === rollout.startedAt ? known : new Analysis(rollout, context.clock);
+      return [key, analysis.enter(rollout)] as const;
+    });
+    this.#analyses = new Map(running);
+    this.#hasPinned = table.listPinned().length > 0;
+  }
+
+  /** Runs a round every second, until no rollout is running and no promoted version is pinned. */
+  async #runRounds(isElected: () => boolean, signal: AbortSignal): Promise<void> {
+    const hasWork = () => this.#analyses.size > 0 || this.#hasPinned;
+
+    this.#isDriving = true;
+    for (let round = 1; hasWork() && !signal.aborted; round++) {
+      if (isElected()) await this.#runRound(round % SCAN_EVERY_ROUNDS === 0);
+      await sleep(this.#host.context.clock, EVALUATE_EVERY_MS, signal);
+    }
+    this.#isDriving = false;
+  }
+
+  async #runRound(isScanDue: boolean): Promise<void> {
+    const { table, session } = this.#host;
+    const pinned = isScanDue ? table.listPinned() : [];
+    const tasks = [
+      ...table.listRunningRollouts().map((service) => this.#evaluate(service, service.rollout, isScanDue)),
+      ...pinned.map((service) => this.#unpin(service, service.rollout)),
+    ];
+
+    const report = (error: unknown) => session.failed('cannot advance a rollout', error);
+    await Promise.all(tasks.map((task) => task.catch(report)));
   }
 
   /** Reads the latest rollout of a service. A running rollout includes its present figures. Rejects with NOT_FOUND. */
@@ -106,12 +113,9 @@ export class Rollouts {
     const { header, document } = await rules.read(name, call);
     const rollout = requireRollout(name, document);
     if (rollout.state !== 'running') return { header, result: rollout };
-    const { reason, canary, baseline } = await this.#decide(
-      name,
-      rollout,
-      await this.#listInstances(name, call),
-      call,
-    );
+
+    const instances = await this.#listInstances(name, call);
+    const { reason, canary, baseline } = await this.#decide(name, rollout, instances, call);
     return { header, result: { ...rollout, reason, canary, baseline } };
   }
 
@@ -135,11 +139,13 @@ export class Rollouts {
         throw new KvError('CONFLICT', {
           detail: `the rollout was ${rollout.state}: start another, or change the rules`,
         });
+
+      const change = state ? STATE_WORDS[state] : `set to ${share} %`;
       return planShare(before.routes, {
         ...rollout,
         state: state ?? 'running',
         share: share ?? (state === 'promoted' ? 100 : 0),
-        reason: `${state?.replace('-', ' ') ?? `set to ${share} %`} by hand${reason ? `: ${reason}` : ''}`,
+        reason: `${change} by hand${reason ? `: ${reason}` : ''}`,
         changedAt: this.#now(),
       });
     });
@@ -161,9 +167,11 @@ export class Rollouts {
     const known = isDue ? undefined : this.#instances.get(rollout);
     const instances = known ?? (await this.#scanInstances(name));
     this.#instances.set(rollout, instances);
+
     const verdict = await this.#decide(name, rollout, instances, {});
     if (verdict.action === 'wait') return;
     if (known) return this.#evaluate(name, rollout, true);
+
     const next = planNextStep(rollout, verdict, this.#now());
     // An operator, or a server that was elected before, may have changed the rollout meanwhile.
     const change = (before: RulesDocument) =>
@@ -171,6 +179,7 @@ export class Rollouts {
         ? planShare(before.routes, next)
         : before;
     const { isChanged } = await session.call((call) => updateRules(session.context.api, name, call, change));
+
     const { version, state, share, reason } = next;
     if (isChanged)
       this.#host.context.log.info(
@@ -193,13 +202,8 @@ export class Rollouts {
     const { session } = this.#host;
     return session.call(async (call) => {
       const instances = [];
-      for await (const { kvs } of scan(
-        session.context.api,
-        { span: serviceSpan(ns, service) },
-        SCAN_LIMITS,
-        call,
-      ))
-        instances.push(...kvs.flatMap((kv) => decodeInstance(kv, ns) ?? []));
+      const pages = scan(session.context.api, { span: serviceSpan(ns, service) }, SCAN_LIMITS, call);
+      for await (const { kvs } of pages) instances.push(...kvs.flatMap((kv) => decodeInstance(kv, ns) ?? []));
       return instances.filter(isLocal);
     });
   }
@@ -213,11 +217,8 @@ export class Rollouts {
     const step = { ns, service, changedAt: rollout.changedAt };
     const answers = (await this.#query.ask(step, identify(call))) ?? [];
     const findings = this.#find(step)?.gather(answers) ?? [];
-    return decide(
-      rollout,
-      findings,
-      measureCapacity(rollout.version, instances, this.#host.context.clock.wallMs()),
-    );
+    const capacity = measureCapacity(rollout.version, instances, this.#host.context.clock.wallMs());
+    return decide(rollout, findings, capacity);
   }
 
   async #listInstances(name: ServiceId, call: CallOptions) {

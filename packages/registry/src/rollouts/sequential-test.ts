@@ -19,14 +19,18 @@ export const computeRate = ({ bad, all }: Table['canary']): number => bad / (all
  */
 export function weighEvidence({ canary, baseline }: Table): number {
   const scale = (count: number) => Math.round(count * Math.min(1, BAD_MAX / (canary.bad + baseline.bad)));
-  const [seen, fresh, old] = [scale(canary.bad), scale(canary.all), scale(baseline.all)];
+  const seen = scale(canary.bad);
+  const fresh = scale(canary.all);
+  const old = scale(baseline.all);
   const bad = seen + scale(baseline.bad);
+
   const least = Math.max(0, bad - old);
   const logWays = [0];
   for (let x = least; x < Math.min(bad, fresh); x++)
     logWays.push(
       (logWays.at(-1) as number) + Math.log(((fresh - x) * (bad - x)) / ((x + 1) * (old - bad + x + 1))),
     );
+
   const logRatios = ODDS_RATIOS.map(
     (ratio) => -sumLogs(logWays.map((ways, at) => ways + (least + at - seen) * Math.log(ratio))),
   );
@@ -35,7 +39,8 @@ export function weighEvidence({ canary, baseline }: Table): number {
 
 /** Returns the largest part of the old version's good calls that the new version may fail, by Newcombe's interval for a difference. */
 export function boundExcess({ canary, baseline }: Table): number {
-  const [fresh, old] = [computeRate(canary), computeRate(baseline)];
+  const fresh = computeRate(canary);
+  const old = computeRate(baseline);
   return (fresh - old + Math.hypot(boundRate(canary, Z) - fresh, old - boundRate(baseline, -Z))) / (1 - old);
 }
 

@@ -4,8 +4,9 @@ import { createFixedSource, ServicePool, TrafficMeter } from '@muster/calls';
 import type { Rollout } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import { Analysis } from '../../../../packages/registry/src/rollouts/analysis.ts';
+import { measureCapacity } from '../../../../packages/registry/src/rollouts/capacity.ts';
 import { planNextStep, planShare, planStart } from '../../../../packages/registry/src/rollouts/plan.ts';
-import { decide, measureCapacity } from '../../../../packages/registry/src/rollouts/verdict.ts';
+import { decide } from '../../../../packages/registry/src/rollouts/verdict.ts';
 import type { Caller, Fault, Operation, World } from './world.ts';
 
 const [OLD, NEW] = ['1.0.0', '2.0.0'];

@@ -1,5 +1,11 @@
 /** The commands of `rollout`. The servers run a rollout, so it goes on if the command ends. */
-import { checkValues, NAME_FIELDS, type Rollout, type RolloutPatch } from '@muster/contract';
+import {
+  checkValues,
+  NAME_FIELDS,
+  type Rollout,
+  type RolloutPatch,
+  type RolloutStart,
+} from '@muster/contract';
 import { getRollout, patchRollout, startRollout } from '@muster/sdk/admin';
 import { isOutage, isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
@@ -29,20 +35,32 @@ export const beginRollout: Run<typeof START_FLAGS> = async (call) => {
   if (steps.some(Number.isNaN))
     throw badArgs(`--steps ${call.flags.steps}: expected numbers such as 5,25,50`);
   checkValues(NAME_FIELDS, { name: service });
+
   const registry = await openRegistry(call);
   const { every, deadline } = call.flags;
-  const rollout = await registry.send(startRollout({ service }, { version, steps, every, deadline })).then(
-    ({ body }) => body,
-    async (error) => {
-      // The response to an earlier attempt may have been lost, or a pipeline runs its job again.
-      const running = isRefusedWith(error, 'CONFLICT') && (await readRollout(registry, service));
-      if (!running || running.version !== version) throw error;
-      call.io.err(`Warning: ${version} is being rolled out already, and keeps its steps\n`);
-      return running;
-    },
-  );
+  const rollout = await startOrJoin(call, registry, service, { version, steps, every, deadline });
   return call.flags.wait ? follow(call, registry, service, rollout) : toView(rollout);
 };
+
+/** Starts a rollout, or returns the running rollout of the same version. */
+async function startOrJoin(
+  { io }: Call,
+  registry: RegistryClient,
+  service: string,
+  start: RolloutStart,
+): Promise<Rollout> {
+  try {
+    return (await registry.send(startRollout({ service }, start))).body;
+  } catch (error) {
+    if (!isRefusedWith(error, 'CONFLICT')) throw error;
+
+    // The response to an earlier attempt may have been lost, or a pipeline runs its job again.
+    const running = await readRollout(registry, service);
+    if (running.version !== start.version) throw error;
+    io.err(`Warning: ${start.version} is being rolled out already, and keeps its steps\n`);
+    return running;
+  }
+}
 
 export const showRollout: Run<typeof WAIT_FLAGS> = async (call) => {
   const service = readServiceName(call.args, 'status', 'rollout');
@@ -59,33 +77,47 @@ export async function endRollout(
   const { reason } = call.flags;
   const service = readServiceName(call.args, verb, 'rollout');
   const request = patchRollout({ service }, { state, ...(reason && { reason }) });
-  return toView((await (await openRegistry(call)).send(request)).body);
+
+  const registry = await openRegistry(call);
+  const { body } = await registry.send(request);
+  return toView(body);
 }
 
 /** Prints the progress. It fails unless the rollout is promoted. */
-async function follow(
-  { printer, io, signal }: Call,
-  registry: RegistryClient,
-  service: string,
-  first: Rollout,
-): Promise<void> {
-  let rollout = first;
-  let shown = '';
+async function follow(call: Call, registry: RegistryClient, service: string, first: Rollout): Promise<void> {
+  let shownStep = '';
   let shownAtMs = 0;
-  let isAway = false;
-  while (!signal.aborted) {
+  for await (const rollout of pollRollout(call, registry, service, first)) {
     const { version, state, changedAt, startedAt } = rollout;
     if (startedAt !== first.startedAt)
       throw new Failure(
         `a rollout of ${version} has followed that of ${first.version}: events say how that ended`,
       );
-    if (shown !== state + changedAt || (!isAway && performance.now() - shownAtMs >= PROGRESS_MS)) {
-      shown = state + changedAt;
+
+    const step = state + changedAt;
+    if (step !== shownStep || performance.now() - shownAtMs >= PROGRESS_MS) {
+      shownStep = step;
       shownAtMs = performance.now();
-      await printer.print(toView(rollout));
+      await call.printer.print(toView(rollout));
     }
+
     if (state === 'promoted') return;
     if (state === 'rolled-back') throw new Failure(`${version} was rolled back`, Exit.ROLLED_BACK);
+  }
+}
+
+/** Yields `first`, and then each answer of the registry, until the command is interrupted. It warns once of each outage. */
+async function* pollRollout(
+  { io, signal }: Call,
+  registry: RegistryClient,
+  service: string,
+  first: Rollout,
+): AsyncGenerator<Rollout> {
+  let rollout = first;
+  let isAway = false;
+  while (!signal.aborted) {
+    if (!isAway) yield rollout;
+
     await pause(POLL_MS, signal);
     try {
       rollout = (await registry.poll(getRollout({ service }))).body;

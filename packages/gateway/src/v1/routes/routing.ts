@@ -19,17 +19,16 @@ export const ROUTING_HANDLERS = {
     ),
   getRollout: async (context, request) =>
     encode(context, await context.registry.rollouts.get(parseServiceId(request), request.call)),
-  startRollout: async (context, request) =>
-    encode(
-      context,
-      await context.registry.rollouts.start(parseServiceId(request), await request.json(), request.call),
-      201,
-    ),
-  patchRollout: async (context, request) =>
-    encode(
-      context,
-      await context.registry.rollouts.patch(parseServiceId(request), await request.json(), request.call),
-    ),
+  startRollout: async (context, request) => {
+    const service = parseServiceId(request);
+    const start = await request.json();
+    return encode(context, await context.registry.rollouts.start(service, start, request.call), 201);
+  },
+  patchRollout: async (context, request) => {
+    const service = parseServiceId(request);
+    const patch = await request.json();
+    return encode(context, await context.registry.rollouts.patch(service, patch, request.call));
+  },
   listLanes: async (context, { ns, query, call }) =>
     encode(context, await context.registry.listLanes(ns, query.traffic === true, call)),
   putLanes: async (context, request) =>

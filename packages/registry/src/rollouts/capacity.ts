@@ -1,0 +1,30 @@
+import { computeSlowStart, type Instance, isServing } from '@muster/contract';
+import { sum } from './comparison.ts';
+
+/** The serving instances of a rollout's new version. */
+export type Capacity = {
+  /** The number of instances that have their full weight. */
+  readonly warm: number;
+  /** The number of instances in slow start. */
+  readonly warming: number;
+  /** The time since the oldest warm instance registered. */
+  readonly uptimeSeconds: number;
+  /** The warm instances' part of the weight, beside the instances of the other versions. */
+  readonly percent: number;
+};
+
+export function measureCapacity(version: string, instances: readonly Instance[], wallMs: number): Capacity {
+  const serving = instances.filter(isServing);
+  const fresh = serving.filter((instance) => instance.version === version);
+  const old = serving.filter((instance) => instance.version !== version);
+  const warm = fresh.filter((instance) => computeSlowStart(instance, wallMs).part === 1);
+
+  const firstMs = warm.reduce((ms, it) => Math.min(ms, Date.parse(it.registeredAt ?? '') || 0), wallMs);
+  const weigh = (some: readonly Instance[]) => sum(some, ({ weight }) => weight);
+  return {
+    warm: warm.length,
+    warming: fresh.length - warm.length,
+    uptimeSeconds: (wallMs - firstMs) / 1000,
+    percent: (100 * weigh(warm)) / (weigh([...warm, ...old]) || 1),
+  };
+}

@@ -1,0 +1,59 @@
+/** Puts a rollout's verdict into words. */
+import type { TrafficCounts } from '@muster/contract';
+import type { Sides } from './analysis.ts';
+import { type Assessment, CALLS, isSuspicious } from './assessment.ts';
+
+const NO_REPORTS =
+  'no caller has reported any (with users on, only a service that lists this one under calls in the access file counts)';
+
+/** The wording for each rule of `verdict.ts`. */
+export const REASONS = {
+  failsMoreOften: ({ version, failing }) => `${version} fails more often: ${failing?.describe()}`,
+  warmingUp: ({ version }) => `instances of ${version} are warming up`,
+  noInstance: ({ version }) => `no instance of ${version} is serving`,
+  capacityHasGrown: ({ version }) =>
+    `the step begins again, because instances of ${version} have become ready`,
+  overloaded: (step) => `${askForInstances(step, step.load, step.share)}: ${step.slow?.describe()}`,
+  slower: ({ version, slow }) => `${version} is slower: ${slow?.describe()}`,
+  noBaseline: () => 'no instance of another version is serving',
+  ejected: ({ ejection = '' }) => ejection,
+  tooFewCalls: ({ hasReports }) => {
+    const lack = `there are too few calls to compare (${CALLS.step} on each side are needed)`;
+    return hasReports ? lack : `${lack}, and ${NO_REPORTS}`;
+  },
+  tooEarly: ({ overtimeSeconds }) => `comparing for ${Math.ceil(-overtimeSeconds)} s more`,
+  restarting: ({ version, every }) => `no instance of ${version} has run for ${every} s without a restart`,
+  tooFewInstances: (step) => askForInstances(step, step.nextLoad, step.nextShare),
+  untriedOperation: ({ version, untried }) => `${untried} has not succeeded on ${version} yet`,
+  inconclusive: (step) => `comparing for longer, because ${describeInconclusive(step)}`,
+  noWorse: ({ version }) => `${version} is no worse`,
+} satisfies Record<string, (step: Assessment) => string>;
+
+export function describeHold({ isLate, deadline }: Assessment, cause: string): string {
+  return isLate ? `the deadline of ${deadline} s has passed, and ${cause}` : `waiting, because ${cause}`;
+}
+
+export function appendFigures(
+  reason: string,
+  { version, share }: Assessment,
+  { canary, baseline }: Sides<TrafficCounts>,
+): string {
+  return `${reason}: at ${share} %, ${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;
+}
+
+function askForInstances({ version, capacity }: Assessment, load: number, share: number): string {
+  // A rounding error must not ask for a further instance.
+  const needed = Math.ceil(capacity.warm * load - 1e-9);
+  return `${version} needs ${needed} instances for ${share} % of the calls, and has ${capacity.warm}`;
+}
+
+function describeInconclusive({ inconclusive }: Assessment): string {
+  if (inconclusive && isSuspicious(inconclusive)) return inconclusive.describe();
+  return `${inconclusive?.operation ?? 'the service'} needs more calls`;
+}
+
+function describeCounts({ calls, errors, p50Ms, p99Ms }: TrafficCounts): string {
+  if (calls === 0) return 'no calls';
+  const latency = p50Ms === null ? '' : `, p50 ${p50Ms} ms, p99 ${p99Ms} ms`;
+  return `${errors} errors in ${calls} calls (${Number(((100 * errors) / calls).toFixed(1))} %${latency})`;
+}

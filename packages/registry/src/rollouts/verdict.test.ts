@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Assessment } from './assessment.ts';
+import { applyRules } from './verdict.ts';
+
+const capacity = { warm: 2, warming: 0, uptimeSeconds: 60, percent: 50 };
+const GOOD: Assessment = {
+  version: 'v2',
+  share: 25,
+  every: 10,
+  deadline: 600,
+  nextShare: 50,
+  overtimeSeconds: 0,
+  isLate: false,
+  capacity,
+  percentBefore: 50,
+  load: 1,
+  nextLoad: 1,
+  failing: undefined,
+  slow: undefined,
+  inconclusive: undefined,
+  ejection: undefined,
+  hasReports: true,
+  hasEnoughCalls: true,
+  untried: undefined,
+};
+const comparison = {
+  operation: 'GET /',
+  evidence: 1,
+  describe: () => 'details',
+} as Assessment['inconclusive'];
+
+/** The rules from last to first. Each row adds to the facts of the rows before it, so the table also checks the order. */
+const ROWS: [added: Partial<Assessment>, verdict: RegExp, atDeadline: string][] = [
+  [{}, /^advance: v2 is no worse/, 'advance'],
+  [{ inconclusive: comparison }, /^wait: comparing for longer, because GET . needs more calls/, 'advance'],
+  [{ untried: 'POST /pay' }, /^wait: .*pay has not succeeded on v2/, 'roll back'],
+  [{ nextLoad: 1.5 }, /^wait: .*needs 3 instances for 50 %/, 'roll back'],
+  [{ every: 61 }, /^wait: .*61 s without a restart/, 'roll back'],
+  [{ overtimeSeconds: -2.5 }, /^wait: comparing for 3 s more/, 'wait'],
+  [{ hasEnoughCalls: false }, /^wait: .*too few calls.*needed.$/, 'roll back'],
+  [{ hasReports: false }, /^wait: .*no caller has reported/, 'roll back'],
+  [{ ejection: 'b is ejected' }, /^wait: waiting, because b is ejected/, 'roll back'],
+  [{ capacity: { ...capacity, percent: 100 } }, /^wait: .*no instance of another version/, 'roll back'],
+  [{ slow: comparison, percentBefore: 100 }, /^roll back: v2 is slower: details/, 'roll back'],
+  [{ load: 2 }, /^wait: .*needs 4 instances for 25 %.*: details/, 'roll back'],
+  [{ percentBefore: 10 }, /^repeat: the step begins again/, 'repeat'],
+  [{ capacity: { ...capacity, warm: 0 } }, /^wait: .*no instance of v2 is serving/, 'roll back'],
+  [{ capacity: { ...capacity, warm: 0, warming: 1 } }, /^wait: .*warming up/, 'roll back'],
+  [{ failing: comparison }, /^roll back: v2 fails more often: details/, 'roll back'],
+];
+
+for (const [index, [, verdict, atDeadline]] of ROWS.entries())
+  test(`the verdict ${verdict.source} comes before the later rules`, () => {
+    const step: Assessment = Object.assign({}, GOOD, ...ROWS.slice(0, index + 1).map(([added]) => added));
+    const { action, reason } = applyRules(step);
+    assert.match(`${action}: ${reason}`, verdict);
+    assert.equal(applyRules({ ...step, isLate: true }).action, atDeadline);
+  });
