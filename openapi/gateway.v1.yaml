@@ -2759,14 +2759,21 @@ components:
           maxLength: 1024
           description: |
             A path to GET. A status from 200 to 299 passes, and 429 is a `warning`. Up to 10 redirects are followed if they keep
-            the scheme, host and port. Any other redirect fails.
-        tcp: { type: boolean, description: With `true` the check passes if the port accepts a connection. }
+            the scheme, host and port. Any other redirect fails. There is no default, so give one of `http`, `tcp` and `grpc`.
+        tcp:
+          type: boolean
+          description: With `true` the check passes if the port accepts a connection. There is no default.
         grpc:
           oneOf:
             - { type: boolean }
             - { type: string, maxLength: 256 }
-          description: Calls `grpc.health.v1.Health/Check` for this service, or with `true` for the whole server.
-        port: { type: integer, minimum: 1, maximum: 65535, description: Defaults to the instance's port. }
+          description: |
+            Calls `grpc.health.v1.Health/Check` for this service, or with `true` for the whole server. There is no default.
+        port:
+          type: integer
+          minimum: 1
+          maximum: 65535
+          description: The port to probe. Defaults to the instance's port.
         tls:
           type: boolean
           description: Defaults to whether the `url` has https, grpcs or wss. The certificate is not verified.
@@ -2776,8 +2783,9 @@ components:
           maxProperties: 16
           additionalProperties: { type: string, minLength: 1, maxLength: 4096 }
           description: |
-            Headers for `http` and `grpc`, such as `Host` or `Authorization`. Responses show each value as `(hidden)`. The values are
-            kept in `/muster-secrets/checks/<namespace>/<service>/<id>`, which needs the permission to read and write it.
+            Headers for `http` and `grpc`, such as `Host` or `Authorization`. Responses show each value as `(hidden)`. The values
+            are kept in `/muster-secrets/checks/<namespace>/<service>/<id>`, which needs the permission to read and write it. By
+            default there are none.
         interval: { type: string, maxLength: 20, description: "From `1s` to `1h`. The default is `10s`." }
         timeout:
           type: string
@@ -2821,25 +2829,79 @@ components:
           type: string
           minLength: 1
           maxLength: 2048
-          description: A URL with a scheme, such as `http://10.0.0.7:8080` or `grpc://10.0.0.7:9000`.
-        address: { type: string, minLength: 1, maxLength: 255 }
-        port: { type: integer, minimum: 1, maximum: 65535 }
-        version: { type: string, maxLength: 64 }
-        zone: { type: string, maxLength: 128 }
-        lane: { $ref: "#/components/schemas/LaneName" }
-        weight: { $ref: "#/components/schemas/Weight" }
-        tags: { $ref: "#/components/schemas/Tags" }
-        metadata: { $ref: "#/components/schemas/Metadata" }
-        status: { $ref: "#/components/schemas/InstanceStatus" }
-        health: { $ref: "#/components/schemas/InstanceHealth" }
-        healthReason: { $ref: "#/components/schemas/Reason" }
-        load: { type: number, minimum: 0 }
-        loadProbes: { type: boolean, description: The instance answers load probes. }
-        warmup: { $ref: "#/components/schemas/Seconds" }
-        ttl: { $ref: "#/components/schemas/Seconds" }
-        leaseId: { $ref: "#/components/schemas/LeaseId" }
-        permanent: { type: boolean, description: Registers without a lease. It excludes `ttl` and `leaseId`. }
-        check: { $ref: "#/components/schemas/HealthCheck" }
+          description: |
+            The URL at which callers reach the instance, such as `http://10.0.0.7:8080` or `grpc://10.0.0.7:9000`. The default is
+            `http://address:port`.
+        address:
+          type: string
+          minLength: 1
+          maxLength: 255
+          description: |
+            The host name or IP address at which callers reach the instance, such as `10.0.0.7`. By default callers use the host
+            of the `url`.
+        port:
+          type: integer
+          minimum: 1
+          maximum: 65535
+          description: |
+            The port at which callers reach the instance, from 1 to 65535. By default callers use the port of the `url`.
+        version:
+          type: string
+          maxLength: 64
+          description: |
+            The version of the program, such as `2.1.0`. Filters, rules and rollouts select by it. By default there is none.
+        zone:
+          type: string
+          maxLength: 128
+          description: Where the instance runs, such as `eu-1`. Callers prefer their own zone. By default there is none.
+        lane:
+          $ref: "#/components/schemas/LaneName"
+          description: Only the requests in this lane reach the instance. By default the instance is in no lane.
+        weight:
+          $ref: "#/components/schemas/Weight"
+          description: |
+            The instance's share of the calls, relative to the weights of the others, from 0 to 1000000. The default is 1.
+        tags:
+          $ref: "#/components/schemas/Tags"
+          description: Up to 64 labels that callers can filter by, such as `canary`. By default there are none.
+        metadata:
+          $ref: "#/components/schemas/Metadata"
+          description: Up to 64 names with text values that callers can read and filter by. By default there are none.
+        status:
+          $ref: "#/components/schemas/InstanceStatus"
+          description: Whether the instance wants calls, which it does while it is `up`. The default is `up`.
+        health:
+          $ref: "#/components/schemas/InstanceHealth"
+          description: The health that the instance reports. Callers avoid a `critical` instance. The default is `unknown`.
+        healthReason:
+          $ref: "#/components/schemas/Reason"
+          description: Why the instance reports its health, in up to 500 characters. By default there is no reason.
+        load:
+          type: number
+          minimum: 0
+          description: How busy the instance is, in a unit of your choice. By default no load is shown.
+        loadProbes:
+          type: boolean
+          description: The instance answers load probes. The default is false.
+        warmup:
+          $ref: "#/components/schemas/Seconds"
+          description: |
+            The time in which the instance's share of the calls rises from a tenth to its weight, in seconds or as text such as
+            `30s`. By default it has its whole weight at once.
+        ttl:
+          $ref: "#/components/schemas/Seconds"
+          description: |
+            How long the instance stays without a renewal, in seconds or as text from `2s` to `24h`. The default is `15s`.
+        leaseId:
+          $ref: "#/components/schemas/LeaseId"
+          description: |
+            The id of the instance's lease, which tells its owner from other processes. By default the server chooses it.
+        permanent:
+          type: boolean
+          description: Registers without a lease. It excludes `ttl` and `leaseId`. The default is false.
+        check:
+          $ref: "#/components/schemas/HealthCheck"
+          description: A health check that the registry runs. By default there is none.
     InstanceOverride:
       type: object
       additionalProperties: false
@@ -2853,10 +2915,20 @@ components:
       additionalProperties: false
       minProperties: 1
       properties:
-        status: { oneOf: [{ $ref: "#/components/schemas/InstanceStatus" }, { type: "null" }] }
-        weight: { oneOf: [{ $ref: "#/components/schemas/Weight" }, { type: "null" }] }
-        tags: { oneOf: [{ $ref: "#/components/schemas/Tags" }, { type: "null" }] }
-        reason: { oneOf: [{ $ref: "#/components/schemas/Reason" }, { type: "null" }] }
+        status:
+          oneOf: [{ $ref: "#/components/schemas/InstanceStatus" }, { type: "null" }]
+          description: Replaces the owner's status, and `null` undoes that. By default it stays as it is.
+        weight:
+          oneOf: [{ $ref: "#/components/schemas/Weight" }, { type: "null" }]
+          description: |
+            Replaces the owner's weight, which is relative to those of other instances, and `null` undoes that. By default it
+            stays as it is.
+        tags:
+          oneOf: [{ $ref: "#/components/schemas/Tags" }, { type: "null" }]
+          description: Replaces the owner's tags, and `null` undoes that. By default they stay as they are.
+        reason:
+          oneOf: [{ $ref: "#/components/schemas/Reason" }, { type: "null" }]
+          description: Why the operator makes the change, which its event shows. By default no reason is given.
     Heartbeat:
       type: object
       additionalProperties: false
@@ -2870,24 +2942,52 @@ components:
       description: An instance with its override applied.
       required: [service, id, status, health, weight, tags, metadata, createRevision, modRevision]
       properties:
-        service: { type: string }
-        id: { type: string }
+        service:
+          type: string
+          description: The name of its service.
+        id:
+          type: string
+          description: Names the instance within its service.
         url: { type: string, description: Defaults to `http://address:port` if the owner gave only those. }
-        address: { type: string }
-        port: { type: integer }
-        version: { type: string }
-        zone: { type: string }
-        lane: { type: string, description: Only the requests in this lane reach it. }
+        address:
+          type: string
+          description: The host name or IP address that its owner gave.
+        port:
+          type: integer
+          description: The port that its owner gave.
+        version:
+          type: string
+          description: The version of its program, such as `2.1.0`.
+        zone:
+          type: string
+          description: Where it runs. Callers prefer their own zone.
+        lane:
+          type: string
+          description: Only the requests in this lane reach it. By default an instance is in no lane.
         origin: { type: string, description: The name under which `musterd sync` has imported it }
         cluster:
           { type: string, description: "The other cluster in which it runs, which makes it a fallback" }
-        weight: { type: number }
-        tags: { type: array, items: { type: string } }
-        metadata: { type: object, additionalProperties: { type: string } }
-        status: { $ref: "#/components/schemas/InstanceStatus" }
-        health: { $ref: "#/components/schemas/InstanceHealth" }
+        weight:
+          type: number
+          description: Its share of the calls, relative to the weights of the others.
+        tags:
+          type: array
+          items: { type: string }
+          description: The labels that callers can filter by.
+        metadata:
+          type: object
+          additionalProperties: { type: string }
+          description: The names and values that its owner gave.
+        status:
+          $ref: "#/components/schemas/InstanceStatus"
+          description: Whether it wants calls, which it does while it is `up`.
+        health:
+          $ref: "#/components/schemas/InstanceHealth"
+          description: The worse of what its owner reports and what the registry's check has found.
         healthReason: { type: string, description: Why the owner reports the health that it does }
-        load: { type: number }
+        load:
+          type: number
+          description: How busy it is, in a unit of its owner's choice.
         loadReportedAt:
           { type: string, format: date-time, description: When a heartbeat brought this `load`. }
         loadProbes: { type: boolean, description: The instance answers load probes. }
@@ -3129,17 +3229,43 @@ components:
           type: number
           minimum: 0
           maximum: 1000000
-          description: Its share of the route's calls, whatever its number of instances. The default is 1.
-        version: { type: string, minLength: 1, maxLength: 64 }
-        zone: { type: string, minLength: 1, maxLength: 128 }
-        cluster: { type: string, pattern: "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$" }
+          description: |
+            Its share of the route's calls, relative to the other targets and whatever its number of instances. The default is 1.
+        version:
+          type: string
+          minLength: 1
+          maxLength: 64
+          description: An exact version, or a caret range such as `^2.1`. By default any version passes.
+        zone:
+          type: string
+          minLength: 1
+          maxLength: 128
+          description: An instance must be in this zone. By default any zone passes.
+        cluster:
+          type: string
+          pattern: "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"
+          description: The name of an imported cluster. By default the target has only local instances.
         tag:
-          { type: array, minItems: 1, maxItems: 16, items: { type: string, minLength: 1, maxLength: 2048 } }
-        metadata: { $ref: "#/components/schemas/Metadata" }
+          type: array
+          minItems: 1
+          maxItems: 16
+          items: { type: string, minLength: 1, maxLength: 2048 }
+          description: An instance must have all of these tags. By default it needs none.
+        metadata:
+          $ref: "#/components/schemas/Metadata"
+          description: An instance must have all of this metadata. By default it needs none.
         status:
-          { type: array, minItems: 1, maxItems: 8, items: { $ref: "#/components/schemas/InstanceStatus" } }
+          type: array
+          minItems: 1
+          maxItems: 8
+          items: { $ref: "#/components/schemas/InstanceStatus" }
+          description: An instance must have one of these statuses. By default any status passes.
         health:
-          { type: array, minItems: 1, maxItems: 8, items: { $ref: "#/components/schemas/InstanceHealth" } }
+          type: array
+          minItems: 1
+          maxItems: 8
+          items: { $ref: "#/components/schemas/InstanceHealth" }
+          description: An instance must have one of these healths. By default any health passes.
     RouteRule:
       type: object
       description: |
@@ -3148,15 +3274,27 @@ components:
       additionalProperties: false
       required: [to]
       properties:
-        name: { type: string, minLength: 1, maxLength: 64, description: Names the route in explanations. }
+        name:
+          type: string
+          minLength: 1
+          maxLength: 64
+          description: Names the route in explanations. By default they show its number.
         headers:
           type: object
           maxProperties: 8
           additionalProperties: { type: string, maxLength: 1024 }
-          description: Each of these headers must have exactly this value.
+          description: Each of these headers must have exactly this value. By default any headers match.
         pathPrefix:
-          { type: string, minLength: 1, maxLength: 1024, description: The path must begin with this. }
-        to: { type: array, minItems: 1, maxItems: 8, items: { $ref: "#/components/schemas/RouteTarget" } }
+          type: string
+          minLength: 1
+          maxLength: 1024
+          description: The path must begin with this. By default any path matches.
+        to:
+          type: array
+          minItems: 1
+          maxItems: 8
+          items: { $ref: "#/components/schemas/RouteTarget" }
+          description: The 1 to 8 targets that share the route's calls.
     Rules:
       type: object
       additionalProperties: false
@@ -3172,10 +3310,18 @@ components:
           additionalProperties: false
           minProperties: 1
           maxProperties: 1
-          description: The cookie or the header that identifies a session. Callers keep each session at one instance.
+          description: |
+            The cookie or the header that identifies a session. Callers keep each session at one instance. By default sessions are
+            ignored.
           properties:
-            cookie: { type: string, pattern: "^[A-Za-z0-9_.-]{1,128}$" }
-            header: { type: string, pattern: "^[A-Za-z0-9_.-]{1,128}$" }
+            cookie:
+              type: string
+              pattern: "^[A-Za-z0-9_.-]{1,128}$"
+              description: The name of the cookie, such as `connect.sid`. There is no default.
+            header:
+              type: string
+              pattern: "^[A-Za-z0-9_.-]{1,128}$"
+              description: The name of the header, such as `Mcp-Session-Id`. There is no default.
     RolloutStart:
       type: object
       additionalProperties: false
@@ -3190,20 +3336,30 @@ components:
           description: Its rising shares in per cent, after which it gets all calls. The default is 5, 25 and 50.
         every:
           $ref: "#/components/schemas/Seconds"
+          description: How long a step lasts at least, in seconds or as text such as `5m`. The default is `1m`.
         deadline:
           $ref: "#/components/schemas/Seconds"
+          description: |
+            How long a step may wait beyond `every` before the version is rolled back, in seconds or as text. The default is
+            `10m`.
     RolloutPatch:
       type: object
       additionalProperties: false
       minProperties: 1
       properties:
-        state: { type: string, enum: [promoted, rolled-back] }
+        state:
+          type: string
+          enum: [promoted, rolled-back]
+          description: Ends the rollout with this outcome. By default it goes on.
         share:
           type: number
           exclusiveMinimum: 0
           exclusiveMaximum: 100
-          description: Begins a step with this share. The larger ones of `steps` follow it.
-        reason: { $ref: "#/components/schemas/Reason" }
+          description: |
+            Begins a step with this share, in per cent. The larger ones of `steps` follow it. By default no step begins.
+        reason:
+          $ref: "#/components/schemas/Reason"
+          description: Why the operator makes the change. By default no reason is given.
     Rollout:
       type: object
       required: [version, steps, every, state, share, reason, startedAt, changedAt]
@@ -3231,7 +3387,9 @@ components:
       additionalProperties: false
       required: [allowed]
       properties:
-        allowed: { type: boolean }
+        allowed:
+          type: boolean
+          description: Whether calls may reach the namespace's instances in lanes.
     Origin:
       type: object
       required: [name, source, state, since]

@@ -70,20 +70,21 @@ export type Problem = Schemas['Problem'];
 
 /** Selects the instances that pass every filter. */
 export type InstanceFilter = {
-  /** An instance must have one of these statuses. */
+  /** An instance must have one of these statuses. Default: any, but the `instances` of a view then has only those that are `up`. */
   readonly status?: readonly InstanceStatus[];
-  /** An instance must have one of these healths. */
+  /** An instance must have one of these healths. Default: any. */
   readonly health?: readonly InstanceHealth[];
+  /** An instance must be in this zone. Default: any. */
   readonly zone?: string;
-  /** The name under which another cluster is imported, or `local` for this cluster's own instances. */
+  /** The name under which another cluster is imported, or `local` for this cluster's own instances. Default: any. */
   readonly cluster?: string;
   /**
    * An exact version, or a caret range as in npm, such as `^2.1`. `^0.2` excludes 0.3, and both exclude prereleases such as
-   * `2.1.0-rc1`. Other ranges are refused.
+   * `2.1.0-rc1`. Other ranges are refused. Default: any.
    */
   readonly version?: string;
-  /** An instance must have all of these tags. */
+  /** An instance must have all of these tags. By default it needs none. */
   readonly tag?: readonly string[];
-  /** An instance must have all of this metadata, such as `{ team: 'blue' }`. */
+  /** An instance must have all of this metadata, such as `{ team: 'blue' }`. By default it needs none. */
   readonly metadata?: Readonly<Record<string, string>>;
 };

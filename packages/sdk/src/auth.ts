@@ -10,9 +10,9 @@ import {
 } from './transport/rest-client.ts';
 
 export type TokenOptions = CallOptions & {
-  /** The services that the token may read and watch, in the client's namespace. `*` stands for all. */
+  /** The services that the token may read and watch, in the client's namespace. `*` stands for all. Default: none. */
   readonly services?: readonly string[];
-  /** The prefixes of the keys that the token may read and watch. */
+  /** The prefixes of the keys that the token may read and watch. Default: none. */
   readonly prefixes?: readonly string[];
   /** How long the token lasts, from 1 s to 24 h. Default: 10 minutes. */
   readonly ttl?: Duration;

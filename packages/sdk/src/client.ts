@@ -40,10 +40,13 @@ export type ConnectOptions = {
    * `MUSTER_USER` and `MUSTER_PASSWORD`.
    */
   readonly auth?: Auth;
-  /** Permits a password for `http` endpoints on other hosts, for which `connect` otherwise throws `BAD_REQUEST`. */
+  /**
+   * Permits a password for `http` endpoints on other hosts, for which `connect` otherwise throws `BAD_REQUEST`. Default: false,
+   * or in Node MUSTER_ALLOW_CLEARTEXT_PASSWORD.
+   */
   readonly allowCleartextPassword?: boolean;
   /**
-   * Receives the client's log. Without it, only important warnings, such as a wait of more than three seconds, go to
+   * Receives the client's log. By default only important warnings, such as a wait of more than three seconds, go to
    * `console.warn`.
    */
   readonly logger?: Logger;
@@ -65,9 +68,13 @@ export function checkConnectOptions(options: ConnectOptions, own: Readonly<Recor
 
 /** A client of a Muster cluster. It connects on first use. */
 export interface Client extends AsyncDisposable {
+  /** Creates tokens that limit what a page may read. */
   readonly auth: AuthApi;
+  /** Reads and writes keys. */
   readonly kv: Kv;
+  /** Grants leases, whose keys are deleted when the lease ends. */
   readonly leases: Leases;
+  /** Registers instances, and finds those of other services. */
   readonly services: Services;
   /**
    * Watches a key, a prefix or a range for changes.
@@ -78,7 +85,9 @@ export interface Client extends AsyncDisposable {
   watch<T = string>(selector: WatchSelector, options?: WatchOptions<T>): Watch<T>;
   /** Returns a live view of the members and the leader. */
   cluster(): ClusterView;
+  /** Returns the state of the socket that watches and views share. */
   status(): ConnectionStatus;
+  /** Calls `listener` whenever `status()` changes, until the returned function is called. */
   on(event: 'status', listener: (status: ConnectionStatus) => void): Off;
   /** Deregisters this client's instances, then ends its watches, calls and connections. */
   close(): Promise<void>;

@@ -28,10 +28,15 @@ export type MusterErrorCode = ErrorCode | ClientErrorCode | (string & {});
 
 /** A problem document (RFC 9457) from `/v1`. The SDK relies only on `code` and `status`. */
 export type ProblemLike = {
+  /** The stable name of the error, such as `NOT_FOUND`. Default: `INTERNAL`. */
   readonly code?: unknown;
+  /** The HTTP status. Default: 500. */
   readonly status?: unknown;
+  /** The first part of the message. By default the message is the `detail`, or else names the status. */
   readonly title?: unknown;
+  /** The second part of the message, which says what went wrong in this case. Default: none. */
   readonly detail?: unknown;
+  /** Whether another attempt may succeed. Default: true for the statuses 408 and 502 to 504. */
   readonly retryable?: unknown;
   readonly [member: string]: unknown;
 };
@@ -61,10 +66,13 @@ type MusterErrorOptions = {
  */
 export class MusterError extends Error {
   override readonly name = 'MusterError';
+  /** The stable name of the error, such as `NO_INSTANCE`. Test this, and not the message. */
   declare readonly code: MusterErrorCode;
   /** The HTTP status, or `undefined` if no response arrived. */
   declare readonly status: number | undefined;
+  /** Whether another attempt may succeed. */
   declare readonly retryable: boolean;
+  /** Whether the write may have been applied although the call has failed. */
   declare readonly ambiguous: boolean;
   /** The full problem document, with fields such as `current` or `compactRevision`. */
   declare readonly problem: ProblemLike | undefined;

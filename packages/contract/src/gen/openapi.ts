@@ -1196,20 +1196,21 @@ export interface components {
         HealthCheck: {
             /**
              * @description A path to GET. A status from 200 to 299 passes, and 429 is a `warning`. Up to 10 redirects are followed if they keep
-             *     the scheme, host and port. Any other redirect fails.
+             *     the scheme, host and port. Any other redirect fails. There is no default, so give one of `http`, `tcp` and `grpc`.
              */
             http?: string;
-            /** @description With `true` the check passes if the port accepts a connection. */
+            /** @description With `true` the check passes if the port accepts a connection. There is no default. */
             tcp?: boolean;
-            /** @description Calls `grpc.health.v1.Health/Check` for this service, or with `true` for the whole server. */
+            /** @description Calls `grpc.health.v1.Health/Check` for this service, or with `true` for the whole server. There is no default. */
             grpc?: boolean | string;
-            /** @description Defaults to the instance's port. */
+            /** @description The port to probe. Defaults to the instance's port. */
             port?: number;
             /** @description Defaults to whether the `url` has https, grpcs or wss. The certificate is not verified. */
             tls?: boolean;
             /**
-             * @description Headers for `http` and `grpc`, such as `Host` or `Authorization`. Responses show each value as `(hidden)`. The values are
-             *     kept in `/muster-secrets/checks/<namespace>/<service>/<id>`, which needs the permission to read and write it.
+             * @description Headers for `http` and `grpc`, such as `Host` or `Authorization`. Responses show each value as `(hidden)`. The values
+             *     are kept in `/muster-secrets/checks/<namespace>/<service>/<id>`, which needs the permission to read and write it. By
+             *     default there are none.
              */
             headers?: {
                 [key: string]: string;
@@ -1235,27 +1236,52 @@ export interface components {
             hasPassed: boolean;
         };
         InstancePut: {
-            /** @description A URL with a scheme, such as `http://10.0.0.7:8080` or `grpc://10.0.0.7:9000`. */
+            /**
+             * @description The URL at which callers reach the instance, such as `http://10.0.0.7:8080` or `grpc://10.0.0.7:9000`. The default is
+             *     `http://address:port`.
+             */
             url?: string;
+            /**
+             * @description The host name or IP address at which callers reach the instance, such as `10.0.0.7`. By default callers use the host
+             *     of the `url`.
+             */
             address?: string;
+            /** @description The port at which callers reach the instance, from 1 to 65535. By default callers use the port of the `url`. */
             port?: number;
+            /** @description The version of the program, such as `2.1.0`. Filters, rules and rollouts select by it. By default there is none. */
             version?: string;
+            /** @description Where the instance runs, such as `eu-1`. Callers prefer their own zone. By default there is none. */
             zone?: string;
+            /** @description Only the requests in this lane reach the instance. By default the instance is in no lane. */
             lane?: components["schemas"]["LaneName"];
+            /** @description The instance's share of the calls, relative to the weights of the others, from 0 to 1000000. The default is 1. */
             weight?: components["schemas"]["Weight"];
+            /** @description Up to 64 labels that callers can filter by, such as `canary`. By default there are none. */
             tags?: components["schemas"]["Tags"];
+            /** @description Up to 64 names with text values that callers can read and filter by. By default there are none. */
             metadata?: components["schemas"]["Metadata"];
+            /** @description Whether the instance wants calls, which it does while it is `up`. The default is `up`. */
             status?: components["schemas"]["InstanceStatus"];
+            /** @description The health that the instance reports. Callers avoid a `critical` instance. The default is `unknown`. */
             health?: components["schemas"]["InstanceHealth"];
+            /** @description Why the instance reports its health, in up to 500 characters. By default there is no reason. */
             healthReason?: components["schemas"]["Reason"];
+            /** @description How busy the instance is, in a unit of your choice. By default no load is shown. */
             load?: number;
-            /** @description The instance answers load probes. */
+            /** @description The instance answers load probes. The default is false. */
             loadProbes?: boolean;
+            /**
+             * @description The time in which the instance's share of the calls rises from a tenth to its weight, in seconds or as text such as
+             *     `30s`. By default it has its whole weight at once.
+             */
             warmup?: components["schemas"]["Seconds"];
+            /** @description How long the instance stays without a renewal, in seconds or as text from `2s` to `24h`. The default is `15s`. */
             ttl?: components["schemas"]["Seconds"];
+            /** @description The id of the instance's lease, which tells its owner from other processes. By default the server chooses it. */
             leaseId?: components["schemas"]["LeaseId"];
-            /** @description Registers without a lease. It excludes `ttl` and `leaseId`. */
+            /** @description Registers without a lease. It excludes `ttl` and `leaseId`. The default is false. */
             permanent?: boolean;
+            /** @description A health check that the registry runs. By default there is none. */
             check?: components["schemas"]["HealthCheck"];
         };
         InstanceOverride: {
@@ -1265,9 +1291,16 @@ export interface components {
             reason?: components["schemas"]["Reason"];
         };
         InstancePatch: {
+            /** @description Replaces the owner's status, and `null` undoes that. By default it stays as it is. */
             status?: components["schemas"]["InstanceStatus"] | null;
+            /**
+             * @description Replaces the owner's weight, which is relative to those of other instances, and `null` undoes that. By default it
+             *     stays as it is.
+             */
             weight?: components["schemas"]["Weight"] | null;
+            /** @description Replaces the owner's tags, and `null` undoes that. By default they stay as they are. */
             tags?: components["schemas"]["Tags"] | null;
+            /** @description Why the operator makes the change, which its event shows. By default no reason is given. */
             reason?: components["schemas"]["Reason"] | null;
         };
         Heartbeat: {
@@ -1278,29 +1311,41 @@ export interface components {
         };
         /** @description An instance with its override applied. */
         Instance: {
+            /** @description The name of its service. */
             service: string;
+            /** @description Names the instance within its service. */
             id: string;
             /** @description Defaults to `http://address:port` if the owner gave only those. */
             url?: string;
+            /** @description The host name or IP address that its owner gave. */
             address?: string;
+            /** @description The port that its owner gave. */
             port?: number;
+            /** @description The version of its program, such as `2.1.0`. */
             version?: string;
+            /** @description Where it runs. Callers prefer their own zone. */
             zone?: string;
-            /** @description Only the requests in this lane reach it. */
+            /** @description Only the requests in this lane reach it. By default an instance is in no lane. */
             lane?: string;
             /** @description The name under which `musterd sync` has imported it */
             origin?: string;
             /** @description The other cluster in which it runs, which makes it a fallback */
             cluster?: string;
+            /** @description Its share of the calls, relative to the weights of the others. */
             weight: number;
+            /** @description The labels that callers can filter by. */
             tags: string[];
+            /** @description The names and values that its owner gave. */
             metadata: {
                 [key: string]: string;
             };
+            /** @description Whether it wants calls, which it does while it is `up`. */
             status: components["schemas"]["InstanceStatus"];
+            /** @description The worse of what its owner reports and what the registry's check has found. */
             health: components["schemas"]["InstanceHealth"];
             /** @description Why the owner reports the health that it does */
             healthReason?: string;
+            /** @description How busy it is, in a unit of its owner's choice. */
             load?: number;
             /**
              * Format: date-time
@@ -1512,14 +1557,21 @@ export interface components {
          *     other target of its route selects.
          */
         RouteTarget: {
-            /** @description Its share of the route's calls, whatever its number of instances. The default is 1. */
+            /** @description Its share of the route's calls, relative to the other targets and whatever its number of instances. The default is 1. */
             weight?: number;
+            /** @description An exact version, or a caret range such as `^2.1`. By default any version passes. */
             version?: string;
+            /** @description An instance must be in this zone. By default any zone passes. */
             zone?: string;
+            /** @description The name of an imported cluster. By default the target has only local instances. */
             cluster?: string;
+            /** @description An instance must have all of these tags. By default it needs none. */
             tag?: string[];
+            /** @description An instance must have all of this metadata. By default it needs none. */
             metadata?: components["schemas"]["Metadata"];
+            /** @description An instance must have one of these statuses. By default any status passes. */
             status?: components["schemas"]["InstanceStatus"][];
+            /** @description An instance must have one of these healths. By default any health passes. */
             health?: components["schemas"]["InstanceHealth"][];
         };
         /**
@@ -1527,22 +1579,28 @@ export interface components {
          *     others, and a route without any to all instances.
          */
         RouteRule: {
-            /** @description Names the route in explanations. */
+            /** @description Names the route in explanations. By default they show its number. */
             name?: string;
-            /** @description Each of these headers must have exactly this value. */
+            /** @description Each of these headers must have exactly this value. By default any headers match. */
             headers?: {
                 [key: string]: string;
             };
-            /** @description The path must begin with this. */
+            /** @description The path must begin with this. By default any path matches. */
             pathPrefix?: string;
+            /** @description The 1 to 8 targets that share the route's calls. */
             to: components["schemas"]["RouteTarget"][];
         };
         Rules: {
             /** @description The first route that matches wins. A request that matches none may reach all instances. */
             routes: components["schemas"]["RouteRule"][];
-            /** @description The cookie or the header that identifies a session. Callers keep each session at one instance. */
+            /**
+             * @description The cookie or the header that identifies a session. Callers keep each session at one instance. By default sessions are
+             *     ignored.
+             */
             affinity?: {
+                /** @description The name of the cookie, such as `connect.sid`. There is no default. */
                 cookie?: string;
+                /** @description The name of the header, such as `Mcp-Session-Id`. There is no default. */
                 header?: string;
             };
         };
@@ -1551,14 +1609,23 @@ export interface components {
             version: string;
             /** @description Its rising shares in per cent, after which it gets all calls. The default is 5, 25 and 50. */
             steps?: number[];
+            /** @description How long a step lasts at least, in seconds or as text such as `5m`. The default is `1m`. */
             every?: components["schemas"]["Seconds"];
+            /**
+             * @description How long a step may wait beyond `every` before the version is rolled back, in seconds or as text. The default is
+             *     `10m`.
+             */
             deadline?: components["schemas"]["Seconds"];
         };
         RolloutPatch: {
-            /** @enum {string} */
+            /**
+             * @description Ends the rollout with this outcome. By default it goes on.
+             * @enum {string}
+             */
             state?: "promoted" | "rolled-back";
-            /** @description Begins a step with this share. The larger ones of `steps` follow it. */
+            /** @description Begins a step with this share, in per cent. The larger ones of `steps` follow it. By default no step begins. */
             share?: number;
+            /** @description Why the operator makes the change. By default no reason is given. */
             reason?: components["schemas"]["Reason"];
         };
         Rollout: {
@@ -1587,6 +1654,7 @@ export interface components {
             baseline?: components["schemas"]["TrafficCounts"];
         };
         LanesPut: {
+            /** @description Whether calls may reach the namespace's instances in lanes. */
             allowed: boolean;
         };
         Origin: {

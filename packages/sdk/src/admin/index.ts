@@ -44,13 +44,15 @@ export type ApiRequest<T = unknown> = {
   readonly method?: HttpRequest['method'];
   /** It is already encoded, such as `/v1/services`. */
   readonly path: string;
+  /** The parameters of the URL. Default: none. */
   readonly query?: Query;
+  /** Headers to send besides the client's own. Default: none. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** It is sent as JSON. */
+  /** It is sent as JSON. Default: no body. */
   readonly body?: object;
   /** Says which fields are left out if an older server does not offer them. By default that server's refusal stands. */
   readonly needs?: FieldNeeds;
-  /** Only carries the type, and is never set. */
+  /** Only carries the type. It is never set, and has no default. */
   readonly returns?: T;
 };
 
@@ -85,7 +87,10 @@ export function encodeRequest({ method = 'GET', path, query, headers, body }: Ap
 export async function send<T>(
   client: Pick<Client, 'kv'>,
   request: ApiRequest<T>,
-  options: CallOptions & { readonly retry?: boolean } = {},
+  options: CallOptions & {
+    /** Whether a failed request may be tried again. Default: true. */
+    readonly retry?: boolean;
+  } = {},
 ): Promise<ApiResponse<T>> {
   checkOptions('send', options, { retry: 1, ...CALL_OPTIONS });
   const { restClient, warnings } = SOCKET_CONTEXTS.get(client) ?? {};
@@ -104,11 +109,20 @@ export async function send<T>(
   return { status: response.status, header: response.header, body: body as T };
 }
 
-/** `ns` defaults to the client's namespace. */
-type InstanceName = {
-  readonly service: string;
-  readonly id: string;
+type InNamespace = {
+  /** The namespace. Default: that of the client. */
   readonly ns?: string;
+};
+
+type ServiceName = InNamespace & {
+  /** The name of the service. */
+  readonly service: string;
+};
+
+type InstanceName = ServiceName & {
+  /** The id of the instance within its service. */
+  readonly id: string;
+  /** The lane that the instance is in. Default: none. */
   readonly lane?: string | undefined;
 };
 
@@ -152,15 +166,22 @@ export const listMembers = (): ApiRequest<ClusterState> => ({ path: '/v1/members
 export const getClusterStatus = (): ApiRequest<ClusterStatus> => ({ path: '/v1/members/status' });
 
 /** The parameters of `GET /v1/events`. Durations are texts such as `1h`. */
-type EventQuery = {
-  ns?: string;
+type EventQuery = InNamespace & {
+  /** Lists only the events of this service and its configurations. Default: all that the user may read. */
   service?: string | undefined;
+  /** Lists only the events of instances with this id. Default: all. */
   instance?: string | undefined;
+  /** Lists only events of these types. Default: all. */
   type?: readonly EventType[] | undefined;
+  /** A period such as `1h` or `7d`, or a time such as `2026-12-31T20:00:00Z`. Default: all events that are kept. */
   since?: string | undefined;
+  /** The largest number of events in the response, up to 1000. Default: 100. */
   limit?: number | undefined;
+  /** The `next` of an earlier response, to get older events. By default the list begins with the newest. */
   before?: string | undefined;
+  /** The `cursor` of an earlier response, to get only what was recorded since. By default older events are listed too. */
   after?: string | undefined;
+  /** With `after`, how long to wait for an event, such as `30s` and at most `10m`. Default: no wait. */
   wait?: string | undefined;
 };
 
@@ -173,8 +194,16 @@ type EventQuery = {
  */
 export const listEvents = (query: EventQuery = {}): ApiRequest<EventList> => ({ path: '/v1/events', query });
 
-/** Without `service` it selects all services that the user may read. */
-type TrafficQuery = { ns?: string; service?: string; by?: TrafficBy; window?: string; points?: boolean };
+type TrafficQuery = InNamespace & {
+  /** The service that was called. Default: all services that the user may read. */
+  service?: string;
+  /** What a row stands for. Default: `version`. */
+  by?: TrafficBy;
+  /** How far to look back, such as `30s`. Default: `5m`, which is also the most. */
+  window?: string;
+  /** Adds a series over time to each of the first 20 rows. Default: false. */
+  points?: boolean;
+};
 
 /**
  * Counts the calls of the last five minutes, with their errors and latency.
@@ -189,15 +218,13 @@ export function getTraffic({ service, ...query }: TrafficQuery = {}): ApiRequest
   };
 }
 
-type ServiceName = { readonly service: string; readonly ns?: string };
-
 const locate = ({ service, ns }: ServiceName, what: string) => ({
   path: `/v1/services/${encodeURIComponent(service)}/${what}`,
   query: { ns },
 });
 
 /** Counts the instances of each service. */
-export const listServices = (query: { ns?: string } = {}): ApiRequest<ServiceList> => ({
+export const listServices = (query: InNamespace = {}): ApiRequest<ServiceList> => ({
   path: '/v1/services',
   query,
 });
@@ -212,6 +239,7 @@ export function listInstances(
   return { path, query: { ...query, lane: service.lane, ...filter, meta } };
 }
 
+/** Reads a service's traffic rules. */
 export const getRules = (service: ServiceName): ApiRequest<Rules> => locate(service, 'rules');
 
 /** Replaces a service's traffic rules. An empty list of routes without `affinity` removes them. */
@@ -237,19 +265,23 @@ export function patchRollout(service: ServiceName, body: RolloutPatch): ApiReque
   return { method: 'PATCH', ...locate(service, 'rollout'), body };
 }
 
-type LanesQuery = { ns?: string; traffic?: boolean };
+type LanesQuery = InNamespace & {
+  /** Adds `calls` and `lastReached` to each instance. Default: false. */
+  traffic?: boolean;
+};
+
 /** Lists the instances in lanes, and whether the namespace allows lanes. `traffic` adds `calls` and `lastReached` to each instance. */
 export function listLanes(query: LanesQuery = {}): ApiRequest<Lanes> {
   return { path: '/v1/lanes', query, needs: { traffic: 'implied' } };
 }
 
 /** Allows or forbids lanes in a namespace. */
-export function putLanes(body: LanesPut, query: { ns?: string } = {}): ApiRequest<LanesPut> {
+export function putLanes(body: LanesPut, query: InNamespace = {}): ApiRequest<LanesPut> {
   return { method: 'PUT', path: '/v1/lanes', query, body };
 }
 
 /** Lists the origins from which `musterd sync` imports instances, and since when each has been in its state. */
-export const getSyncStatus = (query: { ns?: string } = {}): ApiRequest<SyncStatus> => ({
+export const getSyncStatus = (query: InNamespace = {}): ApiRequest<SyncStatus> => ({
   path: '/v1/sync',
   query,
 });

@@ -1,8 +1,5 @@
 export { Listeners, type Off } from '@muster/contract/client';
 
-/** The names in a table of listeners. Unlike a bare `keyof`, it makes the compiler list them when a name is misspelt. */
-export type EventName<Events> = keyof Events & string;
-
 /** The state of the socket that watches and views share. HTTP calls work without it. */
 export type ConnectionStatus =
   /** Nothing is watched, so there is no socket. */
@@ -18,7 +15,9 @@ export type ConnectionStatus =
 
 /** Receives the SDK's log, which has one line per change of state rather than one per attempt. */
 export type Logger = {
+  /** Receives an ordinary change of state. `fields` has its details. */
   info(message: string, fields?: Readonly<Record<string, unknown>>): void;
+  /** Receives what a person should look at. `fields` has its details. */
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void;
 };
 

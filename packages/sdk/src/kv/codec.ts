@@ -5,22 +5,43 @@ export type RawValue = string | Uint8Array;
 
 /** Converts values to and from their stored form. `decode` throws on invalid input. */
 export type Codec<T> = {
+  /** Returns the text or the bytes to store. */
   encode(value: T): RawValue;
+  /** Returns the value of what is stored, or throws if that is invalid. `key` is for the error's message. */
   decode(raw: RawValue, key: string): T;
 };
 
 /** A validator as libraries such as zod, valibot and arktype expose it (standardschema.dev). */
 export type StandardSchema<T> = {
+  /** The property that every Standard Schema has. */
   readonly '~standard': {
+    /** Returns the valid value, or the issues that it has found. */
     validate(value: unknown): StandardResult<T> | Promise<StandardResult<T>>;
   };
 };
 type StandardResult<T> =
-  | { readonly value: T; readonly issues?: undefined }
-  | { readonly issues: readonly StandardIssue[] };
+  | {
+      /** The value, after the schema's transformations. */
+      readonly value: T;
+      readonly issues?: undefined;
+    }
+  | {
+      /** Why the value is invalid. */
+      readonly issues: readonly StandardIssue[];
+    };
 export type StandardIssue = {
+  /** What is wrong. */
   readonly message: string;
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+  /** The way to the invalid field. Default: the whole value. */
+  readonly path?:
+    | readonly (
+        | PropertyKey
+        | {
+            /** The name of a property, or the index in an array. */
+            readonly key: PropertyKey;
+          }
+      )[]
+    | undefined;
 };
 
 const encoder = /* @__PURE__ */ new TextEncoder();
@@ -52,7 +73,9 @@ export const rawCodec: Codec<RawValue> = { encode: (value) => value, decode: (ra
 
 /** A JSON implementation: `JSON` itself, or a library such as lossless-json. */
 export type JsonFormat = {
+  /** Takes the place of `JSON.parse`. */
   parse(text: string): unknown;
+  /** Takes the place of `JSON.stringify`. */
   stringify(value: unknown): string | undefined;
 };
 

@@ -8,14 +8,20 @@ export type Entry<T> = {
   /** If the key is not valid UTF-8, this is for display only and `keyBytes` holds the real key. */
   readonly key: string;
   readonly keyBytes?: Uint8Array;
+  /** The value, as the codec has decoded it. */
   readonly value: T;
+  /** The store's revision at which the key was created. */
   readonly createRevision: number;
+  /** The store's revision at which the key was last written. */
   readonly modRevision: number;
   /** The number of writes to the key since it was created, starting at 1. */
   readonly version: number;
   /** The key's lease as 16 hex digits, if it has one. */
   readonly leaseId?: string;
-  /** Identifies the store that the revisions belong to. A wiped or restored store reuses revisions but has a new epoch. */
+  /**
+   * Identifies the store that the revisions belong to. A wiped or restored store reuses revisions but has a new epoch. By
+   * default, `ifRevision` compares no epoch.
+   */
   readonly epoch?: string;
 };
 

@@ -22,8 +22,9 @@ import { type Codec, chooseCodec, type RawValue, rawCodec } from './codec.ts';
 import { type Entry, type Key, toEntry } from './entry.ts';
 
 export type GetOptions<T> = CallOptions & {
+  /** Decodes the values, as `jsonCodec()` does. Default: `textCodec`. */
   readonly codec?: Codec<T>;
-  /** Reads the store as it was at this revision. */
+  /** Reads the store as it was at this revision. Default: the current revision. */
   readonly at?: number;
   /** `serializable` reads one member's local state, which may be stale. Default: `linearizable`. */
   readonly consistency?: 'linearizable' | 'serializable';
@@ -31,19 +32,32 @@ export type GetOptions<T> = CallOptions & {
 
 export type ConditionOptions = CallOptions & {
   /**
-   * Writes only if the key has this `modRevision`, and rejects with `PRECONDITION_FAILED` otherwise. Prefer to pass the
-   * entry that you read: then a wiped or restored store rejects with `FOREIGN_EPOCH` even if the number matches.
+   * Writes only if the key has this `modRevision`, and rejects with `PRECONDITION_FAILED` otherwise. Prefer to pass the entry
+   * that you read: then a wiped or restored store rejects with `FOREIGN_EPOCH` even if the number matches. Default: no
+   * condition.
    */
   readonly ifRevision?: number | Pick<Entry<unknown>, 'modRevision' | 'epoch'>;
 };
 
 export type PutOptions<T = unknown> = ConditionOptions & {
+  /** Encodes the value. By default strings and bytes are stored as they are, and other values as JSON. */
   readonly codec?: Codec<T>;
-  /** Writes only if the key does not exist, and rejects with `PRECONDITION_FAILED` otherwise. It excludes `ifRevision`. */
+  /**
+   * Writes only if the key does not exist, and rejects with `PRECONDITION_FAILED` otherwise. It excludes `ifRevision`. Default:
+   * false.
+   */
   readonly ifAbsent?: boolean;
-  /** Attaches the key to this lease. */
-  readonly lease?: { readonly id: string } | string;
-  /** Makes the key expire after this time, rounded up to whole seconds. The key gets its own lease, which is not renewed. */
+  /** Attaches the key to this lease, or to the lease with this id, so that both end together. Default: no lease. */
+  readonly lease?:
+    | {
+        /** The id of the lease, in hexadecimal. */
+        readonly id: string;
+      }
+    | string;
+  /**
+   * Makes the key expire after this time, rounded up to whole seconds. The key gets its own lease, which is not renewed.
+   * Default: no expiry.
+   */
   readonly ttl?: Duration;
 };
 
@@ -62,12 +76,21 @@ export type PutResult = {
 /** A prefix or a half-open range of keys. A range without `end` extends to the end of the keyspace. */
 export type Selection =
   | string
-  | { readonly prefix: string }
-  | { readonly start: string; readonly end?: string };
+  | {
+      /** Selects all keys that begin with this text. */
+      readonly prefix: string;
+    }
+  | {
+      /** The first key of the range. */
+      readonly start: string;
+      /** The first key after the range. Default: the end of the keyspace. */
+      readonly end?: string;
+    };
 
 export type ListOptions<T> = GetOptions<T> & {
-  /** The number of entries per page, at most 1000. */
+  /** The number of entries per page, at most 1000. Default: 1000. */
   readonly pageSize?: number;
+  /** Reads no values, so that each entry's `value` is `undefined`. Default: false. */
   readonly keysOnly?: boolean;
 };
 
@@ -82,38 +105,95 @@ export type Page<T> = {
 /** Await it to get the first page, or iterate over it to get every entry, all at one revision. */
 export type Listing<T> = AsyncIterable<Entry<T>> & PromiseLike<Page<T>>;
 
+type TxnKeys =
+  | {
+      /** Selects this one key. */
+      readonly key: string;
+    }
+  | {
+      /** Selects all keys that begin with this text. */
+      readonly prefix: string;
+    };
+
 /** Comparisons, operations and results have the same shapes as in `POST /v1/txn`. */
-export type TxnCompare = ({ readonly key: string } | { readonly prefix: string }) & {
+export type TxnCompare = TxnKeys & {
+  /** How the stored value, on the left, must compare with the given one. Default: `=`. */
   readonly op?: '=' | '!=' | '<' | '>';
 } & (
-    | { readonly modRevision: number }
-    | { readonly createRevision: number }
-    | { readonly version: number }
-    | { readonly value: string }
-    | { readonly lease: string }
-    | { readonly exists: boolean }
+    | {
+        /** Compares the revision of the key's last write, which is 0 for a missing key. */
+        readonly modRevision: number;
+      }
+    | {
+        /** Compares the revision of the key's creation, which is 0 for a missing key. */
+        readonly createRevision: number;
+      }
+    | {
+        /** Compares the number of writes since the key was created. */
+        readonly version: number;
+      }
+    | {
+        /** Compares the key's value. */
+        readonly value: string;
+      }
+    | {
+        /** Compares the id of the key's lease, in hexadecimal. */
+        readonly lease: string;
+      }
+    | {
+        /** Whether the key must exist or be missing. */
+        readonly exists: boolean;
+      }
   );
 export type TxnOp =
   | {
+      /** Writes one key. */
       readonly put: {
+        /** The key to write. */
         readonly key: string;
+        /** The text to store. */
         readonly value: string;
+        /** The id of the lease to attach the key to. Default: no lease. */
         readonly lease?: string;
+        /** Returns the entry that was replaced. Default: false. */
         readonly prev?: boolean;
       };
     }
-  | { readonly get: { readonly key: string } | { readonly prefix: string; readonly limit?: number } }
   | {
-      readonly delete: ({ readonly key: string } | { readonly prefix: string }) & { readonly prev?: boolean };
+      /** Reads a key or a prefix. */
+      readonly get:
+        | {
+            /** Selects this one key. */
+            readonly key: string;
+          }
+        | {
+            /** Selects all keys that begin with this text. */
+            readonly prefix: string;
+            /** The largest number of entries to return, up to 1000. Default: all entries. */
+            readonly limit?: number;
+          };
     }
-  | { readonly txn: Txn };
+  | {
+      /** Deletes a key or a prefix. */
+      readonly delete: TxnKeys & {
+        /** Returns the entries that were deleted. Default: false. */
+        readonly prev?: boolean;
+      };
+    }
+  | {
+      /** Runs a nested transaction. */
+      readonly txn: Txn;
+    };
 export type Txn = {
+  /** The comparisons, which must all hold. Default: none, so that `then` runs. */
   readonly if?: readonly TxnCompare[];
+  /** The operations to run if all comparisons hold. Default: none. */
   readonly then?: readonly TxnOp[];
+  /** The operations to run if a comparison fails. Default: none. */
   readonly else?: readonly TxnOp[];
 };
 export type TxnOptions = CallOptions & {
-  /** The `Entry.epoch` of the compared revisions. A store with another epoch rejects with `FOREIGN_EPOCH`. */
+  /** The `Entry.epoch` of the compared revisions. A store with another epoch rejects with `FOREIGN_EPOCH`. Default: any epoch. */
   readonly epoch?: string;
 };
 export type TxnOpResult = {
@@ -143,6 +223,7 @@ export interface Kv {
   put<T>(key: Key, value: T, options?: PutOptions<T>): Promise<PutResult>;
   /** Resolves with whether the key existed. */
   delete(key: Key, options?: ConditionOptions): Promise<boolean>;
+  /** Lists a prefix or a range in the order of its keys. Await the result for one page, or iterate over it for all entries. */
   list<T = string>(selection: Selection, options?: ListOptions<T>): Listing<T>;
   /**
    * Reads the key, calls `change` and writes the result with compare-and-swap, retrying on conflict until the deadline.
@@ -152,7 +233,10 @@ export interface Kv {
   update<T = string>(
     key: Key,
     change: (current: T | null) => T | undefined,
-    options?: CallOptions & { readonly codec?: Codec<T> },
+    options?: CallOptions & {
+      /** Decodes the current value and encodes the new one. Default: `textCodec`. */
+      readonly codec?: Codec<T>;
+    },
   ): Promise<Entry<T> | null>;
   /**
    * Runs a transaction atomically, in one revision. It takes plain data because `await` would mistake a builder with a

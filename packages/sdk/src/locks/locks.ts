@@ -19,7 +19,7 @@ type CommonOptions = {
 export type LockOptions = CommonOptions & {
   /** How long to wait for other holders before rejecting with `LOCKED`. Default: no limit. */
   readonly wait?: Duration;
-  /** Cancels the wait, which rejects with `ABORTED`. */
+  /** Cancels the wait, which rejects with `ABORTED`. Default: none. */
   readonly signal?: AbortSignal;
 };
 
@@ -29,7 +29,7 @@ export type SemaphoreOptions = LockOptions & {
 };
 
 export type LeaderOptions = CommonOptions & {
-  /** Withdraws from the election, and resigns if this process leads. */
+  /** Withdraws from the election, and resigns if this process leads. Default: none. */
   readonly signal?: AbortSignal;
 };
 

@@ -27,7 +27,10 @@ export type WatchClientOptions = {
   readonly endpoints?: string | readonly string[];
   /** The namespace of services. Default: `default`. */
   readonly namespace?: string;
-  /** A token for a server that has authentication enabled, or a function that supplies tokens, as for `connect`. */
+  /**
+   * A token for a server that has authentication enabled, or a function that supplies tokens, as for `connect`. Default: no
+   * token.
+   */
   readonly auth?: TokenAuth;
   /** Receives the client's log. By default nothing is logged. */
   readonly logger?: Logger;
@@ -37,8 +40,11 @@ export type WatchClientOptions = {
 
 /** The handle that the functions of this module take. It connects on first use. */
 export interface WatchClient extends AsyncDisposable {
+  /** Returns the state of the socket that watches and views share. */
   status(): ConnectionStatus;
+  /** Calls `listener` whenever `status()` changes, until the returned function is called. */
   on(event: 'status', listener: (status: ConnectionStatus) => void): Off;
+  /** Ends the client's watches and views, and closes its socket. */
   close(): Promise<void>;
 }
 

@@ -3,7 +3,7 @@
 import type { Explanation, Session } from '@muster/calls';
 import type { RouteRule } from '@muster/contract';
 import type { Client as CommonClient } from '../client.ts';
-import type { EventName, Off } from '../core/events.ts';
+import type { Off } from '../core/events.ts';
 import type { StandardSchema } from '../kv/codec.ts';
 import type { Locks } from '../locks/locks.ts';
 import type {
@@ -19,7 +19,7 @@ import type { RegisterOptions, Registration } from './registration/register.ts';
 export type Affinity = {
   /**
    * Requests with the same key, such as a customer id, go to the same instance from every client while that instance is
-   * serving.
+   * serving. By default each request is balanced by itself.
    */
   readonly affinity?: string;
 };
@@ -41,7 +41,12 @@ export interface ServiceView extends CommonView {
    * `NO_INSTANCE` if none can be called.
    */
   pick(
-    options?: Affinity & { readonly path?: string; readonly headers?: Readonly<Record<string, string>> },
+    options?: Affinity & {
+      /** The path of the request, for routes with a `pathPrefix`. Default: none. */
+      readonly path?: string;
+      /** The headers of the request, for routes, lanes and sessions. Default: none. */
+      readonly headers?: Readonly<Record<string, string>>;
+    },
   ): Instance;
   /**
    * Has the client check in the background that its member is up to date, and move to another if not. Call it when you cannot
@@ -63,7 +68,7 @@ export interface ServiceView extends CommonView {
    * @example
    * orders.on('change', ({ added, removed }) => console.log(added.length, removed.length));
    */
-  on<Name extends EventName<ViewEvents>>(event: Name, listener: ViewEvents[Name]): Off;
+  on<Name extends 'change' | 'stale' | 'suspects' | 'routing'>(event: Name, listener: ViewEvents[Name]): Off;
   /** For authors of other clients, such as one for gRPC. `fetch` does all of this by itself. */
   readonly lowLevel: LowLevelView;
 }
@@ -122,6 +127,7 @@ export interface Services {
 
 /** A client of a Muster cluster. It connects on first use. */
 export interface Client extends Omit<CommonClient, 'services'>, Locks {
+  /** Registers instances, and finds those of other services. */
   readonly services: Services;
   /**
    * Fetches by service name: `http://orders.muster/orders/7` goes to an instance of `orders`, or rejects with

@@ -41,14 +41,20 @@ const CLIENT_NAME_MAX = 200;
 const INTEGRATIONS = [jestContext, next, bun, deno, mocks, tracing, agent];
 
 export type ConnectOptions = CommonOptions & {
-  /** TLS settings for connections to the registry's members. They are not used for instances. */
+  /**
+   * TLS settings for connections to the registry's members. They are not used for instances. Default: without `endpoints` the
+   * files in MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY, and otherwise Node's settings.
+   */
   readonly tls?: Tls;
   /**
    * TLS settings for calls to `https` instances. A function is called before the first connection to each instance, and may return
    * `undefined` for Node's defaults.
    */
   readonly instanceTls?: InstanceTls | ((instance: Instance) => InstanceTls | undefined);
-  /** The zone that this program runs in. Calls by name prefer instances in this zone while those have capacity. */
+  /**
+   * The zone that this program runs in. Calls by name prefer instances in this zone while those have capacity. Default:
+   * MUSTER_ZONE, or else no zone.
+   */
   readonly zone?: string;
   /**
    * The lane that this program is in. Its instances register there, and its calls go to that lane's instances where there are any.
@@ -57,7 +63,8 @@ export type ConnectOptions = CommonOptions & {
   readonly lane?: string;
   /**
    * A file in which the client keeps the last known instances of the services that it follows, and its configurations. If the
-   * registry does not respond when the program starts, views, calls by name and `config` use them. A damaged file is ignored with a warning.
+   * registry does not respond when the program starts, views, calls by name and `config` use them. A damaged file is ignored
+   * with a warning. Default: no file.
    */
   readonly cacheFile?: string | URL;
   /**

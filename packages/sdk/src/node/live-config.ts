@@ -8,7 +8,7 @@ import {
 } from '@muster/contract';
 import type { Client } from '../client.ts';
 import { closedError, MusterError, toMusterError } from '../core/errors.ts';
-import { type EventName, Listeners, type Logger, type Off } from '../core/events.ts';
+import { Listeners, type Logger, type Off } from '../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../core/limits.ts';
 import { checkEvent } from '../core/options.ts';
 import { type RawValue, rawCodec, type StandardIssue, type StandardSchema } from '../kv/codec.ts';
@@ -50,7 +50,8 @@ export interface LiveConfig<T> extends AsyncDisposable {
    * - `change`: a new valid value was written. The listener gets it together with the value before.
    * - `invalid`: an invalid value was written, and `value` stays as it is. The listener gets the reason.
    */
-  on<Name extends EventName<ConfigEvents<T>>>(event: Name, listener: ConfigEvents<T>[Name]): Off;
+  on<Name extends 'change' | 'invalid'>(event: Name, listener: ConfigEvents<T>[Name]): Off;
+  /** Stops following the key. `value` stays as it is. */
   close(): Promise<void>;
 }
 

@@ -25,7 +25,10 @@ import { keySource, serviceSource } from './sources.ts';
 /** Without a provider, hooks connect to the page's origin. */
 const StoreContext = /* @__PURE__ */ createContext(/* @__PURE__ */ new LiveStore(() => connect()));
 
-export type MusterProviderProps = { readonly children?: ReactNode } & (
+export type MusterProviderProps = {
+  /** The components whose hooks use this provider. Default: none. */
+  readonly children?: ReactNode;
+} & (
   | {
       /** A client from `connect` or `createWatchClient`. The provider never closes it. */
       readonly client: Client | WatchClient;
@@ -33,8 +36,8 @@ export type MusterProviderProps = { readonly children?: ReactNode } & (
     }
   | {
       /**
-       * The options of `connect`. The provider is connected while a hook below it is mounted. It starts over when a value
-       * changes, but not for a new function, so give it a `key` to start over for another user.
+       * The options of `connect`. The provider is connected while a hook below it is mounted. It starts over when a value changes,
+       * but not for a new function, so give it a `key` to start over for another user. By default it connects to the page's origin.
        */
       readonly options?: ConnectOptions;
       readonly client?: undefined;

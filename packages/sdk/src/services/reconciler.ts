@@ -38,6 +38,7 @@ import {
 } from './registration-session.ts';
 
 export type RegistrationEvent = {
+  /** The new state of the registration. */
   readonly state: RegistrationState;
   /** Why the state changed, as text for a log. */
   readonly cause: string;
@@ -46,7 +47,14 @@ export type RegistrationEvent = {
 export type Health = 'passing' | 'warning' | 'critical' | 'unknown';
 /** Finds an instance's health. Everybody who may read the service sees the `reason`, or the message of what it throws. */
 export type HealthFunction = () => HealthResult | Promise<HealthResult>;
-type HealthResult = Health | { readonly health: Health; readonly reason?: string | undefined };
+type HealthResult =
+  | Health
+  | {
+      /** The instance's health. Callers avoid a `critical` instance. */
+      readonly health: Health;
+      /** Why the instance has this health. Default: no reason. */
+      readonly reason?: string | undefined;
+    };
 
 export type RegistrarOptions = {
   readonly restClient: RestClient;

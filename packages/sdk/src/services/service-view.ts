@@ -9,7 +9,7 @@ import {
 } from '@muster/contract';
 import { abortable } from '../core/abort.ts';
 import { closedError, MusterError } from '../core/errors.ts';
-import { type EventName, Listeners, type Off } from '../core/events.ts';
+import { Listeners, type Off } from '../core/events.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
 import { SERVICE_SHAPE } from '../watch/item-shapes.ts';
 import type { SocketContext } from '../watch/socket-context.ts';
@@ -41,6 +41,7 @@ export type DiscoverOptions = InstanceFilter & {
    * drain. The default is true in Node, except for `*`, and false in browsers and in `@muster/sdk/modular`.
    */
   readonly calls?: boolean;
+  /** Cancels the wait for the first snapshot. By default `discover` waits indefinitely. */
   readonly signal?: AbortSignal;
 };
 
@@ -51,8 +52,11 @@ export type DiscoverOptions = InstanceFilter & {
 export type RemovalReason = 'deregistered' | 'expired' | 'filtered';
 
 export type Diff = {
+  /** The instances that are new in the view. */
   readonly added: readonly Instance[];
+  /** The instances that have changed, each as it was and as it is. */
   readonly changed: readonly { readonly before: Instance; readonly after: Instance }[];
+  /** The instances that have left the view, each with the reason. */
   readonly removed: readonly { readonly instance: Instance; readonly reason: RemovalReason }[];
   /** The store's revision that the view shows now. */
   readonly revision: number;
@@ -77,7 +81,9 @@ export interface ServiceView extends AsyncDisposable {
   readonly instances: readonly Instance[];
   /** All instances, including those that are starting, draining, down or in maintenance. `change` events cover all of them. */
   readonly all: readonly Instance[];
+  /** This is `false` while the view is current. Otherwise it says since when and why the view may be outdated. */
   readonly stale: Stale;
+  /** The store's revision that the view shows. */
   readonly revision: number;
   /**
    * Calls `listener` at each event, until the returned function is called.
@@ -85,7 +91,8 @@ export interface ServiceView extends AsyncDisposable {
    * - `change`: instances were added, changed or removed. The listener gets the `Diff`.
    * - `stale`: the view has lost or regained the registry. The listener gets the new value of `stale`.
    */
-  on<Name extends EventName<ViewEvents>>(event: Name, listener: ViewEvents[Name]): Off;
+  on<Name extends 'change' | 'stale'>(event: Name, listener: ViewEvents[Name]): Off;
+  /** Stops following the service. */
   close(): Promise<void>;
 }
 

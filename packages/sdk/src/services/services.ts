@@ -39,8 +39,9 @@ const FIXED_FIELDS = [
   'loadProbes',
 ] as const;
 
-/** The fields of an instance that `update` can change. The default `status` is `up`, and the default `weight` is 1. */
+/** The fields of an instance that `update` can change. */
 export type InstanceDescription = Readonly<Omit<InstanceDocument, 'tags' | (typeof FIXED_FIELDS)[number]>> & {
+  /** Up to 64 labels that callers can filter by, such as `['canary']`. Default: none. */
   readonly tags?: readonly string[];
 };
 
@@ -50,36 +51,43 @@ export type RegisterOptions = InstanceDescription & {
   readonly name: string;
   /** Names this instance within its service. Default: chosen at random. */
   readonly id?: string;
-  /** Only the requests in this lane reach the instance. The namespace must allow lanes. */
+  /** Only the requests in this lane reach the instance. The namespace must allow lanes. Default: the client's lane, if it has one. */
   readonly lane?: string;
   /** How long the registry keeps the instance without a renewal, from 2 s to 24 h. Default: 15 s. */
   readonly ttl?: Duration;
-  /** Slow start: the time in which the instance's share of the calls rises from a tenth to its weight, from 1 s to 24 h. */
+  /**
+   * Slow start: the time in which the instance's share of the calls rises from a tenth to its weight, from 1 s to 24 h.
+   * Default: no slow start.
+   */
   readonly warmup?: Duration;
   /** Whether the instance answers load probes. Default: true with a `server` of `node:http` or `node:https`, which then does. */
   readonly loadProbes?: boolean;
   /**
-   * Registers without a lease. The instance outlasts the client and the process, until the registration is drained or
-   * closed, or an operator removes it. Give it an `id`, so that the next start replaces it.
+   * Registers without a lease. The instance outlasts the client and the process, until the registration is drained or closed,
+   * or an operator removes it. Give it an `id`, so that the next start replaces it. Default: false.
    */
   readonly permanent?: boolean;
-  /** A health check that the registry runs. */
+  /** A health check that the registry runs. Default: none. */
   readonly check?: HealthCheck;
   /**
-   * A function is called periodically; the result is published when it changes. If it throws or takes longer than the ttl, the health
-   * is `critical`. The instance is `starting` until the first result that is not `critical`.
+   * A function is called periodically; the result is published when it changes. If it throws or takes longer than the ttl, the
+   * health is `critical`. The instance is `starting` until the first result that is not `critical`. Default: `unknown`, which
+   * gets calls.
    */
   readonly health?: Health | HealthFunction;
   /** The time between health checks. Default: a third of the ttl, and a second while the instance is `starting`. */
   readonly healthInterval?: Duration;
-  /** Cancels the registration if it is not confirmed yet. Without a signal, `register` waits indefinitely. */
+  /** Cancels the registration if it is not confirmed yet. By default `register` waits indefinitely. */
   readonly signal?: AbortSignal;
 };
 
 /** An instance that the client keeps registered until it is drained or closed. */
 export interface Registration extends AsyncDisposable {
+  /** The name of the service. */
   readonly name: string;
+  /** Names the instance within its service. */
   readonly id: string;
+  /** This is `lost` after a ttl without a confirmed renewal, until the client has registered again. */
   readonly state: RegistrationState;
   /** The current lease. A lost lease is replaced by one with a new id. A permanent instance has the lease `0`. */
   readonly leaseId: string;
@@ -91,6 +99,7 @@ export interface Registration extends AsyncDisposable {
    * instead.
    */
   drain(): Promise<void>;
+  /** Calls `listener` whenever `state` changes, until the returned function is called. */
   on(event: 'state', listener: (event: RegistrationEvent) => void): Off;
   /** Deregisters like `drain`, and cuts short a drain in progress. */
   close(): Promise<void>;

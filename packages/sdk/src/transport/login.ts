@@ -7,7 +7,14 @@ import { needsLogin, type TokenAuth, type Tokens } from './tokens.ts';
  * A user name and password, with which the client logs in as needed, or a token, or a function that supplies tokens. The
  * client reads them again after a refusal, so a getter can supply a rotated secret.
  */
-export type Auth = { readonly name: string; readonly password: string } | TokenAuth;
+export type Auth =
+  | {
+      /** The name of the user. */
+      readonly name: string;
+      /** The password of the user. */
+      readonly password: string;
+    }
+  | TokenAuth;
 
 /**
  * Holds the client's token. It logs in on first use and again when a server rejects the token. Concurrent requests

@@ -28,6 +28,7 @@ export type CallOptions = {
    * `timeout` of `connect`, or 10 s. A number, such as the time that is left of your own deadline, counts milliseconds.
    */
   readonly timeout?: Duration | number;
+  /** Cancels the call, which rejects with `ABORTED`. By default only the `timeout` ends it. */
   readonly signal?: AbortSignal;
   /**
    * Declares that applying this write twice is harmless, so it is retried even if the server may have received it.

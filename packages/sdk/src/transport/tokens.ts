@@ -11,7 +11,10 @@ import { TOKEN_BACKOFF, TOKEN_PATIENCE, TOKEN_WAIT_MS, TOKEN_YOUNG_MS } from '..
 export type TokenFunction = () => string | Promise<string>;
 
 /** A function that supplies tokens, or one token, which the client cannot renew. */
-export type TokenAuth = { readonly token: string | TokenFunction };
+export type TokenAuth = {
+  /** A token, or a function that the client calls whenever it needs a new one. */
+  readonly token: string | TokenFunction;
+};
 
 /** Supplies calls and sockets with tokens. */
 export interface Tokens {

@@ -21,9 +21,11 @@ export type HttpResponse = {
 
 /** A request got no response. `sent` is false only if the server cannot have received any of it. */
 export class TransportError extends Error {
+  /** Tells this error from others in a log. */
   override readonly name = 'TransportError';
+  /** Whether the server may have received a part of the request. */
   readonly sent: boolean;
-  /** The system's error code, such as `ECONNREFUSED`. Browsers provide none. */
+  /** The system's error code, such as `ECONNREFUSED`. Default: none, as in browsers. */
   declare readonly code?: string | undefined;
 
   constructor(message: string, sent: boolean, cause?: unknown) {
@@ -45,17 +47,20 @@ export const UPGRADE: string = 'upgrade';
 export const CLOSE_LOST = 1006;
 
 export type SocketHandlers = {
+  /** Called when the socket can send. */
   onOpen(): void;
+  /** Called with each text frame that arrives. */
   readonly onMessage: (text: string) => void;
   /** Called once and last, even if the socket never opened. `unreachable` says why no connection could be made. */
   onClose(code: number, reason: string, unreachable?: TransportError): void;
-  /** The socket will be closed if it has not opened after this long. */
+  /** The socket will be closed if it has not opened after this many milliseconds. Default: `SOCKET_OPEN_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
 };
 
 export interface Socket {
-  /** Whether the connection itself is still being made. Browsers do not tell. */
+  /** Whether the connection itself is still being made. Default: unknown, as in browsers. */
   readonly isConnecting?: boolean;
+  /** Sends one text frame. */
   send(text: string): void;
   /** Closes the socket without calling `onClose`. It is idempotent. Browsers accept only the codes 1000 and 3000 to 4999. */
   close(code?: number, reason?: string): void;

@@ -9,7 +9,9 @@ import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from '..
 export interface ClusterView extends AsyncDisposable {
   /** This is `undefined` until the first response, and keeps its value while the client is disconnected. */
   readonly state: ClusterState | undefined;
+  /** Calls `listener` with each new state of the cluster, until the returned function is called. */
   on(event: 'change', listener: (state: ClusterState) => void): Off;
+  /** Stops following the cluster. */
   close(): Promise<void>;
 }
 

@@ -15,12 +15,26 @@ import type { KeyMapClass, SessionBatch, SessionChange, SessionStatus } from './
 /** Selects one key, a prefix or a half-open range. A plain string is a prefix. */
 export type WatchSelector =
   | string
-  | { readonly key: string }
-  | { readonly prefix: string }
-  | { readonly start: string; readonly end?: string };
+  | {
+      /** Selects this one key. */
+      readonly key: string;
+    }
+  | {
+      /** Selects all keys that begin with this text. */
+      readonly prefix: string;
+    }
+  | {
+      /** The first key of the range. */
+      readonly start: string;
+      /** The first key after the range. Default: the end of the keyspace. */
+      readonly end?: string;
+    };
 
 export type WatchOptions<T> = {
-  /** Resumes after this cursor. If you keep a copy of the keys, heed `keys` of the `synced` change. */
+  /**
+   * Resumes after this cursor. If you keep a copy of the keys, heed `keys` of the `synced` change. By default the watch begins
+   * at the current revision.
+   */
   readonly from?: Cursor;
   /** Whether to deliver the existing keys first. The default is true, but false with `repair: false`. `from` overrides it. */
   readonly snapshot?: boolean;
@@ -31,7 +45,9 @@ export type WatchOptions<T> = {
    * the missed changes and keeps no keys in memory. `false` cannot be combined with `snapshot`.
    */
   readonly repair?: boolean;
+  /** Decodes the values, as `jsonCodec()` does. Default: `textCodec`. */
   readonly codec?: Codec<T>;
+  /** Cancels the watch or the read. Default: none. */
   readonly signal?: AbortSignal;
 };
 
@@ -101,6 +117,7 @@ export interface Watch<T> extends AsyncIterable<Change<T>>, AsyncDisposable {
   readonly status: WatchStatus;
   /** Iterates one revision at a time. Use this or the plain iteration, not both. */
   batches(): AsyncIterableIterator<ChangeBatch<T>>;
+  /** Ends the watch, and any loop over it. */
   close(): Promise<void>;
 }
 

@@ -11,8 +11,9 @@ import type { Auth } from '../../transport/login.ts';
 export type Tls = {
   /** The certificate authorities to trust, instead of Node's defaults. */
   readonly ca?: string | Uint8Array;
-  /** The client certificate, for servers that require one. It needs `key` as well. */
+  /** The client certificate, for servers that require one. It needs `key` as well. Default: none. */
   readonly cert?: string | Uint8Array;
+  /** The private key of `cert`. Default: none. */
   readonly key?: string | Uint8Array;
 };
 

@@ -11,22 +11,31 @@ import { OpenConnections } from './open-connections.ts';
 
 /** A `Server` of `node:net`, `node:http`, `node:https` or `node:http2`. It is structural because some programs lack Node's types. */
 export type NodeServer = {
+  /** Whether the server listens already. If not, the registration waits for it. */
   readonly listening: boolean;
+  /** Returns where the server listens, from which the instance's URL is derived. */
   address(): object | string | null;
+  /** Stops the server. Once the server is registered, this drains the instance first. */
   close(done?: (error?: Error) => void): object;
 };
 
 /** The result of `Bun.serve()`. An integration presents it as a `NodeServer`. */
 export type BunServer = {
+  /** The port on which the server listens. */
   readonly port: number | undefined;
+  /** `http` or `https`. Default: `http`. */
   readonly protocol?: string | null;
+  /** Stops the server. Once the server is registered, this drains the instance first. */
   stop(closeActiveConnections?: boolean): Promise<void>;
 };
 
 /** The result of `Deno.serve()`. An integration presents it as a `NodeServer`. */
 export type DenoServer = {
+  /** Where the server listens. */
   readonly addr: object;
+  /** Resolves when the server has stopped. */
   readonly finished: Promise<void>;
+  /** Stops the server. Once the server is registered, this drains the instance first. */
   shutdown(): Promise<void>;
 };
 

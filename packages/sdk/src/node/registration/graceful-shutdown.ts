@@ -28,9 +28,9 @@ export type DrainOptions = {
   readonly timeout?: Duration;
   /** The minimum time to stay registered as `draining`. The default is 0, or with `waitForObservers` as for a shutdown. */
   readonly linger?: Duration;
-  /** Called after the wait and before deregistering. Use it to finish requests in flight. */
+  /** Called after the wait and before deregistering. Use it to finish requests in flight. Default: none. */
   readonly stop?: () => void | Promise<void>;
-  /** Skips the remaining waits and deregisters at once. */
+  /** Skips the remaining waits and deregisters at once. Default: none. */
   readonly signal?: AbortSignal;
 };
 
@@ -54,7 +54,10 @@ export type ShutdownOptions = {
    * `finish`, `stop` has no limit.
    */
   readonly finish?: Duration;
-  /** Called after `server` has closed and before deregistering. Use it to finish other work. A second signal cuts it short. */
+  /**
+   * Called after `server` has closed and before deregistering. Use it to finish other work. A second signal cuts it short.
+   * Default: none.
+   */
   readonly stop?: () => void | Promise<void>;
 };
 

@@ -38,10 +38,14 @@ export type Check = (
   readonly port?: number;
   /** Whether the probe uses TLS. Default: as the instance's URL says. */
   readonly tls?: boolean;
-  /** Headers for `http` and `grpc`, such as `Host` or `Authorization`. Readers of the service do not see their values. */
+  /**
+   * Headers for `http` and `grpc`, such as `Host` or `Authorization`. Readers of the service do not see their values. Default:
+   * none.
+   */
   readonly headers?: Readonly<Record<string, string>>;
-  /** How many results in a row worsen the health, and how many improve it. Default: 1. */
+  /** The number of results in a row that worsen the health. Default: 1. */
   readonly failures?: number;
+  /** The number of results in a row that improve the health. Default: 1. */
   readonly passes?: number;
 };
 

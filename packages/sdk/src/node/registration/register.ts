@@ -34,8 +34,15 @@ export type RegisterOptions = Omit<CommonOptions, 'check'> & {
    * Under Next.js, its server is the default if `port` or `url` names its port.
    */
   readonly server?: NodeServer | BunServer | DenoServer;
-  /** An alternative to `health`. */
+  /**
+   * A probe that decides the instance's health, such as `{ http: '/healthz' }`. It excludes `health`. Default: MUSTER_CHECK, or
+   * else none.
+   */
   readonly check?: Check;
+  /**
+   * How the instance leaves on a signal. With `false` the SDK handles no signal for it. By default SIGTERM and SIGINT drain the
+   * instance, close its `server` and deregister it.
+   */
   readonly shutdown?: false | ShutdownOptions;
 };
 
