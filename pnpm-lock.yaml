@@ -332,6 +332,9 @@ importers:
       dns-packet:
         specifier: ^5.6.1
         version: 5.6.1
+      prom-client:
+        specifier: ^15.1.3
+        version: 15.1.3
     devDependencies:
       '@bufbuild/buf':
         specifier: ^1.75.0

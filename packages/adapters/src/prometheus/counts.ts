@@ -1,4 +1,7 @@
-/** The numbers of instances by service, in Prometheus' text format. */
+/**
+ * The numbers of instances by service, in Prometheus' text format. Each service's lines are kept until the service changes,
+ * which prom-client cannot do. Decision record 0042 has the figures.
+ */
 import { utf8 } from '@muster/base';
 import { INSTANCE_HEALTHS, isServiceName, type ServiceSummary } from '@muster/contract';
 import type { KnownService, ServiceState, Snapshot } from '@muster/registry';

@@ -3,8 +3,9 @@ import { waitAtMost } from '@muster/base';
 import { DEFAULT_NAMESPACE, isRefusal } from '@muster/contract';
 import type { Registry, ServiceQuery } from '@muster/registry';
 import { formatCounts, type NamespaceState } from './counts.ts';
-import { formatOrigins } from './origins.ts';
-import { formatTraffic } from './traffic.ts';
+import { formatFamilies } from './families.ts';
+import { collectOrigins } from './origins.ts';
+import { collectTraffic } from './traffic.ts';
 
 const NAMESPACES_MAX = 64;
 /** The longest time that a scrape waits for the store. It does not wait at all while the store is known to be away. */
@@ -66,11 +67,8 @@ export class ServiceCounts {
     const origins = shown.flatMap(({ ns }) =>
       this.#registry.routing.origins.list(ns).map((origin) => ({ ns, ...origin })),
     );
-    return [
-      ...formatCounts(shown, isAll),
-      ...formatOrigins(origins),
-      ...formatTraffic(this.#registry.traffic, shown),
-    ];
+    const families = [collectOrigins(origins), ...collectTraffic(this.#registry.traffic, shown)];
+    return [...formatCounts(shown, isAll), await formatFamilies(families)];
   }
 
   #list(): Promise<void> | undefined {
