@@ -1,4 +1,4 @@
-/** The other commands of `musterd` share the parser, the help, the types of flags and `Failure` with `ctl`. */
+/** The other commands of `musterd` share the type of a command, the parser, the help, the types of flags and `Failure` with `ctl`. */
 export { LOOKUP_FLAGS, START_FLAGS } from './commands/service/flags.ts';
 export type { Duration } from './flags/duration.ts';
 export { createFieldFlags, readFieldFlags } from './flags/field-flags.ts';
@@ -13,7 +13,14 @@ export {
   string,
 } from './flags/flag.ts';
 export { LANE_FIELD, resolveLane } from './flags/lane.ts';
-export { describeCommand, formatUsage } from './parser/help.ts';
+export { describeCommand } from './parser/help.ts';
 export { describeUnknownCommand, parseLine } from './parser/parse.ts';
-export { type Definition, type Group, groupCommands, isGroup } from './parser/tree.ts';
+export {
+  type Command,
+  type Definition,
+  type Group,
+  groupCommands,
+  type Invocation,
+  isGroup,
+} from './parser/tree.ts';
 export { Exit, Failure } from './process/failure.ts';

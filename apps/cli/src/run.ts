@@ -4,7 +4,7 @@ import type { ConnectSpec, EtcdClient, FindLogin } from './client/connect.ts';
 import { rootCommand } from './commands/root.ts';
 import type { Flags } from './flags/flag.ts';
 import { FORMATS, GLOBAL_FLAGS, type Globals, withEnvironment } from './flags/globals.ts';
-import type { Call, Command, Verb } from './parser/command.ts';
+import type { Call, Group, Verb } from './parser/command.ts';
 import { parseLine } from './parser/parse.ts';
 import { isGroup } from './parser/tree.ts';
 import { checkedFormat, printerFor } from './print/printer.ts';
@@ -127,7 +127,7 @@ function findErrorExit(name: string | undefined, error: unknown): number | undef
 const listFormats = (verb: Verb) => verb.formats ?? WITHOUT_TABLE;
 
 /** Returns the global flags, with --write-out limited to the command's formats. */
-function listGlobalFlags(command: Command): Flags {
+function listGlobalFlags(command: Verb | Group): Flags {
   if (isGroup(command)) return GLOBAL_FLAGS;
   return { ...GLOBAL_FLAGS, 'write-out': { ...GLOBAL_FLAGS['write-out'], choices: listFormats(command) } };
 }

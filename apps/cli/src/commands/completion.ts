@@ -1,6 +1,6 @@
 import type { Flag, Flags } from '../flags/flag.ts';
 import { GLOBAL_FLAGS } from '../flags/globals.ts';
-import type { Command, Group } from '../parser/command.ts';
+import type { Group, Verb } from '../parser/command.ts';
 import { isGroup } from '../parser/tree.ts';
 
 /** Returns the script with which a shell completes the commands of `root`. With `describe`, it shows their summaries. */
@@ -16,7 +16,7 @@ type Node = {
 };
 
 function listNodes(root: Group): Node[] {
-  const walk = (command: Command, path: readonly string[]): Node[] =>
+  const walk = (command: Verb | Group, path: readonly string[]): Node[] =>
     isGroup(command)
       ? [
           {

@@ -1,6 +1,6 @@
 import { bool } from '../flags/flag.ts';
 import { FORMATS } from '../flags/globals.ts';
-import { type Command, type Group, verb } from '../parser/command.ts';
+import { type Group, type Verb, verb } from '../parser/command.ts';
 import { groupCommands } from '../parser/tree.ts';
 import { ACCESS } from './access/definitions.ts';
 import { AUTH_VERBS } from './auth/auth.ts';
@@ -44,7 +44,7 @@ const VERSION = verb({
   run: async (call) => (await import('./version.ts')).version(call),
 });
 
-const COMMANDS = groupCommands<Command>({
+const COMMANDS = groupCommands<Verb | Group>({
   Services: [
     SERVICE,
     EVENTS,

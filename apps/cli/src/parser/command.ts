@@ -1,22 +1,21 @@
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import type { ConnectSpec, EtcdClient } from '../client/connect.ts';
 import type { RegistryClient } from '../client/registry.ts';
-import type { Flags, FlagValues } from '../flags/flag.ts';
+import type { Flags } from '../flags/flag.ts';
 import type { Format, Globals } from '../flags/globals.ts';
 import type { Printer, View } from '../print/printer.ts';
 import type { Io } from '../process/io.ts';
-import type { Definition, Group as GroupOf } from './tree.ts';
+import type { Command, Group as GroupOf, Invocation } from './tree.ts';
 
-/** What a running command is given. */
-export type Call<F extends Flags = Flags> = {
-  readonly flags: FlagValues<F>;
-  readonly args: readonly string[];
-  /** How many of `args` stood before `--`; undefined without one. */
-  readonly dashAt: number | undefined;
+/** What `ctl` gives to each of its commands, besides the command line. */
+type Context = {
+  /** The values of the flags that all commands share. */
   readonly globals: Globals;
+  /** The standard streams and the environment. */
   readonly io: Io;
   /** Aborts at SIGINT and SIGTERM. */
   readonly signal: AbortSignal;
+  /** Prints a view in the format of --write-out. */
   readonly printer: Printer;
   /** Connects to the endpoints of the flags, or to those given. Closed when the command ends. */
   connect(endpoints?: readonly string[]): Promise<EtcdClient>;
@@ -30,24 +29,27 @@ export type Call<F extends Flags = Flags> = {
   dial(spec: ConnectSpec): Promise<EtcdClient>;
 };
 
-/** The code of a verb. A view that it returns is printed. */
-// biome-ignore lint/suspicious/noConfusingVoidType: a verb that prints by itself returns nothing
-export type Run<F extends Flags = Record<never, never>> = (call: Call<F>) => Promise<View | void>;
+/** What a running verb is given. */
+export type Call<F extends Flags = Flags> = Invocation<F> & Context;
 
-/** A verb. One with much code, or with large dependencies, imports them when it runs. */
-export type Verb<F extends Flags = Flags> = Definition<F> & {
+/** A view that a verb returns is printed. */
+// biome-ignore lint/suspicious/noConfusingVoidType: a verb that prints by itself returns nothing
+type Result = Promise<View | void>;
+
+/** The code of a verb. */
+export type Run<F extends Flags = Record<never, never>> = (call: Call<F>) => Result;
+
+/** A command of `ctl`. One with much code, or with large dependencies, imports them when it runs. */
+export type Verb<F extends Flags = Flags> = Command<F, Context, Result> & {
   /** The supported output formats. The default is all except `table`. */
   readonly formats?: readonly Format[];
   /** The exit code of every error, for a verb at the top whose exit code 1 is a result, as with diff and grep. */
   readonly errorExit?: number;
-  readonly run: Run<F>;
 };
 
 export type Group = GroupOf<Verb>;
 
-export type Command = Verb | Group;
-
 /** Type-checks a verb's code against its flags, then erases their type. */
-export function verb<F extends Flags = Record<never, never>>(definition: Verb<F>): Verb {
+export function verb<F extends Flags = Record<never, never>>(definition: Verb<F> & { run: Run<F> }): Verb {
   return definition as unknown as Verb;
 }

@@ -1,6 +1,6 @@
 import { formatHelp, type HelpRow } from '@muster/daemon/help';
 import type { Flag, Flags } from '../flags/flag.ts';
-import { type Definition, type Group, isGroup } from './tree.ts';
+import { type Definition, formatUsage, type Group, isGroup } from './tree.ts';
 
 /** Returns the help of a command. `call` is the words by which it is called, such as `musterd ctl lease grant`. */
 export function describeCommand(
@@ -16,11 +16,6 @@ export function describeCommand(
     examples,
     rows: [...listCommands(command), ...flags.map(([name, flag]) => describeFlag(name, flag))],
   });
-}
-
-export function formatUsage(call: string, command: Definition | Group<Definition>): string {
-  const { usage = isGroup(command) ? 'COMMAND' : '' } = command;
-  return [call, usage, usage.includes('[FLAGS]') ? '' : '[FLAGS]'].filter(Boolean).join(' ');
 }
 
 /** Lists a group's commands. A group inside it is shown as its own commands. */

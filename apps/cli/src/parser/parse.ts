@@ -2,7 +2,7 @@ import { nearest } from '@muster/base';
 import { BadValue } from '@muster/daemon/flag-values';
 import { bool, type Flag, type Flags } from '../flags/flag.ts';
 import { Exit, Failure } from '../process/failure.ts';
-import { type Definition, type Group, isGroup } from './tree.ts';
+import { type Definition, formatUsage, type Group, isGroup } from './tree.ts';
 
 type Parsed<Leaf extends Definition> = {
   /** Names from below the root to the command. */
@@ -64,6 +64,10 @@ class LineParser<Leaf extends Definition> {
       else if (word.startsWith('-') && word.length > 1) this.#short(word.slice(1));
       else this.#word(word);
     }
+
+    const help = this.#texts.get('help') === true;
+    if (!help) this.#checkArity();
+
     const flags: Flags = { ...this.#globals, ...this.#command.flags };
     const values: Record<string, unknown> = {};
     for (const [name, flag] of Object.entries(flags)) {
@@ -76,8 +80,18 @@ class LineParser<Leaf extends Definition> {
       dashAt: this.#dashAt,
       values,
       given: new Set(this.#texts.keys()),
-      help: this.#texts.get('help') === true,
+      help,
     };
+  }
+
+  #checkArity(): void {
+    const args = this.#args;
+    const [least, most] = this.#command.arity ?? [0, args.length];
+    if (args.length >= least && args.length <= most) return;
+
+    const mistake = args.length < least ? 'an argument is missing' : `unexpected argument ${args[most]}`;
+    const call = [this.#root.name, ...this.#path].join(' ');
+    throw new Failure(`${mistake}\nUsage: ${formatUsage(call, this.#command)}`);
   }
 
   #word(word: string): void {

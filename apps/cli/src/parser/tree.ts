@@ -1,7 +1,7 @@
 /** The tree of commands, as the parser, the help and the completion scripts read it. */
-import type { Flags } from '../flags/flag.ts';
+import type { Flags, FlagValues } from '../flags/flag.ts';
 
-/** What a command says about itself. A program adds the code that runs it. */
+/** What a command says about itself. */
 export type Definition<F extends Flags = Flags> = {
   readonly name: string;
   /** One line, without a full stop. */
@@ -15,8 +15,26 @@ export type Definition<F extends Flags = Flags> = {
   /** Whole command lines. */
   readonly examples?: readonly string[];
   readonly flags?: F;
+  /** The least and the most arguments, which the parser checks. Without it, the command checks them itself. */
+  readonly arity?: readonly [least: number, most: number];
   /** The command gets the rest of the line as its arguments, flags included, because it has a syntax of its own. */
   readonly isRaw?: boolean;
+};
+
+/** What the command line gives to a command. */
+export type Invocation<F extends Flags = Flags> = {
+  /** The words that are neither flags nor names of commands. */
+  readonly args: readonly string[];
+  /** How many of `args` stood before `--`; undefined without one. */
+  readonly dashAt: number | undefined;
+  /** The value of each flag, with the defaults filled in. */
+  readonly flags: FlagValues<F>;
+};
+
+/** A command of `musterd` or of `ctl`. The program adds its `Context` to the invocation, and gets the `Result`. */
+export type Command<F extends Flags = Flags, Context = unknown, Result = unknown> = Definition<F> & {
+  /** A `FieldError` that it throws counts as a mistake on the command line. */
+  run(invocation: Invocation<F> & Context): Result;
 };
 
 /** Commands under one name. */
@@ -35,4 +53,9 @@ export function groupCommands<C extends Definition>(sections: Readonly<Record<st
   return Object.entries(sections).flatMap(([section, commands]) =>
     commands.map((command) => ({ ...command, section })),
   );
+}
+
+export function formatUsage(call: string, command: Definition | Group<Definition>): string {
+  const { usage = isGroup(command) ? 'COMMAND' : '' } = command;
+  return [call, usage, usage.includes('[FLAGS]') ? '' : '[FLAGS]'].filter(Boolean).join(' ');
 }

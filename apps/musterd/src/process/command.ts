@@ -1,32 +1,18 @@
 /** The commands of `musterd`. They share the parser and the help of `ctl`, but not its global flags and exit codes. */
 import {
-  type Definition,
+  type Command,
   describeCommand,
   Failure,
   type Flags,
-  type FlagValues,
-  formatUsage,
   type Group,
   isGroup,
   parseLine,
 } from '@muster/cli/command-line';
 
-export type Invocation<F extends Flags = Flags> = {
-  readonly args: readonly string[];
-  /** How many of `args` stood before `--`; undefined without one. */
-  readonly dashAt: number | undefined;
-  readonly flags: FlagValues<F>;
-};
+export type { Command, Invocation } from '@muster/cli/command-line';
 
 /** A command without its name and its summary, which the tree has, so that listing commands loads none of their code. */
-export type CommandBody<F extends Flags = Flags> = Omit<Definition<F>, 'name' | 'summary'> & {
-  /** The least and the most arguments. Without it, `run` checks them. */
-  readonly arity?: readonly [least: number, most: number];
-  /** A `FieldError` that it throws counts as a mistake on the command line. */
-  run(invocation: Invocation<F>): unknown;
-};
-
-export type Command<F extends Flags = Flags> = Definition<F> & CommandBody<F>;
+export type CommandBody<F extends Flags = Flags> = Omit<Command<F>, 'name' | 'summary'>;
 
 /** Type-checks a command's code against its flags, then erases their type. */
 export const defineCommand = <F extends Flags>(command: Command<F>) => command as unknown as Command;
@@ -43,11 +29,6 @@ export async function runCommand(root: Command | Group<Command>, argv: readonly 
   const call = [root.name, ...path].join(' ');
   if (help) return void process.stdout.write(describeCommand(call, command));
   if (isGroup(command)) throw new Failure(describeCommand(call, command).trimEnd(), 2);
-  const [least, most] = command.arity ?? [0, args.length];
-  if (args.length < least || args.length > most) {
-    const mistake = args.length < least ? 'an argument is missing' : `unexpected argument ${args[most]}`;
-    throw new Failure(`${mistake}\nUsage: ${formatUsage(call, command)}`, 2);
-  }
   await command.run({ args, dashAt, flags: values });
 }
 
