@@ -8,16 +8,17 @@ import { type Clock, type Timer, utf8Text } from '@muster/base';
 import {
   ACCESS_ROLE,
   decodeAccess,
-  GATEWAY_USER_PREFIX,
+  isIssuerRole,
   KvError,
   NO_ACCESS,
   REVOKED_ROLE,
   toClientUser,
+  toGatewayUser,
   unless,
 } from '@muster/contract';
 import type { Accounts } from '@muster/gateway';
 import type { CallOptions, KeyPermissions } from '@muster/kv';
-import { type EtcdIssuers, isIssuerRole, OWN, withSetupAdvice } from './etcd-issuers.ts';
+import { type EtcdIssuers, OWN, withSetupAdvice } from './etcd-issuers.ts';
 
 const POLL_MS = 1000;
 /** etcd logs each refusal. */
@@ -100,7 +101,7 @@ export class EtcdAccounts implements Accounts {
   }
 
   toStoreName(user: string): string {
-    return this.takesTokens ? user : GATEWAY_USER_PREFIX + user;
+    return this.takesTokens ? user : toGatewayUser(user);
   }
 
   /** A certificate that names no user counts for nothing, so its client is served as one without a login. */

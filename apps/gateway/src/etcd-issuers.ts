@@ -5,7 +5,16 @@
 
 import { randomBytes } from 'node:crypto';
 import { type Clock, setRecent, sleep } from '@muster/base';
-import { isRefusal, KvError, permitted, toClientUser, unless } from '@muster/contract';
+import {
+  isIssuerRole,
+  isRefusal,
+  KvError,
+  permitted,
+  ROOT,
+  toClientUser,
+  toIssuerRole,
+  unless,
+} from '@muster/contract';
 import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
 import {
   ALL_PERMISSIONS,
@@ -14,12 +23,7 @@ import {
   GrantedPermissions,
   type KeyPermissions,
   type ResponseHeader,
-  ROOT,
 } from '@muster/kv';
-
-/** Each issuer gets an empty role with this prefix and a random suffix. A new user of the same name lacks it. */
-const ISSUER_ROLE = 'muster-token-issuer-';
-export const isIssuerRole = (role: string): boolean => role.startsWith(ISSUER_ROLE);
 
 /** etcd answers questions about users through its log, so calls share them, and there is a pause between two. */
 const PAUSE_MS = 20;
@@ -151,11 +155,14 @@ export class EtcdIssuers implements Issuers {
 
   async #readUsers(wanted: ReadonlySet<string>): Promise<void> {
     const status = await unless('UNIMPLEMENTED', this.reader.authStatus(OWN));
-    const header = (this.#header = status?.header ?? this.#header);
+    const header = status?.header ?? this.#header;
+    this.#header = header;
     // etcd 3.4 tells no auth revision. NaN equals nothing, so every look reads the users again.
     const revision = status?.authRevision ?? Number.NaN;
     const before = typeof this.#users === 'object' ? this.#users : undefined;
-    if (!(status?.enabled ?? (await this.#isEnabled()))) {
+    const isEnabled = status?.enabled ?? (await this.#isEnabled());
+
+    if (!isEnabled) {
       if (this.#users !== 'off') this.version++;
       this.#users = 'off';
     } else if (header.epoch !== undefined) {
@@ -166,16 +173,21 @@ export class EtcdIssuers implements Issuers {
       await this.#load(before, wanted);
       for (const name of wanted) if (before.issuers.has(name)) this.#asked.add(name);
     } else {
-      // If the reads below fail, the next look must repeat them.
-      this.#mayBeReplaced = false;
-      const users = await this.#read(revision, [...this.#asked, ...wanted]).catch((error) => {
-        this.#mayBeReplaced = true;
-        throw error;
-      });
-      this.#users = users;
-      this.#asked = new Set(users.issuers.keys());
-      this.version++;
+      await this.#replaceUsers(revision, wanted);
     }
+  }
+
+  /** Reads the users anew, with the issuers that are still in use. */
+  async #replaceUsers(revision: number, wanted: ReadonlySet<string>): Promise<void> {
+    // If the reads below fail, the next look must repeat them.
+    this.#mayBeReplaced = false;
+    const users = await this.#read(revision, [...this.#asked, ...wanted]).catch((error) => {
+      this.#mayBeReplaced = true;
+      throw error;
+    });
+    this.#users = users;
+    this.#asked = new Set(users.issuers.keys());
+    this.version++;
   }
 
   /** Only a login shows whether etcd 3.4 has authentication on. If it has, it logs the attempt, so this is done seldom. */
@@ -250,7 +262,7 @@ export class EtcdIssuers implements Issuers {
       if (typeof this.find(name) === 'object') return;
       this.requireSecret();
       if (!(await this.fetchRoles(name)).some(isIssuerRole)) {
-        const role = `${ISSUER_ROLE}${randomBytes(8).toString('hex')}`;
+        const role = toIssuerRole(randomBytes(8).toString('hex'));
         await this.reader.roleAdd({ name: role }, OWN);
         await this.reader.userGrantRole({ user: name, role }, OWN);
       }

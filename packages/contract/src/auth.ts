@@ -1,5 +1,14 @@
 /** Refusals, scoped tokens, and what the access file declares (docs/internals/decisions/0043-scoped-tokens.md). */
+
 import { orElse, utf8, utf8Text } from '@muster/base';
+import {
+  type BuiltInRole,
+  type Grant,
+  isRuleUser,
+  joinServiceName,
+  splitServiceName,
+  toRuleUser,
+} from './access-names.ts';
 import { CONFIG_PREFIX } from './config-keys.ts';
 import { KvError } from './errors.ts';
 import { DEFAULT_NAMESPACE } from './service-keys.ts';
@@ -60,13 +69,6 @@ const ENCODED_HEADER = 'eyJhbGciOiJIUzI1NiIsInR5cCI6InNjb3BlZCtqd3QifQ.';
 export const isScopedToken = (token: string | undefined): token is string =>
   token?.startsWith(ENCODED_HEADER) === true;
 
-/** Each includes those before it. */
-export const BUILT_IN_ROLES = ['viewer', 'operator', 'admin'] as const;
-export type BuiltInRole = (typeof BUILT_IN_ROLES)[number];
-
-/** What a user or a rule is given. `grants` has the store's roles for its lanes and rollouts, such as `lane:alice`. */
-export type Grant = { readonly role?: BuiltInRole; readonly grants?: readonly string[] };
-
 /** Gives a grant, or the login of a service, to the tokens whose `claim` is `value` or lists it. */
 export type ClaimRule = Grant & { readonly claim: string; readonly value: string; readonly service?: string };
 
@@ -93,26 +95,17 @@ export type AccessDocument = {
   readonly issuers: readonly OidcIssuer[];
 };
 
-/** Nobody holds this role. The key in its permission is the `AccessDocument`, since only root can change a role. */
-export const ACCESS_ROLE = 'muster-access';
-
 /**
  * The gRPC metadata that names an impersonated user, in percent-encoding. The token of such a call begins with the same text, so that a
  * server or a proxy that ignores the metadata refuses the call, and does not run it with the impersonator's permissions.
  */
 export const IMPERSONATE_METADATA = 'muster-impersonate';
 
-/** In front of etcd, a stand-alone gateway calls in a user's name by logging in as a user with this prefix and the same roles. */
-export const GATEWAY_USER_PREFIX = 'muster-gateway/';
-
-/** Returns the user for whom a gateway's second user stands. Any other name stays as it is. */
-export const toClientUser = (user: string): string =>
-  user.startsWith(GATEWAY_USER_PREFIX) ? user.slice(GATEWAY_USER_PREFIX.length) : user;
-
-/** Nobody holds this role, and every user may read it. The key in each permission is the fingerprint of a revoked public key. */
-export const REVOKED_ROLE = 'muster-revoked';
-
 export const NO_ACCESS: AccessDocument = { version: 0, users: [], issuers: [] };
+
+/** Whether the access file gives a user the roles of a person or a tool, rather than those of a service. */
+export const isPerson = (user: string, access: AccessDocument): boolean =>
+  isRuleUser(user) || access.users.includes(user);
 
 export const encodeAccess = (document: AccessDocument): Uint8Array => utf8(JSON.stringify(document));
 
@@ -126,10 +119,6 @@ export function decodeAccess(permissions: readonly { readonly key: Uint8Array }[
   }
   return newest;
 }
-
-/** Returns the user as whom a rule's tokens act. All people with equal grants share a user. */
-export const toRuleUser = ({ role, service, grants = [] }: ClaimRule): string =>
-  service ?? `role:${[role ?? [], grants].flat().join('+')}`;
 
 /** Returns the users as whom a token may act: that of `matchRule`, and then those of its other rules with lanes or rollouts. */
 export function matchUsers(rules: readonly ClaimRule[], claims: object): string[] {
@@ -160,12 +149,6 @@ export function readClaim(claims: object, path: string): string[] {
   });
 }
 
-/** Splits `NAME` or `NAMESPACE/NAME`. */
-export function splitServiceName(text: string, ns = DEFAULT_NAMESPACE): { ns: string; name: string } {
-  const slash = text.indexOf('/');
-  return slash < 0 ? { ns, name: text } : { ns: text.slice(0, slash), name: text.slice(slash + 1) };
-}
-
 const SERVICE_KEY = /^\/muster\/(?:~([^./]+)\.)?([^/]+)\/services\/([^/]*)(\/.)?/;
 const CHECK_KEY = /^\/muster(?:\/_health|-secrets)\/checks\/([^/]+)\/([^/]+)\//;
 const SHOWN_CHARS = 200;
@@ -180,45 +163,65 @@ export function suggestAccessLine(
   user?: string,
   hasRole = false,
 ): string {
-  const isRegistry = key.startsWith('/muster/') || key.startsWith(CONFIG_PREFIX) || CHECK_KEY.test(key);
-  const role = !isRegistry
-    ? 'admin'
-    : access === 'read' && !key.startsWith('/muster-')
-      ? 'viewer'
-      : 'operator';
-  const field = hasRole ? undefined : suggestField(access, key.slice(0, SHOWN_CHARS), user);
-  const given = `role: ${role}`;
-  const line = field ? `services: { ${user ?? 'NAME'}: { ${field} } }` : suggestUserLine(given, user);
+  const shownKey = key.slice(0, SHOWN_CHARS);
+  const [, lane, ns = DEFAULT_NAMESPACE, name, instance] = SERVICE_KEY.exec(shownKey) ?? [];
+  const roleLine = suggestUserLine(`role: ${findLeastRole(access, key)}`, user);
+  if (hasRole) return lane ? suggestGrantLine('lanes', ns, lane, user) : roleLine;
+
+  const field = suggestField(access, shownKey, user);
+  const line = field ? `services: { ${user ?? 'NAME'}: { ${field} } }` : roleLine;
+  if (lane) return field && user ? line : suggestGrantLine('lanes', ns, lane);
+
   // A registration begins by reading its instance.
-  const [, lane, ns, name, instance] = SERVICE_KEY.exec(key.slice(0, SHOWN_CHARS)) ?? [];
-  if (lane && !(field && user)) return suggestGrantLine('lanes', ns, lane, hasRole ? user : undefined);
-  if (hasRole || lane || !name || (access === 'read' && !instance)) return line;
-  const owner = ns === DEFAULT_NAMESPACE ? name : `${ns}/${name}`;
+  const mayBeRegistering = access === 'write' || instance !== undefined;
+  if (!name || !mayBeRegistering) return line;
+  const owner = joinServiceName(ns, name);
   return `${line}. To register, log in as ${owner} instead, with services: { ${owner}: {} }`;
+}
+
+function findLeastRole(access: 'read' | 'write', key: string): BuiltInRole {
+  const isRegistry = key.startsWith('/muster/') || key.startsWith(CONFIG_PREFIX) || CHECK_KEY.test(key);
+  if (!isRegistry) return 'admin';
+
+  const isSecret = key.startsWith('/muster-');
+  return access === 'read' && !isSecret ? 'viewer' : 'operator';
 }
 
 /** Returns the line of the access file that gives `user` a field, such as `role: admin`. */
 export function suggestUserLine(field: string, user = 'NAME'): string {
-  if (user.startsWith('role:')) return `${field}, in a rule of the token's issuer`;
+  if (isRuleUser(user)) return `${field}, in a rule of the token's issuer`;
   return `users: { ${user}: { ${field} } }`;
 }
 
 /** Returns the line of the access file that gives `user` one lane, or the rollouts of one service. */
 export const suggestGrantLine = (field: string, ns = DEFAULT_NAMESPACE, name = '', user?: string): string =>
-  suggestUserLine(`${field}: [${ns === DEFAULT_NAMESPACE ? '' : `${ns}/`}${name}]`, user);
+  suggestUserLine(`${field}: [${joinServiceName(ns, name)}]`, user);
 
+/** Returns the field of a service's line that would permit the access, if there is such a field. */
 function suggestField(access: 'read' | 'write', key: string, user: string | undefined): string | undefined {
   const own = splitServiceName(user ?? '');
   const isOwn = (ns?: string, name?: string) => user === undefined || (ns === own.ns && name === own.name);
+
   const [, lane, ns, name] = SERVICE_KEY.exec(key) ?? [];
   if (lane !== undefined) return isOwn(ns, name) ? `lanes: [${lane}]` : undefined;
-  if (ns !== undefined) {
-    const called = `${ns === own.ns ? '' : `${ns}/`}${name || '*'}`;
-    return access === 'read' ? `calls: [${name ? called : `"${called}"`}]` : undefined;
-  }
+  if (ns !== undefined) return access === 'read' ? suggestCallsField(ns, name, own.ns) : undefined;
+
   const [, checkedNs, checked] = CHECK_KEY.exec(key) ?? [];
   if (checked !== undefined) return isOwn(checkedNs, checked) ? 'checks: true' : undefined;
+
+  return suggestKeyField(access, key);
+}
+
+function suggestCallsField(ns: string, name: string | undefined, home: string): string {
+  const called = joinServiceName(ns, name || '*', home);
+  // YAML reads a bare asterisk as an alias.
+  return name ? `calls: [${called}]` : `calls: ["${called}"]`;
+}
+
+function suggestKeyField(access: 'read' | 'write', key: string): string | undefined {
   if (key.startsWith(CONFIG_PREFIX))
     return access === 'read' ? `config: [${key.slice(CONFIG_PREFIX.length).split('@')[0]}]` : undefined;
-  return /^(\/muster|\0?$)/.test(key) ? undefined : `keys: [${JSON.stringify(key)}]`;
+
+  const isWholeStore = key === '' || key === '\0';
+  return isWholeStore || key.startsWith('/muster') ? undefined : `keys: [${JSON.stringify(key)}]`;
 }

@@ -1,4 +1,4 @@
-import { idToHex } from './json-codec.ts';
+import { idToHex } from './json/json-codec.ts';
 
 /**
  * Returns the id of the store that a revision belongs to. Revisions, cursors and ETags are meaningless in another

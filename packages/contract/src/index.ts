@@ -1,16 +1,40 @@
 export {
   ACCESS_ROLE,
-  type AccessDocument,
   BUILT_IN_ROLES,
   type BuiltInRole,
+  formatGrant,
+  type Grant,
+  type GrantKind,
+  isCustomRole,
+  isGatewayUser,
+  isInternalRole,
+  isIssuerRole,
+  isRuleUser,
+  isTokenRole,
+  isUserRole,
+  joinServiceName,
+  parseGrantRole,
+  parseServiceRole,
+  REVOKED_ROLE,
+  ROOT,
+  splitServiceName,
+  toClientUser,
+  toGatewayUser,
+  toGrantRole,
+  toIssuerRole,
+  toRuleUser,
+  toServiceRole,
+  toStoreRoles,
+} from './access-names.ts';
+export {
+  type AccessDocument,
   type ClaimRule,
   decodeAccess,
   encodeAccess,
-  GATEWAY_USER_PREFIX,
-  type Grant,
   IMPERSONATE_METADATA,
   isAuthError,
   isForwarded,
+  isPerson,
   isRefusal,
   isScopedToken,
   matchRule,
@@ -19,15 +43,11 @@ export {
   NO_SPACE_REMEDY,
   type OidcIssuer,
   permitted,
-  REVOKED_ROLE,
   readClaim,
   SCOPED_TOKEN_HEADER,
-  splitServiceName,
   suggestAccessLine,
   suggestGrantLine,
   suggestUserLine,
-  toClientUser,
-  toRuleUser,
   unless,
 } from './auth.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
@@ -67,7 +87,6 @@ export {
   listGrpcCodeNames,
   type Outcome,
 } from './errors.ts';
-export { parseAnyNames } from './exact-json.ts';
 export { INSTANCE_FIELD_NAMES, INSTANCE_HEALTHS, INSTANCE_STATUSES, ORIGIN_SOURCES } from './gen/names.ts';
 export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
 export {
@@ -116,9 +135,16 @@ export {
   REASON,
   type Registration,
 } from './instance-schema.ts';
-export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';
-export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json-codec.ts';
-export { jsonDifferences } from './json-differences.ts';
+export { parseAnyNames } from './json/exact-json.ts';
+export {
+  countParts,
+  hasInexactNumber,
+  JSON_PARTS_MAX,
+  LONG_JSON_NAME,
+  passedBound,
+} from './json/json-bounds.ts';
+export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json/json-codec.ts';
+export { jsonDifferences } from './json/json-differences.ts';
 export { isQueueEntry, leaseInKey, parseLockKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';

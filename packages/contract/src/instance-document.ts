@@ -1,12 +1,12 @@
 /** The JSON document under an instance's key, and its conversion to an `Instance`. */
 import { createObject, HASHED_CHARS_MAX, isObject, orElse, utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
-import { parseAnyNames, parseExactJson } from './exact-json.ts';
 import { NO_VERDICT, parseCheck, parseVerdict, type StoredCheck } from './health-check.ts';
 import { isHarmless, isInstanceHost, isInstanceUrl } from './instance-address.ts';
 import { DAY_SECONDS, INSTANCE_FIELDS, isWithin } from './instance-schema.ts';
-import { passedBound } from './json-bounds.ts';
-import { idToHex } from './json-codec.ts';
+import { parseAnyNames, parseExactJson } from './json/exact-json.ts';
+import { passedBound } from './json/json-bounds.ts';
+import { idToHex } from './json/json-codec.ts';
 import type { Instance, InstanceHealth, InstanceOverride, InstancePut } from './resources.ts';
 import { isOriginName } from './service-keys.ts';
 import { isServing } from './serving.ts';

@@ -8,7 +8,7 @@ import { KvError } from './errors.ts';
 import { CHECK_MEMBERS, INSTANCE_HEALTHS, INSTANCE_STATUSES } from './gen/names.ts';
 import { HIDDEN_VALUE, parseCheck } from './health-check.ts';
 import { hostAndPort, isInstanceHost, isInstanceUrl, isWildcard } from './instance-address.ts';
-import { leaseIdFromHex } from './json-codec.ts';
+import { leaseIdFromHex } from './json/json-codec.ts';
 import { parseUrl } from './parse-url.ts';
 import type { InstanceFilter, InstancePut } from './resources.ts';
 import { isInstanceId, isLaneName, isNamespace, isServiceName } from './service-keys.ts';

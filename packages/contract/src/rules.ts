@@ -9,7 +9,7 @@ import {
   INSTANCE_FILTERS,
   isMap,
 } from './instance-schema.ts';
-import { passedBound } from './json-bounds.ts';
+import { passedBound } from './json/json-bounds.ts';
 import type { RouteRule, RouteTarget, Rules } from './resources.ts';
 import { LOCAL_CLUSTER } from './service-keys.ts';
 

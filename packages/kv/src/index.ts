@@ -10,7 +10,7 @@ export {
   checkUser,
   listAccesses,
 } from './auth/auth-checks.ts';
-export { type AuthStore, ROOT } from './auth/auth-store.ts';
+export type { AuthStore } from './auth/auth-store.ts';
 export { ALL_PERMISSIONS, GrantedPermissions, type KeyPermissions } from './auth/key-permissions.ts';
 export { watchReason } from './auth/watch-reason.ts';
 

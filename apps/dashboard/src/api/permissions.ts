@@ -1,4 +1,5 @@
 /** What the user may do. This only decides what the page offers: the server checks every request itself. */
+import { ROOT } from '@muster/contract';
 import { signal } from '@preact/signals';
 import { getErrorStatus } from './errors.ts';
 import { INFINITY, type KeyRange, keyRange, prefixRange, within } from './key-ranges.ts';
@@ -51,7 +52,7 @@ async function permissionsOfUser(name: string, signal?: AbortSignal): Promise<re
     return EVERYTHING;
   }
   const { roles = [] } = await ask<{ roles?: string[] }>('user/get', { name });
-  if (roles.includes('root')) return EVERYTHING;
+  if (roles.includes(ROOT)) return EVERYTHING;
   const found = await Promise.all(roles.map((role) => ask<Role>('role/get', { role })));
   return decodePermissions(found);
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { formatEpoch, KvError } from '@muster/contract';
+import { formatEpoch, KvError, ROOT } from '@muster/contract';
 import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
-import { type AuthStore, ROOT } from '@muster/kv';
+import type { AuthStore } from '@muster/kv';
 import type { LocalApi, Member } from '@muster/member';
 
 /**

@@ -1,12 +1,12 @@
 /** Automates an operator's steps after the first start, and after a new member has caught up. */
+
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { KvError, unless } from '@muster/contract';
+import { KvError, ROOT, unless } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import type { EtcdApi } from '@muster/kv';
 
 const INTERNAL = { internal: true } as const;
-const ROOT = 'root';
 const LOOK_EVERY_MS = 1_000;
 
 const IGNORED =

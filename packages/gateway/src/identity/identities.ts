@@ -203,23 +203,16 @@ export class Identities {
   async #verify(token: string, options: CallOptions): Promise<Identity | undefined> {
     const claims = decodeClaims(token);
     if (claims === undefined) throw new KvError('INVALID_AUTH_TOKEN');
+
     // This server may lag behind the one through which the issuer or the rule was added.
     if (this.accounts.access !== 'off' && !this.#findRule(claims)) await this.accounts.refresh(options);
     if (this.accounts.access === 'off') return undefined;
     const issuer = this.#findIssuer(claims);
     if (issuer === undefined) throw this.#explainUnknownIssuer(claims);
-    const keys = this.#keys.get(issuer) as IssuerKeys;
-    const check = async () => {
-      await keys.load();
-      return queueSignature(this.#signatures, options, () => this.#checkSignature(token, claims, keys));
-    };
-    const proof = (await check()) ?? (await keys.fetchForToken()?.then(check));
-    if (proof === undefined)
-      throw invalid(`the token is not signed by a key that ${issuer.url} has published: get a new one`);
-    const purpose = findOtherPurpose(token, claims);
-    if (purpose) throw invalid(`a token with ${purpose} is no login: send an ID token or a bearer token`);
-    if (Number(claims.iat) > this.#options.clock.wallMs() / 1000 + SKEW_SECONDS)
-      throw invalid("the token's iat lies in the future: check the clocks of its issuer and of this server");
+
+    const proof = await this.#prove(token, claims, issuer, options);
+    this.#checkClaims(token, claims);
+
     const rule = this.#findRule(claims);
     if (rule === undefined) throw explainNoRule(issuer, claims);
     const identity = {
@@ -230,6 +223,27 @@ export class Identities {
     const refusal = this.#findRefusal(identity);
     if (refusal) throw refusal;
     return this.#remember(token, this.#known.get(token) ?? identity);
+  }
+
+  /** Checks the signature with the issuer's known keys, and then with freshly fetched ones. */
+  async #prove(token: string, claims: JWTPayload, issuer: OidcIssuer, options: CallOptions): Promise<Proof> {
+    const keys = this.#keys.get(issuer) as IssuerKeys;
+    const check = async () => {
+      await keys.load();
+      return queueSignature(this.#signatures, options, () => this.#checkSignature(token, claims, keys));
+    };
+    const proof = (await check()) ?? (await keys.fetchForToken()?.then(check));
+    if (proof === undefined)
+      throw invalid(`the token is not signed by a key that ${issuer.url} has published: get a new one`);
+    return proof;
+  }
+
+  /** Throws if a signed token is not meant as a login, or was issued in the future. */
+  #checkClaims(token: string, claims: JWTPayload): void {
+    const purpose = findOtherPurpose(token, claims);
+    if (purpose) throw invalid(`a token with ${purpose} is no login: send an ID token or a bearer token`);
+    if (Number(claims.iat) > this.#options.clock.wallMs() / 1000 + SKEW_SECONDS)
+      throw invalid("the token's iat lies in the future: check the clocks of its issuer and of this server");
   }
 
   /** Resolves with `undefined` if no known key has signed the token. Rejects with INVALID_AUTH_TOKEN for its other faults. */

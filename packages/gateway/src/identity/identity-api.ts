@@ -1,6 +1,6 @@
 /** Certificates and OIDC tokens, as a layer around `EtcdApi` that turns them into calls of a user of the store. */
 import { type Clock, onAbort, utf8Text } from '@muster/base';
-import { ERRORS, KvError, suggestAccessLine, suggestUserLine } from '@muster/contract';
+import { ERRORS, isPerson, KvError, suggestAccessLine, suggestUserLine } from '@muster/contract';
 import { NO_HEADER } from '@muster/etcd';
 import {
   type CallOptions,
@@ -78,6 +78,7 @@ export function actAs(identities: Identities, options: CallOptions, nth = 0): Ac
   return identity instanceof Promise ? identity.then(act) : act(identity);
 }
 
+/** Tries a call as each of a token's users until one is permitted. It repeats the call once if this server's login has ended. */
 async function callAs(
   identities: Identities,
   options: CallOptions,
@@ -94,14 +95,22 @@ async function callAs(
       return await send(call);
     } catch (error) {
       if (!identity) throw error;
+
       const isEnded = forgetIfEnded(identities, user, call, error);
       if (isEnded && isRepeated)
         throw new KvError('UNAVAILABLE', { detail: 'the users keep changing: try again' });
       isRepeated = isEnded;
-      if (!isEnded && (KvError.from(error).code !== 'PERMISSION_DENIED' || !identity.proof?.users?.[++nth]))
-        throw explain(identities, identity, error, method, request);
+      if (isEnded) continue;
+
+      nth++;
+      if (!mayTryAs(identity, nth, error)) throw explain(identities, identity, error, method, request);
     }
   }
+}
+
+/** Whether the identity has an `nth` user, who might be permitted what has failed with `error`. */
+function mayTryAs({ proof }: Identity, nth: number, error: unknown): boolean {
+  return KvError.from(error).code === 'PERMISSION_DENIED' && Boolean(proof?.users?.[nth]);
 }
 
 async function* saveAs(
@@ -162,32 +171,40 @@ function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: 
     if (ended && !options.signal?.aborted) listeners = [onAbort(options.signal, forget), onAbort(ended, end)];
     return wrapHandle(handle, cancel);
   };
-  const begin = async () => {
-    // A gateway's login may have ended unnoticed, and only a call can be repeated with a new one.
-    if (identities.accounts.forget && !identities.accounts.takesTokens) {
-      const probe = { key: request.key, countOnly: true, serializable: true };
-      const read: Call = (call) =>
-        chooseApi({}).range(probe, { ...(call as CallOptions), timeoutMs: PROBE_TIMEOUT_MS });
-      await callAs(identities, options, 'range', probe, read).catch(() => {});
-    }
-    for (let nth = 0; ; nth++) {
-      const acting = await actAs(identities, options, nth);
-      if (!acting.identity?.proof?.users?.[nth + 1]) return acting;
-      if (identities.accounts.findPermissions(acting.user ?? '')?.mayRead(request.key, request.rangeEnd))
-        return acting;
-    }
-  };
+
   const refuse = (error: unknown): WatchHandle => {
     let isCanceled = false;
     clock.defer(() => isCanceled || options.signal?.aborted || sink(toCanceled(error, NO_HEADER)));
     return wrapHandle(undefined, () => (isCanceled = true));
   };
   return pendingWatch(
-    begin().then(
+    chooseWatchUser(layer, request, options).then(
       (acting) => () => open(acting),
       (error) => () => refuse(error),
     ),
   );
+}
+
+/** Resolves with the first of a token's users who may read the watched range, or else with the last. */
+async function chooseWatchUser(
+  { chooseApi, identities }: Layer,
+  request: WatchRequest,
+  options: CallOptions,
+): Promise<Acting> {
+  // A gateway's login may have ended unnoticed, and only a call can be repeated with a new one.
+  if (identities.accounts.forget && !identities.accounts.takesTokens) {
+    const probe = { key: request.key, countOnly: true, serializable: true };
+    const read: Call = (call) =>
+      chooseApi({}).range(probe, { ...(call as CallOptions), timeoutMs: PROBE_TIMEOUT_MS });
+    await callAs(identities, options, 'range', probe, read).catch(() => {});
+  }
+
+  for (let nth = 0; ; nth++) {
+    const acting = await actAs(identities, options, nth);
+    if (!acting.identity?.proof?.users?.[nth + 1]) return acting;
+    if (identities.accounts.findPermissions(acting.user ?? '')?.mayRead(request.key, request.rangeEnd))
+      return acting;
+  }
 }
 
 const wrapHandle = (handle: WatchHandle | undefined, cancel: () => void): WatchHandle => ({
@@ -210,12 +227,14 @@ function explain(
   const { code } = KvError.from(thrown);
   const { access } = accounts;
   if ((code !== 'PERMISSION_DENIED' && code !== 'USER_EMPTY') || typeof access !== 'object') return thrown;
+
   // A gateway has served this client as one without a certificate, whose user lacks the permission.
   if (!accounts.has(user) && code === 'PERMISSION_DENIED' && accounts.forget) return thrown;
   if (!accounts.has(user)) {
     const detail = `the ${proof ? 'token' : 'certificate'} names ${JSON.stringify(user)}, who is no user: log in, or add to the access file services: { ${user}: {} }`;
     return new KvError('USER_EMPTY', { detail });
   }
+
   const permissions = accounts.findPermissions(user);
   if (code === 'USER_EMPTY' || !permissions || /^(lease|createToken)/.test(method)) return thrown;
   const deny = (what: string, line: string) =>
@@ -224,6 +243,7 @@ function explain(
     });
   if (!['range', 'put', 'deleteRange', 'txn'].includes(method))
     return deny('administer the store', suggestUserLine('role: admin', user));
+
   const missing = listAccesses({ type: method, [method]: request } as RequestOp).filter(
     ({ type, key, rangeEnd }) =>
       type === 'read' ? !permissions.mayRead(key, rangeEnd) : !permissions.mayWrite(key, rangeEnd),
@@ -232,6 +252,6 @@ function explain(
   const first = missing.find(({ type }) => type === 'write') ?? missing[0];
   if (first === undefined) return thrown;
   const key = utf8Text(first.key.subarray(0, 200));
-  const hasRole = user.startsWith('role:') || access.users.includes(user);
+  const hasRole = isPerson(user, access);
   return deny(`${first.type} ${JSON.stringify(key)}`, suggestAccessLine(first.type, key, user, hasRole));
 }

@@ -98,6 +98,7 @@ export class TokenChecker {
     if (this.hasExpired(claims)) throw EXPIRED;
     const issuers = this.#issuers;
     if (claims?.iss !== issuers.kind) return undefined;
+
     if (issuers.refresh) {
       await issuers.refresh(claims.sub === undefined ? [] : [claims.sub]);
       if (issuers.find('') === 'off') return IGNORED;
@@ -105,17 +106,33 @@ export class TokenChecker {
       if (this.hasLoginEnded(claims)) await this.#logins.accounts.refresh(withoutCredentials(options));
     }
     if (claims.sub === undefined) return undefined;
+
+    let verdict = await this.#check(token, claims, spans, options);
+    const isAdmitted = verdict !== 'off' && !(verdict instanceof KvError);
     // A member that lags may not know yet of the issuer, of a permission, or that authentication is on.
-    for (let isCurrent = issuers.catchUp === undefined; ; isCurrent = true) {
-      const issuer = issuers.find(claims.sub);
-      const verified = typeof issuer === 'object' && (await this.#verify(token, claims, issuer, options));
-      if (this.hasExpired(claims)) throw EXPIRED;
-      const refusal = verified ? this.findRefusal(verified, spans) : REVOKED;
-      if (verified && refusal === undefined) return verified;
-      if (isCurrent && issuer === 'off') return undefined;
-      if (isCurrent) throw refusal;
-      await issuers.catchUp?.(withoutCredentials(options));
+    if (!isAdmitted && issuers.catchUp) {
+      await issuers.catchUp(withoutCredentials(options));
+      verdict = await this.#check(token, claims, spans, options);
     }
+
+    if (verdict instanceof KvError) throw verdict;
+    return verdict === 'off' ? undefined : verdict;
+  }
+
+  /** Checks a token by the last known state of its issuer. It rejects if the token has expired, which no newer state can change. */
+  async #check(
+    token: string,
+    claims: Claims,
+    spans: readonly Span[],
+    options: CallOptions,
+  ): Promise<Verified | KvError | 'off'> {
+    const issuer = this.#issuers.find(claims.sub as string);
+    const verified = typeof issuer === 'object' && (await this.#verify(token, claims, issuer, options));
+    if (this.hasExpired(claims)) throw EXPIRED;
+
+    if (issuer === 'off') return 'off';
+    if (!verified) return REVOKED;
+    return this.findRefusal(verified, spans) ?? verified;
   }
 
   queued<T>(options: CallOptions, job: () => Promise<T>): Promise<T> {

@@ -1,5 +1,5 @@
 import { assert, compareBytes, EMPTY_BYTES, mark } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { KvError, ROOT } from '@muster/contract';
 import type { Permission } from '../api/auth-api.ts';
 import type { AuthCommand } from '../commands/commands.ts';
 import {
@@ -23,9 +23,6 @@ import {
   isPermissionRange,
   type KeyPermissions,
 } from './key-permissions.ts';
-
-/** The user and the role that can do everything. The role need not be added for the user to hold it. */
-export const ROOT = 'root';
 
 /** As in etcd, a cluster without users is at auth revision 1. */
 const FIRST_AUTH_REVISION = 1;

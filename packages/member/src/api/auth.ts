@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, utf8, utf8Text } from '@muster/base';
-import { KvError, REVOKED_ROLE } from '@muster/contract';
+import { KvError, REVOKED_ROLE, ROOT } from '@muster/contract';
 import {
   type CallOptions,
   type Command,
@@ -8,7 +8,6 @@ import {
   type EtcdApi,
   type Origin,
   type Permission,
-  ROOT,
   type WithHeader,
 } from '@muster/kv';
 import type { Calls, Check } from './calls.ts';

@@ -1,11 +1,19 @@
 /** Tells who a caller is, and which calls it has declared (docs/reference/access.md#declared-callers). */
-import { type AccessDocument, isRefusal, toClientUser } from '@muster/contract';
+import {
+  type AccessDocument,
+  isPerson,
+  isRefusal,
+  isTokenRole,
+  isUserRole,
+  ROOT,
+  toClientUser,
+} from '@muster/contract';
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import type { Credentials } from '../store/login.ts';
 
 const TIMEOUT_MS = 3000;
-/** The access file gives these roles to people and tools, and the last kind only marks the issuers of scoped tokens. */
-const isLimitedRole = (role: string) => /^(viewer$|operator$|lane:|rollout:|muster-token-)/.test(role);
+/** Whether a role is neither a service's nor one that may do everything. */
+const isLimitedRole = (role: string) => (isUserRole(role) && role !== ROOT) || isTokenRole(role);
 
 /** What a server knows of the store's users. `accounts.access` is `undefined` before the first `refresh`. */
 export type Users = {
@@ -37,11 +45,16 @@ export class CallerLogin {
 
   /** Returns a promise, which never rejects, if the store still has to be asked for the user. */
   load(): Promise<unknown> | undefined {
-    if (!this.#users || this.#users.accounts.access === 'off') return (this.user = undefined);
+    if (!this.#users || this.#users.accounts.access === 'off') {
+      this.user = undefined;
+      return undefined;
+    }
     if (this.user !== undefined || this.isRefused) return undefined;
-    return (this.#loading ??= this.#identify(this.#users)
+
+    this.#loading ??= this.#identify(this.#users)
       .catch((error) => (this.isRefused = isRefusal(error) || error.code === 'NOT_CAPABLE'))
-      .finally(() => (this.#loading = undefined)));
+      .finally(() => (this.#loading = undefined));
+    return this.#loading;
   }
 
   /** Whether this is a declared caller of a service, or of all services for `*`. The result is `undefined` if the user is unknown. */
@@ -52,7 +65,8 @@ export class CallerLogin {
     if (this.#hasOnlyLimitedRoles && !access?.calls) return false;
     if (access === undefined || user === undefined)
       return this.isRefused && access?.calls ? false : undefined;
-    if (!access.calls) return !access.users.includes(user) && !user.startsWith('role:');
+    if (!access.calls) return !isPerson(user, access);
+
     const called = Object.hasOwn(access.calls, user) ? (access.calls[user] ?? []) : [];
     return called.includes(`${ns}/${service}`) || called.includes(`${ns}/*`);
   }
@@ -64,6 +78,7 @@ export class CallerLogin {
     if (!accounts.access)
       await accounts.refresh({}).catch((error) => accounts.access ?? Promise.reject(error));
     if (accounts.access === 'off') return;
+
     let name = given ?? '';
     try {
       name ||= (await identify(call)).user ?? '';

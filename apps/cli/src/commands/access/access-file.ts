@@ -1,4 +1,5 @@
 /** Reads the access file (docs/reference/access.md), and translates it into permissions on keys. */
+
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -11,20 +12,27 @@ import {
   configKey,
   configVersionsPrefix,
   type Grant,
+  type GrantKind,
   isConfigName,
+  isGatewayUser,
   isLaneName,
   isLoopback,
   isNamespace,
+  isRuleUser,
   isServiceName,
+  joinServiceName,
   type OidcIssuer,
+  parseGrantRole,
   parseSeconds,
   parseUrl,
+  ROOT,
   servicesPrefix,
   splitServiceName,
+  toGrantRole,
   toLaneNamespace,
   toOriginKey,
 } from '@muster/contract';
-import { type Permission, type PermissionType, ROOT } from '@muster/kv';
+import type { Permission, PermissionType } from '@muster/kv';
 import { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX, toRulesKey } from '@muster/registry';
 import { isMap, parseYaml, refuseFile } from '../../process/yaml-file.ts';
 
@@ -60,9 +68,13 @@ const GRANT_FIELDS = ['role', 'lanes', 'rollouts'];
 
 /** Returns the permissions of a role such as `lane:alice` or `rollout:staging/orders`. */
 export function listGranted(role: string, { calls }: AccessFile): Permission[] {
-  const { ns, name } = splitServiceName(role.replace(/^\w+:/, ''));
-  if (role.startsWith('rollout:'))
+  const granted = parseGrantRole(role);
+  if (!granted) return [];
+
+  const { kind, ns, name } = granted;
+  if (kind === 'rollout')
     return [permitCall(`${ns}/${name}`), { type: 'readwrite', key: toRulesKey({ ns, service: name }) }];
+
   const called = Object.entries(calls).flatMap(([user, to]) => (splitServiceName(user).ns === ns ? to : []));
   const found = [`${ns}/*`, ...called.filter((service) => !service.startsWith(`${ns}/`))];
   return [permit('readwrite', servicesPrefix(toLaneNamespace(ns, name))), ...found.map(permitCall)];
@@ -80,6 +92,7 @@ export function parseAccessFile(text: string, file: string, folder: string): Acc
   // An empty file would prune everything.
   if (!isMap(root))
     throw refuseFile(file, ['expected a map such as services: { orders: { calls: [payments] } }']);
+
   const fields = reader.readFields('the file', root, ['services', 'users', 'issuers']);
   const services = new Map(
     reader
@@ -91,9 +104,22 @@ export function parseAccessFile(text: string, file: string, folder: string): Acc
   );
   for (const name of users.keys())
     if (services.has(name)) reader.problems.push(`users.${name}: that is the name of a service too`);
+
   const issuers = reader
     .readList('issuers', fields.issuers)
     .map((issuer, i) => reader.readIssuer(`issuers[${i}]`, issuer));
+  checkIssuers(reader, issuers, services);
+
+  if (reader.problems.length > 0) throw refuseFile(file, reader.problems);
+  return { services, calls: reader.calls, users, issuers };
+}
+
+/** Notes the issuers that are listed twice, and the rules that name an unknown service. */
+function checkIssuers(
+  reader: Reader,
+  issuers: readonly OidcIssuer[],
+  services: AccessFile['services'],
+): void {
   for (const [i, issuer] of issuers.entries()) {
     if (issuers.findIndex((other) => isSameIssuer(other, issuer)) < i)
       reader.problems.push(`issuers[${i}]: this url and audience are listed twice: put their rules together`);
@@ -101,8 +127,6 @@ export function parseAccessFile(text: string, file: string, folder: string): Acc
       if (service && !services.has(service))
         reader.problems.push(`issuers[${i}].rules[${j}].service: ${service} is not listed under services`);
   }
-  if (reader.problems.length > 0) throw refuseFile(file, reader.problems);
-  return { services, calls: reader.calls, users, issuers };
 }
 
 export const isSameIssuer = (a: OidcIssuer, b: OidcIssuer): boolean =>
@@ -123,10 +147,10 @@ class Reader {
     const { ns, name } = splitServiceName(user);
     this.#expect(
       at,
-      isNamespace(ns) && isServiceName(name) && !user.startsWith('default/'),
+      isNamespace(ns) && isServiceName(name) && user === joinServiceName(ns, name),
       'a name such as orders, or staging/orders outside the default namespace',
     );
-    this.#expect(at, ns !== 'muster-gateway', 'another namespace, because gateways name their users so');
+    this.#expect(at, !isGatewayUser(user), 'another namespace, because gateways name their users so');
     this.#expect(at, user !== ROOT, 'another name, because the user root may do everything');
     const fields = this.readFields(at, line, ['calls', 'config', 'keys', 'lanes', 'checks', 'sync']);
     const readTexts = (field: string, isValid: (text: string) => boolean, expected: string) =>
@@ -167,7 +191,7 @@ class Reader {
     const at = `users.${name}`;
     this.#expect(
       at,
-      name !== '' && !/^(role:|muster-gateway\/)/.test(name),
+      name !== '' && !isRuleUser(name) && !isGatewayUser(name),
       'the common name of a certificate',
     );
     const grant = this.#readGrant(at, this.readFields(at, line, GRANT_FIELDS));
@@ -231,12 +255,12 @@ class Reader {
   }
 
   #readGrant(at: string, fields: Readonly<Record<string, unknown>>): Grant {
-    const read = (kind: string, isName: (name: string) => boolean) => {
+    const read = (kind: GrantKind, isName: (name: string) => boolean) => {
       const isValid = (text: string) =>
         isNamespace(splitServiceName(text).ns) && isName(splitServiceName(text).name);
       return this.readList(`${at}.${kind}s`, fields[`${kind}s`])
         .map((item) => this.#readText(`${at}.${kind}s`, item, 'names, as NAME or NAMESPACE/NAME', isValid))
-        .map((name) => `${kind}:${name.replace(/^default\//, '')}`);
+        .map((name) => toGrantRole(kind, name));
     };
     const grants = [...new Set([...read('lane', isLaneName), ...read('rollout', isServiceName)])].sort();
     const given = fields.role === undefined ? {} : { role: this.#readRole(`${at}.role`, fields.role) };

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { orElse } from '@muster/base';
-import { type CurrentUser, GATEWAY_USER_PREFIX, KvError, matchRule } from '@muster/contract';
+import { type CurrentUser, isGatewayUser, KvError, matchRule, toRuleUser } from '@muster/contract';
 import type { ConnectSpec, EtcdClient } from '../../client/connect.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
@@ -64,7 +64,7 @@ export async function readState({ api, options }: EtcdClient, signal: AbortSigna
   const { roles } = await api.roleList(options(signal));
   return {
     users: await readAll(
-      users.filter((name) => !name.startsWith(GATEWAY_USER_PREFIX)),
+      users.filter((name) => !isGatewayUser(name)),
       async (name) => (await api.userGet({ name }, options(signal))).roles,
     ),
     roles: await readAll(roles, async (role) => (await api.roleGet({ role }, options(signal))).permissions),
@@ -77,15 +77,16 @@ async function refuseLockout(call: ApplyCall, { demoted, document }: Plan): Prom
   const { credentials } = spec;
   const claims = credentials && 'token' in credentials ? decodeClaims(credentials.token) : undefined;
   if (claims?.iss === undefined && demoted.size === 0) return;
+
   const user = await findOwnUser(call, spec);
   const issuer = document.issuers.find(
     ({ url, audience }) => url === claims?.iss && [claims.aud].flat().includes(audience),
   );
-  const isLost =
-    user === 'role:admin'
-      ? matchRule(issuer?.rules ?? [], claims ?? {})?.role !== 'admin'
-      : demoted.has(user ?? '');
-  const whose = user === 'role:admin' ? 'your token' : `your own user, ${user}`;
+  const isAdminByRule = user === toRuleUser({ role: 'admin' });
+  const isLost = isAdminByRule
+    ? matchRule(issuer?.rules ?? [], claims ?? {})?.role !== 'admin'
+    : demoted.has(user ?? '');
+  const whose = isAdminByRule ? 'your token' : `your own user, ${user}`;
   if (isLost)
     throw new Failure(
       `nothing was written, because the file would take the role admin from ${whose}: keep it, or have another admin apply the file`,

@@ -5,10 +5,20 @@ import {
   type AccessDocument,
   decodeAccess,
   encodeAccess,
-  type Grant,
+  formatGrant,
+  isCustomRole,
+  isInternalRole,
+  isRuleUser,
+  isTokenRole,
+  isUserRole,
+  parseGrantRole,
+  parseServiceRole,
+  ROOT,
   toRuleUser,
+  toServiceRole,
+  toStoreRoles,
 } from '@muster/contract';
-import { type CallOptions, type EtcdApi, type Permission, ROOT } from '@muster/kv';
+import type { CallOptions, EtcdApi, Permission } from '@muster/kv';
 import { Failure } from '../../process/failure.ts';
 import { type AccessFile, isSameIssuer, listGranted, ROLE_PERMISSIONS } from './access-file.ts';
 
@@ -39,13 +49,6 @@ export type Plan = {
   readonly document: AccessDocument;
 };
 
-const SERVICE_ROLE_PREFIX = 'service:';
-const GRANT_ROLE = /^(lane|rollout):/;
-
-/** Whether the file gives such a role to users and rules. */
-const isUserRole = (role: string) => ['viewer', 'operator', ROOT].includes(role) || GRANT_ROLE.test(role);
-const toStoreRoles = ({ role, grants = [] }: Grant): string[] =>
-  [role === 'admin' ? ROOT : (role ?? []), grants].flat();
 const identifyRange = ({ key, rangeEnd }: Permission): string =>
   `${hex(key)} ${hex(rangeEnd ?? new Uint8Array())}`;
 const describe = ({ type, key, rangeEnd }: Permission): string =>
@@ -55,61 +58,46 @@ const describe = ({ type, key, rangeEnd }: Permission): string =>
 export function planAccess(file: AccessFile, state: AuthState, prunes: boolean): Plan {
   const before = decodeAccess(state.roles.get(ACCESS_ROLE) ?? []);
   const planner = new Planner(state);
-  const planning = { file, state, before, planner };
-  const otherIssuers = before.issuers.filter(
-    (old) => !file.issuers.some((issuer) => isSameIssuer(issuer, old)),
-  );
-  const otherUsers = before.users.filter((name) => !file.services.has(name) && !file.users.has(name));
+  const planning = { file, state, before, planner, prunes };
   const grantees = [...file.users.values(), ...file.issuers.flatMap(({ rules }) => rules)];
   const grants = grantees.flatMap((grantee) => grantee.grants ?? []);
-  const steps = [...planRoles(planning, grants), ...planUsers(planning), ...planIssuers(planning)];
-  const drop = (kind: Step['kind'], name: string, remove: () => readonly string[]) =>
-    steps.push({
-      kind,
-      name,
-      result: prunes ? 'removed' : 'not in the file',
-      changes: prunes ? remove() : [],
-    });
-  for (const role of state.roles.keys()) {
-    const name = role.slice(SERVICE_ROLE_PREFIX.length);
-    if (!role.startsWith(SERVICE_ROLE_PREFIX) || file.services.has(name)) continue;
-    drop('service', name, () => [
-      ...planner.deleteRole(role),
-      ...(file.users.has(name) ? [] : planner.deleteUser(name, (held) => held === role)),
-    ]);
+  const document = buildDocument(planning);
+
+  const steps = [
+    ...planRoles(planning, grants),
+    ...planUsers(planning),
+    ...planIssuers(planning),
+    ...planUnlisted(planning),
+  ];
+  if (prunes) {
+    pruneRuleUsers(planning, document);
+    steps.push(...pruneGrantRoles(planning, grants));
   }
-  for (const name of otherUsers) drop('user', name, () => planner.deleteUser(name));
-  for (const issuer of otherIssuers) drop('issuer', issuer.url, () => []);
-  const calls = Object.entries({ ...(!prunes && before.calls), ...file.calls }).sort();
-  const document = {
-    version: before.version,
-    users: [...file.users.keys(), ...(prunes ? [] : otherUsers)].sort(),
-    ...(calls.length > 0 && { calls: Object.fromEntries(calls) }),
-    issuers: [...file.issuers, ...(prunes ? [] : otherIssuers)],
-  };
-  const ruleUsers = document.issuers.flatMap(({ rules }) => rules.map(toRuleUser));
-  for (const name of prunes ? state.users.keys() : [])
-    if (name.startsWith('role:') && !ruleUsers.includes(name)) planner.deleteUser(name);
-  for (const role of prunes ? state.roles.keys() : [])
-    if (GRANT_ROLE.test(role) && !grants.includes(role)) drop('role', role, () => planner.deleteRole(role));
   const writes = planner.takeWrites();
+
   // The document comes last, so that a run that was cut short still knows what it has to remove.
-  const isSame = before.version > 0 && equalBytes(encodeAccess(document), encodeAccess(before));
-  const key = encodeAccess({ ...document, version: before.version + Number(!isSame) });
-  planner.putRole(ACCESS_ROLE, [{ type: 'read', key }]);
+  planDocument(planning, document);
   writes.push(...planner.takeWrites());
+
   return { steps, warnings: listWarnings(planning), writes, demoted: planner.demoted, document };
 }
 
 type Planning = {
+  /** What the store should become. */
   readonly file: AccessFile;
+  /** The users and roles that the store has now. */
   readonly state: AuthState;
+  /** The document of the file that was applied last. */
   readonly before: AccessDocument;
+  /** Collects the writes of all steps. */
   readonly planner: Planner;
+  /** Whether entries that the file no longer lists are removed. */
+  readonly prunes: boolean;
 };
 
 function toStep(kind: Step['kind'], name: string, existed: boolean, changes: readonly string[]): Step {
-  return { kind, name, result: !existed ? 'created' : changes.length > 0 ? 'changed' : 'unchanged', changes };
+  if (!existed) return { kind, name, result: 'created', changes };
+  return { kind, name, result: changes.length > 0 ? 'changed' : 'unchanged', changes };
 }
 
 function planRoles({ file, state, before, planner }: Planning, grants: readonly string[]): Step[] {
@@ -130,7 +118,7 @@ function planRoles({ file, state, before, planner }: Planning, grants: readonly 
 
 function planUsers({ file, state, before, planner }: Planning): Step[] {
   const services = [...file.services].map(([name, permissions]) => {
-    const role = SERVICE_ROLE_PREFIX + name;
+    const role = toServiceRole(name);
     const wasUser = before.users.includes(name);
     if (state.users.get(name)?.includes(ROOT) && !wasUser)
       throw new Failure(
@@ -158,14 +146,84 @@ function planIssuers({ file, before, planner }: Planning): Step[] {
   });
 }
 
-/** The roles that begin with `muster-` are the gateways' own, and permit nothing. */
+/** Returns the users and issuers of earlier files that this file does not list. */
+function findUnlisted({ file, before }: Planning): Pick<AccessDocument, 'users' | 'issuers'> {
+  return {
+    users: before.users.filter((name) => !file.services.has(name) && !file.users.has(name)),
+    issuers: before.issuers.filter((old) => !file.issuers.some((issuer) => isSameIssuer(issuer, old))),
+  };
+}
+
+/** Removes the services, users and issuers that the file no longer lists. Without pruning, it only reports them. */
+function planUnlisted(planning: Planning): Step[] {
+  const { file, state, planner, prunes } = planning;
+  const { users, issuers } = findUnlisted(planning);
+  const services = [...state.roles.keys()]
+    .flatMap((role) => parseServiceRole(role) ?? [])
+    .filter((name) => !file.services.has(name));
+
+  const drop = (kind: Step['kind'], name: string, remove: () => readonly string[]): Step =>
+    prunes
+      ? { kind, name, result: 'removed', changes: remove() }
+      : { kind, name, result: 'not in the file', changes: [] };
+  return [
+    ...services.map((name) => drop('service', name, () => deleteService(planning, name))),
+    ...users.map((name) => drop('user', name, () => planner.deleteUser(name))),
+    ...issuers.map(({ url }) => drop('issuer', url, () => [])),
+  ];
+}
+
+function deleteService({ file, planner }: Planning, name: string): string[] {
+  const role = toServiceRole(name);
+  const changes = planner.deleteRole(role);
+  if (!file.users.has(name)) changes.push(...planner.deleteUser(name, (held) => held === role));
+  return changes;
+}
+
+function pruneRuleUsers({ state, planner }: Planning, document: AccessDocument): void {
+  const needed = document.issuers.flatMap(({ rules }) => rules.map(toRuleUser));
+  for (const name of state.users.keys())
+    if (isRuleUser(name) && !needed.includes(name)) planner.deleteUser(name);
+}
+
+function pruneGrantRoles({ state, planner }: Planning, grants: readonly string[]): Step[] {
+  return [...state.roles.keys()]
+    .filter((role) => parseGrantRole(role) && !grants.includes(role))
+    .map((name) => ({ kind: 'role', name, result: 'removed', changes: planner.deleteRole(name) }));
+}
+
+/** Returns the new document, which still has the version of the old one. */
+function buildDocument(planning: Planning): AccessDocument {
+  const { file, before, prunes } = planning;
+  const kept = prunes
+    ? { users: [], issuers: [], calls: {} }
+    : { ...findUnlisted(planning), calls: before.calls };
+  const calls = Object.entries({ ...kept.calls, ...file.calls }).sort();
+  return {
+    version: before.version,
+    users: [...file.users.keys(), ...kept.users].sort(),
+    ...(calls.length > 0 && { calls: Object.fromEntries(calls) }),
+    issuers: [...file.issuers, ...kept.issuers],
+  };
+}
+
+function planDocument({ before, planner }: Planning, document: AccessDocument): void {
+  const isSame = before.version > 0 && equalBytes(encodeAccess(document), encodeAccess(before));
+  const version = isSame ? before.version : before.version + 1;
+  planner.putRole(ACCESS_ROLE, [{ type: 'read', key: encodeAccess({ ...document, version }) }]);
+}
+
 function listWarnings({ file, state, before }: Planning): string[] {
   return [...state.users].flatMap(([name, roles]) => {
-    const isHandMade = roles.some((role) => !isUserRole(role) && !/^(service:|muster-)/.test(role));
-    if (isHandMade && file.services.size > 0 && !file.services.has(name) && !file.users.has(name))
+    if (
+      roles.some(isCustomRole) &&
+      file.services.size > 0 &&
+      !file.services.has(name) &&
+      !file.users.has(name)
+    )
       return `drains and rollouts ignore the calls of ${name}: if it calls services, list it under services`;
     const others = (file.services.has(name) ? roles : [])
-      .filter((role) => role !== SERVICE_ROLE_PREFIX + name && !role.startsWith('muster-'))
+      .filter((role) => role !== toServiceRole(name) && !isInternalRole(role))
       .filter((role) => !before.users.includes(name) || !isUserRole(role));
     if (others.length === 0) return [];
     return `${name} may do more than its line says, by the role ${others.join(' and ')}: user revoke-role takes that away`;
@@ -177,7 +235,7 @@ function listLines(issuer: AccessDocument['issuers'][number] | undefined): strin
   return [
     ...Object.entries(settings).map(([name, value]) => `${name} ${value}`),
     ...(ca ? [`ca …${ca.replace(/-----.*?-----|\s/g, '').slice(-12)}`] : []),
-    ...rules.map((rule) => `${rule.claim}=${rule.value} is ${toRuleUser(rule).replace(/^role:/, '')}`),
+    ...rules.map((rule) => `${rule.claim}=${rule.value} is ${rule.service ?? formatGrant(rule)}`),
   ];
 }
 
@@ -244,8 +302,7 @@ class Planner {
     const held = this.#users.get(name);
     if (name === ROOT || !held) return [];
     // A gateway in front of etcd marks the issuers of scoped tokens with an empty role.
-    if (!held.every((role) => isGiven(role) || role.startsWith('muster-token-')))
-      return this.#revoke(name, isGiven);
+    if (!held.every((role) => isGiven(role) || isTokenRole(role))) return this.#revoke(name, isGiven);
     if (held.includes(ROOT)) this.demoted.add(name);
     this.#removals.push((api, options) => api.userDelete({ name }, options));
     return [`-user ${name}`];

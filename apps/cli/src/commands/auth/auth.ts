@@ -1,4 +1,4 @@
-import { unless } from '@muster/contract';
+import { ROOT, unless } from '@muster/contract';
 import { verb } from '../../parser/command.ts';
 import { doneView, headerFields, responseMessage } from '../../print/header.ts';
 import { badArgs } from '../../process/failure.ts';
@@ -23,8 +23,8 @@ export const AUTH_VERBS = [
       const enable = () => api.authEnable(options(call.signal));
       let result = await unless('ROOT_ROLE_MISSING', enable());
       if (!result) {
-        await unless('ROLE_EXISTS', api.roleAdd({ name: 'root' }, options(call.signal)));
-        await api.userGrantRole({ user: 'root', role: 'root' }, options(call.signal));
+        await unless('ROLE_EXISTS', api.roleAdd({ name: ROOT }, options(call.signal)));
+        await api.userGrantRole({ user: ROOT, role: ROOT }, options(call.signal));
         result = await enable();
       }
       return doneView('Authentication Enabled\n', 'AuthEnableResponse', result);

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { toRuleUser } from '@muster/contract';
+import { ROOT, toRuleUser } from '@muster/contract';
 import { readInput } from '../../process/yaml-file.ts';
 import { parseAccessFile } from '../access/access-file.ts';
 import { readState } from '../access/apply.ts';
@@ -7,7 +7,7 @@ import { planAccess } from '../access/plan.ts';
 import { type Check, findClient } from './survey.ts';
 
 /** An installed cluster has these users before any file is applied. */
-const FOUNDERS = ['root', 'admin'];
+const FOUNDERS = [ROOT, 'admin'];
 
 /** Compares the store with `--access-file`. A comparison that was asked for and cannot be made is an error. */
 export const checkAccess: Check = async (survey) => {
@@ -18,7 +18,7 @@ export const checkAccess: Check = async (survey) => {
   const { text, name: source } = await readInput(path, io);
   const state = await readState(client, signal);
   const file = parseAccessFile(text, source, dirname(path));
-  const root = [...file.services.keys()].find((name) => state.users.get(name)?.includes('root'));
+  const root = [...file.services.keys()].find((name) => state.users.get(name)?.includes(ROOT));
   const revoke = `musterd ctl user revoke-role ${root} root`;
   if (root) return [{ problem: `The service ${root} may do everything.`, remedy: revoke }];
   const { steps, warnings, document } = planAccess(file, state, true);

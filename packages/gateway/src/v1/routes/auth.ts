@@ -5,6 +5,7 @@ import {
   KvError,
   type LoginResult,
   parseSeconds,
+  ROOT,
   type ScopedToken,
   toClientUser,
   unless,
@@ -71,7 +72,7 @@ export async function getUser(
 /** Every user may read its own roles. */
 async function listPermissions({ api }: V1Context, name: string, call: CallOptions) {
   const { roles } = await api.userGet({ name }, call);
-  if (roles.includes('root')) return [{ permType: 'READWRITE', key: 'AA==', range_end: 'AA==' }];
+  if (roles.includes(ROOT)) return [{ permType: 'READWRITE', key: 'AA==', range_end: 'AA==' }];
   const found = await Promise.all(roles.map((role) => api.roleGet({ role }, call)));
   const encode = (key: Uint8Array = new Uint8Array()) => Buffer.from(key).toString('base64');
   return found

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOfEach } from '../../../test/support/garbage.ts';
+import { bytesOfEach } from '../../../../test/support/garbage.ts';
 import { parseAnyNames, parseExactJson } from './exact-json.ts';
 
 test('an escaped member name is not taken for a name of an earlier text', () => {

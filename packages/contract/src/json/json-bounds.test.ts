@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fc } from '../../../test/support/fast-check.ts';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { passedBound } from './json-bounds.ts';
 
 const passed = (text: string, depth: number, parts: number) =>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fc } from '../../../test/support/fast-check.ts';
+import { fc } from '../../../../test/support/fast-check.ts';
 import {
   fromBase64,
   idFromHex,
@@ -10,7 +10,7 @@ import {
   parseSeconds,
   toBase64,
   toBase64Url,
-} from './index.ts';
+} from '../index.ts';
 
 test('base64 of any bytes comes back from both alphabets, padded or not', () => {
   fc.assert(
