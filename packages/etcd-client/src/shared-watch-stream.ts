@@ -7,7 +7,7 @@ import { CLIENT_LIMITS } from './limits.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
 /** A watch's slot on a stream. `watch` is cleared when the watch leaves. */
-type Entry = {
+type WatchSlot = {
   watch: RemoteWatch | undefined;
   id: bigint | undefined;
   /** How many requests for progress the stream had sent before the watch's create request. */
@@ -45,10 +45,10 @@ export class SharedWatchStream {
   readonly #stream: ClientDuplexStream<WatchStreamRequest, WatchMessage>;
   readonly #clock: Clock;
   readonly #hooks: WatchStreamHooks;
-  readonly #entries = new Map<RemoteWatch, Entry>();
-  readonly #byId = new IntegerMap<bigint, Entry>();
-  readonly #waiting: Entry[] = [];
-  readonly #creating: Entry[] = [];
+  readonly #entries = new Map<RemoteWatch, WatchSlot>();
+  readonly #byId = new IntegerMap<bigint, WatchSlot>();
+  readonly #waiting: WatchSlot[] = [];
+  readonly #creating: WatchSlot[] = [];
   #progressTimer: Timer | undefined;
   #progressRequests = 0;
   /** At most this many responses to those are still to come. Servers drop some requests, so it may be fewer. */
@@ -89,7 +89,7 @@ export class SharedWatchStream {
 
   /** With `isUrgent`, the watch is created before those that wait. */
   add(watch: RemoteWatch, isUrgent = false): void {
-    const entry: Entry = { watch, id: undefined, requestsBefore: 0, withheld: 0, doubt: undefined };
+    const entry: WatchSlot = { watch, id: undefined, requestsBefore: 0, withheld: 0, doubt: undefined };
     this.#entries.set(watch, entry);
     if (isUrgent) this.#waiting.unshift(entry);
     else this.#waiting.push(entry);
@@ -141,7 +141,7 @@ export class SharedWatchStream {
    * Whether a progress response may be older than the watch, and so says nothing about its history. etcd sends
    * `created` through a queue of its own, which overtakes the responses that wait behind events.
    */
-  #isOvertaken(entry: Entry, { revision = 0 }: WatchMessage['header']): boolean {
+  #isOvertaken(entry: WatchSlot, { revision = 0 }: WatchMessage['header']): boolean {
     const { doubt } = entry;
     if (doubt === undefined) return false;
     if (revision <= doubt.createdRevision && doubt.responsesMax-- > 0) return true;
@@ -150,7 +150,7 @@ export class SharedWatchStream {
   }
 
   /** The server has sent something that is newer than the watch, so it has dealt with all requests from before. */
-  #endDoubt(entry: Entry): void {
+  #endDoubt(entry: WatchSlot): void {
     entry.doubt = undefined;
     this.#unanswered = Math.min(this.#unanswered, this.#progressRequests - entry.requestsBefore);
   }
@@ -207,7 +207,7 @@ export class SharedWatchStream {
     this.#advanced(entry, header);
   }
 
-  #advanced({ watch }: Entry, header: WatchMessage['header']): void {
+  #advanced({ watch }: WatchSlot, header: WatchMessage['header']): void {
     if (watch && !this.#closed) this.#hooks.onAdvanced?.(watch, header);
   }
 

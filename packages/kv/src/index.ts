@@ -33,8 +33,8 @@ export type {
   Engine,
   EngineReader,
   EngineView,
-  Entry,
   Table,
+  TableRow,
 } from './storage/engine.ts';
 export { MemoryEngine } from './testing/memory-engine.ts';
 export { needsDryRun } from './txn/dry-run.ts';

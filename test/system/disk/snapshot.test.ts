@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
-import type { Entry } from '@muster/kv';
+import type { TableRow } from '@muster/kv';
 import { TABLES } from '@muster/kv/storage';
 import { called } from '../../../packages/disk/src/fs/fs.ts';
 import {
@@ -38,7 +38,7 @@ const install = (store: DiskSnapshotStore, name: string): Promise<void> =>
   new Promise((resolve, reject) => store.install(name, (error) => (error ? reject(error) : resolve())));
 const flush = (engine: LmdbEngine): Promise<void> =>
   new Promise((resolve, reject) => engine.flush((error) => (error ? reject(error) : resolve())));
-const content = (engine: LmdbEngine): Entry[][] => TABLES.map((table) => [...engine.iterate(table)]);
+const content = (engine: LmdbEngine): TableRow[][] => TABLES.map((table) => [...engine.iterate(table)]);
 
 function fill(engine: LmdbEngine, seed: number, tag: number): void {
   const prng = new Prng(seed);

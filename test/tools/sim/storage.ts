@@ -1,7 +1,7 @@
 /** The simulator's stand-ins for LMDB and its snapshots: the reference engine with delayed flushes, and SimFs files. */
 import type { Prng } from '@muster/base';
 import type { Fs, FsFile } from '@muster/disk';
-import { type Entry, MemoryEngine, type Table } from '@muster/kv';
+import { MemoryEngine, type Table, type TableRow } from '@muster/kv';
 import { TABLES } from '@muster/kv/storage';
 import { RAFT_META_KEY, type SnapshotStore } from '@muster/member';
 import { called } from '../../../packages/disk/src/fs/fs.ts';
@@ -157,7 +157,7 @@ function encodeSnapshot(engine: MemoryEngine): { bytes: Uint8Array; tag: number;
   const blocks = new BlockWriter(header);
   const parts: Uint8Array[] = [header];
   for (const [number, table] of TABLES.entries()) {
-    for (const [key, value] of copy.iterate(table) as Iterable<Entry>) {
+    for (const [key, value] of copy.iterate(table) as Iterable<TableRow>) {
       blocks.add(number, key, value);
       if (blocks.full) parts.push(Buffer.from(blocks.take()));
     }

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { orElse } from '@muster/base';
 
-type Entry = {
+type ProcessInfo = {
   readonly pid: number;
   readonly parent: number;
   /** Includes the time of the start, because pids are reused. */
@@ -31,7 +31,7 @@ export class ProcessTree {
   look(root: number | undefined): number[] {
     const all = process.platform === 'linux' ? fromProc() : fromPs();
     const session = all.find(({ pid }) => pid === process.pid)?.session;
-    const isMarked = (entry: Entry) =>
+    const isMarked = (entry: ProcessInfo) =>
       this.#marker !== undefined &&
       entry.session === session &&
       procFile(entry.pid, 'environ').split('\0').includes(this.#marker);
@@ -56,7 +56,7 @@ const ENGINES =
  * environment, and their descendants. The result is false if the system does not tell.
  */
 export function areForeign(sockets: readonly { uid: string; inode: string }[], root: number, marker: string) {
-  const mayOwn = ({ pid }: Pick<Entry, 'pid'>) => {
+  const mayOwn = ({ pid }: Pick<ProcessInfo, 'pid'>) => {
     const readLink = (fd: string) => orElse(() => readlinkSync(`/proc/${pid}/fd/${fd}`), '');
     const files = orElse(() => readdirSync(`/proc/${pid}/fd`), []).map(readLink);
     if (files.some(Boolean)) return sockets.some(({ inode }) => files.includes(`socket:[${inode}]`));
@@ -65,7 +65,7 @@ export function areForeign(sockets: readonly { uid: string; inode: string }[], r
   };
   if (mayOwn({ pid: root })) return false;
   const all = fromProc();
-  const isRelated = ({ pid, session }: Entry) =>
+  const isRelated = ({ pid, session }: ProcessInfo) =>
     session === `${root}` || ENGINES.test(procFile(pid, 'comm')) || procFile(pid, 'environ').includes(marker);
   const related = new Set(all.filter(isRelated));
   for (const { pid } of related) for (const entry of all) if (entry.parent === pid) related.add(entry);
@@ -79,7 +79,7 @@ export function isDefunct(group: number): boolean {
 }
 
 /** Leaves out zombies, which stay for ever in a container without an init process. */
-function fromProc(): Entry[] {
+function fromProc(): ProcessInfo[] {
   return orElse(() => readdirSync('/proc'), []).flatMap((name) => {
     const pid = Number(name);
     const stat = pid > 0 ? procFile(pid, 'stat') : '';
@@ -92,7 +92,7 @@ function fromProc(): Entry[] {
   });
 }
 
-function fromPs(): Entry[] {
+function fromPs(): ProcessInfo[] {
   const { stdout } = spawnSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid=', '-o', 'stat=', '-o', 'lstart=']);
   return [...String(stdout).matchAll(/^ *(\d+) +(\d+) +[^Z ]\S* +(.*)$/gm)].map(([, pid, parent, start]) => ({
     pid: Number(pid),

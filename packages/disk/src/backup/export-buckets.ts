@@ -6,7 +6,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { compareBytes, EMPTY_BYTES, goString, prefixEnd, utf8 } from '@muster/base';
 import { idToHex } from '@muster/contract';
-import type { EngineReader, Entry, MemberInfo } from '@muster/kv';
+import type { EngineReader, MemberInfo, TableRow } from '@muster/kv';
 import {
   ALARM_TYPES,
   AUTH_META_KEY,
@@ -33,7 +33,7 @@ import {
 import { AlarmSchema, LeaseSchema, RoleSchema, UserSchema } from './gen/backend_pb.js';
 
 /** Keys are in ascending order. Empty buckets are included, because etcd expects all of them. */
-type BackendBucket = { readonly name: string; readonly entries: Iterable<Entry> };
+type BackendBucket = { readonly name: string; readonly entries: Iterable<TableRow> };
 
 /** The metadata that the file needs beyond the contents of the tables. */
 export type BackendMeta = {
@@ -62,7 +62,7 @@ export function etcdBuckets(reader: EngineReader, stamp: BackendMeta): readonly 
   ];
 }
 
-function* revisions(reader: EngineReader): Generator<Entry> {
+function* revisions(reader: EngineReader): Generator<TableRow> {
   let newest = 0;
   for (const [key, record] of reader.iterate('revisions')) {
     const main = revisionMain(key);
@@ -77,7 +77,7 @@ function* revisions(reader: EngineReader): Generator<Entry> {
   }
 }
 
-function* leases(reader: EngineReader): Generator<Entry> {
+function* leases(reader: EngineReader): Generator<TableRow> {
   for (const [key, record] of reader.iterate('leases')) {
     const { ttlSeconds, remainingTtlSeconds } = decodeLease(record);
     const id = BigInt.asIntN(64, idOfKey(key));
@@ -90,16 +90,16 @@ function* leases(reader: EngineReader): Generator<Entry> {
   }
 }
 
-function authState(reader: EngineReader): Entry[] {
+function authState(reader: EngineReader): TableRow[] {
   const record = reader.get('auth', AUTH_META_KEY);
   if (record === undefined) return [];
   const { enabled, revision } = decodeAuthMeta(record);
-  const entries: Entry[] = enabled ? [[utf8('authEnabled'), new Uint8Array([1])]] : [];
+  const entries: TableRow[] = enabled ? [[utf8('authEnabled'), new Uint8Array([1])]] : [];
   return [...entries, [utf8('authRevision'), number(revision)]];
 }
 
 /** Converts the users or the roles, whose keys begin with `from`. */
-function* named(reader: EngineReader, from: Uint8Array, convert: typeof etcdUser): Generator<Entry> {
+function* named(reader: EngineReader, from: Uint8Array, convert: typeof etcdUser): Generator<TableRow> {
   for (const [key, record] of reader.iterate('auth', { from, to: prefixEnd(from) })) {
     const { name } = authKey(key);
     yield [utf8(name), convert(name, record)];
@@ -122,8 +122,8 @@ function etcdRole(name: string, record: Uint8Array): Uint8Array {
 
 const REMOVED = utf8('removed');
 
-function alarms(reader: EngineReader): Entry[] {
-  const found = [...reader.iterate('alarms')].map(([key]): Entry => {
+function alarms(reader: EngineReader): TableRow[] {
+  const found = [...reader.iterate('alarms')].map(([key]): TableRow => {
     const { memberId, alarm } = alarmOfKey(key);
     const type = BigInt(ALARM_TYPES.indexOf(alarm));
     return [toBinary(AlarmSchema, create(AlarmSchema, { memberId, type })), EMPTY_BYTES];
@@ -131,7 +131,7 @@ function alarms(reader: EngineReader): Entry[] {
   return found.sort((a, b) => compareBytes(a[0], b[0]));
 }
 
-function* members(reader: EngineReader, removed: boolean): Generator<Entry> {
+function* members(reader: EngineReader, removed: boolean): Generator<TableRow> {
   for (const [key, record] of reader.iterate('members')) {
     const id = idOfKey(key);
     const member = decodeMember(id, record);
@@ -148,11 +148,11 @@ function memberJson({ id, peerUrls, name, clientUrls, isLearner }: MemberInfo): 
   return `{${parts.join(',')}}`;
 }
 
-function meta(reader: EngineReader, stamp: BackendMeta): Entry[] {
+function meta(reader: EngineReader, stamp: BackendMeta): TableRow[] {
   const { compactRevision, finishedRevision } = readStoreMeta(reader);
   const learners = stamp.learners.length > 0 ? `"learners":[${stamp.learners.join()}],` : '';
   const confState = `{"voters":[${stamp.voters.join()}],${learners}"auto_leave":false}`;
-  const entries: Entry[] = [
+  const entries: TableRow[] = [
     [utf8('confState'), utf8(confState)],
     [utf8('consistent_index'), number(stamp.index)],
   ];

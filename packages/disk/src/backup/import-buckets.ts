@@ -1,7 +1,7 @@
 /** Imports the buckets of etcd's backend file into the tables of an engine. */
 import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
 import { concatBytes, crc32c, EMPTY_BYTES, hex, utf8Text } from '@muster/base';
-import type { Engine, Entry, MemberInfo, Permission } from '@muster/kv';
+import type { Engine, MemberInfo, Permission, TableRow } from '@muster/kv';
 import {
   ALARM_TYPES,
   AUTH_META_KEY,
@@ -60,7 +60,7 @@ type ImportOptions = {
  */
 export class BackendImport {
   readonly #engine: Engine;
-  #auth: Entry[] = [];
+  #auth: TableRow[] = [];
   #last: Revision = { main: 0, sub: -1 };
   #finished = NEVER_COMPACTED;
   #scheduled = NEVER_COMPACTED;
@@ -248,7 +248,7 @@ function alarmRecordKey(bytes: Uint8Array): Uint8Array {
 }
 
 /** Converts etcd's bucket `auth` to the global record of table `auth`. */
-function authStateRecord(entries: Iterable<Entry>): Entry | undefined {
+function authStateRecord(entries: Iterable<TableRow>): TableRow | undefined {
   let enabled = false;
   let revision = 0;
   for (const [key, value] of entries) {
@@ -261,7 +261,7 @@ function authStateRecord(entries: Iterable<Entry>): Entry | undefined {
   return revision === 0 && !enabled ? undefined : [AUTH_META_KEY, encodeAuthMeta({ enabled, revision })];
 }
 
-function userRecord(bytes: Uint8Array): Entry {
+function userRecord(bytes: Uint8Array): TableRow {
   const user = parse(UserSchema, bytes, 'a user');
   const name = utf8Text(user.name);
   if (name === '') throw new BackendDamaged('a user without a name');
@@ -271,7 +271,7 @@ function userRecord(bytes: Uint8Array): Entry {
   return [userKey(name), encodeAuthUser({ name, hashedPassword, noPassword, roles, addedAt: 0 })];
 }
 
-function roleRecord(bytes: Uint8Array): Entry {
+function roleRecord(bytes: Uint8Array): TableRow {
   const role = parse(RoleSchema, bytes, 'a role');
   const name = utf8Text(role.name);
   if (name === '') throw new BackendDamaged('a role without a name');

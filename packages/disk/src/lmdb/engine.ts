@@ -1,7 +1,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync } from 'node:fs';
 import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Bounds, Engine, EngineView, Entry, Table } from '@muster/kv';
+import type { Bounds, Engine, EngineView, Table, TableRow } from '@muster/kv';
 import { deleteLong, getLong, isLong, iterateWithLong, putLong } from './long-keys.ts';
 import { type Environment, LOCK_SUFFIX, openEnvironment, tableNumber } from './schema.ts';
 import { closedError, Store, type StoreOptions } from './store.ts';
@@ -82,7 +82,7 @@ export class LmdbEngine implements Engine {
     else this.store.delete(number, key);
   }
 
-  iterate(table: Table, bounds: Bounds = {}): Iterable<Entry> {
+  iterate(table: Table, bounds: Bounds = {}): Iterable<TableRow> {
     return iterateWithLong(this.store, tableNumber(table), bounds);
   }
 

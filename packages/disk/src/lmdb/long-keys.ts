@@ -8,7 +8,7 @@
  */
 import { createHash } from 'node:crypto';
 import { concatBytes, EMPTY_BYTES, mark, prefixEnd } from '@muster/base';
-import type { Bounds, Entry } from '@muster/kv';
+import type { Bounds, TableRow } from '@muster/kv';
 import { tableNumber } from './schema.ts';
 import type { Store } from './store.ts';
 
@@ -151,7 +151,7 @@ export function deleteLong(store: Store, table: number, key: Uint8Array): void {
 
 /** The iteration over one room. Its `bounds` are those of the rests of keys. */
 type Level = {
-  readonly entries: Iterator<Entry>;
+  readonly entries: Iterator<TableRow>;
   readonly room: Uint8Array;
   readonly bounds: Bounds;
   /** The bytes that lead here from the level above, and the length of all that lead here from the top. */
@@ -163,7 +163,7 @@ type Level = {
  * Yields the entries of a table in order, with markers replaced by their long keys. It keeps its own stack, because a
  * key can have thousands of levels.
  */
-export function* iterateWithLong(store: StoreReader, table: number, bounds: Bounds): Generator<Entry> {
+export function* iterateWithLong(store: StoreReader, table: number, bounds: Bounds): Generator<TableRow> {
   const top = store.iterate(table, outerBounds(bounds))[Symbol.iterator]();
   const levels: Level[] = [{ entries: top, room: tableRoom(table), bounds, lead: [], prefixBytes: 0 }];
   try {
@@ -204,7 +204,7 @@ export function* iterateWithLong(store: StoreReader, table: number, bounds: Boun
 }
 
 /** A scan that resumes behind a long key descends through all its levels, so it opens a cursor only on the way back. */
-function* entriesIn(store: StoreReader, room: Uint8Array, bounds: Bounds): Generator<Entry> {
+function* entriesIn(store: StoreReader, room: Uint8Array, bounds: Bounds): Generator<TableRow> {
   const stored = roomBounds(room, outerBounds(bounds));
   const startsAtMarker = !bounds.reverse && bounds.from !== undefined && isLong(bounds.from);
   const link = startsAtMarker ? store.get(OVERFLOW, stored.from) : undefined;

@@ -1,6 +1,6 @@
 /** Writes that LMDB does not have yet, in layers: the newest takes writes, the others wait to be committed. */
 import { binaryString, fromBinaryString, mark } from '@muster/base';
-import type { Entry } from '@muster/kv';
+import type { TableRow } from '@muster/kv';
 import BTreeModule from 'sorted-btree';
 import { TABLE_COUNT } from './schema.ts';
 
@@ -271,11 +271,11 @@ export class Layer {
 
 /** Yields the entries of `below` with a layer's changes applied. */
 export function* mergeChanges(
-  below: Iterable<Entry>,
+  below: Iterable<TableRow>,
   table: TableLayer,
   keys: Generator<string, undefined>,
   reverse: boolean,
-): Generator<Entry> {
+): Generator<TableRow> {
   const direction = reverse ? -1 : 1;
   let next = keys.next().value;
   for (const entry of below) {

@@ -1,6 +1,6 @@
 import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Bounds, Entry } from '@muster/kv';
+import type { Bounds, TableRow } from '@muster/kv';
 import { isFull, lacksDescriptors } from '../fs/fs.ts';
 import { SLICED_CHANGES_MIN, storedTag, writeLayer } from './commit.ts';
 import { keyText, Layer, mergeChanges } from './overlay.ts';
@@ -194,7 +194,7 @@ export class Store {
   }
 
   /** In key order; see `EngineReader.iterate`. */
-  iterate(table: number, bounds: Bounds = {}): Iterable<Entry> {
+  iterate(table: number, bounds: Bounds = {}): Iterable<TableRow> {
     const stored = this.#database(table).getRange({ ...storedRange(bounds), ...this.#before } as never);
     const { reverse = false } = bounds;
     const from = bounds.from ? keyText(bounds.from) : '';
@@ -461,6 +461,6 @@ type TableStats = {
   readonly overflowPages: number;
 };
 
-function* iterateEntries(range: Iterable<{ key: unknown; value: Uint8Array }>): Generator<Entry> {
+function* iterateEntries(range: Iterable<{ key: unknown; value: Uint8Array }>): Generator<TableRow> {
   for (const { key, value } of range) yield [key as Uint8Array, value];
 }

@@ -1,5 +1,5 @@
 import { mark } from '@muster/base';
-import type { Bounds, EngineView, Entry, Table } from '@muster/kv';
+import type { Bounds, EngineView, Table, TableRow } from '@muster/kv';
 import { getLong, isLong, iterateWithLong, type StoreReader } from './long-keys.ts';
 import { type Environment, type StoreDatabase, tableNumber } from './schema.ts';
 import { storedRange } from './store.ts';
@@ -37,7 +37,7 @@ export class LmdbView implements EngineView {
     return isLong(key) ? getLong(this.#reader, number, key) : this.#reader.get(number, key);
   }
 
-  iterate(table: Table, bounds: Bounds = {}): Iterable<Entry> {
+  iterate(table: Table, bounds: Bounds = {}): Iterable<TableRow> {
     return iterateWithLong(this.#reader, tableNumber(table), bounds);
   }
 
@@ -48,7 +48,7 @@ export class LmdbView implements EngineView {
     this.#onClose();
   }
 
-  *#iterate(table: number, bounds: Bounds): Generator<Entry> {
+  *#iterate(table: number, bounds: Bounds): Generator<TableRow> {
     const range = this.#database(table).getRange({
       ...storedRange(bounds),
       transaction: this.#transaction,

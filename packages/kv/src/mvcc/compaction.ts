@@ -1,5 +1,5 @@
 import { mark } from '@muster/base';
-import type { Entry } from '../storage/engine.ts';
+import type { TableRow } from '../storage/engine.ts';
 import { decodeChange, decodeHead, isDeletion } from '../storage/key-records.ts';
 import { type Revision, revisionKey, revisionMain, revisionSub } from '../storage/revision.ts';
 import type { CompactionState } from '../storage/state-records.ts';
@@ -75,10 +75,10 @@ export class Compactor {
   }
 
   /** Returns the next batch of records, up to revision `end`. */
-  #nextRecords({ cursor }: CompactionState, end: number): { records: Entry[]; isFull: boolean } {
+  #nextRecords({ cursor }: CompactionState, end: number): { records: TableRow[]; isFull: boolean } {
     if (cursor.main > end) return { records: [], isFull: false };
     const bounds = { from: revisionKey(cursor.main, cursor.sub), to: revisionKey(end + 1, 0) };
-    const records: Entry[] = [];
+    const records: TableRow[] = [];
     let weight = 0;
     for (const entry of this.#store.engine.iterate('revisions', bounds)) {
       records.push(entry);

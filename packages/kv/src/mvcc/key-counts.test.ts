@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';
 import { StateMachine } from '../state-machine/state-machine.ts';
-import type { Bounds, Entry, Table } from '../storage/engine.ts';
+import type { Bounds, Table, TableRow } from '../storage/engine.ts';
 import { MemoryEngine } from '../testing/memory-engine.ts';
 
 /** Counts the records that are looked at. */
 class CountingEngine extends MemoryEngine {
   looked = 0;
 
-  override *iterate(table: Table, bounds?: Bounds): Generator<Entry> {
+  override *iterate(table: Table, bounds?: Bounds): Generator<TableRow> {
     for (const entry of super.iterate(table, bounds)) {
       this.looked++;
       yield entry;

@@ -1,7 +1,7 @@
 /** Counts the keys of large ranges without visiting every key each time. */
 import { binarySearch, compareBytes, equalBytes, keyAfter, mark, type Steps } from '@muster/base';
 import { type KeyInterval, rangeContains } from '../intervals/key-range.ts';
-import type { EngineReader, Entry } from '../storage/engine.ts';
+import type { EngineReader, TableRow } from '../storage/engine.ts';
 import { decodeChange, isDeletion } from '../storage/key-records.ts';
 import { revisionKey, revisionMain } from '../storage/revision.ts';
 import { weightOf } from '../storage/work-meter.ts';
@@ -182,7 +182,7 @@ function* countBefore(
   return count;
 }
 
-function keysIn(engine: EngineReader, from: Uint8Array, to: Uint8Array | undefined): Iterable<Entry> {
+function keysIn(engine: EngineReader, from: Uint8Array, to: Uint8Array | undefined): Iterable<TableRow> {
   return engine.iterate('keys', to === undefined ? { from } : { from, to });
 }
 

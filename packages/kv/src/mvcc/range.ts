@@ -9,7 +9,7 @@ import {
 } from '@muster/base';
 import type { KeyValue, RangeRequest, RangeResult, SortTarget } from '../api/types.ts';
 import { type KeyInterval, keyRange } from '../intervals/key-range.ts';
-import type { Entry } from '../storage/engine.ts';
+import type { TableRow } from '../storage/engine.ts';
 import { decodeHead, isDeletion, type KeyHead, mainOfRecord } from '../storage/key-records.ts';
 import { PAIR_BYTES, ReadMemory } from '../storage/read-memory.ts';
 import type { WorkMeter } from '../storage/work-meter.ts';
@@ -133,7 +133,7 @@ export function* eachHead(
 }
 
 /** Returns the last key of the step, or `undefined` if the scan is finished. */
-function headsStep(heads: Iterable<Entry>, take: TakeHead, meter: WorkMeter): Uint8Array | undefined {
+function headsStep(heads: Iterable<TableRow>, take: TakeHead, meter: WorkMeter): Uint8Array | undefined {
   for (const [key, record] of heads) {
     meter.bytes += key.length;
     const weight = take(key, record);

@@ -31,7 +31,7 @@ export type Bounds = {
   readonly keyBytes?: number;
 };
 
-export type Entry = readonly [key: Uint8Array, value: Uint8Array];
+export type TableRow = readonly [key: Uint8Array, value: Uint8Array];
 
 export interface EngineReader {
   get(table: Table, key: Uint8Array): Uint8Array | undefined;
@@ -39,7 +39,7 @@ export interface EngineReader {
    * Iterates in key order. The caller must finish or abandon the iterator within the same event-loop iteration, and must
    * not write to the table meanwhile. It may keep the bytes but must not change them.
    */
-  iterate(table: Table, bounds?: Bounds): Iterable<Entry>;
+  iterate(table: Table, bounds?: Bounds): Iterable<TableRow>;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { assert } from '@muster/base';
-import type { Bounds, Engine, EngineView, Entry, Table } from '../storage/engine.ts';
+import type { Bounds, Engine, EngineView, Table, TableRow } from '../storage/engine.ts';
 import { TABLES } from '../storage/engine.ts';
 import { SortedTable } from './sorted-table.ts';
 
@@ -46,7 +46,7 @@ export class MemoryEngine implements Engine {
     return this.#table(table).get(key);
   }
 
-  iterate(table: Table, bounds: Bounds = {}): Iterable<Entry> {
+  iterate(table: Table, bounds: Bounds = {}): Iterable<TableRow> {
     return this.#table(table).iterate(bounds);
   }
 

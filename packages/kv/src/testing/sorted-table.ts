@@ -1,6 +1,6 @@
 import { compareBytes } from '@muster/base';
 import BTreeModule from 'sorted-btree';
-import type { Bounds, Entry } from '../storage/engine.ts';
+import type { Bounds, TableRow } from '../storage/engine.ts';
 
 // The package is CommonJS with a default export.
 const BTree = BTreeModule.default;
@@ -36,7 +36,7 @@ export class SortedTable {
     return old;
   }
 
-  *iterate({ from, to, reverse }: Bounds): Generator<Entry> {
+  *iterate({ from, to, reverse }: Bounds): Generator<TableRow> {
     const entries = reverse ? this.#tree.entriesReversed(to, undefined, true) : this.#tree.entries(from);
     for (const entry of entries) {
       if (reverse && from !== undefined && compareBytes(entry[0], from) < 0) return;

@@ -66,12 +66,12 @@ type Followed = {
 };
 
 /** An open subscription with `calls`. `service` may be `*`. */
-type Calling = Pick<Entry, 'service' | 'client' | 'login'> & {
+type Calling = Pick<TrackedObserver, 'service' | 'client' | 'login'> & {
   /** False for a gRPC watch, whose client may or may not call the instances. */
   readonly isDeclared: boolean;
 };
 
-type Entry = {
+type TrackedObserver = {
   readonly service: string;
   readonly client: ObserverClient;
   readonly login: CallerLogin;
@@ -132,9 +132,9 @@ const POLLER: ObserverClient = { client: '', address: '' };
 export class Observers {
   readonly #clock: Clock;
   readonly #countMax: number;
-  readonly #byService = new Map<string, Set<Entry>>();
+  readonly #byService = new Map<string, Set<TrackedObserver>>();
   /** Disconnected clients, oldest first. */
-  readonly #lost = new Set<Entry>();
+  readonly #lost = new Set<TrackedObserver>();
   readonly #lostLimiter: Limiter;
   /** The time until which each service expects the return of callers that did not fit into `#lost`, earliest first. */
   readonly #expected = new Map<string, number>();
@@ -208,7 +208,7 @@ export class Observers {
     const login = this.findLogin(followed);
     if (!login) return () => {};
     this.#forgetLost();
-    const entry: Entry = {
+    const entry: TrackedObserver = {
       service: toKey(ns, name),
       client,
       login,
@@ -243,7 +243,7 @@ export class Observers {
    */
   *reports(questions: readonly ObserverQuestion[]): Steps<ObserverReport[] | Promise<ObserverReport[]>> {
     this.#forgetLost();
-    const known = new Map<string, Entry[]>();
+    const known = new Map<string, TrackedObserver[]>();
     const verdicts: Promise<unknown>[] = [];
     for (const question of questions) {
       const key = identifyCallers(question);
@@ -275,7 +275,10 @@ export class Observers {
   }
 
   /** Lists the subscriptions that may count, and adds to `verdicts` the checks that they still need. */
-  *#listEntries({ ns, service, isLocal }: ObserverQuestion, verdicts: Promise<unknown>[]): Steps<Entry[]> {
+  *#listEntries(
+    { ns, service, isLocal }: ObserverQuestion,
+    verdicts: Promise<unknown>[],
+  ): Steps<TrackedObserver[]> {
     const entries = [service, '*'].flatMap((name) => [...(this.#byService.get(toKey(ns, name)) ?? [])]);
     for (const [at, entry] of entries.entries()) {
       const { permission } = entry;
@@ -288,7 +291,10 @@ export class Observers {
     return isLocal ? entries.filter(({ client }) => !client.sync) : entries;
   }
 
-  *#countCallers({ ns, service }: ObserverQuestion, entries: readonly Entry[]): Steps<CallerCounts> {
+  *#countCallers(
+    { ns, service }: ObserverQuestion,
+    entries: readonly TrackedObserver[],
+  ): Steps<CallerCounts> {
     const now = this.#clock.nowMs();
     const keys = [toKey(ns, service), toKey(ns, '*')];
     const callers: CallerCounts = {
@@ -322,12 +328,15 @@ export class Observers {
   }
 
   /** Asks the store for a verdict. The refusal of the subscription itself cannot be awaited, because its client can delay that by not reading. */
-  async #checkPermission(entry: Entry, permission: Permission): Promise<void> {
+  async #checkPermission(entry: TrackedObserver, permission: Permission): Promise<void> {
     entry.isDenied = await permission.isDenied();
     entry.verdict = undefined;
   }
 
-  *#conclude(questions: readonly ObserverQuestion[], entries: Map<string, Entry[]>): Steps<ObserverReport[]> {
+  *#conclude(
+    questions: readonly ObserverQuestion[],
+    entries: Map<string, TrackedObserver[]>,
+  ): Steps<ObserverReport[]> {
     const known = new Map<string, CallerCounts>();
     const reports: ObserverReport[] = [];
     for (const question of questions) {
@@ -370,7 +379,7 @@ export class Observers {
     };
   }
 
-  #lose(entry: Entry): void {
+  #lose(entry: TrackedObserver): void {
     this.#forgetLost();
     const now = this.#clock.nowMs();
     const { service, seen } = entry;
@@ -390,7 +399,7 @@ export class Observers {
     else this.expectCallers();
   }
 
-  #forget(entry: Entry): void {
+  #forget(entry: TrackedObserver): void {
     const entries = this.#byService.get(entry.service);
     if (entries?.delete(entry) && entries.size === 0) this.#byService.delete(entry.service);
   }
@@ -425,7 +434,12 @@ export function listServices({ registers }: ObserverClient, ns: string, user?: s
 }
 
 /** Returns the revision that the callers behind an importer have seen. */
-function countImporter({ importers }: CallerCounts, entry: Entry, sync: SyncFrame, service: string): number {
+function countImporter(
+  { importers }: CallerCounts,
+  entry: TrackedObserver,
+  sync: SyncFrame,
+  service: string,
+): number {
   const exceptions = sync.services.filter(({ name }) => name === service || name === '*');
   if (entry.lostAtMs === undefined) importers.set(sync.cluster, !exceptions.some(({ unknown }) => unknown));
   return Math.min(entry.seen?.() ?? 0, ...exceptions.flatMap(({ seen }) => seen ?? []));

@@ -1,7 +1,7 @@
 import { utf8 } from '@muster/base';
 
 /** An instance or the summary of a service, as the catalog keeps it. */
-export type Entry<T> = {
+export type CatalogEntry<T> = {
   readonly value: T;
   /** About the length of the value as JSON. */
   readonly bytes: number;
@@ -16,7 +16,7 @@ const CHUNK_BYTES = 64 * 1024;
 
 /** The answer to one query. It never changes, and is encoded once for all responses that send it. */
 export class Listing<T> {
-  readonly entries: readonly Entry<T>[];
+  readonly entries: readonly CatalogEntry<T>[];
   /** Whether a limit has left out entries. */
   readonly more: boolean;
   /** About the length of all chunks. */
@@ -29,13 +29,13 @@ export class Listing<T> {
   /** The index of each chunk's first entry. */
   readonly #starts = [0];
 
-  constructor(entries: readonly Entry<T>[], more = false) {
+  constructor(entries: readonly CatalogEntry<T>[], more = false) {
     this.entries = entries;
     this.more = more;
     let checksum = Number(more);
     let chunkBytes = 0;
     for (let i = 0; i < entries.length; i++) {
-      const entry = entries[i] as Entry<T>;
+      const entry = entries[i] as CatalogEntry<T>;
       chunkBytes += entry.bytes;
       if (chunkBytes > CHUNK_BYTES && i > 0) {
         this.#starts.push(i);

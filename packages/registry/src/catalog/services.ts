@@ -12,7 +12,7 @@ import {
 import type { Event, KeyValue } from '@muster/kv';
 import { decodeChange, decodeInstance, parseInstanceKey, parseOverrideKey } from '../store/instances.ts';
 import { AddressIndex, INDEX_BYTES } from './address-index.ts';
-import type { Entry } from './listing.ts';
+import type { CatalogEntry } from './listing.ts';
 import { ANSWERS_FACTOR, type KeptOverride, type ServiceState, Snapshot } from './snapshot.ts';
 import { SortedList } from './sorted-list.ts';
 
@@ -128,14 +128,14 @@ export class Services {
   }
 }
 
-function toEntry<T>(value: T, { key, value: stored, modRevision }: KeyValue): Entry<T> {
+function toEntry<T>(value: T, { key, value: stored, modRevision }: KeyValue): CatalogEntry<T> {
   // The value counts too, because an etcd that was wiped uses its revisions again.
   const checksum = crc32c(stored, crc32c(key, modRevision >>> 0)) | 0;
   return { value, bytes: ADDED_BYTES + key.length + stored.length, checksum, modRevision };
 }
 
 function estimateMemory(
-  entry: Entry<Pick<Partial<Instance>, 'tags' | 'metadata' | 'override'>> | undefined,
+  entry: CatalogEntry<Pick<Partial<Instance>, 'tags' | 'metadata' | 'override'>> | undefined,
 ): number {
   if (entry === undefined) return 0;
   const { tags = [], metadata = {}, override } = entry.value;
@@ -160,8 +160,8 @@ class Service {
   keys = 0;
   changedAt = 0;
   bytes = SERVICE_BYTES;
-  readonly #instances = new SortedList<Entry<Instance>>(({ value }) => value.id);
-  readonly #overrides = new SortedList<Entry<KeptOverride>>(({ value }) => value.id);
+  readonly #instances = new SortedList<CatalogEntry<Instance>>(({ value }) => value.id);
+  readonly #overrides = new SortedList<CatalogEntry<KeptOverride>>(({ value }) => value.id);
   /** Counts the instances by status and by health, whose words all differ. */
   readonly #counts: Record<string, number> = {};
   readonly #versions = new Map<string, number>();
@@ -227,7 +227,7 @@ class Service {
   }
 
   /** Returns the entry that this replaces. */
-  setInstance(id: string, entry: Entry<Instance> | undefined): Entry<Instance> | undefined {
+  setInstance(id: string, entry: CatalogEntry<Instance> | undefined): CatalogEntry<Instance> | undefined {
     const former = this.#instances.set(id, entry);
     if (former) this.#count(former, -1);
     if (entry) this.#count(entry, 1);
@@ -236,11 +236,11 @@ class Service {
     return former;
   }
 
-  setOverride(id: string, entry: Entry<KeptOverride> | undefined): void {
+  setOverride(id: string, entry: CatalogEntry<KeptOverride> | undefined): void {
     this.bytes += estimateMemory(entry) - estimateMemory(this.#overrides.set(id, entry));
   }
 
-  #count(entry: Entry<Instance>, sign: 1 | -1): void {
+  #count(entry: CatalogEntry<Instance>, sign: 1 | -1): void {
     this.#checksum = (this.#checksum + sign * entry.checksum) | 0;
     this.#instanceBytes += sign * entry.bytes;
     this.bytes += sign * (estimateMemory(entry) + INDEX_BYTES);

@@ -15,16 +15,16 @@ import {
 } from '@muster/contract';
 import { isSameOverride } from '../store/instances.ts';
 import type { AddressIndex } from './address-index.ts';
-import { type Entry, Listing } from './listing.ts';
+import { type CatalogEntry, Listing } from './listing.ts';
 import { lowerBound } from './sorted-list.ts';
 
 export type KeptOverride = { readonly id: string; readonly override: InstanceOverride };
 
 /** One service at one revision. Its instances and overrides are in the order of their ids. */
 export type ServiceState = {
-  readonly summary: Entry<ServiceSummary>;
-  readonly instances: readonly Entry<Instance>[];
-  readonly overrides: readonly Entry<KeptOverride>[];
+  readonly summary: CatalogEntry<ServiceSummary>;
+  readonly instances: readonly CatalogEntry<Instance>[];
+  readonly overrides: readonly CatalogEntry<KeptOverride>[];
   /** How many of the local instances are up and not critical. */
   readonly healthy: number;
   /** How many of the instances have a check that the registry runs. */
@@ -40,7 +40,7 @@ export type ServiceState = {
 
 /** The instances that get calls. `upTo` has the running sum of their weights under `route`. Slow start raises a weight at `untilMs`. */
 type Choices = {
-  readonly entries: readonly Entry<Instance>[];
+  readonly entries: readonly CatalogEntry<Instance>[];
   upTo: readonly number[];
   untilMs: number;
   route?: CompiledRoute | undefined;
@@ -121,7 +121,7 @@ export class Snapshot {
     draw: number,
     wallMs: number,
     route?: CompiledRoute,
-  ): Steps<Entry<Instance> | undefined> {
+  ): Steps<CatalogEntry<Instance> | undefined> {
     const query = `pick ${JSON.stringify(filter)}`;
     let choices = this.#answers.get(query) as Choices | undefined;
     if (choices === undefined) {
@@ -156,8 +156,8 @@ export class Snapshot {
   *#select(
     passes: (instance: Instance) => boolean,
     limit = Number.POSITIVE_INFINITY,
-  ): Steps<Entry<Instance>[]> {
-    const found: Entry<Instance>[] = [];
+  ): Steps<CatalogEntry<Instance>[]> {
+    const found: CatalogEntry<Instance>[] = [];
     let lookedBytes = 0;
     let reported = 0;
     for (const { instances } of this.states) {

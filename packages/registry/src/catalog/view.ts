@@ -6,7 +6,7 @@ import { formatEpoch, isRefusal, KvError } from '@muster/contract';
 import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, WatchBatch } from '@muster/kv';
 import { Session } from '../election/session.ts';
-import { Follower, type Position } from '../follower/follower.ts';
+import { type Position, Reflector } from '../reflector/reflector.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { serviceSpan } from '../store/instances.ts';
 import { Services } from './services.ts';
@@ -51,7 +51,7 @@ export class View {
   /** Why the view was closed, if a new view is likely to fail for the same reason. */
   failure: KvError | undefined;
   readonly #context: RegistryContext;
-  readonly #follower: Follower;
+  readonly #reflector: Reflector;
   readonly #closed = new AbortController();
   #services: Services;
   /** Holds the reader's token once a remote cluster has refused the server's own permissions. */
@@ -72,7 +72,7 @@ export class View {
     this.#context = context;
     this.options = options;
     this.#services = new Services(options.ns);
-    this.#follower = new Follower(new Session(context, undefined), {
+    this.#reflector = new Reflector(new Session(context, undefined), {
       request: serviceSpan(options.ns, options.service),
       getCallOptions: () => ({ calls: false, ...this.#login }),
       list: () => this.#load(),
@@ -84,7 +84,7 @@ export class View {
   }
 
   start(): void {
-    void this.#follower.listAndWatch(this.#closed.signal);
+    void this.#reflector.listAndWatch(this.#closed.signal);
   }
 
   get isLoaded(): boolean {
@@ -97,7 +97,7 @@ export class View {
 
   /** Whether the store has accepted the watch. A member that is cut off does not. */
   get hasWatched(): boolean {
-    return this.#follower.hasWatched;
+    return this.#reflector.hasWatched;
   }
 
   get largestService(): string | undefined {
@@ -106,12 +106,12 @@ export class View {
 
   /** All changes up to this revision are in the view. A member's watch advances also when other keys change. */
   get revision(): number {
-    return this.#follower.revision;
+    return this.#reflector.revision;
   }
 
   /** Returns the service as of `least` or later, if the view is known to have reached that revision. */
   read(service: string, least: number): Reading | undefined {
-    if (!this.isLoaded || this.#follower.isApplying) return undefined;
+    if (!this.isLoaded || this.#reflector.isApplying) return undefined;
     const revision = this.revision >= least ? least : this.#findConfirmedRevision(service);
     if (revision < least) return undefined;
     const changedAt = Math.max(this.#loadedAt, this.#services.changedAt(service));
@@ -133,12 +133,12 @@ export class View {
       const nowMs = clock.nowMs();
       if (reading || this.#isClosed || nowMs >= deadlineMs || call.caller?.aborted) return reading;
       let pauseMs = STALLED_MS;
-      if (this.isLoaded && !this.#follower.isApplying) {
+      if (this.isLoaded && !this.#reflector.isApplying) {
         if ((this.#fingerprints.get(service)?.revision ?? 0) >= least) {
           pauseMs -= nowMs - (this.#owesSinceMs ??= nowMs);
           if (pauseMs <= 0) return void this.close();
         } else if (nowMs < compareAtMs) {
-          this.#follower.watch?.requestProgress();
+          this.#reflector.watch?.requestProgress();
           pauseMs = compareAtMs - nowMs;
         } else if (!this.#comparing.has(service)) {
           await this.#readFingerprint(service, serializable, {
@@ -200,7 +200,7 @@ export class View {
     const addedBytes = (this.#isClosed ? 0 : this.#services.bytes + sliceBytes) - this.bytes;
     this.bytes += addedBytes;
     this.options.onChange(this, addedBytes);
-    if (this.#isClosed || (this.isLoaded && !this.#follower.isApplying)) this.#waiters.wake();
+    if (this.#isClosed || (this.isLoaded && !this.#reflector.isApplying)) this.#waiters.wake();
   }
 
   /** The list need not be current, since the watch follows it. So a member that is cut off can load a view too. */

@@ -3,7 +3,7 @@ import { type Deferred, deferred } from '@muster/base';
 import { countEventBytes } from '@muster/etcd';
 import type { Event, WatchRequest } from '@muster/kv';
 import type { Session } from '../election/session.ts';
-import { Follower, type Position } from '../follower/follower.ts';
+import { type Position, Reflector } from '../reflector/reflector.ts';
 
 /** The watch pauses when the queue holds this many bytes, and the store's history keeps the later changes. */
 const BYTES_MAX = 16 * 1024 * 1024;
@@ -24,7 +24,7 @@ export class ChangeQueue {
   batches: Batch[] = [];
   readonly #session: Session;
   readonly #request: WatchRequest;
-  readonly #follower: Follower;
+  readonly #reflector: Reflector;
   #revision: number;
   #bytes = 0;
   /** The watch is paused until this promise resolves. */
@@ -35,7 +35,7 @@ export class ChangeQueue {
     this.#session = session;
     this.#request = request;
     this.#revision = start.revision;
-    this.#follower = new Follower(session, {
+    this.#reflector = new Reflector(session, {
       request,
       getCallOptions: () => ({ calls: false }),
       // The queue holds changes and no state, so there is nothing to list.
@@ -56,11 +56,11 @@ export class ChangeQueue {
 
   /** All changes up to this revision have been added. */
   get revision(): number {
-    return (this.#revision = Math.max(this.#revision, this.#follower.revision));
+    return (this.#revision = Math.max(this.#revision, this.#reflector.revision));
   }
 
   requestProgress(): void {
-    if (this.#follower.hasWatched) this.#follower.watch?.requestProgress();
+    if (this.#reflector.hasWatched) this.#reflector.watch?.requestProgress();
   }
 
   /** Forgets the batches that end at or before `revision`. */
@@ -72,7 +72,7 @@ export class ChangeQueue {
 
   /** Collects the changes until the signal fires. */
   follow(signal: AbortSignal): void {
-    void this.#follower.run('cannot record events', signal);
+    void this.#reflector.run('cannot record events', signal);
   }
 
   #add(changes: Batch['changes'], revision: number): void {

@@ -3,7 +3,7 @@ import { deferred, orElse, type Steps, sortInSteps, toSpan, utf8, utf8Text, wait
 import { formatEpoch, KvError, type RegistryEvent } from '@muster/contract';
 import type { KeyValue, RequestOp, WatchBatch } from '@muster/kv';
 import type { Session } from '../election/session.ts';
-import { Follower, listKeys, type Position } from '../follower/follower.ts';
+import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
 import { EVERYWHERE } from './derive.ts';
 
 /**
@@ -72,7 +72,7 @@ export function decodeCursor(kv: KeyValue): { readonly position: string; readonl
 
 /** One list of the events and the watch after it. `loaded` resolves when the watch is open, and rejects if the list fails. */
 type Following = {
-  readonly follower: Follower;
+  readonly reflector: Reflector;
   readonly loaded: Promise<void>;
   readonly closed: AbortController;
 };
@@ -100,15 +100,15 @@ export class EventLog {
   async sync() {
     const { clock } = this.#session.context;
     for (const endMs = clock.nowMs() + TIMEOUT_MS; clock.nowMs() < endMs; ) {
-      const { follower, loaded, closed } = (this.#following ??= this.#follow());
+      const { reflector, loaded, closed } = (this.#following ??= this.#follow());
       await loaded;
-      const known = follower.revision;
+      const known = reflector.revision;
       const { header, kvs } = await this.#session.range({ key: CURSOR_KEY });
       // etcd has no epoch. A revision that has gone back shows that etcd was wiped or restored.
-      if (formatEpoch(header) !== follower.epoch || (header.revision ?? 0) < known) closed.abort();
-      const isBehind = () => follower.revision < (kvs[0]?.modRevision ?? 0);
-      while (follower.watch && isBehind() && (await waitAtMost(clock, STALLED_MS, this.changed)));
-      if (follower.watch && !isBehind()) return header;
+      if (formatEpoch(header) !== reflector.epoch || (header.revision ?? 0) < known) closed.abort();
+      const isBehind = () => reflector.revision < (kvs[0]?.modRevision ?? 0);
+      while (reflector.watch && isBehind() && (await waitAtMost(clock, STALLED_MS, this.changed)));
+      if (reflector.watch && !isBehind()) return header;
       closed.abort();
     }
     throw new KvError('DEADLINE', { detail: 'this server is still loading the events: try again' });
@@ -166,7 +166,7 @@ export class EventLog {
   #follow(): Following {
     const loaded = deferred<void>();
     const closed = new AbortController();
-    const follower = new Follower(this.#session, {
+    const reflector = new Reflector(this.#session, {
       request: EVENTS_SPAN,
       list: () => this.#load(),
       apply: (batch) => void this.#apply(batch),
@@ -178,8 +178,8 @@ export class EventLog {
         this.#notify();
       },
     });
-    void follower.listAndWatch(closed.signal);
-    return { follower, loaded: loaded.promise, closed };
+    void reflector.listAndWatch(closed.signal);
+    return { reflector, loaded: loaded.promise, closed };
   }
 
   async #load(): Promise<Position> {

@@ -56,7 +56,7 @@ const FLAPPING = { events: 10, instances: 10_000 };
 const SKEW_MS = 5000;
 
 type Timed = Finding & { readonly timeMs: number };
-type Entry = { readonly stream: string; readonly event: StoredEvent };
+type StreamEvent = { readonly stream: string; readonly event: StoredEvent };
 /** What a server follows in one store. `startRevision` was the store's when it began. */
 type Following = {
   readonly queues: readonly ChangeQueue[];
@@ -234,7 +234,7 @@ export class Recorder {
   }
 
   /** Gives each event its index, its time and its stream. */
-  #number(findings: readonly Timed[], lastMs: number): Entry[] {
+  #number(findings: readonly Timed[], lastMs: number): StreamEvent[] {
     let index = 0;
     let revision = 0;
     let previousMs = lastMs;
@@ -260,7 +260,7 @@ export class Recorder {
   }
 
   /** Returns false if another server has written meanwhile, or the transactions have to be smaller. */
-  async #write(cursor: KeyValue | undefined, entries: readonly Entry[], end: string, lastMs: number) {
+  async #write(cursor: KeyValue | undefined, entries: readonly StreamEvent[], end: string, lastMs: number) {
     const chunkMax = Math.min(CHUNK_EVENTS_MAX, Math.ceil(this.#limits.eventLimit / 20));
     let modRevision = cursor?.modRevision;
     let at = 0;

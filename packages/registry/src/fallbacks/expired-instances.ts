@@ -25,7 +25,7 @@ import type { Sources } from '../cache/overlay.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { isSameList } from '../catalog/sorted-list.ts';
 import type { Session } from '../election/session.ts';
-import { Follower, type Position } from '../follower/follower.ts';
+import { type Position, Reflector } from '../reflector/reflector.ts';
 import { parseRoutingKey } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 import { EXPIRED_KEY, REGISTRY_PREFIX } from '../store/check-keys.ts';
@@ -55,7 +55,7 @@ export class ExpiredInstances {
   readonly #catalog: Catalog;
   readonly #routing: RoutingTable;
   readonly #probe: Probe;
-  readonly #follower: Follower;
+  readonly #reflector: Reflector;
   readonly #closed = new AbortController();
   readonly #onChange: (ns: string, service: string) => void;
   /** The services that have suspects, by namespace and service. */
@@ -77,12 +77,12 @@ export class ExpiredInstances {
     this.#routing = routing;
     this.#probe = probe;
     this.#onChange = onChange;
-    this.#follower = new Follower(session, {
+    this.#reflector = new Reflector(session, {
       request: { ...toSpan(REGISTRY_PREFIX), prevKv: true },
       list: (previous) => this.#resume(previous),
       apply: (batch) => this.#apply(batch),
     });
-    void this.#follower.run('cannot follow expiring instances', this.#closed.signal);
+    void this.#reflector.run('cannot follow expiring instances', this.#closed.signal);
   }
 
   /** Lists the suspects of a service, or of each service for `*`. An array stays the same object while its content does. */
@@ -97,15 +97,15 @@ export class ExpiredInstances {
    * is open.
    */
   awaitRevision(revision: number): Promise<void> | undefined {
-    const follower = this.#follower;
-    if (!follower.watch || follower.revision >= revision) return undefined;
-    if (!follower.isApplying) follower.watch.requestProgress();
-    return follower.advanced;
+    const reflector = this.#reflector;
+    if (!reflector.watch || reflector.revision >= revision) return undefined;
+    if (!reflector.isApplying) reflector.watch.requestProgress();
+    return reflector.advanced;
   }
 
   /** Ends the watch, and checks before the next watch whether the store is still the same. */
   unwatch(): void {
-    this.#follower.restart();
+    this.#reflector.restart();
   }
 
   close(): void {
@@ -261,7 +261,7 @@ export class ExpiredInstances {
       const put = { key: utf8(EXPIRED_KEY), value: EMPTY_BYTES };
       await this.#session.call((call) => api.put(put, call), RETRY_MS).catch(() => {});
       // A batch that is being applied counts on its services to stay.
-      while (this.#follower.isApplying) await this.#follower.advanced;
+      while (this.#reflector.isApplying) await this.#reflector.advanced;
       for (const followed of due) this.#publish(followed);
       await sleep(clock, ANNOUNCE_MS);
     }

@@ -10,7 +10,7 @@ import { type CatalogQuery, serviceSpan } from '../store/instances.ts';
 
 type Events = Extract<WatchResponse, { type: 'events' }>;
 type Canceled = Extract<WatchResponse, { type: 'canceled' }>;
-type Entry = { readonly response: Events; readonly bytes: number; readonly atMs: number };
+type BufferedResponse = { readonly response: Events; readonly bytes: number; readonly atMs: number };
 
 export type FeedHost = {
   readonly context: RegistryContext;
@@ -104,7 +104,7 @@ export class ServiceFeed {
   #isScheduled = false;
   #isPaused = false;
   #header: ResponseHeader | undefined;
-  readonly #log: Entry[] = [];
+  readonly #log: BufferedResponse[] = [];
   #lastChange = 0;
   /** The batches for subscribers that are behind, by their first revision. They are dropped whenever the log changes. */
   readonly #batches = new Map<number, Events>();
@@ -282,17 +282,18 @@ export class ServiceFeed {
   #readFrom(next: number): Events {
     const log = this.#log;
     const start = this.#findEntry(next);
-    const first = (log[start] as Entry).response;
+    const first = (log[start] as BufferedResponse).response;
     if (start === log.length - 1 && getFirstRevision(first) >= next) return first;
     const known = this.#batches.get(next);
     if (known) return known;
     let end = start;
-    for (let bytes = 0; end < log.length && bytes < BATCH_BYTES; end++) bytes += (log[end] as Entry).bytes;
+    for (let bytes = 0; end < log.length && bytes < BATCH_BYTES; end++)
+      bytes += (log[end] as BufferedResponse).bytes;
     const events = log
       .slice(start, end)
       .flatMap(({ response }) => response.batch.events)
       .filter(({ kv }) => kv.modRevision >= next);
-    const last = (log[end - 1] as Entry).response;
+    const last = (log[end - 1] as BufferedResponse).response;
     const response = { ...last, batch: { ...last.batch, events } };
     if (this.#batches.size === BATCHES_MAX) this.#batches.clear();
     this.#batches.set(next, response);
@@ -300,7 +301,7 @@ export class ServiceFeed {
   }
 
   /** Drops the oldest changes for as long as `isDropped` holds, and sets a timer that drops the remaining changes after `KEPT_MS`. */
-  #trim(isDropped: (entry: Entry) => boolean): void {
+  #trim(isDropped: (entry: BufferedResponse) => boolean): void {
     const { clock } = this.#host.context;
     let count = 0;
     for (const entry of this.#log) {

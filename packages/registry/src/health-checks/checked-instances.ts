@@ -6,7 +6,7 @@ import { getScheduler } from '@muster/admission';
 import { type Steps, toSpan, utf8Text } from '@muster/base';
 import type { Event, KeyValue } from '@muster/kv';
 import type { Session } from '../election/session.ts';
-import { Follower, listKeys, type Position } from '../follower/follower.ts';
+import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
 import { CHECK_INDEX_PREFIX, parseIndexKey, REGISTRY_PREFIX } from '../store/check-keys.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
 
@@ -18,7 +18,7 @@ type Listener = (name: InstanceId, kv: KeyValue | undefined) => void;
 type IndexEntry = { readonly name: InstanceId; revision: number };
 
 export class CheckedInstances {
-  readonly #follower: Follower;
+  readonly #reflector: Reflector;
   readonly #signal: AbortSignal;
   readonly #session: Session;
   readonly #listener: Listener;
@@ -30,17 +30,17 @@ export class CheckedInstances {
     this.#signal = signal;
     this.#session = session;
     this.#listener = listener;
-    this.#follower = new Follower(session, {
+    this.#reflector = new Reflector(session, {
       request: toSpan(REGISTRY_PREFIX),
       list: () => this.#load(),
       apply: ({ events }) => this.#apply(events),
     });
-    void this.#follower.run('cannot read the health checks', signal);
+    void this.#reflector.run('cannot read the health checks', signal);
   }
 
   /** The store has had this revision. */
   get revision(): number {
-    return this.#follower.revision;
+    return this.#reflector.revision;
   }
 
   async #load(): Promise<Position> {

@@ -7,7 +7,7 @@ import { EMPTY_BYTES, sleep, toSpan, utf8, utf8Text } from '@muster/base';
 import { ifModRevision, PROBER_ELECTION } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
-import { Follower, listKeys } from '../follower/follower.ts';
+import { listKeys, Reflector } from '../reflector/reflector.ts';
 import { OPINIONS_PREFIX } from '../store/check-keys.ts';
 import type { InstanceId } from '../store/instances.ts';
 import type { ProbeResult } from './results.ts';
@@ -104,7 +104,7 @@ export function answerQuestions(
     );
   };
   const span = toSpan(OPINIONS_PREFIX);
-  const follower = new Follower(session, {
+  const reflector = new Reflector(session, {
     request: span,
     async list() {
       const listed = await listKeys(session, { span });
@@ -119,7 +119,7 @@ export function answerQuestions(
       open.clear();
     },
   });
-  return follower.run("cannot read the prober's questions", signal);
+  return reflector.run("cannot read the prober's questions", signal);
 }
 
 async function keepAnswering(

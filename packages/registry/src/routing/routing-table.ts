@@ -4,7 +4,7 @@ import { type CompiledRoute, compileRoutes } from '@muster/calls/rules';
 import { type Instance, isRefusal, type Rollout, type Routing, shownInstance } from '@muster/contract';
 import type { KeyValue, WatchHandle } from '@muster/kv';
 import type { Session } from '../election/session.ts';
-import { Follower, listKeys, type Position } from '../follower/follower.ts';
+import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
 import { decodeRules, parseRoutingKey, ROUTING_PREFIX, type RulesDocument, type ServiceId } from './keys.ts';
 import { Origins } from './origins.ts';
 
@@ -14,7 +14,7 @@ const LANES_MAX = { instances: 200, chars: 256 * 1024 };
 const LOAD_MS = 2000;
 const ROUTING_SPAN = toSpan(ROUTING_PREFIX);
 
-type Entry = ServiceId & {
+type RoutedService = ServiceId & {
   rules: RulesDocument | undefined;
   /** The service's instances in lanes, by their keys. */
   readonly lanes: Map<string, Instance>;
@@ -35,11 +35,11 @@ export class RoutingTable {
   /** The keys of imports' origins lie beside the keys of rules, so the same watch follows both. */
   readonly origins: Origins;
   readonly #session: Session;
-  readonly #follower: Follower;
+  readonly #reflector: Reflector;
   readonly #allowsLanes: boolean;
   readonly #loaded = deferred<void>();
   /** The services that have rules or lanes, by `<ns>/<service>`. */
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, RoutedService>();
   readonly #allowed = new Map<string, boolean>();
   readonly #listeners = new Map<string, Set<Listener>>();
   #revision = Number.POSITIVE_INFINITY;
@@ -51,7 +51,7 @@ export class RoutingTable {
     this.#session = session;
     this.origins = new Origins(session.context.clock);
     this.#allowsLanes = allowsLanes;
-    this.#follower = new Follower(session, {
+    this.#reflector = new Reflector(session, {
       request: ROUTING_SPAN,
       getCallOptions: () => ({ calls: false }),
       list: () => this.#load(),
@@ -71,7 +71,7 @@ export class RoutingTable {
     const done = () => (this.#loading = undefined);
     this.#loading = waitAtMost(this.#session.context.clock, LOAD_MS, this.#loaded.promise).then(done);
     onAbort(signal, () => this.#loaded.resolve());
-    void this.#follower.run(
+    void this.#reflector.run(
       'cannot read traffic rules and lanes, so callers here get no changes of them',
       signal,
     );
@@ -93,12 +93,12 @@ export class RoutingTable {
   }
 
   get watch(): WatchHandle | undefined {
-    return this.#follower.watch;
+    return this.#reflector.watch;
   }
 
   /** Call this when the store may have been replaced. */
   reload(): void {
-    this.#follower.restart();
+    this.#reflector.restart();
   }
 
   /** Returns `undefined` for a service that has neither rules nor lanes. */
@@ -198,14 +198,14 @@ export class RoutingTable {
     this.onChange();
   }
 
-  #decode(key: string, kv: KeyValue, { rules }: Entry): RulesDocument | undefined {
+  #decode(key: string, kv: KeyValue, { rules }: RoutedService): RulesDocument | undefined {
     const decoded = decodeRules(kv.value);
     if (!decoded)
       this.#session.warn({ key }, 'a key does not hold valid rules and is ignored: replace them with PUT');
     return decoded ?? rules;
   }
 
-  #ensure({ ns, service }: ServiceId): Entry {
+  #ensure({ ns, service }: ServiceId): RoutedService {
     const entry = this.#entries.get(`${ns}/${service}`) ?? {
       ns,
       service,
@@ -217,7 +217,7 @@ export class RoutingTable {
     return entry;
   }
 
-  #publish(entry: Entry): void {
+  #publish(entry: RoutedService): void {
     const { ns, service, rules } = entry;
     const all = (this.#allowed.get(ns) ?? this.#allowsLanes) ? [...entry.lanes.values()] : [];
     let roomChars = LANES_MAX.chars;

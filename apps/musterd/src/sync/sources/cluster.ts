@@ -118,7 +118,7 @@ function openCluster({ muster, ns, values }: Invocation): Source {
       async run(sink, signal) {
         const { body } = await send<StatusResource>(muster, { path: '/v1/status' }, { signal });
         const following = { muster, connect: open, ns, services, via, isSameHost: urls.every(isLocal) };
-        await new Follower(following, body, sink, signal).run();
+        await new ClusterReflector(following, body, sink, signal).run();
       },
     };
   } catch (error) {
@@ -143,7 +143,7 @@ function describeFailure({ lastFailure }: Attempt['connection'], cause: string):
     : `${text}: if it has TLS, begin --from with https://`;
 }
 
-class Follower {
+class ClusterReflector {
   readonly #options: ClusterOptions;
   readonly #local: StatusResource;
   readonly #sink: Sink;

@@ -27,7 +27,7 @@ export type Saved = Origin & {
 };
 /** The last valid text of a configuration, or `null` if its key did not exist. */
 type SavedConfig = Origin & { readonly text: string | null };
-type Entry = Saved | SavedConfig;
+type CacheRecord = Saved | SavedConfig;
 
 const FORMAT = 'muster-cache-1';
 /** The writer rests longer after a larger file, so that a large service costs no more each second than a small one. */
@@ -42,9 +42,9 @@ export class CacheFile {
   readonly #namespace: string;
   readonly #logger: Logger;
   /** The entries that have changed since the last write. */
-  readonly #changed = new Map<string, () => Entry>();
+  readonly #changed = new Map<string, () => CacheRecord>();
   readonly #closed = new AbortController();
-  #reading: Promise<Map<string, Entry>> | undefined;
+  #reading: Promise<Map<string, CacheRecord>> | undefined;
   #writing: Promise<void> | undefined;
   readonly #warned = new Set<string>();
 
@@ -94,13 +94,13 @@ export class CacheFile {
   }
 
   /** Resolves with a function that finds an entry, also one that is not written yet. */
-  async #open(): Promise<(key: string) => Entry | undefined> {
+  async #open(): Promise<(key: string) => CacheRecord | undefined> {
     this.#reading ??= this.#read().finally(() => (this.#reading = undefined));
     const entries = await this.#reading;
     return (key) => this.#changed.get(key)?.() ?? entries.get(key);
   }
 
-  #note(key: string, current: () => Entry): void {
+  #note(key: string, current: () => CacheRecord): void {
     if (this.#closed.signal.aborted) return;
     this.#changed.set(key, current);
     this.#writing ??= this.#writeAll();
@@ -150,7 +150,7 @@ export class CacheFile {
     }
   }
 
-  async #read(): Promise<Map<string, Entry>> {
+  async #read(): Promise<Map<string, CacheRecord>> {
     try {
       const { format, views } = JSON.parse(await readFile(this.path, 'utf8'));
       if (format !== FORMAT || !views.every(isEntry)) throw new Error(`expected the format ${FORMAT}`);
@@ -169,7 +169,7 @@ export class CacheFile {
   }
 }
 
-function isEntry([key, entry]: [string, Entry]): boolean {
+function isEntry([key, entry]: [string, CacheRecord]): boolean {
   const { savedAt, endpoints, epoch, revision } = entry;
   return (
     areAll('string', key, epoch, ...endpoints) &&

@@ -27,7 +27,7 @@ const UID = 'kubernetes_uid';
 
 type Imported = { readonly instance: SourceInstance; readonly removeAtMs?: number };
 /** All that is known under the key `NAMESPACE/NAME` of a Service. */
-type Entry = {
+type KnownService = {
   readonly key: string;
   readonly slices: Map<string, Slice>;
   service?: Service | undefined;
@@ -42,14 +42,14 @@ export class Translator {
   readonly #sink: Sink;
   readonly #all: boolean;
   readonly #refusedClaims: Map<string, string>;
-  readonly #entries = new Map<string, Entry>();
-  readonly #byName = new Map<string, Entry>();
+  readonly #entries = new Map<string, KnownService>();
+  readonly #byName = new Map<string, KnownService>();
   /** The keys of these three are uids. */
-  readonly #bySlice = new Map<string, Entry>();
-  readonly #byPod = new Map<string, Set<Entry>>();
+  readonly #bySlice = new Map<string, KnownService>();
+  readonly #byPod = new Map<string, Set<KnownService>>();
   readonly #podVersions = new Map<string, string | undefined>();
   /** When each entry must be translated again. */
-  readonly #dueAtMs = new Map<Entry, number>();
+  readonly #dueAtMs = new Map<KnownService, number>();
   #store: string | undefined;
   #isListed = false;
 
@@ -106,13 +106,13 @@ export class Translator {
   publish(nowMs: number): void {
     const due = [...this.#dueAtMs].filter(([, atMs]) => atMs <= nowMs).map(([entry]) => entry);
     // Names are given up before any is claimed, and the oldest Service claims first.
-    const rank = ({ service, key }: Entry) => `${service?.createdAt} ${key}`;
+    const rank = ({ service, key }: KnownService) => `${service?.createdAt} ${key}`;
     const wanted = due.filter((entry) => this.#review(entry)).sort((a, b) => (rank(a) < rank(b) ? -1 : 1));
     for (const entry of wanted)
       if (this.#claimName(entry)) this.#setInstances(entry, this.#translate(entry, nowMs));
   }
 
-  #touch(key: string): Entry {
+  #touch(key: string): KnownService {
     const entry = this.#entries.get(key) ?? { key, slices: new Map(), instances: new Map() };
     this.#entries.set(key, entry);
     this.#dueAtMs.set(entry, 0);
@@ -120,7 +120,7 @@ export class Translator {
   }
 
   /** Returns whether the entry is to be imported, and gives up a name that it no longer wants. */
-  #review(entry: Entry): boolean {
+  #review(entry: KnownService): boolean {
     const { key, service } = entry;
     this.#dueAtMs.delete(entry);
     entry.port = service && choosePort(service, entry.port);
@@ -141,7 +141,7 @@ export class Translator {
   }
 
   /** A refusal lasts, so that a staging copy does not inherit the calls while the real Service is installed anew. */
-  #claimName(entry: Entry): boolean {
+  #claimName(entry: KnownService): boolean {
     const { name, claim } = entry.service as Service;
     const holder = this.#byName.get(name);
     if (holder === entry) return true;
@@ -157,7 +157,7 @@ export class Translator {
     return true;
   }
 
-  #translate(entry: Entry, nowMs: number): Map<string, Imported> {
+  #translate(entry: KnownService, nowMs: number): Map<string, Imported> {
     const { key, port: chosen = {}, instances } = entry;
     const service = entry.service as Service;
     const scheme = chooseScheme(chosen);
@@ -195,10 +195,10 @@ export class Translator {
     return next;
   }
 
-  #setInstances(entry: Entry, next: Map<string, Imported>): void {
+  #setInstances(entry: KnownService, next: Map<string, Imported>): void {
     for (const [id, { instance }] of next) {
       const uid = instance.metadata?.[UID];
-      if (uid) this.#byPod.set(uid, (this.#byPod.get(uid) ?? new Set<Entry>()).add(entry));
+      if (uid) this.#byPod.set(uid, (this.#byPod.get(uid) ?? new Set<KnownService>()).add(entry));
       if (this.#isListed && !isDeepStrictEqual(instance, entry.instances.get(id)?.instance))
         this.#sink.put(instance);
     }

@@ -5,9 +5,9 @@ import { deferred, ManualClock, Prng, toSpan, utf8, utf8Text } from '@muster/bas
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Session } from '../election/session.ts';
-import { Follower, listKeys } from './follower.ts';
+import { listKeys, Reflector } from './reflector.ts';
 
-/** Starts a follower of `p/` on a store that holds `p/a` at revision 2. `steps` records each call of a hook. */
+/** Starts a reflector of `p/` on a store that holds `p/a` at revision 2. `steps` records each call of a hook. */
 async function start(t: TestContext) {
   const clock = new ManualClock();
   const api = new StoreApi(clock);
@@ -18,7 +18,7 @@ async function start(t: TestContext) {
   /** A list or a batch does not finish before the promise that is set here. */
   const held: { list?: Promise<void>; apply?: Promise<void> } = {};
   const span = toSpan('p/');
-  const follower = new Follower(session, {
+  const reflector = new Reflector(session, {
     request: span,
     async list(previous) {
       const listed = await listKeys(session, { span });
@@ -44,38 +44,38 @@ async function start(t: TestContext) {
   await put('p/a');
   const closed = new AbortController();
   t.after(() => closed.abort());
-  void follower.run('cannot follow', closed.signal).then(() => steps.push('stopped'));
+  void reflector.run('cannot follow', closed.signal).then(() => steps.push('stopped'));
   assert.deepEqual(await advance(), ['list p/a']);
-  return { api, follower, held, closed, put, advance };
+  return { api, reflector, held, closed, put, advance };
 }
 
 test('a change during a list is applied, and the revision advances with other keys too', async (t) => {
-  const { follower, held, put, advance } = await start(t);
+  const { reflector, held, put, advance } = await start(t);
   const listed = deferred<void>();
   held.list = listed.promise;
-  follower.restart();
+  reflector.restart();
   assert.deepEqual(await advance(), ['end without error', 'list p/a after 2']);
   await put('p/b');
   listed.resolve();
   assert.deepEqual(await advance(), ['apply p/b']);
   await put('other');
-  assert.deepEqual([await advance(), follower.revision], [[], 4]);
+  assert.deepEqual([await advance(), reflector.revision], [[], 4]);
 });
 
 test('a batch that is being applied holds back the revision and later batches', async (t) => {
-  const { follower, held, put, advance } = await start(t);
+  const { reflector, held, put, advance } = await start(t);
   const applied = deferred<void>();
   held.apply = applied.promise;
   await put('p/b');
   assert.deepEqual(await advance(), ['apply p/b']);
   await put('p/c');
-  assert.deepEqual([await advance(), follower.revision], [[], 2]);
+  assert.deepEqual([await advance(), reflector.revision], [[], 2]);
   applied.resolve();
-  assert.deepEqual([await advance(), follower.revision], [['apply p/c'], 4]);
+  assert.deepEqual([await advance(), reflector.revision], [['apply p/c'], 4]);
 });
 
-test('after a compaction the follower lists again at once, with no position to resume from', async (t) => {
-  const { api, follower, held, put, advance } = await start(t);
+test('after a compaction the reflector lists again at once, with no position to resume from', async (t) => {
+  const { api, reflector, held, put, advance } = await start(t);
   const applied = deferred<void>();
   held.apply = applied.promise;
   await put('p/b');
@@ -83,10 +83,10 @@ test('after a compaction the follower lists again at once, with no position to r
   for (const key of ['p/c', 'p/d']) await put(key);
   await api.compact({ revision: 5 });
   applied.resolve();
-  assert.deepEqual([await advance(), follower.revision], [['end COMPACTED', 'list p/a,p/b,p/c,p/d'], 5]);
+  assert.deepEqual([await advance(), reflector.revision], [['end COMPACTED', 'list p/a,p/b,p/c,p/d'], 5]);
 });
 
-test("in a new epoch the follower applies none of the watch's changes, and lists again at once", async (t) => {
+test("in a new epoch the reflector applies none of the watch's changes, and lists again at once", async (t) => {
   const { api, put, advance } = await start(t);
   api.clusterId++;
   await put('p/b');
@@ -107,9 +107,9 @@ test('a batch that fails does not count as applied', async (t) => {
 });
 
 test('a failure is retried after 1 s, and a lasting refusal is logged and retried after 5 s', async (t) => {
-  const { api, follower, advance } = await start(t);
+  const { api, reflector, advance } = await start(t);
   api.failure = new KvError('PERMISSION_DENIED');
-  follower.restart();
+  reflector.restart();
   assert.deepEqual(await advance(), ['end without error', 'end PERMISSION_DENIED']);
   assert.deepEqual(await advance(999), []);
   assert.deepEqual(await advance(1), ['end PERMISSION_DENIED']);
@@ -119,12 +119,12 @@ test('a failure is retried after 1 s, and a lasting refusal is logged and retrie
   assert.deepEqual(await advance(1), ['list p/a after 2']);
 });
 
-test('a follower that is closed during a list opens no watch', async (t) => {
-  const { api, follower, held, closed, advance } = await start(t);
+test('a reflector that is closed during a list opens no watch', async (t) => {
+  const { api, reflector, held, closed, advance } = await start(t);
   const watch = t.mock.method(api, 'watch');
   const listed = deferred<void>();
   held.list = listed.promise;
-  follower.restart();
+  reflector.restart();
   assert.deepEqual(await advance(), ['end without error', 'list p/a after 2']);
   closed.abort();
   listed.resolve();

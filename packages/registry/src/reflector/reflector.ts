@@ -1,5 +1,5 @@
 /**
- * Keeps a copy of a prefix current: the follower lists the prefix, watches from the list's revision, and starts over after a
+ * Keeps a copy of a prefix current: the reflector lists the prefix, watches from the list's revision, and starts over after a
  * compaction or a new epoch. Its models are client-go's `Reflector` and etcd's `cache`.
  */
 import { getScheduler } from '@muster/admission';
@@ -12,7 +12,7 @@ import type { Session } from '../election/session.ts';
 /** A revision of one store. Revisions of different epochs are unrelated. */
 export type Position = { readonly epoch: string; readonly revision: number };
 
-type FollowerOptions = {
+type ReflectorOptions = {
   /** The keys to watch. */
   readonly request: Pick<WatchRequest, 'key' | 'rangeEnd' | 'prevKv'>;
   /** Returns call options for the watch, in addition to the session's. */
@@ -30,7 +30,7 @@ type FollowerOptions = {
   readonly onEnd?: (error: KvError | undefined) => void;
 };
 
-export class Follower {
+export class Reflector {
   /** The open watch. It is absent during a list and between attempts. */
   watch: WatchHandle | undefined;
   /** Whether the store of the latest list has accepted the watch. A member that is cut off does not. */
@@ -40,14 +40,14 @@ export class Follower {
   /** Whether the copy may hold only a part of a batch. */
   isApplying = false;
   readonly #session: Session;
-  readonly #options: FollowerOptions;
+  readonly #options: ReflectorOptions;
   #appliedRevision = 0;
   #canResume = false;
   #applying: Promise<void> | undefined;
   #ended = deferred<KvError | undefined>();
   #advanced: Deferred<void> | undefined;
 
-  constructor(session: Session, options: FollowerOptions) {
+  constructor(session: Session, options: ReflectorOptions) {
     this.#session = session;
     this.#options = options;
   }
@@ -67,7 +67,7 @@ export class Follower {
   }
 
   /**
-   * Follows the prefix until the signal fires, and never rejects. After a compaction or a new epoch the follower starts over
+   * Follows the prefix until the signal fires, and never rejects. After a compaction or a new epoch the reflector starts over
    * at once. After another failure it pauses as `Session.repeat` does, which logs lasting failures with `message`.
    */
   run(message: string, signal: AbortSignal): Promise<void> {
