@@ -1,4 +1,4 @@
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 
 /** Time moves only by `advance`, but deferred work also runs by itself, as on a real event loop. */
 export class StoppedClock extends ManualClock {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import type { CallOptions, EtcdApi } from '@muster/kv';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
-import { deferred, ManualClock } from '@muster/base';
+import { deferred } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { type Limit, Limiter, limiterStats } from './limiter.ts';
 
 function takeAll(limiter: Limiter, key?: string): number {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { ClientId } from './client-id.ts';
 import { MemoryBudget } from './memory-budget.ts';
 import { Refusals } from './refusals.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { Refusals } from './refusals.ts';
 
 test('every refusal is counted, and a flood of them is one line each ten seconds for each reason', () => {

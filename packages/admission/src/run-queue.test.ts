@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
-import { ManualClock, type Steps } from '@muster/base';
+import type { Steps } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { Scheduler } from './scheduler.ts';
 
 test('one address has its turns by connection: a client does not wait for all that its neighbour asked', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, runSteps, type Steps } from '@muster/base';
+import { runSteps, type Steps } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { FairQueue } from './fair-queue.ts';
 import { Scheduler, whileWanted } from './scheduler.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { WaitQueue } from './wait-queue.ts';
 
 test('room for one wakes few of a crowd, in turn, and room for all wakes all', () => {

@@ -7,13 +7,13 @@ import {
   compareBytes,
   crc32c,
   fromBinaryString,
-  ManualClock,
   Prng,
   prefixEnd,
   utf8,
   utf8Text,
   utf8TextOrUndefined,
 } from './index.ts';
+import { ManualClock } from './testing/index.ts';
 
 const bytes = () => fc.uint8Array({ maxLength: 40 });
 

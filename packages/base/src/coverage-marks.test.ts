@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, listenToMarks, mark } from './index.ts';
+import { listenToMarks, mark } from './index.ts';
+import { expectMarks } from './testing/index.ts';
 
 test('each listener hears every mark from when it listens to when it stops', () => {
   const heard: string[] = [];

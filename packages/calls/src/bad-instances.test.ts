@@ -4,8 +4,10 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { ManualClock, Prng } from '@muster/base';
-import { createFixedSource, ServicePool } from './index.ts';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
+import { ServicePool } from './index.ts';
+import { createFixedSource } from './testing/fixed-source.ts';
 
 async function listen(t: TestContext, listener: RequestListener) {
   const server = createServer(listener).listen(0, '127.0.0.1');

@@ -1,7 +1,8 @@
 /** What is kept up to date change by change equals what is built afresh, and costs the same in a service of any size. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { isServing } from '@muster/contract';
 import { fc } from '../../../test/support/fast-check.ts';
 import { type Instance, ListSource, RetainingSource, ServicePool } from './index.ts';

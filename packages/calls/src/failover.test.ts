@@ -4,9 +4,11 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { until } from '../../../test/support/until.ts';
-import { createFixedSource, type Instance, RetainingSource, ServicePool } from './index.ts';
+import { type Instance, RetainingSource, ServicePool } from './index.ts';
+import { createFixedSource } from './testing/fixed-source.ts';
 
 type Mode = 'well' | '500' | 'hang' | 'reset';
 const EU = { cluster: 'eu', zone: 'a' };

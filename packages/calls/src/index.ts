@@ -36,4 +36,3 @@ export { INSTANCE_CONNECT_TIMEOUT_MS } from './source/probe.ts';
 export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
 export type { Instance, Source } from './source/source.ts';
 export { isSuccessor } from './source/successors.ts';
-export { createFixedSource } from './testing/fixed-source.ts';

@@ -8,7 +8,8 @@ import { type TestContext, test } from 'node:test';
 import { longTimers, Prng } from '@muster/base';
 import { DispatcherCall } from './attempt/dispatcher-call.ts';
 import { TrafficMeter } from './attempt/traffic-meter.ts';
-import { createFixedSource, type Route, ServicePool, type Subset } from './index.ts';
+import { type Route, ServicePool, type Subset } from './index.ts';
+import { createFixedSource } from './testing/fixed-source.ts';
 
 const STABLE: Subset = { name: 'stable', includes: ({ version }) => version === '1' };
 const CANARY: Subset = { name: 'canary', includes: ({ version }) => version === '2' };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { CallOptions } from '@muster/kv';
 import { KeepAlives } from './lease-keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';

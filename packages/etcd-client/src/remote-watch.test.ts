@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { Event, WatchRequest, WatchResponse } from '@muster/kv';
 import { CLIENT_LIMITS } from './limits.ts';
 import { RemoteWatch } from './remote-watch.ts';

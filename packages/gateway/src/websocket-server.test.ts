@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { OriginPolicy } from './http/origin-policy.ts';
 import { RequestChecks } from './http/request-checks.ts';
 import { gatewayLimits } from './limits/gateway-limits.ts';

@@ -36,7 +36,6 @@ export type {
   Table,
   TableRow,
 } from './storage/engine.ts';
-export { MemoryEngine } from './testing/memory-engine.ts';
 export { needsDryRun } from './txn/dry-run.ts';
 export { isReadOnlyTxn, isSerializableTxn } from './txn/preconditions.ts';
 export {

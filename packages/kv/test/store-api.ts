@@ -14,7 +14,6 @@ import {
   isReadOnlyTxn,
   type LeaseGrantRequest,
   type MemberInfo,
-  MemoryEngine,
   type PutRequest,
   type RangeRequest,
   type ResponseHeader,
@@ -29,6 +28,7 @@ import {
   type WatchRequest,
   type WatchSink,
 } from '../src/index.ts';
+import { MemoryEngine } from '../src/testing/memory-engine.ts';
 
 type Result<T> = Extract<Extract<ApplyOutcome, { result: unknown }>['result'], { type: T }>;
 

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { Scheduler } from '@muster/admission';
-import { ManualClock, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { WatchHandle, WatchRequest, WatchResponse } from '../src/api/etcd-api.ts';
 import { WatchHub } from '../src/watch/watch-hub.ts';
 import type { WatchLimits } from '../src/watch/watch-limits.ts';

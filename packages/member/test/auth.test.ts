@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { expectMarks, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { type CallOptions, createConcurrency } from '@muster/kv';
 import { type AuthPorts, localApi } from '../src/index.ts';
 import type { Member } from '../src/main-loop/member.ts';

@@ -1,7 +1,8 @@
 /** The comparison of members' data finds differences, raises no false alarm, and never waits long. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, Prng, utf8 } from '@muster/base';
+import { Prng, utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { CorruptionMonitor, type CorruptionOptions } from '../src/index.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 
 const epochOf = (m: SimMember) => m.member?.machine.epoch;

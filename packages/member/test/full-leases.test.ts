@@ -1,7 +1,8 @@
 /** Tests a cluster that has reached its limit of leases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import type { CallOptions } from '@muster/kv';
 import { json, putJson, testV1 } from '../../gateway/test/v1-harness.ts';
 import { codeOf, login, withUsers } from './auth-harness.ts';

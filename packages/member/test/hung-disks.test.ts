@@ -1,7 +1,8 @@
 /** A disk can hang without reporting an error. Its member then still answers heartbeats, but applies nothing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import type { WatchResponse } from '@muster/kv';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 

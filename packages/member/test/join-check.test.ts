@@ -1,7 +1,8 @@
 /** Tests which members may take part with an empty log: see `JoinCheck`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import type { NodeId } from '@muster/raft';
 import { BackendImport } from '../../disk/src/backup/import-buckets.ts';
 import { JoinCheck } from '../src/membership/join-check.ts';

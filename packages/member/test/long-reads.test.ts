@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, type Steps, utf8, utf8Text } from '@muster/base';
+import { type Steps, utf8, utf8Text } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import type { RangeResult, RequestOp } from '@muster/kv';
 import type { Member } from '../src/index.ts';

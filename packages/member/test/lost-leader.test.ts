@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import type { KvError } from '@muster/contract';
 import type { WatchResponse } from '@muster/kv';
 import { SimCluster, type SimMember } from './sim-cluster.ts';

@@ -1,7 +1,8 @@
 /** Tests branches of a whole member that random runs rarely reach. Each test expects its mark. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import type { Member } from '../src/index.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 

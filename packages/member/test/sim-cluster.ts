@@ -1,4 +1,5 @@
-import { ManualClock, Prng, utf8 } from '@muster/base';
+import { Prng, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { EtcdApi, MemberInfo } from '@muster/kv';
 import {
   type AuthPorts,

@@ -1,5 +1,6 @@
 import type { Clock, Prng } from '@muster/base';
-import { type MemberInfo, MemoryEngine } from '@muster/kv';
+import type { MemberInfo } from '@muster/kv';
+import { MemoryEngine } from '@muster/kv/testing';
 import type { Entry, HardState, Message, NodeId } from '@muster/raft';
 import {
   type PeerEvent,

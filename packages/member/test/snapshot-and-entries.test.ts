@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import type { Member } from '../src/index.ts';
 import { decodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';

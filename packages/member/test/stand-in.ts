@@ -1,5 +1,6 @@
-import { ManualClock, Prng } from '@muster/base';
-import { MemoryEngine } from '@muster/kv';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
+import { MemoryEngine } from '@muster/kv/testing';
 import { DEFAULT_LIMITS } from '../src/host/limits.ts';
 import type { MemberOptions } from '../src/host/options.ts';
 import type { Member } from '../src/main-loop/member.ts';

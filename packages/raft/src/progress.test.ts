@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert';
 import { test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { Inflights } from './inflights.ts';
 import { Progress } from './progress.ts';
 

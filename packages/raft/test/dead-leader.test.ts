@@ -1,7 +1,7 @@
 /** A dead process resets its connections: the survivors elect without waiting for a timeout. */
 import { strict as assert } from 'node:assert';
 import { describe, test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { bytes, entry } from './lone.ts';
 import { ledBy, without } from './sim-group.ts';
 

@@ -1,7 +1,7 @@
 /** The rules of the Raft paper (extended version), by section. What the thesis adds is in thesis.test.ts. */
 import { strict as assert } from 'node:assert';
 import { describe, test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { bytes, entry, Lone, voters } from './lone.ts';
 import { SimGroup } from './sim-group.ts';
 

@@ -1,7 +1,7 @@
 /** Branches that random runs reach seldom or never. Each test demands its mark. */
 import { strict as assert } from 'node:assert';
 import { test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { bytes, entry, Lone, voters } from './lone.ts';
 import { change, ledBy, without } from './sim-group.ts';
 

@@ -1,7 +1,7 @@
 /** What Ongaro's thesis adds to the paper, by section, and what Muster adds to the thesis. */
 import { strict as assert } from 'node:assert';
 import { describe, test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { type Entry, encodeConfChange, type NodeId } from '../src/index.ts';
 import { bytes, entry, Lone, voters } from './lone.ts';
 import { change, ledBy, without } from './sim-group.ts';

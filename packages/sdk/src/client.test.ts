@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, ManualClock, Prng } from '@muster/base';
+import { deferred, Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { type Answer, FakeTransport, settle } from '../test/fake-transport.ts';
 import { STREAM_LIMIT } from './browser/network-errors.ts';
 import { type ConnectOptions, createClient } from './client.ts';

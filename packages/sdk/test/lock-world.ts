@@ -2,7 +2,8 @@
  * Simulates processes that compete for one lock in virtual time. Their clocks drift, they pause for longer than the
  * ttl, and messages are lost, delayed or duplicated. A checker knows the true time and what each process believes.
  */
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { type LockAction, type LockEvent, LockSession, type QueueEntry } from '../src/locks/lock-session.ts';
 
 const TTL_MS = 2_000;

@@ -1,4 +1,5 @@
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { ServiceEvent, Instance as WireInstance } from '@muster/contract';
 import { SILENT_LOGGER } from '../src/core/events.ts';
 import { type Diff, LiveServiceView } from '../src/services/service-view.ts';

@@ -365,6 +365,15 @@ test('every export is used outside its file, or is public', () => {
   assert.deepEqual(dead, []);
 });
 
+test('no index of the product exports helpers for tests', () => {
+  const indexes = product.filter(({ path }) => path.endsWith('/index.ts'));
+  const wrong = indexes.filter(({ imports }) => imports.some(({ from }) => from.includes('/testing')));
+  assert.deepEqual(
+    wrong.map(({ path }) => path),
+    [],
+  );
+});
+
 test('no default exports, no star exports of values, no skipped tests', () => {
   const wrong: string[] = [];
   for (const { path, text } of sources) {
@@ -399,8 +408,7 @@ test('no folder has more than 25 product files', () => {
 
 test('the folders of a package do not import each other in a cycle, not even for types', () => {
   const edges = new Map<string, Set<string>>();
-  // A package's index may export a helper for tests, which builds on the package.
-  for (const { path, imports } of product.filter(({ path }) => !path.includes('/testing/'))) {
+  for (const { path, imports } of product) {
     const targets = edges.get(dirname(path)) ?? new Set();
     edges.set(dirname(path), targets);
     for (const { from } of imports) if (from.startsWith('.')) targets.add(dirname(join(dirname(path), from)));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { TxnRequest } from '@muster/kv';
 import { JsonApi } from '../../suites/conformance/targets/json-api.ts';
 import { EtcdModel } from '../../suites/model/etcd-model.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import type { RequestOp, TxnRequest, WatchResponse } from '@muster/kv';
 import type { Member } from '../../../packages/member/src/index.ts';
 import { put, SimCluster, type SimMember } from '../../../packages/member/test/sim-cluster.ts';

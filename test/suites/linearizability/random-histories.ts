@@ -1,5 +1,6 @@
 /** Histories that are right by the way they come about, and small changes that may make them wrong. */
-import { ManualClock, type Prng, utf8 } from '@muster/base';
+import { type Prng, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { ask, type Call, seenIn } from '../model/ask.ts';
 import { EtcdModel } from '../model/etcd-model.ts';
 import type { Action, Answer, Compare, Operation, Seen } from '../model/history.ts';

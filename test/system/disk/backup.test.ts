@@ -11,7 +11,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { type TestContext, test } from 'node:test';
-import { expectMarks, Prng, runSteps, utf8, utf8Text } from '@muster/base';
+import { Prng, runSteps, utf8, utf8Text } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { type Command, type EngineView, StateMachine } from '@muster/kv';
 import { encodeRaftMeta, RAFT_META_KEY } from '@muster/member';
 import { etcdBuckets } from '../../../packages/disk/src/backup/export-buckets.ts';

@@ -1,7 +1,8 @@
 /** What reads bytes of the disk, of other members and of files, without a member around it. */
 import { AssertionFailed, crc32c, type Prng } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { decodeCommand, encodeCommand, MemoryEngine, StateMachine } from '@muster/kv';
+import { decodeCommand, encodeCommand, StateMachine } from '@muster/kv';
+import { MemoryEngine } from '@muster/kv/testing';
 import { BackendDamaged, BackendImport } from '../../../packages/disk/src/backup/import-buckets.ts';
 import { BoltDamaged } from '../../../packages/disk/src/bolt/format.ts';
 import { BoltFile } from '../../../packages/disk/src/bolt/reader.ts';

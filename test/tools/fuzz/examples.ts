@@ -1,6 +1,7 @@
 /** Right values, for the bytes that are then made almost right. */
 import { type Prng, utf8 } from '@muster/base';
-import { type Command, MemoryEngine, StateMachine, type TxnRequest } from '@muster/kv';
+import { type Command, StateMachine, type TxnRequest } from '@muster/kv';
+import { MemoryEngine } from '@muster/kv/testing';
 import { etcdBuckets } from '../../../packages/disk/src/backup/export-buckets.ts';
 import { BoltWriter } from '../../../packages/disk/src/bolt/writer.ts';
 import { BlockWriter, encodeSnapshotHeader } from '../../../packages/disk/src/snapshot/format.ts';

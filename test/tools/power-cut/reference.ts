@@ -1,5 +1,6 @@
 /** What a member's state has to be at each index of its log: all its entries applied one by one, in memory. */
-import { MemoryEngine, StateMachine } from '@muster/kv';
+import { StateMachine } from '@muster/kv';
+import { MemoryEngine } from '@muster/kv/testing';
 import type { Entry } from '@muster/raft';
 import {
   decodeEntry,

@@ -1,8 +1,9 @@
 /** The simulator's stand-ins for LMDB and its snapshots: the reference engine with delayed flushes, and SimFs files. */
 import type { Prng } from '@muster/base';
 import type { Fs, FsFile } from '@muster/disk';
-import { MemoryEngine, type Table, type TableRow } from '@muster/kv';
+import type { Table, TableRow } from '@muster/kv';
 import { TABLES } from '@muster/kv/storage';
+import { MemoryEngine } from '@muster/kv/testing';
 import { RAFT_META_KEY, type SnapshotStore } from '@muster/member';
 import { called } from '../../../packages/disk/src/fs/fs.ts';
 import {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { AutoCompaction } from '../config/config.ts';
 import { startAutoCompaction } from './auto-compactor.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { warnBeforeQuota } from './quota-warning.ts';
 
 /** The store grows by one percent of its quota each minute. Returns the minutes that had a warning. */

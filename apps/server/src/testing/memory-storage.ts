@@ -1,6 +1,6 @@
 /** Replaces the data directory with memory, for tests. */
 import { KvError } from '@muster/contract';
-import { MemoryEngine } from '@muster/kv';
+import { MemoryEngine } from '@muster/kv/testing';
 import type { SnapshotFiles, SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
 import { type HardState, MemoryLog } from '@muster/raft';
 import type { Identity } from '../bootstrap/bootstrap.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { Balancer } from '../pick/balancer.ts';
 import { Target } from '../pick/target.ts';
 import { Operation } from '../route/operation.ts';

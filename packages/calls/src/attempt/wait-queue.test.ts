@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
-import { createFixedSource, type Instance, type LegacyHandler, ServicePool } from '../index.ts';
+import { ManualClock } from '@muster/base/testing';
+import { type Instance, type LegacyHandler, ServicePool } from '../index.ts';
+import { createFixedSource } from '../testing/fixed-source.ts';
 
 /** Every instance refuses connections. */
 function createPool(...statuses: Instance['status'][]) {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { Instance } from '../source/source.ts';
 import { Balancer } from './balancer.ts';
 import type { Target } from './target.ts';

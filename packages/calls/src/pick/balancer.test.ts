@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { RetryBudget } from '../attempt/retry-budget.ts';
 import { Operation } from '../route/operation.ts';

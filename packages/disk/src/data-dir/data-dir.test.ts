@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { DataDirLocked, openDataDir } from '../index.ts';
 import { canLimitFiles, limitFiles } from '../testing/limit-files.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { nodeFs } from '../fs/node-fs.ts';
 import { openWal } from '../wal/open.ts';
 import { checkPair, renewPair } from './wal-pairing.ts';

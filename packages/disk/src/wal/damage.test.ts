@@ -1,7 +1,8 @@
 /** What of a log is refused at a start, and what is put up with. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, expectMarks } from '@muster/base';
+import { deferred } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { append, close, entry, findFile, names, open, state } from '../testing/logs.ts';
 import { MemoryFs } from '../testing/memory-fs.ts';
 import { openWal } from './open.ts';

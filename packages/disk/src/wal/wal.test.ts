@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import type { WalContents, WalError } from '@muster/member';
 import type { Entry, HardState } from '@muster/raft';
 import { append, close, entry, findFile, names, open, reset, SEGMENT_BYTES, state } from '../testing/logs.ts';

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { deferred, ManualClock, utf8 } from '@muster/base';
+import { deferred, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { GrpcCode } from '@muster/contract';
 import { exchange, RawCall, startGrpc } from '../../test/grpc-harness.ts';
 import { type Codec, encodeFramed } from '../protobuf/codec.ts';

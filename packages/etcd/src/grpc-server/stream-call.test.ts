@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Limiter, MemoryBudget } from '@muster/admission';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { StreamCall } from './stream-call.ts';
 
 test('a call that is over is not charged for what its session still retains', () => {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { deferred, ManualClock } from '@muster/base';
+import { deferred } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { createRoutes, type StreamRoute } from '../routes.ts';
 import type { Encoding } from '../rpc/encoding.ts';

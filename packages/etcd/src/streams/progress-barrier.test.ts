@@ -1,7 +1,8 @@
 /** The watches of one client's stream may lie on several streams to a remote cluster, which lag by different amounts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, Prng, utf8 } from '@muster/base';
+import { Prng, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { Event, WatchBatch, WatchResponse, WatchSink } from '@muster/kv';
 import type { WatchMessage } from '../protobuf/watch.ts';
 import type { Encoding } from '../rpc/encoding.ts';

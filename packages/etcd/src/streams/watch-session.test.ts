@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { ERRORS } from '@muster/contract';
 import type { Event, WatchSink } from '@muster/kv';
 import { collectionWorkOf } from '../../../../test/support/collection-work.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { startServer } from '../../test/gateway-harness.ts';
 import { probeIfUnanswered } from './liveness-probe.ts';

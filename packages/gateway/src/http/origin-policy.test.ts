@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { describe, test } from 'node:test';
 import { Refusals } from '@muster/admission';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { listensOnLoopback, normalOrigin, OriginPolicy, type OriginRules } from './origin-policy.ts';
 import { RequestChecks } from './request-checks.ts';
 

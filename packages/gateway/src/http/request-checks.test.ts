@@ -5,7 +5,7 @@ import { connect } from 'node:http2';
 import type { Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { Refusals } from '@muster/admission';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { RateLimiterMemory } from 'rate-limiter-flexible';
 import { ClientPort, ConnectionLimiter } from '../../../http-server/src/index.ts';
 import { testGateway } from '../../test/gateway-harness.ts';

@@ -5,7 +5,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { serializePipelined } from './pipelining.ts';
 import { coalesceUnread } from './unread-body.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { httpChunks } from './framing.ts';
 import { Outbox, Outboxes } from './outbox.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Ledger, RateLimiter } from '@muster/admission';
-import { ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { METHODS } from '@muster/etcd';
 import RedisMock from 'ioredis-mock';
 import { RateLimiterMemory, RateLimiterRes } from 'rate-limiter-flexible';

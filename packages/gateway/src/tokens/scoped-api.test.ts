@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { ALL_PERMISSIONS, type CallOptions, type EtcdApi, type WatchResponse } from '@muster/kv';
 import type { FoundIssuer, Logins } from './issuers.ts';
 import { withScopedTokens } from './scoped-api.ts';

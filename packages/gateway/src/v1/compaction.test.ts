@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, ManualClock, utf8 } from '@muster/base';
+import { deferred, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { type KeyPage, type Problem, servicesPrefix } from '@muster/contract';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
 import { RealClock } from '../../../../test/support/real-clock.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { InstanceList, Problem } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 import { frameViolation } from './watch/client-frames.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 import { matchRevisions } from './params/etags.ts';

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getScheduler } from '@muster/admission';
-import { ManualClock, Prng, utf8 } from '@muster/base';
+import { Prng, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { idToHex, type KeyPage } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { instanceKey, overrideKey, Registry } from '@muster/registry';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { Problem } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 

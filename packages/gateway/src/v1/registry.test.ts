@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ManualClock, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { type ServiceList, servicesPrefix } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { json, putJson, serveV1, testV1 } from '../../test/v1-harness.ts';

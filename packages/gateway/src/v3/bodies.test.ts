@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, mock, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { GrpcCode } from '@muster/contract';
 import { JsonScanner, METHODS } from '@muster/etcd';
 import { WebSocket } from 'ws';

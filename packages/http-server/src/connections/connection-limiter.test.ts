@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { Refusals } from '@muster/admission';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { connectionsThatFit, descriptorLimit } from '../process/descriptor-limit.ts';
 import { ConnectionLimiter } from './connection-limiter.ts';
 

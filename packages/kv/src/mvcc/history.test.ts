@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { eventText, Harness, op } from '../../test/store-harness.ts';
 

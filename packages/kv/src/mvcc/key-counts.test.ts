@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { StateMachine } from '../state-machine/state-machine.ts';
 import type { Bounds, Table, TableRow } from '../storage/engine.ts';
 import { MemoryEngine } from '../testing/memory-engine.ts';

@@ -1,7 +1,8 @@
 /** Queues of locks and elections where the store fails, is compacted, or one lease stands for two callers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, expectMarks, ManualClock, utf8, utf8Text } from '@muster/base';
+import { deferred, utf8, utf8Text } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../test/store-api.ts';
 import type { CallOptions, EtcdApi } from '../api/etcd-api.ts';

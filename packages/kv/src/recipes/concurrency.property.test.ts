@@ -1,7 +1,8 @@
 /** Locks under every order of answers, deliveries, give-ups and lost leases that fast-check thinks of. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import type { Scheduler } from 'fast-check';
 import { fc } from '../../../../test/support/fast-check.ts';

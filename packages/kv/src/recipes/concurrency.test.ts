@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { expectMarks, ManualClock, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../test/store-api.ts';
 import type { ConcurrencyApi, LeaderKey } from '../api/etcd-api.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { decodeCommand, encodeCommand } from '../commands/command-codec.ts';
 import { MemoryEngine } from '../testing/memory-engine.ts';

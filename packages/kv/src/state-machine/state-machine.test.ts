@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, runSteps, utf8 } from '@muster/base';
+import { runSteps, utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { stressTimeLimit } from '../../../../test/support/stress.ts';
 import {
   compare,

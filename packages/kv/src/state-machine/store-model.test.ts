@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, runSteps, type Steps, utf8, utf8Text } from '@muster/base';
+import { runSteps, type Steps, utf8, utf8Text } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { scaleRuns } from '../../../../test/support/stress.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { shown, World } from '../../test/watch-world.ts';
 
 test('the ring shows no previous value that compaction has taken', (t) => {

@@ -1,7 +1,8 @@
 /** A real store feeds a watch hub with revisions that are too large for one step. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import { deleteRequest, eventText, Harness } from '../../test/store-harness.ts';
 import type { WatchRequest } from '../api/etcd-api.ts';
 import type { Command } from '../commands/commands.ts';

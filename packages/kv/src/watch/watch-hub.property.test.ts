@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Scheduler } from '@muster/admission';
-import { ManualClock, Prng, utf8 } from '@muster/base';
+import { Prng, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { SEED, scaleRuns } from '../../../../test/support/stress.ts';
 import { type Change, holds, WatchHistory } from '../../test/watch-history.ts';
 import type { WatchFilter, WatchHandle, WatchRequest, WatchResponse } from '../api/etcd-api.ts';

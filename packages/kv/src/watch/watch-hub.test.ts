@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { binaryString, expectMarks, utf8, utf8Text } from '@muster/base';
+import { binaryString, utf8, utf8Text } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { END, lines, SMALL, type Taken, World } from '../../test/watch-world.ts';
 import type { WatchHandle, WatchSink } from '../api/etcd-api.ts';
 import { THINNING_REST_MS } from './watch-limits.ts';

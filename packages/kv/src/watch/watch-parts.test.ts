@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, Prng, utf8 } from '@muster/base';
+import { Prng, utf8 } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { holds, WatchHistory } from '../../test/watch-history.ts';
 import { AFTER_ALL_KEYS } from '../intervals/interval-set.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import type { Member } from '../main-loop/member.ts';
 import { Authenticator } from './authenticator.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { expectMarks, ManualClock } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import type { KvError } from '@muster/contract';
 import { slowScheduler } from '../../test/slow-scheduler.ts';
 import { standIn } from '../../test/stand-in.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
 import { clientAddress, LIMITS } from '@muster/admission';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { CallOptions } from '@muster/kv';
 import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../../test/support/collection-work.ts';
 import type { Member } from '../main-loop/member.ts';

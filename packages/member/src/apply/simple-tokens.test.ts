@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { SimpleTokens, TOKENS_MAX } from './simple-tokens.ts';
 
 test('a token lives for its time after each use, not longer', () => {

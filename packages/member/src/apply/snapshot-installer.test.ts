@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { EMPTY_CONF_STATE, type Ready } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
 import { DEFAULT_LIMITS } from '../host/limits.ts';

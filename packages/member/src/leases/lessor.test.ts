@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { expectMarks, IntegerMap, ManualClock, utf8 } from '@muster/base';
+import { IntegerMap, utf8 } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import type { Command } from '@muster/kv';
 import { collectionWorkOf } from '../../../../test/support/collection-work.ts';

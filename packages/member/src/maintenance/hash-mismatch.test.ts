@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks } from '@muster/base';
+import { expectMarks } from '@muster/base/testing';
 import { mismatchedMembers } from './hash-mismatch.ts';
 
 const answers = (...hashes: readonly number[]) =>

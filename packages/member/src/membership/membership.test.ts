@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, ManualClock } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import type { Engine, StateMachine } from '@muster/kv';
 import { standIn } from '../../test/stand-in.ts';
 import type { PeerTransport } from '../host/ports.ts';

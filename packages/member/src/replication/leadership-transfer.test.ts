@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, ManualClock } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import { standIn } from '../../test/stand-in.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks } from '@muster/base';
-import { MemoryEngine, StateMachine } from '@muster/kv';
+import { expectMarks } from '@muster/base/testing';
+import { StateMachine } from '@muster/kv';
+import { MemoryEngine } from '@muster/kv/testing';
 import { EMPTY_CONF_STATE, type Entry } from '@muster/raft';
 import type { WalContents } from '../host/ports.ts';
 import { encodeRaftMeta, RAFT_META_KEY } from './raft-meta.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, ManualClock } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import type { KvError } from '@muster/contract';
 import type { NodeId } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base/testing';
 import { type Command, decodeCommand } from '@muster/kv';
 import type { ConfChangeResult, RaftNode } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';

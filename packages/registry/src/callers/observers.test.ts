@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, runSteps } from '@muster/base';
+import { runSteps } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { CALLER_RETURN_MS } from '@muster/contract';
 import { reportCalls } from './calls.ts';
 import { type ObserverReport, Observers } from './observers.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { deferred, ManualClock } from '@muster/base';
+import { deferred } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { TrafficTable } from '../traffic/traffic-table.ts';
 import type { Users } from './logins.ts';
 import { Observers } from './observers.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, Prng, utf8 } from '@muster/base';
+import { Prng, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, WatchResponse } from '@muster/kv';
 import { StoreApi } from '../../../kv/test/store-api.ts';

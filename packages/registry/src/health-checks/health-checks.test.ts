@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { ManualClock, Prng, toSpan, utf8, utf8Text } from '@muster/base';
+import { Prng, toSpan, utf8, utf8Text } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import {
   type InstancePut,
   isServing,

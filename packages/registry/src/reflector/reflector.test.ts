@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { deferred, ManualClock, Prng, toSpan, utf8, utf8Text } from '@muster/base';
+import { deferred, Prng, toSpan, utf8, utf8Text } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Session } from '../election/session.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { Instance, Rollout } from '@muster/contract';
 import { Analysis } from './analysis.ts';
 import { measureCapacity } from './capacity.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createFixedSource, TrafficMeter } from '@muster/calls';
+import { TrafficMeter } from '@muster/calls';
+import { createFixedSource } from '@muster/calls/testing';
 import { describeRoutes, parseRules, type Rollout } from '@muster/contract';
 import { Analysis } from './analysis.ts';
 import { planShare, planStart, planUnpin } from './plan.ts';

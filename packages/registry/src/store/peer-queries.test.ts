@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getScheduler } from '@muster/admission';
-import { ManualClock, utf8Text } from '@muster/base';
+import { utf8Text } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { PeerQuery, type QueryPeers } from './peer-queries.ts';
 
 const about = (service: string) => ({ ns: 'default', service, revision: 1, named: false });

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DDSketch } from '@datadog/sketches-js';
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { TrafficMeter } from '@muster/calls';
 import { LATENCY_SKETCH, type ReportRow, type TrafficBy } from '@muster/contract';
 import { Counters } from './counters.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { queryObjects } from 'node:v8';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { stressTest } from '../../../../test/support/stress.ts';
 import { settle } from '../../test/fake-transport.ts';
 import { LocalQueue } from './local-queue.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { deferred, ManualClock, Prng, sleep } from '@muster/base';
+import { deferred, Prng, sleep } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
 import { Endpoints } from '../transport/endpoints.ts';
 import { RestClient } from '../transport/rest-client.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { suspendAwareClock } from './suspend-aware-clock.ts';
 
 test('time counts for which the machine slept, and nothing else that happens to the wall clock', () => {

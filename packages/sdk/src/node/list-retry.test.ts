@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { FakeTransport } from '../../test/fake-transport.ts';
 import { createKv, type ListOptions } from '../kv/kv.ts';
 import { Endpoints } from '../transport/endpoints.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, ManualClock, utf8 } from '@muster/base';
+import { deferred, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
 import { explainTo } from '../browser/network-errors.ts';
 import { MusterError } from '../core/errors.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { Endpoints } from './endpoints.ts';
 
 test('dead endpoints are not drawn again while another has not been tried', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, ManualClock } from '@muster/base';
+import { deferred } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { ClientFrame, ServerFrame } from '@muster/contract';
 import { FakeTransport, settle } from '../../test/fake-transport.ts';
 import { SseFallback } from './sse-fallback.ts';

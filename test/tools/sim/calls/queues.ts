@@ -1,7 +1,9 @@
 /** Many callers share instances that queue their requests, on virtual time. The pools and the instances' meters are the real ones. */
 
-import { ManualClock, Prng } from '@muster/base';
-import { createFixedSource, LoadMeter, type LoadReport, LoopMeter, ServicePool } from '@muster/calls';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
+import { LoadMeter, type LoadReport, LoopMeter, ServicePool } from '@muster/calls';
+import { createFixedSource } from '@muster/calls/testing';
 import type { Dispatcher } from 'undici';
 import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
 

@@ -1,7 +1,8 @@
 /** One seed of the callers' simulator: the SDK's view, balancer and retries, on virtual time, against a failing fleet. */
 
 import { setImmediate } from 'node:timers/promises';
-import { ManualClock, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { RetainingSource, ServicePool } from '@muster/calls';
 import type { Dispatcher } from 'undici';
 import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';

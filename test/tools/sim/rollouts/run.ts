@@ -1,6 +1,8 @@
 /** One rollout on virtual time. The callers' pools and meters, the analysis and the plan are real. Instances and sockets are not. */
-import { ManualClock, Prng } from '@muster/base';
-import { createFixedSource, ServicePool, TrafficMeter } from '@muster/calls';
+import { Prng } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
+import { ServicePool, TrafficMeter } from '@muster/calls';
+import { createFixedSource } from '@muster/calls/testing';
 import type { Rollout } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import { Analysis } from '../../../../packages/registry/src/rollouts/analysis.ts';

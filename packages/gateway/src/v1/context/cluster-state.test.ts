@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getScheduler } from '@muster/admission';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { ClusterWatch } from './cluster-state.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { type ClusterStatus, KvError } from '@muster/contract';
 import type { StatusResult } from '@muster/kv';
 import { json, testV1 } from '../../../test/v1-harness.ts';

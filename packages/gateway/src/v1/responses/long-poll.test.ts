@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { deferred, ManualClock, utf8 } from '@muster/base';
+import { deferred, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { collectGarbage } from '../../../../../test/support/garbage.ts';
 import { startServer } from '../../../test/gateway-harness.ts';
 import { json, testV1 } from '../../../test/v1-harness.ts';

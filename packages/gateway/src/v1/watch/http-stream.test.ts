@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getScheduler, MemoryBudget } from '@muster/admission';
-import { ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { KvError, type StreamFrame } from '@muster/contract';
 import { StoppedClock } from '../../../../../test/support/stopped-clock.ts';
 import { until } from '../../../../../test/support/until.ts';

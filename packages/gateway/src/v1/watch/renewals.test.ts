@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import { GOOD, READER, tokenApi } from '../../../test/token-api.ts';
 import { json, putJson, serveV1, type TestOptions, Watcher } from '../../../test/v1-harness.ts';
 

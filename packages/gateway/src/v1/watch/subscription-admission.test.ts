@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@muster/admission';
-import { deferred, ManualClock } from '@muster/base';
+import { deferred } from '@muster/base';
+import { ManualClock } from '@muster/base/testing';
 import type { KvError } from '@muster/contract';
 import { SubscriptionAdmission } from './subscription-admission.ts';
 

@@ -4,7 +4,8 @@ import { createServer, get, type RequestOptions } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { createFixedSource, type Route, ServicePool } from '@muster/calls';
+import { type Route, ServicePool } from '@muster/calls';
+import { createFixedSource } from '@muster/calls/testing';
 import { createAgent } from './name-agent.ts';
 
 test('a request of node:http goes through the route, in each form of its headers', async (t) => {

@@ -1,0 +1,2 @@
+export { expectMarks } from './expect-marks.ts';
+export { ManualClock } from './manual-clock.ts';
