@@ -3,6 +3,7 @@ export { Call, type CallSpan } from './attempt/call.ts';
 export type { Connections } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
+export { closeAfterGrace, type DrainListener, STREAMS_MS } from './attempt/drains.ts';
 export { getErrorCode, mayBeIdleClose } from './attempt/failure.ts';
 export type { LegacyHandler } from './attempt/forwarding-handler.ts';
 export {
@@ -21,7 +22,7 @@ export { dispatchWithNode, INSTANCE_IDLE_MS, needsNode } from './attempt/node-re
 export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
 export { dispatchOverTcp } from './attempt/tcp-pool.ts';
 export { TrafficMeter } from './attempt/traffic-meter.ts';
-export { closeWebSockets, GOING_AWAY, STREAMS_MS } from './attempt/websockets.ts';
+export { closeWebSockets, GOING_AWAY } from './attempt/websockets.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';

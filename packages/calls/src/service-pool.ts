@@ -9,6 +9,7 @@ import type { Call, Upstream } from './attempt/call.ts';
 import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
 import { type ConnectionOptions, Connections } from './attempt/connections.ts';
 import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
+import { Drains } from './attempt/drains.ts';
 import { GRPC_STATUSES } from './attempt/response-progress.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
 import type { TrafficMeter } from './attempt/traffic-meter.ts';
@@ -67,6 +68,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly budget: RetryBudget;
   readonly connectTimer: ConnectTimer;
   readonly waitQueue: WaitQueue;
+  readonly drains: Drains;
   readonly meter: TrafficMeter | undefined;
   readonly closed = new Listeners<void>();
   readonly #name: string;
@@ -95,6 +97,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.connectTimer = new ConnectTimer(clock);
     this.waitQueue = new WaitQueue(clock);
     this.waitQueue.isOpen = options.waits === true;
+    this.drains = new Drains(clock);
     this.#name = name;
     this.#prng = prng;
     this.#source = source;
@@ -350,26 +353,17 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   #setInstance(instance: Instance): void {
-    const identity = instanceIdentity(instance);
-    // A supervisor marks a crashed instance as down before it deregisters the instance and starts another.
-    const before = instance.status === 'down' ? this.#balancer.get(identity)?.instance : undefined;
-    if (before && before.status !== 'down') this.#noteDeparture(instance);
+    const before = this.#balancer.get(instanceIdentity(instance))?.instance;
     this.#balancer.set(instance);
-
-    if (instance.status === 'up' || instance.status === 'starting') this.waitQueue.endOutage();
-    if (instance.status === 'starting') this.waitQueue.starting.add(identity);
-    else this.waitQueue.starting.delete(identity);
+    this.waitQueue.setInstance(instance, before);
+    this.drains.set(instance, before);
   }
 
-  #removeInstance({ instance, reason }: Change['removed'][number]): void {
-    const identity = instanceIdentity(instance);
+  #removeInstance(removal: Change['removed'][number]): void {
+    const identity = instanceIdentity(removal.instance);
     this.#balancer.delete(identity);
-    this.waitQueue.starting.delete(identity);
-    if (reason === 'deregistered') this.#noteDeparture(instance);
-  }
-
-  #noteDeparture({ lane, suspect }: Instance): void {
-    if (!lane && !suspect) this.waitQueue.leftAtMs = this.clock.nowMs();
+    this.waitQueue.removeInstance(removal);
+    this.drains.delete(identity);
   }
 
   #describeNoInstance(subset: Subset | undefined): string {

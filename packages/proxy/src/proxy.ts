@@ -226,7 +226,9 @@ export class ServiceProxy {
     checkAndAddVia(exchange, service, this.#identity);
     const options = buildCallOptions(exchange, target);
 
-    const call = new DispatcherCall(options, new Forwarder(exchange, service) as never);
+    const forwarder = new Forwarder(exchange, service);
+    const call = new DispatcherCall(options, forwarder as never);
+    forwarder.call = call;
     call.caller = listener.caller;
     this.#calls.start(service, call);
   }

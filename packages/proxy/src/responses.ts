@@ -2,8 +2,9 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { getErrorCode, type LegacyHandler } from '@muster/calls';
+import { type Call, closeAfterGrace, getErrorCode, type LegacyHandler } from '@muster/calls';
 import { GrpcCode } from '@muster/contract';
+import { EventStreamScanner, isEndlessEventStream } from './event-stream.ts';
 import { type Exchange, isGrpc, Refusal, splitHeaders } from './exchange.ts';
 import { countChunk } from './garbage.ts';
 
@@ -84,13 +85,21 @@ const decodeHeaders = (list: readonly unknown[] | null): string[] =>
 /** Passes the response of an instance or of another host on to the client. If the client leaves, the request is aborted. */
 export class Forwarder implements LegacyHandler {
   readonly waitsForBody = true;
+  /** The call to a service, which tells when its instance drains. A request for another host has none. */
+  call: Call | undefined;
   readonly #exchange: Exchange;
   readonly #destination: string;
   #wasSent = false;
+  #events: EventStreamScanner | undefined;
+  #offDrain: (() => void) | undefined;
 
   constructor(exchange: Exchange, destination: string) {
     this.#exchange = exchange;
     this.#destination = destination;
+  }
+
+  isAbandoned(): boolean {
+    return this.#exchange.isOver;
   }
 
   onConnect(abort: (reason?: Error) => void): void {
@@ -100,9 +109,32 @@ export class Forwarder implements LegacyHandler {
   }
 
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
+    const head = splitHeaders(decodeHeaders(headers));
+    if (this.call && isEndlessEventStream(this.#exchange.method, status, head)) this.#followEvents(this.call);
+
     this.#exchange.onDrain = resume;
-    this.#exchange.respond(status, splitHeaders(decodeHeaders(headers)), text);
+    this.#exchange.respond(status, head, text);
     return true;
+  }
+
+  #followEvents(call: Call): void {
+    const events = new EventStreamScanner();
+    const close = () => {
+      events.isClosing = true;
+      this.#endBetweenEvents();
+    };
+    this.#events = events;
+    this.#offDrain = call.onDrain(closeAfterGrace(close));
+  }
+
+  /** The client gets a complete response, and the instance sees a client that has left. */
+  #endBetweenEvents(): void {
+    const exchange = this.#exchange;
+    if (!this.#events?.isAtEnd || exchange.isOver) return;
+
+    exchange.end([]);
+    // This may run inside undici's parser, which an abort would free.
+    queueMicrotask(() => exchange.onCancel?.());
   }
 
   onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void {
@@ -121,15 +153,20 @@ export class Forwarder implements LegacyHandler {
 
   onData(chunk: Buffer): boolean {
     countChunk(chunk);
-    return this.#exchange.write(chunk);
+    const hasRoom = this.#exchange.write(this.#events?.scan(chunk) ?? chunk);
+    this.#endBetweenEvents();
+    return hasRoom;
   }
 
   onComplete(trailers: string[] | null): void {
+    this.#offDrain?.();
+    this.#exchange.onCancel = undefined;
     this.#exchange.end(decodeHeaders(trailers));
   }
 
   onError(error: Error & { rstCode?: number }): void {
     const exchange = this.#exchange;
+    this.#offDrain?.();
     exchange.onCancel = undefined;
     if (exchange.isOver) return;
 

@@ -1,11 +1,12 @@
 /** Passes connections in protocols other than HTTP on to instances. Such a connection is a call that only connects. */
 import type { Socket } from 'node:net';
-import { DispatcherCall } from '@muster/calls';
+import { type Call, closeAfterGrace, DispatcherCall } from '@muster/calls';
 import { isLoopback } from '@muster/contract';
 import type { CallsByName } from '@muster/sdk/calls';
 import type { Refusal } from './exchange.ts';
 import type { Listener, ProxyIdentity } from './listener.ts';
 import { explainFailure, join } from './responses.ts';
+import { TcpDrain } from './tcp-drain.ts';
 
 /** A client that has sent nothing for this long probably waits for a greeting. */
 const SILENT_CLIENT_MS = 2000;
@@ -35,7 +36,7 @@ export class TcpForwarder {
   forward(): void {
     this.#connect(
       () => !this.#client.destroyed,
-      (instance) => join(this.#client, instance),
+      (instance, call) => this.#join(instance, call),
       (failure) => this.#close(failure),
     );
   }
@@ -50,17 +51,20 @@ export class TcpForwarder {
     let silentInstance: Socket | undefined;
     const isWanted = () => !isCancelled && !client.destroyed;
 
-    const listen = (instance: Socket) => {
+    const listen = (instance: Socket, call: Call) => {
+      const offDrain = call.onDrain(closeAfterGrace(() => client.destroy()));
       silentInstance = instance;
+      instance.once('close', offDrain);
       instance.once('end', () => client.destroy());
       instance.once('data', (greeting) => {
+        offDrain();
         silentInstance = undefined;
         instance.pause();
         instance.removeAllListeners('end');
         instance.unshift(greeting);
 
         onGreeting();
-        join(client, instance);
+        this.#join(instance, call);
       });
     };
 
@@ -83,10 +87,18 @@ export class TcpForwarder {
     return cancel;
   }
 
+  #join(instance: Socket, call: Call): void {
+    join(this.#client, instance);
+
+    const drain = new TcpDrain(this.#client, instance);
+    const offDrain = call.onDrain(() => drain.begin());
+    instance.once('close', offDrain);
+  }
+
   /** Starts the call. Neither callback runs unless `isWanted` still holds when the call ends. */
   #connect(
     isWanted: () => boolean,
-    onConnected: (instance: Socket) => void,
+    onConnected: (instance: Socket, call: Call) => void,
     onFailure: (failure: Refusal) => void,
   ): void {
     const { service, lane, caller, calls, proxy } = this.#options;
@@ -94,15 +106,15 @@ export class TcpForwarder {
     const onError = (error: Error) => {
       if (isWanted()) onFailure(explainFailure(error, service));
     };
-    const onUpgrade = (_status: number, _headers: unknown, instance: Socket) => {
+    const onUpgrade = (_status: number, _headers: unknown, instance: Socket): void => {
       instance.on('error', () => {});
       if (leadsToProxy(instance, proxy)) onError(new Error('it is registered at a port of this proxy'));
 
-      if (isWanted()) onConnected(instance);
+      if (isWanted()) onConnected(instance, call);
       else instance.destroy();
     };
 
-    const handler = { onConnect() {}, onUpgrade, onError };
+    const handler = { onConnect() {}, onUpgrade, onError, isAbandoned: () => !isWanted() };
     const call = new DispatcherCall({ method: 'CONNECT', path: '', scheme: 'tcp' }, handler as never);
     call.lane = lane;
     call.caller = caller;

@@ -8,6 +8,7 @@ import { Operation } from '../route/operation.ts';
 import type { Instance } from '../source/source.ts';
 import { Attempt } from './attempt.ts';
 import { Connections } from './connections.ts';
+import { Drains } from './drains.ts';
 
 function isLeftOutAfter(code: string, name = 'Error'): boolean {
   const clock = new ManualClock();
@@ -27,7 +28,7 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
     settled() {},
   };
   new Attempt(
-    { clock: clock, record: balancer.record.bind(balancer), recordHead() {} },
+    { clock, drains: new Drains(clock), record: balancer.record.bind(balancer), recordHead() {} },
     target,
     new Connections(target.instance, {}),
     owner,

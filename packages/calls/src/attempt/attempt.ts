@@ -44,7 +44,7 @@ type ParentCall = Pick<
 >;
 
 /** The service that an attempt reports to. */
-type Service = Pick<Upstream, 'clock' | 'record' | 'recordHead' | 'meter'>;
+type Service = Pick<Upstream, 'clock' | 'drains' | 'record' | 'recordHead' | 'meter'>;
 
 /** An attempt sends one request to one instance, and reports its status to the balancer, the meter and the span. */
 export class Attempt {
@@ -187,7 +187,7 @@ export class Attempt {
   /** An upgraded connection counts as a request in flight until it closes. `head` was read together with the headers. */
   upgraded(status: number, headers: RawHeaders, socket: Socket, head?: Buffer): void {
     this.answered(status, headers);
-    if (this.#response?.isWebSocket) followWebSocket(socket, this.target, head);
+    if (this.#response?.isWebSocket) followWebSocket(socket, this.target, this.#service.drains, head);
     this.#call.span?.end();
     this.#endOnClose(socket);
   }

@@ -1,6 +1,6 @@
 import { assert } from '@muster/base';
 import { type Instance, isServing } from '@muster/contract';
-import { MusterError, toMusterError } from '@muster/contract/client';
+import { MusterError, type Off, toMusterError } from '@muster/contract/client';
 import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../pick/balancer.ts';
 import { REMOTE_TRIES } from '../pick/failover.ts';
 import type { Target } from '../pick/target.ts';
@@ -13,10 +13,11 @@ import { joinBasePath } from './base-path.ts';
 import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
+import type { DrainListener, Drains } from './drains.ts';
 import { getErrorCode, mayBeIdleClose, type Retry } from './failure.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
-import type { WaitQueue } from './wait-queue.ts';
+import type { InstanceWait, WaitQueue } from './wait-queue.ts';
 
 /** A request that was sent is retried at most this often. */
 const RETRIES_MAX = 2;
@@ -36,6 +37,7 @@ export type Upstream = Pick<Balancer, 'record' | 'recordHead'> & {
   readonly budget: RetryBudget;
   readonly connectTimer: ConnectTimer;
   readonly waitQueue: WaitQueue;
+  readonly drains: Drains;
   choose(options: ChoiceOptions): Target | undefined;
   getConnections(target: Target): Connections;
   /** See `ServicePool.refresh`. */
@@ -92,7 +94,8 @@ export abstract class Call implements RoutedRequest {
   decoding: Decoding | undefined;
   /** The lane in the caller's own headers, which may have been rewritten since. */
   #namedLane: string | undefined;
-  waitingSinceMs?: number;
+  /** The wait queue sets this when the call first waits for an instance. */
+  instanceWait?: InstanceWait;
   #subset: Subset | undefined;
   #service!: Upstream;
   #tried: readonly Target[] = NONE;
@@ -221,6 +224,13 @@ export abstract class Call implements RoutedRequest {
     this.#tried = this.#tried.filter((target) => !slower.includes(target));
     this.#attempts = [attempt];
     return true;
+  }
+
+  /** Follows the drains of the instance that has responded, for a response that will not end by itself. Call the result at its end. */
+  onDrain(listener: DrainListener): Off {
+    const [attempt] = this.#attempts;
+    assert(attempt !== undefined, 'a call with a response has an attempt');
+    return this.#service.drains.follow(attempt.target.identity, listener);
   }
 
   /**

@@ -1,8 +1,9 @@
+import type { Off } from '@muster/contract/client';
 import type { Dispatcher } from 'undici';
 import type { Attempt } from './attempt.ts';
 import { Call } from './call.ts';
 import { DECODING, type Decoded } from './decompression-errors.ts';
-import { createForwardingHandler, fail } from './forwarding-handler.ts';
+import { createForwardingHandler, fail, type LegacyHandler } from './forwarding-handler.ts';
 import { copyHeaders, HOST_PARAMETER, parseGrpcTimeoutMs, readHeader } from './headers.ts';
 import { dispatchWithNode, needsNode, type ProxyOptions } from './node-request.ts';
 import { ReplayableBody } from './replayable-body.ts';
@@ -117,10 +118,24 @@ export class DispatcherCall extends Call {
     else pool.dispatch(options, handler);
   }
 
-  /** Whether the caller's deadline has passed during a wait. `undici.request` acts on its signal only once it has a connection. */
-  isOverdue(waitedMs: number): boolean {
-    if (this.scheme !== 'grpc') return (this.#options as RequestInit).signal?.aborted === true;
-    return waitedMs > parseGrpcTimeoutMs(this.readHeader('grpc-timeout'));
+  /** The deadline of a gRPC call. Other calls have no limit that is known here. */
+  get timeLimitMs(): number | undefined {
+    if (this.scheme !== 'grpc') return undefined;
+
+    const limitMs = parseGrpcTimeoutMs(this.readHeader('grpc-timeout'));
+    return Number.isNaN(limitMs) ? undefined : limitMs;
+  }
+
+  get isAbandoned(): boolean {
+    const { signal } = this.#options as RequestInit;
+    return signal?.aborted === true || (this.#handler as LegacyHandler).isAbandoned?.() === true;
+  }
+
+  /** `undici.request` acts on its signal only once it has a connection. It also takes an `EventEmitter`, which is not followed here. */
+  onAbort(listener: () => void): Off {
+    const { signal } = this.#options as RequestInit;
+    signal?.addEventListener?.('abort', listener);
+    return () => signal?.removeEventListener?.('abort', listener);
   }
 
   fail(error: Error): void {

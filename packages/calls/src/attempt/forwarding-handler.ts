@@ -90,6 +90,8 @@ export type LegacyHandler = {
    * apart, and a request can be repeated if its instance dies in between.
    */
   readonly waitsForBody?: boolean;
+  /** A proxy tells here whether its client has left, so that the call stops waiting for an instance. */
+  isAbandoned?(): boolean;
   onConnect(abort: (reason?: Error) => void, context?: unknown): void;
   onResponseStarted?(): void;
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean;

@@ -4,6 +4,9 @@ import { ManualClock } from '@muster/base/testing';
 import { type Instance, type LegacyHandler, ServicePool } from '../index.ts';
 import { createFixedSource } from '../testing/fixed-source.ts';
 
+const { url: _url, ...ANNOUNCED } = createFixedSource('orders', [{ url: '', id: 'a', status: 'starting' }])
+  .all[0] as Instance;
+
 /** Every instance refuses connections. */
 function createPool(...statuses: Instance['status'][]) {
   const clock = new ManualClock();
@@ -34,7 +37,10 @@ function createPool(...statuses: Instance['status'][]) {
     await undefined;
     return seen.errors.splice(0);
   };
-  return { pool, source, seen, call };
+  const list = (fields: Partial<Instance>) => source.apply({ added: [{ ...ANNOUNCED, ...fields }] });
+  const removeAll = () =>
+    source.apply({ removed: source.all.map((instance) => ({ instance, reason: 'deregistered' })) });
+  return { pool, source, seen, call, list, removeAll };
 }
 
 test('waiting calls share their attempts, and calls to a service that stays dead stop waiting', async () => {
@@ -65,10 +71,76 @@ test('calls wait for an instance that has just gone down, but not for one that s
   assert.match(String(await call(1, 0)), /its status is down\)$/);
 });
 
-test('calls wait for a starting instance for a minute', async () => {
-  const { call } = createPool('starting');
-  for (let i = 0; i < 12; i++) assert.match(String(await call(1, 5_000)), /starting\), after waiting/);
+test('calls wait a minute for an instance whose check never passes, and then fail at once', async () => {
+  const { call, list } = createPool();
+  list({ url: 'http://a', health: 'critical' });
+  assert.deepEqual(await call(1, 59_000), []);
+  list({ url: 'http://a', health: 'critical', healthReason: 'another reason' });
+  assert.match(String(await call(0, 1_000)), /starting\), after waiting 60000 ms/);
+  await call(0, 30_000);
   assert.equal((await call(1, 0)).length, 1);
+});
+
+test('calls wait through a stop, a long start that fails, and the return of the old version', async () => {
+  const { call, list, removeAll, seen } = createPool();
+  const steps = [
+    [() => list({ status: 'draining', weight: 0, url: 'http://a' }), 17_000],
+    [removeAll, 200],
+    [() => list({}), 300_000],
+    [() => list({ status: 'down' }), 1_000],
+    [removeAll, 200],
+    [() => list({}), 12_000],
+    [() => list({ url: 'http://a', health: 'critical' }), 30_000],
+  ] as const;
+  for (const [change, ms] of steps) {
+    change();
+    assert.deepEqual(await call(1, ms), []);
+  }
+  assert.equal(seen.attempts, 0);
+
+  list({ status: 'up', url: 'http://a' });
+  await call(0, 50);
+  assert.equal(seen.attempts, steps.length);
+});
+
+test('a wait ends soon after a failed start, and at once after a second one', async () => {
+  const { call, list } = createPool();
+  const failToStart = async (calls: number, downMs: number) => {
+    list({});
+    assert.deepEqual(await call(calls, 12_000), []);
+    list({ status: 'down' });
+    return (await call(0, downMs)).length;
+  };
+  assert.equal(await failToStart(500, 5_050), 500);
+  assert.equal(await failToStart(500, 250), 0);
+  assert.equal(await failToStart(0, 50), 500);
+});
+
+test('no call waits for a worker, or for an instance in another lane', async () => {
+  const { call, list } = createPool();
+  list({ status: 'up' });
+  list({ id: 'b', lane: 'alice' });
+  assert.match(String(await call(1, 0)), /a: it has no url/);
+  assert.deepEqual(await call(1, 20_000, { headers: { baggage: 'muster-lane=alice' } }), []);
+});
+
+test('waiting calls are not polled, and those whose client has left make no attempt', async () => {
+  const { pool, call, list, seen } = createPool('starting');
+  let looks = 0;
+  let hasLeft = false;
+  const isAbandoned = () => {
+    looks++;
+    return hasLeft;
+  };
+  const handler = { isAbandoned, onError() {} };
+  for (let i = 0; i < 1_000; i++) pool.dispatch({ method: 'GET', path: '/' }, handler);
+  await call(0, 10_000);
+  assert.ok(looks < 2_000, `${looks} looks`);
+
+  hasLeft = true;
+  list({ status: 'up', url: 'http://b' });
+  await call(0, 50);
+  assert.equal(seen.attempts, 0);
 });
 
 test('the number of waiting calls is limited', async () => {
@@ -77,8 +149,14 @@ test('the number of waiting calls is limited', async () => {
 
 test("a wait ends with the call's deadline, its signal, or the pool", async () => {
   const { pool, call } = createPool('starting');
-  assert.match(String(await call(1, 200, { scheme: 'grpc', headers: { 'grpc-timeout': '120m' } })), /150 ms/);
+  assert.match(String(await call(1, 200, { scheme: 'grpc', headers: { 'grpc-timeout': '120m' } })), /120 ms/);
   assert.deepEqual(await call(1, 50, { signal: AbortSignal.abort(new Error('late')) }), ['late']);
+
+  const controller = new AbortController();
+  await call(1, 10_000, { signal: controller.signal });
+  controller.abort(new Error('left'));
+  assert.deepEqual(await call(0, 0), ['left']);
+
   await call(1, 0);
   await pool.close();
   assert.equal((await call(0, 50)).length, 1);

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { ManualClock } from '@muster/base/testing';
 import { Target } from '../pick/target.ts';
 import type { Instance } from '../source/source.ts';
 import { createFixedSource } from '../testing/fixed-source.ts';
+import { Drains } from './drains.ts';
 import { closeWebSockets, followWebSocket, GOING_AWAY } from './websockets.ts';
 
 const createFrame = (head: number[], length: number) => Buffer.from([...head, ...Buffer.alloc(length, 0x88)]);
@@ -18,7 +20,7 @@ const FRAMES = [
 function follow(status: Instance['status']): Readable {
   const socket = new Readable({ read() {} });
   const [instance] = createFixedSource('chat', [{ url: 'http://127.0.0.1:1', status }]).all;
-  followWebSocket(socket, new Target(instance as Instance));
+  followWebSocket(socket, new Target(instance as Instance), new Drains(new ManualClock()));
   return socket;
 }
 

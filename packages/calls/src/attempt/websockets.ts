@@ -2,11 +2,10 @@
 import type { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Target } from '../pick/target.ts';
+import { closeAfterGrace, type Drains } from './drains.ts';
 
 /** A close frame with the code 1001, "going away" (RFC 6455, 7.4.1). */
 export const GOING_AWAY = Uint8Array.of(0x88, 0x02, 0x03, 0xe9);
-/** At a stop, streams such as WebSockets get this long to end by themselves. */
-export const STREAMS_MS = 2_000;
 const HANDSHAKE_MS = 1_000;
 
 const closers = new Map<Readable, () => void>();
@@ -25,7 +24,7 @@ function readLength([, length, ...extended]: readonly number[]): number | undefi
 }
 
 /** Follows an instance's frames, to put a close frame between two of them when it drains. `head` has been read from `socket` already. */
-export function followWebSocket(socket: Readable, target: Target, head?: Buffer): void {
+export function followWebSocket(socket: Readable, target: Target, drains: Drains, head?: Buffer): void {
   const push = socket.push.bind(socket);
   const header: number[] = [];
   let payloadLeft = 0;
@@ -51,19 +50,18 @@ export function followWebSocket(socket: Readable, target: Target, head?: Buffer)
     push(GOING_AWAY);
     setTimeout(push, HANDSHAKE_MS, null).unref();
   };
-  const closeIfDraining = () => target.instance.status === 'draining' && close();
   if (head) scan(head);
   if (socket.readableLength > 0) socket.unshift(scan(socket.read(socket.readableLength)));
   socket.push = (chunk: Buffer | null) => {
     if (chunk === null) {
-      closeIfDraining();
+      if (target.instance.status === 'draining') close();
       state = 'closedByInstance';
     }
     const hasRoom = state === 'closed' || push(chunk && scan(chunk));
     if (isDue()) close();
     return hasRoom;
   };
-  const off = target.onDrain(() => setTimeout(closeIfDraining, STREAMS_MS).unref());
+  const off = drains.follow(target.identity, closeAfterGrace(close));
   closers.set(socket, close);
   socket.once('close', off).once('close', () => closers.delete(socket));
 }

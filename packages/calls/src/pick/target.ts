@@ -1,5 +1,4 @@
 import { classifyStatus, instanceIdentity, isError } from '@muster/contract';
-import { Listeners, type Off } from '@muster/contract/client';
 import { hashText } from '../route/hash.ts';
 import type { RequestKind } from '../route/operation.ts';
 import type { Instance } from '../source/source.ts';
@@ -38,7 +37,6 @@ export class Target {
    * that picks the instance has the source refreshed, and is not taken for the cause if its connection breaks too.
    */
   isCutOff = false;
-  #drains: Listeners<void> | undefined;
 
   constructor(instance: Instance) {
     this.instance = instance;
@@ -53,19 +51,12 @@ export class Target {
 
   /** A new registration or URL may be a new process, so earlier failures are forgotten. */
   update(instance: Instance): void {
-    if (instance.status === 'draining' && this.instance.status !== 'draining') this.#drains?.emit();
-
     const { createRevision, url } = this.instance;
     this.instance = instance;
     if (instance.createRevision === createRevision && instance.url === url) return;
 
     this.detector.reset();
     this.isCutOff = false;
-  }
-
-  onDrain(listener: () => void): Off {
-    this.#drains ??= new Listeners();
-    return this.#drains.add(listener);
   }
 
   /** Records that a request begins to wait for its response. */

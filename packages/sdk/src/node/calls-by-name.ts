@@ -91,8 +91,12 @@ export class CallsByName {
     return this.#called.follow(service);
   }
 
-  /** Closes the idle connections to a service's instances, and stops following the service until its next call. */
+  /**
+   * Closes the idle connections to a service's instances, and stops following the service until its next call. WebSockets, and a proxy's
+   * event streams and TCP connections, end as at a drain. Requests in flight still complete. It needs no registry.
+   */
   forget(service: string): void {
+    this.#called.drain(service);
     this.#called.forget(service);
   }
 

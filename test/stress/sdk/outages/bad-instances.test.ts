@@ -141,8 +141,10 @@ test('an instance is not called before the result of its first health check', as
   const verdict = Promise.withResolvers<Health>();
   await instance('a', { health: () => verdict.promise, ttl: '1m' });
   const view = await client().services.discover('orders');
-  await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE', message: /a: its status is starting/ });
+  assert.throws(() => view.pick(), { code: 'NO_INSTANCE', message: /a: its status is starting/ });
+  const waiting = count(1, () => view.fetch('/'));
+  await assert.rejects(view.fetch('/', { signal: AbortSignal.timeout(6_000) }), { name: 'TimeoutError' });
+
   verdict.resolve('passing');
-  await until(() => view.instances.length === 1);
-  assert.deepEqual(await count(1, () => view.fetch('/')), { a: 1 });
+  assert.deepEqual(await waiting, { a: 1 });
 });

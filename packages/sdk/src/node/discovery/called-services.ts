@@ -113,6 +113,14 @@ export class CalledServices {
     for (const [oldest] of byAge.slice(0, surplus)) this.forget(oldest);
   }
 
+  /** Ends the connections to a service that would not end by themselves. */
+  drain(name: string): void {
+    this.#services
+      .get(name)
+      ?.opened.then((pool) => pool.drains.drainAll())
+      .catch(() => {});
+  }
+
   forget(name: string): void {
     const service = this.#services.get(name);
     this.#services.delete(name);
