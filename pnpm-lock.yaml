@@ -214,6 +214,9 @@ importers:
       '@muster/sign-in':
         specifier: workspace:*
         version: link:../../packages/sign-in
+      '@muster/supervisor':
+        specifier: workspace:*
+        version: link:../../packages/supervisor
       '@node-rs/bcrypt':
         specifier: ^2.0.0
         version: 2.0.0
@@ -710,6 +713,15 @@ importers:
       oauth4webapi:
         specifier: ^3.8.9
         version: 3.8.9
+
+  packages/supervisor:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
 
   test:
     dependencies:

@@ -1,5 +1,5 @@
 /** Writes the JSON Schema of `muster.yaml`, for editors. `musterd up` checks the file with the same table of fields. */
-import { SERVICE_FIELDS } from '../apps/musterd/src/application/file.ts';
+import { SERVICE_FIELDS } from '../apps/musterd/src/application/fields.ts';
 import { CHECK_MEMBERS } from '../packages/contract/src/gen/names.ts';
 import type { Field } from '../packages/contract/src/instance-schema.ts';
 

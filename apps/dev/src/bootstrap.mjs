@@ -44,6 +44,7 @@ const PROGRAMS = {
   sim: 'test/tools/sim/main.ts',
   'sim:calls': 'test/tools/sim/calls/main.ts',
   'sim:fleet': 'test/tools/sim/fleet/main.ts',
+  'sim:supervisor': 'test/tools/sim/supervisor/main.ts',
   planted: 'test/tools/planted/main.ts',
   chaos: 'test/tools/chaos/main.ts',
   'power-cut': 'test/tools/power-cut/main.ts',

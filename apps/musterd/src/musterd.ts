@@ -10,7 +10,7 @@ import {
 } from '@muster/cli/command-line';
 import { FieldError } from '@muster/contract';
 import { type Command, type CommandBody, passArguments, runCommand } from './process/command.ts';
-import { PROJECT_FLAGS } from './supervisor/project-flags.ts';
+import { PROJECT_FLAGS } from './project/project-flags.ts';
 
 /** The flags, the subcommands and the code of a command are loaded only when it is called. */
 type Branch = Definition & { load(): Promise<Subtree> };
@@ -30,12 +30,12 @@ const COMMANDS = groupCommands<Branch>({
     {
       name: 'restart',
       summary: "Replaces a service's instances under `up`, without failing a call",
-      load: async () => (await import('./application/control.ts')).RESTART,
+      load: async () => (await import('./application/commands.ts')).RESTART,
     },
     {
       name: 'ps',
       summary: 'Lists the programs that `up` runs',
-      load: async () => (await import('./application/control.ts')).PS,
+      load: async () => (await import('./application/commands.ts')).PS,
     },
   ],
   Services: [
@@ -158,7 +158,7 @@ async function dispatch(argv: readonly string[]): Promise<void> {
     throw new Failure(describeUnknownCommand('musterd', word, await suggestCommand(word)), 2);
   if (argv.some((arg) => /^--?h(elp)?(=|$)/.test(arg)))
     process.stdout.write(describeCommand('musterd', ROOT));
-  else await (await import('./supervisor/serve.ts')).serve(argv);
+  else await (await import('./project/serve.ts')).serve(argv);
 }
 
 /** Users also type the verbs of `musterd ctl` without `ctl`. */

@@ -71,6 +71,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/calls': { values: ['base', 'contract'], types: [] },
   'packages/sdk': { values: ['base', 'admission', 'contract', 'calls'], types: [] },
   'packages/proxy': { values: ['base', 'contract', 'calls', 'sdk'], types: [] },
+  'packages/supervisor': { values: ['base', 'contract'], types: [] },
   'packages/sign-in': { values: [], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },
   'apps/server': {
@@ -106,7 +107,18 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: [],
   },
   'apps/musterd': {
-    values: ['base', 'calls', 'cli', 'contract', 'gateway-app', 'proxy', 'sdk', 'server', 'sign-in'],
+    values: [
+      'base',
+      'calls',
+      'cli',
+      'contract',
+      'gateway-app',
+      'proxy',
+      'sdk',
+      'server',
+      'sign-in',
+      'supervisor',
+    ],
     types: [],
   },
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
@@ -260,12 +272,12 @@ test('the private names of Node and of other libraries are in one file on each s
   );
 });
 
-test('raft, kv and member know no clock, no randomness, no timers and nothing of Node', () => {
+test('raft, kv, member and the supervisor know no clock, no randomness, no timers and nothing of Node', () => {
   const banned =
     /\bDate\b|Math\.random|\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b|\bperformance\b|\bprocess\.|\bBuffer\b|['"]node:/;
   const wrong: string[] = [];
   for (const { path, text } of sources) {
-    if (!/^packages\/(base|admission|raft|kv|member)\/src\//.test(path) || isTest(path)) continue;
+    if (!/^packages\/(base|admission|raft|kv|member|supervisor)\/src\//.test(path) || isTest(path)) continue;
     withoutComments(text)
       .split('\n')
       .forEach((line, i) => {

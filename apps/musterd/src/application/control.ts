@@ -1,57 +1,85 @@
-/** `musterd ps` and `musterd restart`, and the Unix socket in `.muster/` through which they command `musterd up`. */
+/** The Unix socket in `.muster/` through which other commands reach `musterd up`. Each side sends lines of JSON. */
 import { once } from 'node:events';
 import { lstatSync, readdirSync, rmSync } from 'node:fs';
-import { connect, createServer, type Server } from 'node:net';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { orElse } from '@muster/base';
-import {
-  bool,
-  duration,
-  Failure,
-  type FlagValues,
-  resolveLane,
-  START_FLAGS,
-  string,
-} from '@muster/cli/command-line';
+import { Failure } from '@muster/cli/command-line';
 import { listFolders } from '@muster/sdk/project';
 import { Project } from '../client/project.ts';
-import type { CommandBody } from '../process/command.ts';
-import type { Restart } from './application.ts';
+import { convertToFailure } from '../supervisor/failure.ts';
+import type { Application } from './application.ts';
+import { describeDropped } from './output.ts';
+import type { Row } from './rows.ts';
 
-/** An `up` that has not answered after this long is stopped or hangs. */
+/** An `up` that has not listed its programs after this long is suspended or hangs. */
 const ANSWER_MS = 10_000;
+/** A command that leaves more than this unread loses output, so that `up` neither waits nor grows. */
+const UNREAD_BYTES_MAX = 4 * 2 ** 20;
 
-/** One replica, as `ps` shows it. */
-export type Row = Record<
-  'service' | 'instance' | 'pid' | 'state' | 'restarts' | 'version' | 'lane' | 'address',
-  string
->;
-/** Without `restart`, a request only asks for the rows. */
-export type Request = { readonly restart?: Restart & { readonly key: string } };
-/** Each line of an answer has one of these members, and the last has `rows` or `error`. */
-type Answer = { text?: string; rows?: Row[]; error?: string; exitCode?: number };
+/** The methods of `Application` that a command can call. */
+const METHODS = ['list', 'restart'] as const;
+type Method = (typeof METHODS)[number];
+type Params<M extends Method> = Parameters<Application[M]>[0];
+type Result<M extends Method> = Awaited<ReturnType<Application[M]>>;
+
+/** The one line that a command sends. */
+type Request = { readonly method: Method; readonly params: never };
+
+/** `up` sends any number of lines with `output`, and then one with `result` or `error`. */
+type Answer = {
+  /** Bytes for the command's standard output, as Latin-1. */
+  readonly output?: string;
+  readonly result?: unknown;
+  readonly error?: { readonly message: string; readonly exitCode: number };
+};
+
+/** The command at the other end of a connection. */
+export class Requester {
+  /** Resolves when the command has gone. */
+  readonly gone: Promise<void>;
+  readonly #socket: Socket;
+  #droppedBytes = 0;
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    this.gone = new Promise((resolve) => socket.once('close', () => resolve()));
+    socket.on('drain', () => this.#reportDropped());
+  }
+
+  readonly say = (text: string): void => this.print(Buffer.from(`${text}\n`).toString('latin1'));
+
+  /** Prints bytes, which are given as Latin-1. */
+  readonly print = (output: string): void => {
+    if (this.#socket.writableLength > UNREAD_BYTES_MAX) this.#droppedBytes += output.length;
+    else this.send({ output });
+  };
+
+  send(answer: Answer): void {
+    this.#socket.write(`${JSON.stringify(answer)}\n`);
+  }
+
+  #reportDropped(): void {
+    if (this.#droppedBytes === 0) return;
+    this.say(describeDropped(this.#droppedBytes));
+    this.#droppedBytes = 0;
+  }
+}
 
 /** Opens the socket of this process, which only its user and root can use. */
-export async function serveControl(
-  handle: (request: Request, say: (text: string) => void) => Promise<Row[]>,
-): Promise<Server> {
+export async function serveControl(application: Application): Promise<Server> {
   const project = new Project();
   project.refuseLinks();
   project.prepare();
+
   const server = createServer((socket) => {
-    const answer = (line: Answer) => void socket.write(`${JSON.stringify(line)}\n`);
-    createInterface({ input: socket.on('error', () => {}) })
+    const requester = new Requester(socket.on('error', () => {}));
+    createInterface({ input: socket })
       .on('error', () => {})
-      .once('line', async (line) => {
-        try {
-          answer({ rows: await handle(JSON.parse(line), (text) => answer({ text })) });
-        } catch (error) {
-          answer({ error: (error as Error).message, exitCode: (error as Failure).exitCode ?? 1 });
-        }
-        socket.end();
-      });
+      .once('line', async (line) => requester.send(await answer(application, line, requester)));
   });
+
   // The path of a socket may have only about 100 bytes.
   const path = relative('', join(project.directory, `up-${process.pid}.sock`));
   rmSync(path, { force: true });
@@ -62,108 +90,89 @@ export async function serveControl(
   return server;
 }
 
-/** Resolves with the rows, or with `undefined` if the process of the socket has gone. */
-async function ask(path: string, request: Request): Promise<Row[] | undefined> {
-  const socket = connect(path).setTimeout(request.restart ? 0 : ANSWER_MS);
-  socket.on('timeout', () => socket.destroy(new Error('it does not answer. Was it suspended with Ctrl-Z?')));
-  socket.write(`${JSON.stringify(request)}\n`);
+async function answer(application: Application, line: string, requester: Requester): Promise<Answer> {
   try {
-    for await (const line of createInterface({ input: socket })) {
-      const { text, rows, error, exitCode }: Answer = JSON.parse(line);
-      if (rows) return rows;
-      if (error) throw new Failure(error, exitCode);
-      console.log(text);
-    }
-    throw new Error('it has ended');
-  } catch (error) {
-    if (error instanceof Failure) throw error;
-    if (request.restart || (error as NodeJS.ErrnoException).code !== 'ECONNREFUSED')
-      throw new Failure(`cannot command musterd up through ${path}: ${(error as Error).message}`);
-    orElse(() => rmSync(path), undefined);
-    return undefined;
+    const { method, params }: Request = JSON.parse(line);
+    if (!METHODS.includes(method)) throw new Failure(OTHER_RELEASE);
+    return { result: (await application[method](params, requester)) ?? null };
+  } catch (thrown) {
+    const { message, exitCode = 1 } = convertToFailure(thrown as Error) as Partial<Failure> & Error;
+    return { error: { message, exitCode } };
+  }
+}
+
+const OTHER_RELEASE =
+  'this command and the running `musterd up` are of different releases: stop `up`, and start it again';
+
+/** Calls a method of the `up` at `path`, and prints its output. Rejects with a `Failure`. */
+export async function ask<M extends Method>(path: string, method: M, params: Params<M>): Promise<Result<M>> {
+  const socket = connect(path);
+  try {
+    return await askOn(socket, method, params);
   } finally {
     socket.destroy();
   }
 }
 
-/** Lists each `musterd up` that this user runs in the nearest folder that has any. */
-export async function listRunning(): Promise<{ readonly path: string; readonly rows: Row[] }[]> {
-  const isOwn = (path: string) =>
-    orElse(() => [0, lstatSync(path).uid].includes(process.getuid?.() ?? 0), false);
-  const found = [];
-  for (const folder of listFolders(process.cwd()).map((at) => relative('', join(at, '.muster')))) {
-    for (const path of orElse(() => readdirSync(folder), []).map((name) => join(folder, name))) {
-      const rows = /\/up-\d+\.sock$/.test(path) && isOwn(path) && (await ask(path, {}));
-      if (rows) found.push({ path, rows });
-    }
-    if (found.length > 0) break;
+/** Does the same on a connection that stays open. */
+async function askOn<M extends Method>(socket: Socket, method: M, params: Params<M>): Promise<Result<M>> {
+  if (method === 'list')
+    socket.setTimeout(ANSWER_MS, () =>
+      socket.destroy(new Error('it does not answer. Was it suspended with Ctrl-Z?')),
+    );
+  socket.write(`${JSON.stringify({ method, params })}\n`);
+
+  try {
+    return (await readResult(socket)) as Result<M>;
+  } catch (cause) {
+    if (cause instanceof Failure) throw cause;
+    throw Object.assign(new Failure(`cannot command musterd up: ${(cause as Error).message}`), { cause });
   }
-  return found;
 }
 
-async function requireRunning(): ReturnType<typeof listRunning> {
-  const found = await listRunning();
-  if (found.length > 0) return found;
-  throw new Failure(
-    'you run no `musterd up` in this project. Only the user who has started one can command it, from its folder',
-  );
+async function readResult(socket: Socket): Promise<unknown> {
+  for await (const line of createInterface({ input: socket })) {
+    const { output, result, error }: Answer = JSON.parse(line);
+    if (result !== undefined) return result;
+    if (error) throw new Failure(error.message, error.exitCode);
+    if (output === undefined) throw new Failure(OTHER_RELEASE);
+    if (!process.stdout.write(output, 'latin1')) await once(process.stdout, 'drain');
+  }
+  throw new Error('it has ended');
 }
 
-/** Formats rows with their names as headings. A column without any value is left out. */
-export function formatTable(rows: readonly Readonly<Record<string, string>>[]): string {
-  const names = Object.keys(rows[0] ?? {}).filter((name) => rows.some((row) => row[name]));
-  const lines = [
-    names.map((name) => name.toUpperCase()),
-    ...rows.map((row) => names.map((name) => row[name] || '-')),
-  ];
-  const widths = names.map((_, at) => Math.max(...lines.map((cells) => cells[at]?.length ?? 0)));
-  return lines
-    .map((cells) =>
-      cells
-        .map((cell, at) => cell.padEnd(widths[at] ?? 0))
-        .join('  ')
-        .trimEnd(),
-    )
-    .join('\n');
+/** A running `musterd up`: the path of its socket, and its replicas. */
+export type RunningUp = { readonly path: string; readonly rows: readonly Row[] };
+
+/** Lists each `musterd up` that this user runs in the nearest folder that has any. */
+export async function listRunning(): Promise<RunningUp[]> {
+  for (const folder of listFolders(process.cwd())) {
+    const asked = await Promise.all(listOwnSockets(folder).map(askForRows));
+    const running = asked.filter((up) => up !== undefined);
+    if (running.length > 0) return running;
+  }
+  return [];
 }
 
-export const PS: CommandBody = {
-  arity: [0, 0],
-  run: async () => console.log(formatTable((await requireRunning()).flatMap(({ rows }) => rows))),
-};
+function listOwnSockets(folder: string): string[] {
+  const directory = relative('', join(folder, '.muster'));
+  const names = orElse(() => readdirSync(directory), []).filter((name) => /^up-\d+\.sock$/.test(name));
+  return names.map((name) => join(directory, name)).filter(mayUse);
+}
 
-const { steps, every, deadline } = START_FLAGS;
-const RESTART_FLAGS = {
-  timeout: duration('How long a new instance may take until it serves.', '1m'),
-  lane: string('Restarts the copy in this lane, if several `musterd up` run the service.'),
-  canary: bool("Move the calls to the file's new version in steps, and back if that does worse."),
-  steps,
-  every,
-  deadline,
-};
+function mayUse(path: string): boolean {
+  const user = process.getuid?.() ?? 0;
+  return user === 0 || orElse(() => lstatSync(path).uid === user, false);
+}
 
-export const RESTART: CommandBody = {
-  usage: 'SERVICE ...',
-  arity: [1, Number.POSITIVE_INFINITY],
-  description: `It reads the service from the file as that is now. For each replica it starts a new instance, waits until that serves, and
-then drains an old one. If a new instance fails, the old ones stay, and the command fails with the program's last lines.`,
-  examples: ['musterd restart cart', 'musterd restart cart --canary --steps 25,50 --every 30s'],
-  flags: RESTART_FLAGS,
-  async run({ args, flags }) {
-    const { timeout, lane, canary, steps, every, deadline } = flags as FlagValues<typeof RESTART_FLAGS>;
-    const [running, wanted] = [await requireRunning(), resolveLane(lane)];
-    const rows = running.flatMap(({ path, rows }) => rows.map((row) => ({ ...row, path })));
-    const how = {
-      timeoutMs: timeout.ms,
-      canary: canary ? { steps: steps.map(Number), every, deadline } : undefined,
-    };
-    for (const key of args) {
-      const copies = rows.filter((row) => row.service === key && (!wanted || row.lane === wanted));
-      // A service that is new in the file goes to the first `up`.
-      const { path } = copies.find((row) => !row.lane) ?? copies[0] ?? (wanted ? {} : running[0]) ?? {};
-      if (!path) throw new Failure(`${key} does not run in the lane ${lane}: \`musterd ps\` lists what runs`);
-      await ask(path, { restart: { key, ...how } });
-      console.log(`${key} is restarted`);
-    }
-  },
-};
+/** Removes the socket if its process has gone. */
+async function askForRows(path: string): Promise<RunningUp | undefined> {
+  try {
+    return { path, rows: await ask(path, 'list', undefined) };
+  } catch (error) {
+    const code = ((error as Error).cause as NodeJS.ErrnoException | undefined)?.code;
+    if (code !== 'ECONNREFUSED' && code !== 'ENOENT') throw error;
+    orElse(() => rmSync(path), undefined);
+    return undefined;
+  }
+}

@@ -3,8 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { planLaunch } from '../supervisor/run-options.ts';
-import { type Entry, readApplication } from './file.ts';
+import type { ServiceSpec } from '@muster/supervisor';
+import { planLaunch } from '../supervisor/launch.ts';
+import { readApplication } from './file.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'application-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -17,8 +18,12 @@ function read(text: string, env: NodeJS.ProcessEnv = {}, keys: string[] = []) {
 }
 
 const readCart = (fields: string, env?: NodeJS.ProcessEnv) =>
-  read(`services:\n  cart:\n    command: serve\n    ${fields.replaceAll('\n', '\n    ')}\n`, env)[0] as Entry;
-const plan = (entry: Entry) => planLaunch(entry, { id: 'a', port: 80, findPort: () => 90, env: entry.env });
+  read(
+    `services:\n  cart:\n    command: serve\n    ${fields.replaceAll('\n', '\n    ')}\n`,
+    env,
+  )[0] as ServiceSpec;
+const plan = (entry: ServiceSpec) =>
+  planLaunch(entry, { id: 'a', port: 80, findPort: () => 90, env: entry.env });
 
 test('a mistake is told with its line, its cause and a near name', () => {
   for (const [fields, problem] of [
@@ -79,7 +84,7 @@ test('a program that registers itself gets its fields as variables', () => {
 test('a reference makes an upstream, also of a service that is not started or that runs elsewhere', () => {
   const services =
     'a: {command: [b, "%{c.d.port}", "%PORT"], upstream: far, environment: ["X=%{far.url}", HOME]}\n  c.d: {command: e}';
-  const [entry, ...others] = read(`services:\n  ${services}`, { HOME: '/h' }, ['a']) as [Entry];
+  const [entry, ...others] = read(`services:\n  ${services}`, { HOME: '/h' }, ['a']) as [ServiceSpec];
   const { command, env } = plan(entry);
   assert.deepEqual([others, entry.upstreams.map(({ service }) => service)], [[], ['far', 'c.d']]);
   assert.deepEqual([command, env.X, env.HOME], [['b', '90', '80'], 'http://127.0.0.1:90', '/h']);
@@ -87,7 +92,7 @@ test('a reference makes an upstream, also of a service that is not started or th
 
 test('the shell gives way to a simple command', () => {
   const scripts = ['serve %PORT', 'A=1 serve', 'build && serve'].map(
-    (text) => plan(read(`services: {a: {command: ${text}}}`)[0] as Entry).command[2],
+    (text) => plan(read(`services: {a: {command: ${text}}}`)[0] as ServiceSpec).command[2],
   );
   assert.deepEqual(scripts, ['exec serve $PORT', 'A=1 serve', 'build && serve']);
 });

@@ -1,217 +1,141 @@
 /** Reads `muster.yaml`. docs/reference/application.md describes the file. */
-import { readFileSync, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
-import { parseEnv } from 'node:util';
-import { nearest, orElse } from '@muster/base';
+import { readFileSync } from 'node:fs';
+import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
-import { checkValue, type Field, FieldError, isMap, NAME_FIELDS, parseFieldTexts } from '@muster/contract';
-import { isMap as isMapNode, LineCounter, parseDocument, type Scalar } from 'yaml';
-import { escapeDollars, expand } from '../supervisor/references.ts';
-import { RUN_FIELDS, type RunOptions, resolveOptions } from '../supervisor/run-options.ts';
+import { FieldError, isMap } from '@muster/contract';
+import type { ServiceSpec } from '@muster/supervisor';
+import { type Document, isMap as isMapNode, LineCounter, parseDocument, type Scalar } from 'yaml';
+import { refuse, suggest } from './mistakes.ts';
+import { readService, type Source } from './service.ts';
 
-const isText = (value: unknown) => typeof value === 'string' && value.trim() !== '';
-const areTexts = (value: unknown) => Array.isArray(value) && value.every((item) => typeof item === 'string');
-const oneOf = (words: readonly unknown[], help: string): Field => {
-  return {
-    type: 'text',
-    expected: `one of ${words.join(', ')}`,
-    accepts: (word) => words.includes(word),
-    help,
-  };
-};
-
-/** The fields of a service. The file's JSON Schema is generated from this table. */
-export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
-  command: {
-    type: 'list',
-    expected: 'a command for the shell, or a list of its words',
-    accepts: (command) => isText(command) || (areTexts(command) && isText((command as string[])[0])),
-    help: 'The program. It must listen on the port in the variable PORT.',
-  },
-  directory: { type: 'text', expected: 'a path', accepts: isText, help: 'The folder of the program.' },
-  environment: {
-    type: 'map',
-    expected: 'names with values, or a list of NAME=VALUE',
-    accepts: (all) => isMap(all) && areTexts(Object.values(all)),
-    help: `Variables for the program. \${cart.address}, .url, .host and .port lead to the service cart.`,
-  },
-  env_file: { type: 'list', expected: 'paths', accepts: areTexts, help: 'Files with more variables.' },
-  replicas: {
-    type: 'number',
-    expected: 'a whole number from 0 to 99',
-    accepts: (count) => typeof count === 'number' && /^\d\d?$/.test(`${count}`),
-    help: 'The number of instances. The default is 1.',
-  },
-  restart: oneOf(['on-failure', 'always', 'unless-stopped', 'no'], 'When a program is started again.'),
-  register: oneOf(['true', 'self', 'false'], 'With self, the program registers itself with the SDK.'),
-  name: { ...NAME_FIELDS.name, help: 'The name under which it registers. The default is its key.' },
-  ...RUN_FIELDS,
-};
-
-/** Compose's words for which the file has another word, or none. */
-const ADVICE = new Map([
-  ['working_dir', 'did you mean directory?'],
-  ['healthcheck', 'did you mean check, or health with a path?'],
-  ['depends_on', 'leave it out, because a call waits for a service that is starting'],
-  ['env', 'did you mean environment?'],
-]);
-/** A service with any of these variables has a login of its own, and inherits none of them. */
-export const LOGIN_VARIABLE = /^MUSTER_(USER|CERT|KEY|(PASSWORD|TOKEN)(_FILE)?)$/;
-
-/** One entry under `services`. `env` is the environment in which `musterd run` would run it. */
-export type Entry = RunOptions & { key: string; replicas: number; restart: string; env: NodeJS.ProcessEnv };
-
-/** A file, the environment of `up`, and the lane that replaces those in the file. */
-export type Source = {
-  readonly file: string;
-  readonly env: NodeJS.ProcessEnv;
-  readonly lane?: string | undefined;
-};
-
-export const speaksHttp = ({ scheme }: Entry): boolean => /^(https?|wss?|h2c|grpcs?)$/.test(scheme);
-
-function suggest(word: string, words: readonly string[]): string {
-  const near = nearest(word, words);
-  return near ? `did you mean ${near}?` : `expected one of ${words.join(', ')}`;
-}
-
-/** Throws a `FieldError` whose message is not about an expected value. */
-function refuse(field: string, text: string): never {
-  throw Object.assign(new FieldError(field, ''), { message: `${field}: ${text}` });
-}
-
-/** Returns the entries with these keys, or else all. Throws a `Failure` that has a line for each entry with a mistake. */
-export function readApplication(source: Source, keys: readonly string[]): Entry[] {
-  const { top, locate } = parseFile(source.file);
-  const services = isMap(top.services) ? top.services : {};
+/** Returns the services with these keys, or else all. Throws a `Failure` that has a line for each service with a mistake. */
+export function readApplication(source: Source, keys: readonly string[]): ServiceSpec[] {
+  const file = new ApplicationFile(source.file);
+  const { services } = file;
   const names = Object.entries(services).map(([key, fields]) => String(Object(fields).name ?? key));
-  const [entries, problems]: [Entry[], string[]] = [[], []];
-  const note = (path: string[], text: string) => problems.push(`${locate(path)}: ${path.join('.')}: ${text}`);
-  for (const word of Object.keys(top).filter((word) => !/^(services$|x-)/.test(word)))
-    note([word], `there is no such section: ${suggest(word, ['services'])}`);
-  if (names.length === 0) note(['services'], 'expected a name and a command for each service');
-  for (const key of Object.keys(services).filter((key) => keys.length === 0 || keys.includes(key)))
+
+  const specs: ServiceSpec[] = [];
+  for (const key of file.selectKeys(keys)) {
+    file.noteMistakeOf(key, () => {
+      const spec = readService(key, services[key], source);
+      checkExclusiveFields(spec, specs);
+      checkReferences(spec, names);
+      specs.push(spec);
+    });
+  }
+
+  file.throwMistakes();
+  return specs;
+}
+
+/** The parsed file, and the mistakes that have been found in it. */
+class ApplicationFile {
+  /** The fields of each service, as they are written. */
+  readonly services: Readonly<Record<string, unknown>>;
+  readonly #path: string;
+  readonly #lines = new LineCounter();
+  readonly #document: Document;
+  readonly #mistakes: string[] = [];
+
+  /** Throws a `Failure` if the file is missing, or is no YAML. */
+  constructor(path: string) {
+    this.#path = path;
+    this.#document = this.#parse();
+
+    const { services, ...others } = this.#readSections();
+    this.services = isMap(services) ? services : {};
+    for (const word of Object.keys(others).filter((word) => !word.startsWith('x-')))
+      this.#note([word], `there is no such section: ${suggest(word, ['services'])}`);
+    if (Object.keys(this.services).length === 0)
+      this.#note(['services'], 'expected a name and a command for each service');
+  }
+
+  /** Returns the `wanted` keys in the order of the file, or else all keys. An unknown key is a mistake. */
+  selectKeys(wanted: readonly string[]): string[] {
+    const all = Object.keys(this.services);
+    if (wanted.length === 0 || all.length === 0) return all;
+
+    for (const key of wanted.filter((key) => !all.includes(key)))
+      this.#mistakes.push(`${this.#path} has no service ${key}: ${suggest(key, all)}`);
+    return all.filter((key) => wanted.includes(key));
+  }
+
+  /** Calls `read`, and notes a `FieldError` that it throws as a mistake in the service `key`. */
+  noteMistakeOf(key: string, read: () => void): void {
     try {
-      const entry = readEntry(key, services[key], source);
-      checkEntry(entry, entries, names);
-      entries.push(entry);
+      read();
     } catch (error) {
       if (!(error instanceof FieldError)) throw error;
       const { field, message } = error;
-      note(['services', key, ...field.split('.').filter(Boolean)], message.slice(field.length + 2));
+      this.#note(['services', key, ...field.split('.').filter(Boolean)], message.slice(`${field}: `.length));
     }
-  for (const key of keys.filter((key) => names.length > 0 && !Object.hasOwn(services, key)))
-    problems.push(`${source.file} has no service ${key}: ${suggest(key, Object.keys(services))}`);
-  if (problems.length > 0) throw new Failure(problems.join('\n'), 2);
-  return entries;
-}
+  }
 
-function parseFile(file: string) {
-  const text = orElse(() => readFileSync(file, 'utf8'), undefined);
-  if (text === undefined) throw new Failure(`cannot read ${file}: \`musterd help up\` shows such a file`, 2);
-  // The failsafe schema leaves each scalar a text, so that the version 1.10 does not become 1.1.
-  const lineCounter = new LineCounter();
-  const document = parseDocument(text, { schema: 'failsafe', merge: true, lineCounter, prettyErrors: false });
-  /** Names the line of the last key on a path that the document has. */
-  const locate = (path: readonly string[], offset = 0) => {
-    let node: unknown = document.contents;
+  throwMistakes(): void {
+    if (this.#mistakes.length > 0) throw new Failure(this.#mistakes.join('\n'), 2);
+  }
+
+  #parse(): Document {
+    const text = orElse(() => readFileSync(this.#path, 'utf8'), undefined);
+    if (text === undefined)
+      throw new Failure(`cannot read ${this.#path}: \`musterd help up\` shows such a file`, 2);
+
+    // The failsafe schema leaves each scalar a text, so that the version 1.10 does not become 1.1.
+    const document = parseDocument(text, {
+      schema: 'failsafe',
+      merge: true,
+      lineCounter: this.#lines,
+      prettyErrors: false,
+    });
+    const [error] = document.errors;
+    if (error) throw new Failure(`${this.#formatPlace(error.pos[0])}: ${error.message}`, 2);
+    return document;
+  }
+
+  #readSections(): Record<string, unknown> {
+    try {
+      return Object(this.#document.toJS());
+    } catch (cause) {
+      throw new Failure(`${this.#path}: ${(cause as Error).message}`, 2);
+    }
+  }
+
+  #note(path: readonly string[], text: string): void {
+    this.#mistakes.push(`${this.#formatPlace(this.#findOffset(path))}: ${path.join('.')}: ${text}`);
+  }
+
+  /** Returns the offset of the last key on a path that the document has. */
+  #findOffset(path: readonly string[]): number {
+    let node: unknown = this.#document.contents;
+    let offset = 0;
     for (const key of path) {
       const pair = isMapNode(node) ? node.items.find((item) => String(item.key) === key) : undefined;
-      [node, offset] = [pair?.value, (pair?.key as Scalar | undefined)?.range?.[0] ?? offset];
+      if (!pair) break;
+      node = pair.value;
+      offset = (pair.key as Scalar).range?.[0] ?? offset;
     }
-    return `${file}:${lineCounter.linePos(offset).line}`;
-  };
-  const [error] = document.errors;
-  if (error) throw new Failure(`${locate([], error.pos[0])}: ${error.message}`, 2);
-  try {
-    return { top: Object(document.toJS()) as Record<string, unknown>, locate };
-  } catch (cause) {
-    throw new Failure(`${file}: ${(cause as Error).message}`, 2);
+    return offset;
+  }
+
+  #formatPlace(offset: number): string {
+    return `${this.#path}:${this.#lines.linePos(offset).line}`;
   }
 }
 
-/** Converts each text in a value, at any depth. */
-function mapTexts(value: unknown, convert: (text: string) => unknown): unknown {
-  if (Array.isArray(value)) return value.map((item) => mapTexts(item, convert));
-  if (!isMap(value)) return typeof value === 'string' ? convert(value) : value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapTexts(item, convert)]));
-}
-
-/** Converts a value as the flag of its field would. A text also stands for a list with that one item. */
-function convertValue(name: string, field: Field, value: unknown, env: NodeJS.ProcessEnv): unknown {
-  const toPair = (item: string) => (/=/.test(item) ? item : `${item}=\${${item}}`).split(/=(.*)/s);
-  if (name === 'environment' && areTexts(value)) return Object.fromEntries((value as string[]).map(toPair));
-  if (name === 'command' || name === 'environment') return value;
-  const expanded = mapTexts(value, (text) => expand(name, text, { env }));
-  if (typeof expanded === 'string') return parseFieldTexts(field, [expanded]);
-  if (field.type !== 'check' || !isMap(expanded)) return expanded;
-  const { headers, ...others } = expanded;
-  const converted = mapTexts(others, (text) => parseFieldTexts({ ...field, type: 'number' }, [text]));
-  return Object.assign({}, converted, headers && { headers });
-}
-
-function readValues(fields: unknown, env: NodeJS.ProcessEnv) {
-  if (!isMap(fields)) refuse('', 'expected the fields of a service, such as command');
-  const values: Record<string, unknown> = {};
-  for (const [name, value] of Object.entries(fields).filter(([name]) => !name.startsWith('x-'))) {
-    if (!Object.hasOwn(SERVICE_FIELDS, name))
-      refuse(
-        name,
-        `there is no such field: ${ADVICE.get(name) ?? suggest(name, Object.keys(SERVICE_FIELDS))}`,
-      );
-    const field = SERVICE_FIELDS[name] as Field;
-    values[name] = convertValue(name, field, value, env);
-    if (name !== 'health' || !String(values.health).startsWith('/')) checkValue(name, field, values[name]);
-  }
-  if (values.command === undefined) refuse('command', 'expected the command that starts the program');
-  return values as Omit<Partial<Entry>, 'register'> & { env_file?: string[]; register?: string };
-}
-
-function readEntry(key: string, fields: unknown, source: Source): Entry {
-  checkValue('', NAME_FIELDS.name, key);
-  const {
-    name = key,
-    command = '',
-    replicas = 1,
-    restart = 'on-failure',
-    ...values
-  } = readValues(fields, source.env);
-  const { directory: path = '.', environment: own, env_file: files = [], register, ...given } = values;
-  const directory = resolve(dirname(source.file), path);
-  if (!orElse(() => statSync(directory).isDirectory(), false))
-    refuse('directory', `there is no folder ${directory}`);
-  const environment = Object.assign({}, ...files.map((file) => readEnvFile(source.file, file)), own);
-  const hasLogin = Object.keys(environment).some((variable) => LOGIN_VARIABLE.test(variable));
-  const env = { ...source.env };
-  for (const variable in env) if (hasLogin && LOGIN_VARIABLE.test(variable)) delete env[variable];
-  // The variables of Muster describe the instance and its login, as they do under `musterd run`.
-  for (const variable of Object.keys(environment).filter((variable) => variable.startsWith('MUSTER_'))) {
-    const value = expand(`environment.${variable}`, environment[variable], source);
-    env[variable] = value && /(_FILE|CERT|KEY)$/.test(variable) ? resolve(directory, value) : value;
-    environment[variable] = escapeDollars(env[variable]);
-  }
-  const listenPort = /^\d+$/.test(environment.PORT) && { listenPort: Number(environment.PORT) };
-  const how = register === 'self' ? register : register !== 'false';
-  const declared = { name, command, directory, environment, register: how } as const;
-  const all = { ...listenPort, ...given, ...(source.lane && { lane: source.lane }) };
-  return { ...resolveOptions(declared, all, env), key, replicas, restart, env };
-}
-
-/** Checks an entry against the entries before it, and against the `names` of all services in the file. */
-function checkEntry(entry: Entry, earlier: readonly Entry[], names: readonly string[]): void {
-  const { port, id, replicas, upstreams, listed, environment } = entry;
+/** No two instances can have the same port or the same id. */
+function checkExclusiveFields({ port, id, replicas }: ServiceSpec, earlier: readonly ServiceSpec[]): void {
   if ((port || id) && replicas > 1) refuse('replicas', `instances cannot share one ${port ? 'port' : 'id'}`);
-  for (const other of earlier)
-    if (port && other.port === port) refuse('port', `${other.key} has port ${port} too`);
-  const { service } = upstreams.slice(listed.length).find(({ service }) => !names.includes(service)) ?? {};
-  if (service === undefined) return;
-  const variable = Object.keys(environment).find((name) => environment[name]?.includes(`{${service}.`));
-  const problem = `the file has no service ${service}: ${suggest(service, names)} (If it runs elsewhere, list it under upstream.)`;
-  refuse(variable ? `environment.${variable}` : 'command', problem);
+
+  const rival = port && earlier.find((other) => other.port === port);
+  if (rival) refuse('port', `${rival.key} has port ${port} too`);
 }
 
-/** The values of such a file are not expanded. */
-function readEnvFile(beside: string, path: string): unknown {
-  const text = orElse(() => readFileSync(resolve(dirname(beside), path), 'utf8'), undefined);
-  return mapTexts(parseEnv(text ?? refuse('env_file', `cannot read ${path}`)), escapeDollars);
+/** A placeholder must name a listed upstream, or one of the `names` of the file's services. */
+function checkReferences({ upstreams, environment }: ServiceSpec, names: readonly string[]): void {
+  const unknown = upstreams.find(({ service, isListed }) => !isListed && !names.includes(service))?.service;
+  if (unknown === undefined) return;
+
+  const variable = Object.keys(environment).find((name) => environment[name]?.includes(`{${unknown}.`));
+  const problem = `the file has no service ${unknown}: ${suggest(unknown, names)} (If it runs elsewhere, list it under upstream.)`;
+  refuse(variable ? `environment.${variable}` : 'command', problem);
 }

@@ -1,21 +1,24 @@
 /** `musterd up`: runs the services of `muster.yaml`, each as `musterd run` would. */
-import { setTimeout as pause } from 'node:timers/promises';
+import type { Server } from 'node:net';
 import { deferred } from '@muster/base';
 import { createFieldFlags, Failure, LANE_FIELD, resolveLane, string } from '@muster/cli/command-line';
 import { checkValues } from '@muster/contract';
 import { PROXY_PORT } from '@muster/proxy/port';
+import { DEADLINES, type Replica, type Say, type ServiceSpec, type Stop } from '@muster/supervisor';
 import { endpoints, Project } from '../client/project.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { ignoreUserSignals, onStop, watchTerminal } from '../process/stop-signals.ts';
-import { PROJECT_FLAGS } from '../supervisor/project-flags.ts';
-import { openProjectProxy } from '../supervisor/project-proxy.ts';
+import { PROJECT_FLAGS } from '../project/project-flags.ts';
+import { type LoadProxy, openProjectProxy } from '../project/project-proxy.ts';
+import { startRegistry } from '../project/serve.ts';
+import { convertToFailure } from '../supervisor/failure.ts';
 import { setVariables } from '../supervisor/run-options.ts';
-import { startRegistry } from '../supervisor/serve.ts';
 import { Application } from './application.ts';
-import { formatTable, listRunning, type Row, serveControl } from './control.ts';
-import { type Entry, readApplication, speaksHttp } from './file.ts';
+import { listRunning, serveControl } from './control.ts';
+import { readApplication } from './file.ts';
 import { Output } from './output.ts';
-import type { Replica } from './replica.ts';
+import { formatTable } from './rows.ts';
+import type { Source } from './service.ts';
 
 /** The table is shown after this long even if a service does not serve yet. */
 const SLOW_MS = 15_000;
@@ -63,109 +66,142 @@ type UpOptions = {
   readonly formatHints?: () => string;
 };
 
+/** Why `up` ends. With an `error`, its exit status is not 0. */
+type Outcome = { readonly cause: Stop['cause']; readonly error?: Error | undefined };
+
 /** Runs an application until a stop signal, and then exits. Rejects with a `Failure` if it has started no program. */
-export async function up({ file, keys = [], lane, registryFlags, formatHints }: UpOptions): Promise<void> {
+export async function up(options: UpOptions): Promise<void> {
+  const source = describeSource(options);
+  const specs = await chooseServices(source, options);
+  setVariables({});
+
+  const output = new Output();
+  const keys = options.keys?.length ? specs.map(({ key }) => key) : [];
+  const application = new Application(source, keys, output);
+  const outcome = deferred<Outcome>();
+  listenToSignals(application, output.say, outcome.resolve);
+
+  const { registry, proxy } = await openRegistryAndProxy(options.registryFlags, application, output.say);
+  application.proxyPort = proxy?.port;
+
+  let control: Server | undefined;
+  const run = async () => {
+    const banner = registry ? await registry.serving : `The console:    ${endpoints()[0]}/ui/`;
+    if (banner === undefined) throw new Failure('no program was started, because the registry did not start');
+
+    await application.supervisor.start(specs);
+    control = await serveControl(application).catch(({ message }) => {
+      output.say(`musterd: commands such as ps and restart will not work: ${message}`);
+      return undefined;
+    });
+    await reportStart(application, banner, options, output.say);
+  };
+  run().catch((error) => outcome.resolve({ cause: 'signal', error: convertToFailure(error) }));
+
+  const { cause, error } = await outcome.promise;
+  // Requests in flight go on, but no new ones come in.
+  await proxy?.close();
+  await application.shutDown({ cause, stopsRegistry: registry !== undefined });
+  registry?.stop();
+  await registry?.over;
+  control?.close();
+  await exit(output, error);
+}
+
+function describeSource({ file, lane }: UpOptions): Source {
   checkValues({ lane: LANE_FIELD }, { lane });
-  // Python would keep its output in a buffer, because it writes to a pipe.
   const env = {
+    // Python would keep its output in a buffer, because it writes to a pipe.
     PYTHONUNBUFFERED: '1',
     ...process.env,
     MUSTER_LANE: resolveLane(lane ?? process.env.MUSTER_LANE),
   };
-  const source = { file, env, lane: lane && env.MUSTER_LANE };
-  const entries = readApplication(source, keys);
-  for (const { service, lane } of (await listRunning()).flatMap(({ rows }) => rows))
-    if (entries.some(({ key, fields }) => key === service && (fields.lane ?? '') === lane))
-      throw new Failure(
-        `${service} runs under another \`musterd up\` already: \`musterd restart\` replaces it`,
-      );
-  setVariables({});
-  const output = new Output();
-  const application = new Application(output, env);
-  const stopped = awaitStop(application, output);
-  const { registry, proxy } = await openRegistryAndProxy(registryFlags, application, output);
-  const listRows = () => [...application.replicas].map((replica) => toRow(replica, proxy?.port));
-  let control: { close(): unknown } | undefined;
-  const run = async () => {
-    const banner = registry ? await registry.serving : `The console:    ${endpoints()[0]}/ui/`;
-    if (banner === undefined) throw new Failure('no program was started, because the registry did not start');
-    await application.start(entries);
-    control = await serveControl(async ({ restart }, say) => {
-      if (restart && keys.length > 0 && !keys.includes(restart.key))
-        throw new Failure(
-          `this \`musterd up\` runs only ${keys.join(', ')}: start ${restart.key} with another`,
-          2,
-        );
-      if (restart)
-        await application.restart(readApplication(source, [restart.key])[0] as Entry, restart, say);
-      return listRows();
-    }).catch(({ message }) => void output.say(`musterd: ps and restart will not work: ${message}`));
-    const report = () => {
-      const rows = listRows().map(({ service, state, address }) => ({ service, state, address }));
-      const isUp = rows.every(({ state }) => /^(serving|running|completed)$/.test(state));
-      output.say(`\n${isUp ? 'All' : 'Not all'} services are up:\n${formatTable(rows)}\n\n${banner}`);
-    };
-    const settled = Promise.all([...application.replicas].map((replica) => replica.settled));
-    if (!(await Promise.race([settled, pause(SLOW_MS)]))) report();
-    await settled;
-    if (!application.isStopping) report();
-    if (!application.isStopping && formatHints) output.say(formatHints());
-    return stopped;
-  };
-  const ending = await Promise.race([run(), stopped]).catch((error: Error) => error);
-  // Requests in flight go on, but no new ones come in.
-  await proxy?.close();
-  await application.stop({ isCtrlC: ending === 'SIGINT', isLast: registry !== undefined });
-  registry?.stop();
-  await registry?.over;
-  control?.close();
-  if (!(ending instanceof Error)) output.say('Everything has stopped.');
-  // Node does not exit while one of its threads waits for a terminal.
-  if (!(await output.flush(FLUSH_MS))) process.kill(process.pid, 'SIGKILL');
-  if (!(ending instanceof Error)) process.exit(0);
-  // Another service may still open a port of the proxy, which would keep this process alive.
-  setTimeout(() => process.exit(), FLUSH_MS).unref();
-  throw ending;
+  return { file, env, lane: lane && env.MUSTER_LANE };
 }
 
-/** Resolves with the first stop signal. The second kills all programs. */
-function awaitStop(application: Application, output: Output): Promise<NodeJS.Signals> {
-  const [stopped, isHungUp] = [deferred<NodeJS.Signals>(), watchTerminal()];
+/** Reads the services that are to run. Rejects with a `Failure` if another `up` runs one of them. */
+async function chooseServices(source: Source, { keys = [] }: UpOptions): Promise<ServiceSpec[]> {
+  const specs = readApplication(source, keys);
+  const elsewhere = (await listRunning()).flatMap(({ rows }) => rows);
+  for (const { key, fields } of specs) {
+    if (elsewhere.some(({ service, lane }) => service === key && lane === (fields.lane ?? '')))
+      throw new Failure(`${key} runs under another \`musterd up\` already: \`musterd restart\` replaces it`);
+  }
+  return specs;
+}
+
+function listenToSignals({ supervisor }: Application, say: Say, end: (outcome: Outcome) => void): void {
+  const isHungUp = watchTerminal();
   const stop = (signal: NodeJS.Signals) => {
-    output.say('\nStopping. A second Ctrl-C kills the programs.');
-    stopped.resolve(signal);
+    say(`\nStopping. A second Ctrl-C ends the programs within ${DEADLINES.stop.hurriedGraceMs / 1000} s.`);
+    end({ cause: signal === 'SIGINT' ? 'interrupt' : 'signal' });
   };
-  const kill = () => {
-    for (const { instance } of application.replicas) instance.program?.signalAll('SIGKILL');
-  };
-  onStop(stop, kill, (signal) => signal !== 'SIGHUP' || isHungUp());
+  onStop(
+    stop,
+    () => supervisor.hurry(),
+    (signal) => signal !== 'SIGHUP' || isHungUp(),
+  );
   ignoreUserSignals();
-  return stopped.promise;
 }
 
 /** Starts the project's registry if there is no other, and opens the port for `NAME.localhost`. */
-async function openRegistryAndProxy(flags: readonly string[], application: Application, { say }: Output) {
-  const loadProxy = async () => {
-    const proxy = await (await application.findAgent()).loadProxy();
-    return { serve: (server: Parameters<typeof proxy.serve>[0]) => proxy.serve(server, undefined, '') };
+async function openRegistryAndProxy(flags: readonly string[], { agents }: Application, say: Say) {
+  const loadProxy: LoadProxy = async () => {
+    const agent = await agents.find();
+    const proxy = await agent.loadProxy();
+    return { serve: (server) => proxy.serve(server, undefined, '') };
   };
+
   const isShared = process.env.MUSTER_ENDPOINTS || (await new Project().running());
   const registry = isShared ? undefined : await startRegistry(flags, { say, loadProxy });
   if (registry) return { registry, proxy: registry.proxy };
-  const ignored = flags.filter((flag) => !flag.startsWith('--local-proxy='));
+
+  const isProxyFlag = (flag: string) => flag.startsWith('--local-proxy=');
+  const ignored = flags.filter((flag) => !isProxyFlag(flag));
   if (ignored.length > 0) say(`musterd: the registry runs already, so it does not get ${ignored.join(' ')}`);
-  const port = Number(flags.findLast((flag) => !ignored.includes(flag))?.split('=')[1] ?? PROXY_PORT);
+
+  const port = Number(flags.findLast(isProxyFlag)?.split('=')[1] ?? PROXY_PORT);
   return { proxy: port ? await openProjectProxy([], port, loadProxy) : undefined };
 }
 
-/** The address is the one at which a browser or curl reaches the service. */
-function toRow({ service, instance, restarts, ending }: Replica, proxyPort: number | undefined): Row {
-  const [{ key, name, register, fields }, { id, url = '', program }] = [service, instance];
-  const { version = '', lane = '' } = fields;
-  const isProxied = proxyPort && register && speaksHttp(service) && !/[A-Z]/.test(name);
-  const address = isProxied ? `http://${name}${lane && `.${lane}`}.localhost:${proxyPort}/` : url;
-  const pid = ending ? '' : String(program?.pid ?? '');
-  const state =
-    ending?.replace('the program ', '') ?? instance.state.replace('serving', url ? '$&' : 'running');
-  return { service: key, instance: id, pid, state, restarts: String(restarts), version, lane, address };
+/** Prints the table of services when the start takes long, when it has failed, and when all services are up. */
+async function reportStart(
+  application: Application,
+  banner: string,
+  { formatHints }: UpOptions,
+  say: Say,
+): Promise<void> {
+  const { loop, supervisor } = application;
+  const slowAtMs = loop.nowMs + SLOW_MS;
+  const areAllUp = () => supervisor.replicas.every(({ isUp }) => isUp);
+  const haveAllSettled = () => supervisor.replicas.every(hasSettled);
+  const reportWhen = async (holds: () => boolean) => {
+    await loop.waitUntil(holds);
+    if (supervisor.isShuttingDown) return;
+    const rows = application
+      .list()
+      .map(({ service, state, address, reason }) => ({ service, state, address, reason }));
+    say(`\n${areAllUp() ? 'All' : 'Not all'} services are up:\n${formatTable(rows)}\n\n${banner}`);
+  };
+
+  await reportWhen(() => haveAllSettled() || loop.hasReached(slowAtMs));
+  if (!haveAllSettled()) await reportWhen(haveAllSettled);
+  if (!areAllUp()) await reportWhen(areAllUp);
+  if (formatHints && !supervisor.isShuttingDown) say(formatHints());
+}
+
+/** Whether a replica is up, or will not be without the user's help. */
+function hasSettled({ isUp, status, instance }: Replica): boolean {
+  return isUp || status === 'blocked' || (instance.hasEnded && status !== 'restarting');
+}
+
+async function exit(output: Output, error: Error | undefined): Promise<void> {
+  if (!error) output.say('Everything has stopped.');
+  // Node does not exit while one of its threads waits for a terminal.
+  if (!(await output.flush(FLUSH_MS))) process.kill(process.pid, 'SIGKILL');
+  if (!error) process.exit(0);
+
+  // Another service may still open a port of the proxy, which would keep this process alive.
+  setTimeout(() => process.exit(), FLUSH_MS).unref();
+  throw error;
 }

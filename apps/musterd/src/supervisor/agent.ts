@@ -1,22 +1,27 @@
-/** The client and the proxy that the programs with one login share. */
 import { Failure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, describeLanesOff, isLoopback } from '@muster/contract';
 import type { ServiceProxy } from '@muster/proxy';
 import { MusterError } from '@muster/sdk';
 import { listLanes, send } from '@muster/sdk/admin';
+import { type Say, type ServiceSpec, takesCalls } from '@muster/supervisor';
 import { describeForeign, endpoints } from '../client/project.ts';
 import { checkPermission, describeRefusal, type OpenRegistry } from '../client/registry-client.ts';
 import { addressTowards } from '../process/ports.ts';
-import type { RunOptions } from './run-options.ts';
+import { ALL_SERVICES, type ProxyPorts } from './launch.ts';
 
 /** How long the permission check may take before the program is started anyway. */
 const LOGIN_TIMEOUT_MS = 5_000;
 
-export type Say = (text: string) => void;
+/** What connects one service to the registry and to other services. */
+export type Access = {
+  readonly agent: Agent;
+  /** The ports through which the service calls others. */
+  readonly ports: ProxyPorts;
+  /** Whether the login may register the service. A worker or a job also runs without that permission. */
+  readonly mayRegister: boolean;
+};
 
-/** A program that is ready to start. `ports` has the proxy's port for each of its upstreams, and under `*` that for all services. */
-export type Service = RunOptions & { readonly agent: Agent; readonly ports: ReadonlyMap<string, number> };
-
+/** The client and the proxy that the programs with one login share. */
 export class Agent {
   readonly registry: OpenRegistry;
   readonly #say: Say;
@@ -34,22 +39,26 @@ export class Agent {
 
   loadProxy(): Promise<ServiceProxy> {
     const { muster, calls } = this.registry;
-    return (this.#proxy ??= import('@muster/proxy').then(
+    this.#proxy ??= import('@muster/proxy').then(
       ({ ServiceProxy }) => new ServiceProxy({ muster, calls, warn: this.#say }),
-    ));
+    );
+    return this.#proxy;
   }
 
-  /** Checks that a program may register, and opens the ports through which it calls services. Rejects with a `Failure`. */
-  async prepare(options: RunOptions): Promise<Service> {
-    if (options.register !== false) await this.#checkAccess(options);
+  /** Checks that a service may register, and opens the ports through which it calls others. Rejects with a `Failure`. */
+  async prepare(spec: ServiceSpec): Promise<Access> {
+    const refusal = await this.#findRefusal(spec);
+    if (refusal !== undefined && takesCalls(spec))
+      throw new Failure(`${spec.name} was not started, because it cannot be registered: ${refusal}`);
+
     const ports = new Map<string, number>();
-    for (const { service, port } of options.upstreams) {
-      if (port === options.port)
+    for (const { service, port } of spec.upstreams) {
+      if (port === spec.port)
         throw new Failure(`--upstream ${service}: port ${port} is the program's own`, 2);
-      ports.set(service, await this.#listen(options.name, port, service));
+      ports.set(service, await this.#findPort(spec.name, port, service));
     }
-    if (options.setsProxy) ports.set('*', await this.#listen(options.name, 0));
-    return { ...options, agent: this, ports };
+    if (spec.setsProxy) ports.set(ALL_SERVICES, await this.#findPort(spec.name, 0));
+    return { agent: this, ports, mayRegister: refusal === undefined };
   }
 
   /** Returns this machine's addresses on the routes to the members that answer. Loopback addresses come last. */
@@ -60,43 +69,51 @@ export class Agent {
     return [...addresses].sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)));
   }
 
-  /** Resolves if no member accepts a connection now, and otherwise never. A wait for the registry races with it. */
-  async awaitAbsence(): Promise<void> {
-    if ((await this.resolveAddresses()).length > 0) await new Promise(() => {});
+  async isRegistryReachable(): Promise<boolean> {
+    const addresses = await this.resolveAddresses();
+    return addresses.length > 0;
   }
 
   async close(): Promise<void> {
-    await (await this.#proxy)?.close();
+    const proxy = await this.#proxy;
+    await proxy?.close();
     await this.registry.muster.close();
   }
 
-  #listen(name: string, port: number, service?: string): Promise<number> {
-    const key = `${port || name} ${service}`;
-    const listen = (proxy: ServiceProxy) =>
-      proxy.listen('127.0.0.1', port, service, this.#isShared ? name : undefined);
-    const fail = (error: Error) => {
-      this.#ports.delete(key);
-      throw new Failure(error.message);
-    };
-    if (!this.#ports.has(key)) this.#ports.set(key, this.loadProxy().then(listen).catch(fail));
-    return this.#ports.get(key) as Promise<number>;
+  /** Returns the port by which `caller` reaches `service`, or all services. It opens that port the first time. */
+  #findPort(caller: string, port: number, service?: string): Promise<number> {
+    const key = `${port || caller} ${service}`;
+    const opened = this.#ports.get(key) ?? this.#openPort(caller, port, service);
+    this.#ports.set(key, opened);
+    opened.catch(() => this.#ports.delete(key));
+    return opened;
   }
 
-  /** Fails if the registry refuses the login, the permission, the certificate or the lane. */
-  async #checkAccess({ name, fields }: RunOptions): Promise<void> {
-    if ((await this.resolveAddresses()).length === 0) return;
-    const { muster, env } = this.registry;
+  async #openPort(caller: string, port: number, service: string | undefined): Promise<number> {
+    try {
+      const proxy = await this.loadProxy();
+      return await proxy.listen('127.0.0.1', port, service, this.#isShared ? caller : undefined);
+    } catch (error) {
+      throw new Failure((error as Error).message);
+    }
+  }
+
+  /** Returns advice if the registry refuses the login, the permission, the certificate or the lane. */
+  async #findRefusal({ name, fields }: ServiceSpec): Promise<string | undefined> {
+    if (!(await this.isRegistryReachable())) return undefined;
     try {
       await checkPermission(this.registry, name, 'readwrite', LOGIN_TIMEOUT_MS);
-      if (fields.lane && !(await send(muster, listLanes(), { timeout: LOGIN_TIMEOUT_MS })).body.allowed)
-        throw new MusterError(
-          'PERMISSION_DENIED',
-          describeLanesOff(env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE),
-        );
+      if (fields.lane) await this.#checkLanesAllowed();
+      return undefined;
     } catch (error) {
-      const refusal = await describeRefusal(error, name, 'readwrite', env);
-      if (refusal !== undefined)
-        throw new Failure(`${name} was not started, because it cannot be registered: ${refusal}`);
+      return describeRefusal(error, name, 'readwrite', this.registry.env);
     }
+  }
+
+  async #checkLanesAllowed(): Promise<void> {
+    const { muster, env } = this.registry;
+    const { body } = await send(muster, listLanes(), { timeout: `${LOGIN_TIMEOUT_MS}ms` });
+    if (!body.allowed)
+      throw new MusterError('PERMISSION_DENIED', describeLanesOff(env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE));
   }
 }

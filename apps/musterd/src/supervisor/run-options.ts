@@ -17,18 +17,26 @@ import {
   INSTANCE_FIELDS,
   type InstancePut,
   NAME_FIELDS,
+  parseDurationMs,
   parseRegistration,
   parseSeconds,
   parseUrlPort,
   REGISTRATION_FIELDS,
   readVariables,
 } from '@muster/contract';
-import { addProxyVariables } from '@muster/proxy/variables';
+import {
+  DEADLINES,
+  type Environment,
+  type HealthSpec,
+  type ServiceSpec,
+  takesCalls,
+  type UpstreamSpec,
+} from '@muster/supervisor';
 import { endpoints } from '../client/project.ts';
 import { REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { Invocation } from '../process/command.ts';
-import { formatUpstreamVariables, PROXY_FIELDS, parseUpstreams, type Upstream } from '../proxy/options.ts';
-import { expand } from './references.ts';
+import { PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
+import { ALL_SERVICES, planLaunch } from './launch.ts';
 
 const SECONDS = {
   type: 'number',
@@ -66,7 +74,7 @@ export const RUN_FIELDS = {
   stop_grace_period: {
     ...INSTANCE_FIELDS.warmup,
     flag: 'stop-grace-period',
-    help: 'Kill the program if it still runs this long after its signal, such as 30s. By default, Ctrl-C ends it within 5 s.',
+    help: 'Kill the program if it still runs this long after its signal, such as 30s. The default is 10s, but run sets no limit after SIGTERM.',
   },
   upstream: {
     ...PROXY_FIELDS.upstream,
@@ -124,19 +132,14 @@ The program gets the signal when its requests in flight have finished.`,
       : [...argv.slice(0, 1), '--', ...argv.slice(1)],
 };
 
-/** A program as a command line or a file declares it. Its `command` and `environment` still have their placeholders. */
-type Declared = {
-  readonly name: string;
-  /** A text is run by the shell. */
-  readonly command: string | readonly string[];
-  readonly environment: Readonly<Record<string, string>>;
-  readonly directory?: string;
-  /** With `self` the program registers itself, and with false it only calls others. */
-  readonly register: boolean | 'self';
-};
+/** The members of a `ServiceSpec` that do not come from `RUN_FIELDS`. Only a file sets the optional ones. */
+type Declaration = Pick<ServiceSpec, 'name' | 'kind' | 'command' | 'environment' | 'env'> &
+  Partial<
+    Pick<ServiceSpec, 'key' | 'directory' | 'replicas' | 'restart' | 'dependsOn' | 'updateOrder' | 'health'>
+  >;
 
-export type RunOptions = ReturnType<typeof resolveOptions>;
-type Values = {
+/** The checked values of `RUN_FIELDS`, which explains each. */
+type RunValues = Record<string, unknown> & {
   id?: string;
   listenPort?: number;
   scheme?: string;
@@ -149,123 +152,141 @@ type Values = {
 };
 
 /** Throws a `FieldError` for a bad value. It leaves in the environment only those variables that the program is to inherit. */
-export function parseRunOptions({ args: [name = '', ...words], dashAt, flags }: Invocation): RunOptions {
+export function parseRunOptions({ args: [name = '', ...words], dashAt, flags }: Invocation): ServiceSpec {
   if (dashAt !== 1 || words.length === 0 || words[0]?.startsWith('-'))
     throw new Failure(`expected the name of a service and a command: musterd run ${RUN_DEFINITION.usage}`, 2);
+
   const path = (flags.health as string[] | undefined)?.find((text) => text.startsWith('/'));
-  const { env = [], ...given } = readFieldFlags(
-    { ...RUN_FIELDS, env: ENV },
-    path ? { ...flags, health: undefined } : flags,
-  );
-  // Only `$PORT` is expanded. An argument with spaces is taken to be a script that expands the variable itself.
-  const command = words.map((word) =>
-    word.replace(/\s/.test(word) ? /\$/g : /\$(?!PORT\b|\{PORT\})/g, '$$$$'),
-  );
-  const environment = Object.fromEntries((env as string[]).map((text) => text.split(/=(.*)/s)));
-  const options = resolveOptions(
-    { name, command, environment, register: true },
-    { ...given, ...(path && { health: path }) },
-    process.env,
-  );
-  setVariables(options.variables);
-  return options;
+  const otherFlags = path ? { ...flags, health: undefined } : flags;
+  const { env: pairs = [], ...given } = readFieldFlags({ ...RUN_FIELDS, env: ENV }, otherFlags);
+  if (path) given.health = path;
+
+  const command = words.map(escapeAllButPort);
+  const environment = Object.fromEntries((pairs as string[]).map((pair) => pair.split(/=(.*)/s)));
+  const spec = buildSpec({ name, kind: 'server', command, environment, env: process.env }, given);
+  setVariables(spec.variables);
+  return spec;
+}
+
+/** On a command line only `$PORT` is expanded. An argument with spaces is taken to be a script that expands the variable itself. */
+function escapeAllButPort(word: string): string {
+  const isScript = /\s/.test(word);
+  return word.replace(isScript ? /\$/g : /\$(?!PORT\b|\{PORT\})/g, '$$$$');
 }
 
 /** Gives this process these variables of `RUN_FIELDS` and no others, because the SDK would add them to each registration. */
-export function setVariables(variables: Readonly<Record<string, string | undefined>>): void {
-  for (const variable of Object.entries(RUN_FIELDS).map((entry) => formatVariable(...entry))) {
+export function setVariables(variables: Environment): void {
+  for (const [name, field] of Object.entries(RUN_FIELDS)) {
+    const variable = formatVariable(name, field);
     if (variables[variable] === undefined) delete process.env[variable];
     else process.env[variable] = variables[variable];
   }
 }
 
-/** Completes the given fields, which are valid or a path under `health`, from the variables in `env`. Throws a `FieldError` if they do not fit together. */
-export function resolveOptions(
-  declared: Declared,
-  fieldsGiven: Record<string, unknown>,
-  env: NodeJS.ProcessEnv,
-) {
-  checkValues(NAME_FIELDS, { name: declared.name });
-  const { health, ...others } = fieldsGiven;
-  const isPath = String(health).startsWith('/');
-  const given = isPath ? { ...others, check: { ...(others.check as object), http: health } } : fieldsGiven;
-  const values: Record<string, unknown> = { ...readVariables(RUN_FIELDS, env, given, endpoints()), ...given };
-  if (values.lane) values.lane = resolveLane(values.lane as string);
-  const variables: Record<string, string | undefined> = {};
-  for (const [name, field] of Object.entries(RUN_FIELDS)) {
-    const isPassed =
-      name in values &&
-      (declared.register === 'self' ? name in REGISTRATION_FIELDS : INHERITED.includes(name));
-    variables[formatVariable(name, field)] = isPassed ? formatFieldText(values[name]) : undefined;
-  }
-  const { id, listenPort, scheme, linger, finish, stop_grace_period: grace, ...calls } = values as Values;
+/**
+ * Builds the spec of `run` or of a service in the file. `given` has valid values of `RUN_FIELDS`, or a path under `health`, and the
+ * `MUSTER_*` variables supply the others. Throws a `FieldError` if the values do not fit together.
+ */
+export function buildSpec(declaration: Declaration, given: Record<string, unknown>): ServiceSpec {
+  checkValues(NAME_FIELDS, { name: declaration.name });
+  const values = completeValues(given, declaration.env);
   const fields: InstancePut = Object.fromEntries(
     Object.entries(values).filter(([name]) => name in INSTANCE_FIELDS),
   );
-  // The check is for the program's own port, which may not be known yet.
-  const { ttlSeconds } = parseRegistration({ ...fields, url: 'http://localhost' });
-  const { url = '' } = fields;
-  const port = listenPort ?? fields.port ?? (HAS_PORT.test(url) ? parseUrlPort(url) : undefined);
-  // A URL with another port may be that of a proxy, which ends TLS.
-  const spoken = scheme ?? (port && port === parseUrlPort(url) ? new URL(url).protocol.slice(0, -1) : 'http');
-  const graceMs = grace === undefined ? undefined : (parseSeconds(grace) as number) * 1000;
-  const times = { lingerMs: linger && linger * 1000, finishMs: finish && finish * 1000, graceMs };
-  const listed = parseUpstreams(calls.upstream);
-  const upstreams = [...listed];
-  const addUpstream = (service: string) => {
-    checkValues(NAME_FIELDS, { name: service });
-    if (!upstreams.some((known) => known.service === service)) upstreams.push({ service, port: 0 });
-    return 0;
-  };
-  const options = {
-    ...declared,
-    variables,
-    id,
-    fields,
-    ttlSeconds,
+  const port = values.listenPort ?? findFixedPort(fields);
+  const scheme = values.scheme ?? inferScheme(fields, port);
+
+  const spec: ServiceSpec = {
+    key: declaration.name,
+    directory: undefined,
+    variables: formatVariables(declaration, values),
+    id: values.id,
     port,
-    scheme: spoken,
-    ...times,
-    listed,
-    upstreams,
-    setsProxy: calls.proxy,
-    cacheFile: calls.cacheFile,
+    scheme,
+    fields,
+    health: planHealth({ ...declaration, scheme, fields }),
+    upstreams: parseUpstreams(values.upstream).map((upstream) => ({ ...upstream, isListed: true })),
+    setsProxy: values.proxy ?? false,
+    cacheFile: values.cacheFile,
+    replicas: 1,
+    restart: 'no',
+    dependsOn: [],
+    updateOrder: undefined,
+    stopSignal: undefined,
+    lingerMs: convertToMs(values.linger),
+    finishMs: convertToMs(values.finish),
+    graceMs: convertToMs(values.stop_grace_period),
+    ...declaration,
   };
-  planLaunch(options, { id: '', port: 0, findPort: addUpstream, env });
-  return options;
+  return { ...spec, upstreams: listUpstreams(spec) };
 }
 
-type Launch = {
-  readonly id: string;
-  readonly port: number;
-  readonly env: NodeJS.ProcessEnv;
-  findPort(service: string): number;
-};
+function completeValues(given: Record<string, unknown>, env: Environment): RunValues {
+  const { health, ...others } = given;
+  const isPath = String(health).startsWith('/');
+  const explicit = isPath ? { ...others, check: { ...(others.check as object), http: health } } : given;
 
-/** Returns the words and the environment of one instance. `findPort` gives the proxy's port for a service, or for all with `*`. */
-export function planLaunch(
-  options: Declared & {
-    variables: NodeJS.ProcessEnv;
-    listed: readonly Upstream[];
-    setsProxy: boolean | undefined;
-  },
-  { id, port, findPort, env: inherited }: Launch,
-) {
-  let base: NodeJS.ProcessEnv = { ...inherited, ...options.variables, PORT: String(port) };
-  if (options.register === 'self') base.MUSTER_ID = id;
-  for (const { service } of options.listed)
-    Object.assign(base, formatUpstreamVariables(service, findPort(service)));
-  if (options.setsProxy && port) base = addProxyVariables(base, findPort('*'));
-  const env = { ...base };
-  for (const [name, text] of Object.entries(options.environment))
-    env[name] = expand(`environment.${name}`, text, { env: base, findPort });
-  const { command } = options;
-  if (typeof command !== 'string')
-    return { command: command.map((word) => expand('command', word, { env, findPort })), env };
-  // A shell that stays would take the program's signals, and hide the signal that ends the program.
-  const exec = /[;&|()\n]|^\s*(\w+=|exec\s|[.!]\s)/.test(command.trim()) ? '' : 'exec ';
+  const values: RunValues = { ...readVariables(RUN_FIELDS, env, explicit, endpoints()), ...explicit };
+  if (values.lane) values.lane = resolveLane(values.lane as string);
+  return values;
+}
+
+function formatVariables({ kind }: Declaration, values: RunValues): Environment {
+  const passed = kind === 'self-registering' ? Object.keys(REGISTRATION_FIELDS) : INHERITED;
+  const variables: Record<string, string | undefined> = {};
+  for (const [name, field] of Object.entries(RUN_FIELDS)) {
+    const isPassed = name in values && passed.includes(name);
+    variables[formatVariable(name, field)] = isPassed ? formatFieldText(values[name]) : undefined;
+  }
+  return variables;
+}
+
+function findFixedPort({ port, url = '' }: InstancePut): number | undefined {
+  return port ?? (HAS_PORT.test(url) ? parseUrlPort(url) : undefined);
+}
+
+/** A URL with another port than the program's may be that of a proxy, which ends TLS. */
+function inferScheme({ url = '' }: InstancePut, port: number | undefined): string {
+  const isProgramsUrl = port !== undefined && port === parseUrlPort(url);
+  return isProgramsUrl ? new URL(url).protocol.replace(':', '') : 'http';
+}
+
+function planHealth(spec: Pick<ServiceSpec, 'kind' | 'scheme' | 'fields'>): HealthSpec {
+  // The check is for the program's own port, which is not known yet.
+  const { ttlSeconds } = parseRegistration({ ...spec.fields, url: 'http://localhost' });
+  const interval = spec.fields.check?.interval;
+  const intervalMs = interval === undefined ? undefined : parseDurationMs(String(interval));
   return {
-    command: ['/bin/sh', '-c', exec + expand('command', command, { env, findPort, isScript: true })],
-    env,
+    readiness: chooseReadiness(spec),
+    intervalMs: intervalMs ?? (ttlSeconds * 1000) / 3,
+    startIntervalMs: intervalMs ?? DEADLINES.start.checkEveryMs,
+    // The check itself counts its `failures`.
+    retries: 1,
+    startLimitMs: DEADLINES.start.limitMs,
   };
+}
+
+function chooseReadiness(spec: Pick<ServiceSpec, 'kind' | 'scheme' | 'fields'>): HealthSpec['readiness'] {
+  return takesCalls(spec) ? 'check' : 'uptime';
+}
+
+/** Returns the listed upstreams and those that a placeholder names. A trial launch finds the latter, and any bad placeholder too. */
+function listUpstreams(spec: ServiceSpec): UpstreamSpec[] {
+  const upstreams = [...spec.upstreams];
+  const findPort = (service: string) => {
+    const isKnown = service === ALL_SERVICES || upstreams.some((known) => known.service === service);
+    if (isKnown) return 0;
+
+    checkValues(NAME_FIELDS, { name: service });
+    upstreams.push({ service, port: 0, isListed: false });
+    return 0;
+  };
+  planLaunch(spec, { id: '', port: 0, findPort, env: spec.env });
+  return upstreams;
+}
+
+/** A number counts seconds, and a text has its unit. */
+function convertToMs(time: number | string | undefined): number | undefined {
+  if (time === undefined) return undefined;
+  return 1000 * (typeof time === 'number' ? time : (parseSeconds(time) as number));
 }

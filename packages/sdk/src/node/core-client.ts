@@ -13,7 +13,7 @@ import type { Registry } from './process/project.ts';
 import { explainFailure } from './transport/network-errors.ts';
 import { createUndiciTransport } from './transport/undici-transport.ts';
 
-export type { RegisterOptions } from '../services/services.ts';
+export type { InternalRegistration, RegisterOptions } from '../services/services.ts';
 export { computeLingerMs, type DrainReport, pollObservers } from './registration/observers.ts';
 
 /** The settings of each connection to a member, as Node's `tls.connect` and undici name them. */

@@ -106,7 +106,7 @@ export interface Registration extends AsyncDisposable {
 }
 
 /** A registration with a hook for the platform's shutdown steps. */
-export interface InternalRegistration extends Registration, Pick<Reconciler, 'needs'> {
+export interface InternalRegistration extends Registration, Pick<Reconciler, 'needs' | 'change'> {
   /** `meanwhile` runs between marking and deregistering. Its signal fires if the registration is closed. */
   drain(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void>;
 }
@@ -214,10 +214,10 @@ async function register(
   const { name, id, ttl = REGISTRATION_TTL_MS, warmup, healthInterval, signal, ...description } = what;
   checkName(name);
   checkOptions('services.register', what, REGISTER_OPTIONS);
-  if (
-    what.url === undefined &&
-    (what.address === undefined || (what.port === undefined && !isPortOptional))
-  ) {
+  const hasAddress = what.address !== undefined && (what.port !== undefined || isPortOptional);
+  // An instance that is not up may learn its URL later.
+  const isUp = (what.status ?? 'up') === 'up';
+  if (what.url === undefined && !hasAddress && isUp) {
     const expected = 'expected url, or address and port, so that the instance can be called';
     throw new MusterError('BAD_REQUEST', `register ${name}: ${expected}`);
   }

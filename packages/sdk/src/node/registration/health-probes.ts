@@ -20,6 +20,8 @@ export type ProbeTarget = {
   readonly tls?: ConnectionOptions | undefined;
   /** Resolves `host` in place of `dns.lookup`. */
   readonly lookup?: LookupFunction;
+  /** Ends the probe before its timeout. */
+  readonly signal?: AbortSignal;
   /** Further headers of the request. `Host` also names the server for TLS. */
   readonly headers?: Readonly<Record<string, string>>;
 };
@@ -45,6 +47,13 @@ const GRPC_FAILURES: Readonly<Record<string, string>> = {
   12: 'the server lacks the service grpc.health.v1.Health (UNIMPLEMENTED)',
   16: 'the server wants credentials (UNAUTHENTICATED)',
 };
+const GRPC_CHECK = {
+  ':method': 'POST',
+  ':path': '/grpc.health.v1.Health/Check',
+  'content-type': 'application/grpc',
+  te: 'trailers',
+};
+const GRPC_UNAVAILABLE = '14';
 /** A server that speaks only HTTP/2 answers HTTP/1.1 with a frame, hangs up, or refuses it in the TLS handshake. */
 const NOT_HTTP1 = /^HPE_|^ECONNRESET$|^EPIPE$|no.application.protocol/i;
 const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
@@ -116,13 +125,12 @@ function resolveRedirect(target: ProbeTarget, from: string, location: string): s
  */
 export function probeGrpc(target: ProbeTarget, service = ''): Promise<Verdict> {
   return probe(`gRPC health check${service && ` of ${service}`}`, target, async (signal) => {
-    const request = {
-      ':method': 'POST',
-      ':path': '/grpc.health.v1.Health/Check',
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    };
-    const { headers, stream, trailers } = await requestHttp2(target, request, checkRequest(service), signal);
+    const { headers, stream, trailers } = await requestHttp2(
+      target,
+      GRPC_CHECK,
+      checkRequest(service),
+      signal,
+    );
     if (!headers['content-type']?.startsWith('application/grpc') && !headers['grpc-status'])
       throw new Error(`the answer is not gRPC, but HTTP with status ${headers[':status']}`);
     const body = Buffer.from(await readAtMost(stream, GRPC_RESPONSE_BYTES_MAX));
@@ -136,6 +144,49 @@ export function probeGrpc(target: ProbeTarget, service = ''): Promise<Verdict> {
   });
 }
 
+/**
+ * Finds out whether a server has loaded its application, without knowing anything of that application. The verdict is `passing` for
+ * any status but 503, and for a TLS server that asks for a client's certificate. It follows no redirect.
+ */
+export function probeHttpAnswer(target: ProbeTarget, path: string, isHttp2 = false): Promise<Verdict> {
+  return probe(`GET ${path}`, target, async (signal) => {
+    try {
+      const { status } = await requestHead(target, path, isHttp2, signal);
+      return { health: status === 503 ? 'critical' : 'passing', reason: `status ${status}` };
+    } catch (error) {
+      return acceptTlsAlert(error);
+    }
+  });
+}
+
+/** Does the same for gRPC. Only `UNAVAILABLE` and `NOT_SERVING` count as 503, so a server needs no health service. */
+export function probeGrpcAnswer(target: ProbeTarget): Promise<Verdict> {
+  return probe('gRPC health check', target, async (signal) => {
+    try {
+      const { headers, stream, trailers } = await requestHttp2(target, GRPC_CHECK, checkRequest(''), signal);
+      const body = await readAtMost(stream, GRPC_RESPONSE_BYTES_MAX).catch(() => new Uint8Array());
+      const { 'grpc-status': code, ':status': status } = { ...headers, ...trailers };
+      if (code === GRPC_UNAVAILABLE || Number(status) === 503)
+        return { health: 'critical', reason: 'UNAVAILABLE' };
+
+      const reason = orElse(() => SERVING_STATUSES[decodeServingStatus(Buffer.from(body))], undefined);
+      return {
+        health: reason === 'NOT_SERVING' ? 'critical' : 'passing',
+        reason: reason ?? 'it has answered',
+      };
+    } catch (error) {
+      return acceptTlsAlert(error);
+    }
+  });
+}
+
+/** An alert is all the answer that a server gives to a client that it does not admit. Any other error is thrown again. */
+function acceptTlsAlert(error: unknown): Verdict {
+  const reason = describeError(error);
+  if (!/\balert\b/.test(reason)) throw error;
+  return { health: 'passing', reason };
+}
+
 /** Runs `ask` under the timeout. Its signal fires in any case, and closes what it has opened. */
 async function probe(
   what: string,
@@ -147,6 +198,7 @@ async function probe(
   setMaxListeners(0, ended.signal);
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
+    target.signal?.addEventListener('abort', () => reject(new Error('cancelled')), { signal: ended.signal });
     timer = setTimeout(() => reject(new Error(`no answer within ${target.timeoutMs} ms`)), target.timeoutMs);
   });
   const verdict = await Promise.race([ask(ended.signal), late]).catch(

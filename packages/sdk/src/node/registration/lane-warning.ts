@@ -13,12 +13,12 @@ export function warnOfIdleLane(own: Registration, lane: string, rest: RestClient
   const check = async (pauseMs: number) => {
     if (own.state === 'gone') return;
     const lanes = await getJson<Lanes>(rest, '/v1/lanes?traffic=true').catch(() => undefined);
-    const { calls, status, lastReached } =
+    const { calls, status, url, lastReached } =
       lanes?.instances.find((it) => it.lane === lane && it.service === own.name && it.id === own.id) ?? {};
     if (calls) return;
     const last = lastReached?.join(', ') || 'no service';
     const text = `Muster: ${own.name} gets no requests in the lane ${lane}, whose reported requests last reached ${last}. ${REMEDY}`;
-    if (calls === 0 && status !== 'starting' && text !== said) logger.warn((said = text));
+    if (calls === 0 && url && status !== 'starting' && text !== said) logger.warn((said = text));
     setTimeout(check, pauseMs, Math.min(2 * pauseMs, PAUSE_MS.max)).unref();
   };
   setTimeout(check, PAUSE_MS.first, PAUSE_MS.first).unref();

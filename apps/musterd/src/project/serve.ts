@@ -52,14 +52,14 @@ export async function startRegistry(argv: readonly string[], host: Host) {
     return await startProject(parseServeOptions(argv), host);
   } catch (error) {
     if (!(error instanceof StartRefused)) throw error;
-    const { message, hint, usage, exitCode } = error;
-    if (!usage) throw new Failure(refusalText(error, 'musterd server').trimEnd(), exitCode);
-    // A usage error goes without the member's long list of flags.
-    throw new Failure(
-      `${message}. ${hint && `${hint} `}See musterd --help, and musterd server --help`,
-      exitCode,
-    );
+    const text = error.usage ? describeMisuse(error) : refusalText(error, 'musterd server').trimEnd();
+    throw new Failure(text, error.exitCode);
   }
+}
+
+/** A usage error goes without the member's long list of flags. */
+function describeMisuse({ message, hint }: StartRefused): string {
+  return [`${message}.`, hint, 'See musterd --help, and musterd server --help'].filter(Boolean).join(' ');
 }
 
 async function startProject(options: ServeOptions, { say, loadProxy }: Host) {

@@ -1,0 +1,51 @@
+import type { Environment, Say, ServiceSpec } from '@muster/supervisor';
+import { formatClientName, openRegistry } from '../client/registry-client.ts';
+import { type Access, Agent } from '../supervisor/agent.ts';
+import { LOGIN_VARIABLE } from './service.ts';
+
+/** Services share a client if these variables of theirs are equal. */
+const CLIENT_VARIABLE = new RegExp(
+  `${LOGIN_VARIABLE.source}|^MUSTER_(ENDPOINTS|CACERT|NAMESPACE|ZONE|LANE)$`,
+);
+
+/** The agents of `musterd up`: one for each registry, login and location that its services have. */
+export class Agents {
+  readonly #env: Environment;
+  readonly #print: Say;
+  readonly #agents = new Map<string, Promise<Agent>>();
+
+  /** `env` is the environment that all programs inherit. */
+  constructor(env: Environment, print: Say) {
+    this.#env = env;
+    this.#print = print;
+  }
+
+  /** Returns the agent for what `env` names. Rejects with a `Failure` if that is wrong. */
+  find(env = this.#env, cacheFile?: string): Promise<Agent> {
+    const own = Object.entries(env).filter(([name, value]) => value && CLIENT_VARIABLE.test(name));
+    const key = JSON.stringify([cacheFile, own.sort()]);
+    const agent = this.#agents.get(key) ?? this.#open(Object.fromEntries(own), cacheFile);
+    this.#agents.set(key, agent);
+    agent.catch(() => this.#agents.delete(key));
+    return agent;
+  }
+
+  async openAccess(spec: ServiceSpec): Promise<Access> {
+    const agent = await this.find({ ...spec.env, ...spec.variables }, spec.cacheFile);
+    return agent.prepare(spec);
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled(
+      [...this.#agents.values()].map((opened) => opened.then((agent) => agent.close())),
+    );
+  }
+
+  async #open(own: Environment, cacheFile: string | undefined): Promise<Agent> {
+    const inherited = Object.entries(this.#env).filter(([name]) => !CLIENT_VARIABLE.test(name));
+    const logger = { info() {}, warn: (text: string) => this.#print(text) };
+    const options = { clientName: formatClientName('musterd up'), logger, ...(cacheFile && { cacheFile }) };
+    const registry = await openRegistry({}, options, { ...Object.fromEntries(inherited), ...own });
+    return new Agent(registry, (text) => this.#print(`musterd: ${text}`), true);
+  }
+}

@@ -1,0 +1,70 @@
+/** The commands that act on a running `musterd up`. */
+import {
+  bool,
+  duration,
+  Failure,
+  type FlagValues,
+  resolveLane,
+  START_FLAGS,
+  string,
+} from '@muster/cli/command-line';
+import type { CommandBody } from '../process/command.ts';
+import { ask, listRunning, type RunningUp } from './control.ts';
+import { formatTable } from './rows.ts';
+
+const LANE_FLAG = string('Means the copy in this lane, if several `musterd up` run the service.');
+
+async function requireRunning(): Promise<RunningUp[]> {
+  const running = await listRunning();
+  if (running.length > 0) return running;
+  throw new Failure(
+    'you run no `musterd up` in this project. Only the user who has started one can command it, from its folder',
+  );
+}
+
+/** Returns the socket of the `up` that runs a service. Without a lane, the copy outside any lane comes first. */
+async function findUp(key: string, laneFlag: string): Promise<string> {
+  const running = await requireRunning();
+  const lane = resolveLane(laneFlag) || '';
+  const exact = running.find(({ rows }) => rows.some((row) => row.service === key && row.lane === lane));
+  if (exact) return exact.path;
+  if (lane) throw new Failure(`${key} does not run in the lane ${laneFlag}: \`musterd ps\` lists what runs`);
+
+  // A service that is new in the file goes to the first `up`.
+  const inAnyLane = running.find(({ rows }) => rows.some((row) => row.service === key));
+  return (inAnyLane ?? (running[0] as RunningUp)).path;
+}
+
+export const PS: CommandBody = {
+  arity: [0, 0],
+  async run() {
+    const running = await requireRunning();
+    console.log(formatTable(running.flatMap(({ rows }) => rows)));
+  },
+};
+
+const RESTART_FLAGS = {
+  timeout: duration('How long a new instance may take until it serves.', '1m'),
+  lane: LANE_FLAG,
+  canary: bool("Move the calls to the file's new version in steps, and back if that does worse."),
+  steps: START_FLAGS.steps,
+  every: START_FLAGS.every,
+  deadline: START_FLAGS.deadline,
+};
+
+export const RESTART: CommandBody = {
+  usage: 'SERVICE ...',
+  arity: [1, Number.POSITIVE_INFINITY],
+  description: `It reads the service from the file as that is now. For each replica it starts a new instance, waits until that serves, and
+then drains an old one. If a new instance fails, the old ones stay, and the command fails with the program's last lines.`,
+  examples: ['musterd restart cart', 'musterd restart cart --canary --steps 25,50 --every 30s'],
+  flags: RESTART_FLAGS,
+  async run({ args, flags }) {
+    const { timeout, lane, canary, steps, every, deadline } = flags as FlagValues<typeof RESTART_FLAGS>;
+    const options = {
+      timeoutMs: timeout.ms || undefined,
+      canary: canary ? { steps: steps.map(Number), every, deadline } : undefined,
+    };
+    for (const key of args) await ask(await findUp(key, lane), 'restart', { key, options });
+  },
+};

@@ -1,0 +1,119 @@
+/** The fields of a service in `muster.yaml`, and how their texts become checked values. */
+import { checkValue, type Field, isMap, NAME_FIELDS, parseFieldTexts } from '@muster/contract';
+import type { CommandLine, Environment } from '@muster/supervisor';
+import { expand } from '../supervisor/references.ts';
+import { RUN_FIELDS } from '../supervisor/run-options.ts';
+import { refuse, suggest } from './mistakes.ts';
+
+const isText = (value: unknown) => typeof value === 'string' && value.trim() !== '';
+const areTexts = (value: unknown) => Array.isArray(value) && value.every((item) => typeof item === 'string');
+const oneOf = (words: readonly unknown[], help: string): Field => {
+  return {
+    type: 'text',
+    expected: `one of ${words.join(', ')}`,
+    accepts: (word) => words.includes(word),
+    help,
+  };
+};
+
+/** The fields of a service. The file's JSON Schema is generated from this table. */
+export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
+  command: {
+    type: 'list',
+    expected: 'a command for the shell, or a list of its words',
+    accepts: (command) => isText(command) || (areTexts(command) && isText((command as string[])[0])),
+    help: 'The program. It must listen on the port in the variable PORT.',
+  },
+  directory: { type: 'text', expected: 'a path', accepts: isText, help: 'The folder of the program.' },
+  environment: {
+    type: 'map',
+    expected: 'names with values, or a list of NAME=VALUE',
+    accepts: (all) => isMap(all) && areTexts(Object.values(all)),
+    help: `Variables for the program. \${cart.address}, .url, .host and .port lead to the service cart.`,
+  },
+  env_file: { type: 'list', expected: 'paths', accepts: areTexts, help: 'Files with more variables.' },
+  replicas: {
+    type: 'number',
+    expected: 'a whole number from 0 to 99',
+    accepts: (count) => typeof count === 'number' && /^\d\d?$/.test(`${count}`),
+    help: 'The number of instances. The default is 1.',
+  },
+  restart: oneOf(['on-failure', 'always', 'unless-stopped', 'no'], 'When a program is started again.'),
+  register: oneOf(['true', 'self', 'false'], 'With self, the program registers itself with the SDK.'),
+  name: { ...NAME_FIELDS.name, help: 'The name under which it registers. The default is its key.' },
+  ...RUN_FIELDS,
+};
+
+/** Compose's words for which the file has another word, or none. */
+const ADVICE = new Map([
+  ['working_dir', 'did you mean directory?'],
+  ['healthcheck', 'did you mean check, or health with a path?'],
+  ['depends_on', 'leave it out, because a call waits for a service that is starting'],
+  ['env', 'did you mean environment?'],
+]);
+
+/** The checked values of `SERVICE_FIELDS`, which explains each. Those of `RUN_FIELDS` are among them. */
+export type ServiceValues = Record<string, unknown> & {
+  readonly command: CommandLine;
+  readonly directory?: string;
+  readonly environment?: Readonly<Record<string, string>>;
+  readonly env_file?: readonly string[];
+  readonly replicas?: number;
+  readonly restart?: 'on-failure' | 'always' | 'unless-stopped' | 'no';
+  readonly register?: 'true' | 'self' | 'false';
+  readonly name?: string;
+};
+
+/** Throws a `FieldError` for the first unknown field or bad value. */
+export function readValues(fields: unknown, env: Environment): ServiceValues {
+  if (!isMap(fields)) refuse('', 'expected the fields of a service, such as command');
+
+  const values: Record<string, unknown> = {};
+  for (const [name, written] of Object.entries(fields)) {
+    if (name.startsWith('x-')) continue;
+    const field = findField(name);
+    const value = convertValue(name, field, written, env);
+    const isHealthPath = name === 'health' && String(value).startsWith('/');
+    if (!isHealthPath) checkValue(name, field, value);
+    values[name] = value;
+  }
+
+  if (values.command === undefined) refuse('command', 'expected the command that starts the program');
+  return values as ServiceValues;
+}
+
+function findField(name: string): Field {
+  if (Object.hasOwn(SERVICE_FIELDS, name)) return SERVICE_FIELDS[name] as Field;
+  const advice = ADVICE.get(name) ?? suggest(name, Object.keys(SERVICE_FIELDS));
+  refuse(name, `there is no such field: ${advice}`);
+}
+
+/** Converts a value as the flag of its field would. A text also stands for a list with that one item. */
+function convertValue(name: string, field: Field, value: unknown, env: Environment): unknown {
+  // These are expanded for each instance, because they may name its port.
+  if (name === 'command') return value;
+  if (name === 'environment') return areTexts(value) ? convertPairs(value as string[]) : value;
+
+  const expanded = mapTexts(value, (text) => expand(name, text, { env }));
+  if (typeof expanded === 'string') return parseFieldTexts(field, [expanded]);
+  return field.type === 'check' && isMap(expanded) ? convertCheck(field, expanded) : expanded;
+}
+
+/** Converts a list of `NAME=VALUE`. A name alone passes on the variable of `up`. */
+function convertPairs(items: readonly string[]): Record<string, string> {
+  const pairs = items.map((item) => (item.includes('=') ? item.split(/=(.*)/s) : [item, `\${${item}}`]));
+  return Object.fromEntries(pairs);
+}
+
+/** The members of a check may be numbers and booleans, but its headers stay texts. */
+function convertCheck(field: Field, { headers, ...others }: Record<string, unknown>): unknown {
+  const converted = mapTexts(others, (text) => parseFieldTexts({ ...field, type: 'number' }, [text]));
+  return Object.assign({}, converted, headers && { headers });
+}
+
+/** Converts each text in a value, at any depth. */
+function mapTexts(value: unknown, convert: (text: string) => unknown): unknown {
+  if (Array.isArray(value)) return value.map((item) => mapTexts(item, convert));
+  if (!isMap(value)) return typeof value === 'string' ? convert(value) : value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapTexts(item, convert)]));
+}

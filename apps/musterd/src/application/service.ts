@@ -1,0 +1,96 @@
+/** Turns one service of `muster.yaml` into a `ServiceSpec`. */
+import { readFileSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { parseEnv } from 'node:util';
+import { orElse } from '@muster/base';
+import { checkValue, NAME_FIELDS } from '@muster/contract';
+import type { Environment, ServiceKind, ServiceSpec } from '@muster/supervisor';
+import { escapeDollars, expand } from '../supervisor/references.ts';
+import { buildSpec, RUN_FIELDS } from '../supervisor/run-options.ts';
+import { readValues, type ServiceValues } from './fields.ts';
+import { refuse } from './mistakes.ts';
+
+/** A service with any of these variables has a login of its own, and inherits none of them. */
+export const LOGIN_VARIABLE = /^MUSTER_(USER|CERT|KEY|(PASSWORD|TOKEN)(_FILE)?)$/;
+
+/** Where the services come from. */
+export type Source = {
+  /** The path of `muster.yaml`. */
+  readonly file: string;
+  /** The environment of `up`. */
+  readonly env: Environment;
+  /** A lane that replaces those in the file. */
+  readonly lane?: string | undefined;
+};
+
+/** Throws a `FieldError` for the first mistake. */
+export function readService(key: string, fields: unknown, source: Source): ServiceSpec {
+  checkValue('', NAME_FIELDS.name, key);
+  const values = readValues(fields, source.env);
+  const directory = findDirectory(values, source);
+  const { env, environment } = readVariables(values, directory, source);
+
+  const given = Object.fromEntries(Object.entries(values).filter(([name]) => name in RUN_FIELDS));
+  if (/^\d+$/.test(environment.PORT ?? '')) given.listenPort ??= Number(environment.PORT);
+  if (source.lane) given.lane = source.lane;
+
+  const declaration = {
+    key,
+    name: values.name ?? key,
+    kind: chooseKind(values),
+    command: values.command,
+    directory,
+    env,
+    environment,
+    replicas: values.replicas ?? 1,
+    restart: chooseRestart(values),
+  };
+  return buildSpec(declaration, given);
+}
+
+function chooseKind({ register }: ServiceValues): ServiceKind {
+  if (register === 'self') return 'self-registering';
+  return register === 'false' ? 'worker' : 'server';
+}
+
+function chooseRestart({ restart = 'on-failure' }: ServiceValues): ServiceSpec['restart'] {
+  return restart === 'unless-stopped' ? 'always' : restart;
+}
+
+function findDirectory({ directory = '.' }: ServiceValues, { file }: Source): string {
+  const path = resolve(dirname(file), directory);
+  if (!orElse(() => statSync(path).isDirectory(), false)) refuse('directory', `there is no folder ${path}`);
+  return path;
+}
+
+function readVariables(
+  values: ServiceValues,
+  directory: string,
+  source: Source,
+): Pick<ServiceSpec, 'env' | 'environment'> {
+  const fromFiles = (values.env_file ?? []).map((path) => readEnvFile(source.file, path));
+  const environment: Record<string, string> = Object.assign({}, ...fromFiles, values.environment);
+
+  const hasLogin = Object.keys(environment).some((name) => LOGIN_VARIABLE.test(name));
+  const isInherited = ([name]: [string, unknown]) => !hasLogin || !LOGIN_VARIABLE.test(name);
+  const env = Object.fromEntries(Object.entries(source.env).filter(isInherited));
+
+  // The variables of Muster describe the instance and its login, as they do under `musterd run`.
+  for (const [name, text] of Object.entries(environment)) {
+    if (!name.startsWith('MUSTER_')) continue;
+    const value = expand(`environment.${name}`, text, source);
+    const isPath = value !== '' && /(_FILE|CERT|KEY)$/.test(name);
+    env[name] = isPath ? resolve(directory, value) : value;
+    environment[name] = escapeDollars(env[name]);
+  }
+  return { env, environment };
+}
+
+/** The values of such a file are not expanded. */
+function readEnvFile(beside: string, path: string): Record<string, string> {
+  const text = orElse(() => readFileSync(resolve(dirname(beside), path), 'utf8'), undefined);
+  if (text === undefined) refuse('env_file', `cannot read ${path}`);
+  return Object.fromEntries(
+    Object.entries(parseEnv(text)).map(([name, value = '']) => [name, escapeDollars(value)]),
+  );
+}

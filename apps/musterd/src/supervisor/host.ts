@@ -1,0 +1,126 @@
+/** The supervisor's `Host` on a real machine, with a real registry. */
+import { assert } from '@muster/base';
+import { Failure } from '@muster/cli/command-line';
+import type { CallList, RolloutStart } from '@muster/contract';
+import { getRollout, patchRollout, send, startRollout } from '@muster/sdk/admin';
+import {
+  type Call,
+  DEADLINES,
+  type Host,
+  type Launch,
+  type Listing,
+  type Processes,
+  type Registry,
+  type RolloutProgress,
+  type Say,
+  type ServiceSpec,
+} from '@muster/supervisor';
+import type { Access, Agent } from './agent.ts';
+import { type LaunchPlan, planLaunch } from './launch.ts';
+import { createListing } from './listing.ts';
+import { ProgramProbe } from './probe.ts';
+import { ProcessGroup, type Streams } from './program.ts';
+import { MachinePorts } from './sockets.ts';
+
+/** An id has at most 128 characters, of which its random part takes nine. */
+const NAME_CHARS_IN_ID = 119;
+
+/** What differs between `run`, `up` and `exec`. */
+type HostOptions = {
+  readonly say: Say;
+  /** Connects a service to the registry. Rejects with a `Failure`. */
+  openAccess(spec: ServiceSpec): Promise<Access>;
+  openStreams(spec: ServiceSpec, launch: Launch): Streams;
+};
+
+export function createHost({ say, openAccess, openStreams }: HostOptions): Host {
+  const registry = new SdkRegistry(openAccess);
+  const processes: Processes = {
+    start(spec, launch) {
+      const access = registry.getAccess(spec);
+      const plan = planLaunchWith(access, spec, launch);
+      const program = new ProcessGroup(plan.command, plan.env, spec.directory, openStreams(spec, launch));
+      return { program, probe: new ProgramProbe({ spec, launch, plan, program }, access.agent, say) };
+    },
+  };
+  return { say, registry, processes, ports: new MachinePorts(), createId };
+}
+
+function createId({ name }: ServiceSpec): string {
+  return `${name.slice(0, NAME_CHARS_IN_ID)}-${crypto.randomUUID().slice(0, 8)}`;
+}
+
+function planLaunchWith({ agent, ports }: Access, spec: ServiceSpec, { id, port }: Launch): LaunchPlan {
+  const findPort = (service: string) => ports.get(service) as number;
+  return planLaunch(spec, { id, port, findPort, env: agent.registry.env });
+}
+
+class SdkRegistry implements Registry {
+  readonly #openAccess: HostOptions['openAccess'];
+  readonly #accesses = new WeakMap<ServiceSpec, Access>();
+  readonly #agents = new Set<Agent>();
+
+  constructor(openAccess: HostOptions['openAccess']) {
+    this.#openAccess = openAccess;
+  }
+
+  async prepare(spec: ServiceSpec): Promise<void> {
+    const access = await this.#openAccess(spec);
+    this.#accesses.set(spec, access);
+    this.#agents.add(access.agent);
+  }
+
+  getAccess(spec: ServiceSpec): Access {
+    const access = this.#accesses.get(spec);
+    assert(access !== undefined, 'a service is prepared before it is used');
+    return access;
+  }
+
+  isReachable(spec: ServiceSpec): Promise<boolean> {
+    return this.getAccess(spec).agent.isRegistryReachable();
+  }
+
+  createListing(spec: ServiceSpec, id: string): Listing {
+    return createListing(this.getAccess(spec), spec, id);
+  }
+
+  async listCalls(): Promise<readonly Call[]> {
+    const options = { timeout: `${DEADLINES.stop.listCallsMs}ms`, retry: false } as const;
+    const list = async ({ registry }: Agent) => {
+      const response = await send<CallList>(registry.muster, { path: '/v1/calls' }, options).catch(
+        () => undefined,
+      );
+      return response?.body.calls ?? [];
+    };
+    const lists = await Promise.all([...this.#agents].map(list));
+    return lists.flat();
+  }
+
+  disconnect({ name }: ServiceSpec): void {
+    for (const { registry } of this.#agents) registry.calls.forget(name);
+  }
+
+  async startRollout(spec: ServiceSpec, start: RolloutStart): Promise<void> {
+    await send(this.#getClient(spec), startRollout({ service: spec.name }, start)).catch((error) => {
+      const remedy =
+        error.code === 'CONFLICT' ? `. \`musterd ctl rollout rollback ${spec.name}\` ends it` : '';
+      throw new Failure(error.message + remedy);
+    });
+  }
+
+  async readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined> {
+    const response = await send(this.#getClient(spec), getRollout({ service: spec.name })).catch(
+      () => undefined,
+    );
+    return response?.body;
+  }
+
+  async rollBack(spec: ServiceSpec, reason: string): Promise<void> {
+    const request = patchRollout({ service: spec.name }, { state: 'rolled-back', reason });
+    await send(this.#getClient(spec), request).catch(() => {});
+  }
+
+  #getClient(spec: ServiceSpec) {
+    return this.getAccess(spec).agent.registry.muster;
+  }
+}

@@ -1,0 +1,70 @@
+/** Turns a `ServiceSpec` into the words and the variables with which one instance is started. */
+import { addProxyVariables } from '@muster/proxy/variables';
+import type { CommandLine, Environment, ServiceSpec } from '@muster/supervisor';
+import { formatUpstreamVariables } from '../proxy/options.ts';
+import { expand, type Scope } from './references.ts';
+
+/** The proxy's port for each called service. The port that leads to any service is under `ALL_SERVICES`. */
+export type ProxyPorts = ReadonlyMap<string, number>;
+export const ALL_SERVICES = '*';
+
+/** A script that matches has more than one simple command, or begins with something that `exec` cannot run. */
+const NEEDS_SHELL = /[;&|()\n]|^\s*(\w+=|(exec|exit|[.!:])(\s|$))/;
+
+type LaunchContext = {
+  /** The instance's id. */
+  readonly id: string;
+  /** The port on which the program is to listen. */
+  readonly port: number;
+  /** The variables that the program inherits. */
+  readonly env: Environment;
+  /** Returns the proxy's port for a service, or for `ALL_SERVICES`. */
+  findPort(service: string): number;
+};
+
+export type LaunchPlan = {
+  /** The program and its arguments. */
+  readonly command: readonly string[];
+  /** The same for the command that checks the program's health, if the service has one. */
+  readonly test: readonly string[] | undefined;
+  /** The variables of both. */
+  readonly env: Environment;
+};
+
+/** Throws a `FieldError` for a placeholder that cannot be expanded. */
+export function planLaunch(spec: ServiceSpec, context: LaunchContext): LaunchPlan {
+  const { findPort } = context;
+  const provided = listProvidedVariables(spec, context);
+
+  const env = { ...provided };
+  for (const [name, text] of Object.entries(spec.environment))
+    env[name] = expand(`environment.${name}`, text, { env: provided, findPort });
+
+  const { test } = spec.health;
+  return {
+    command: expandCommand('command', spec.command, { env, findPort }),
+    test: test && expandCommand('healthcheck.test', test.command, { env, findPort }),
+    env,
+  };
+}
+
+/** Returns the variables that a program gets besides those of its own `environment`. */
+function listProvidedVariables(
+  spec: ServiceSpec,
+  { id, port, env, findPort }: LaunchContext,
+): NodeJS.ProcessEnv {
+  const provided: NodeJS.ProcessEnv = { ...env, ...spec.variables, PORT: String(port) };
+  if (spec.kind === 'self-registering') provided.MUSTER_ID = id;
+
+  for (const { service, isListed } of spec.upstreams)
+    if (isListed) Object.assign(provided, formatUpstreamVariables(service, findPort(service)));
+  return spec.setsProxy ? addProxyVariables(provided, findPort(ALL_SERVICES)) : provided;
+}
+
+function expandCommand(field: string, command: CommandLine, scope: Scope): readonly string[] {
+  if (typeof command !== 'string') return command.map((word) => expand(field, word, scope));
+
+  // A shell that stays would take the program's signals, and hide the signal that ends the program.
+  const exec = NEEDS_SHELL.test(command.trim()) ? '' : 'exec ';
+  return ['/bin/sh', '-c', exec + expand(field, command, { ...scope, isScript: true })];
+}

@@ -1,0 +1,184 @@
+/** The supervisor's `Listing` on the SDK. An instance has one entry, with one id, from before its start until after its end. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { deferred } from '@muster/base';
+import { type InstancePut, parseSeconds, REGISTRATION_TTL_MS } from '@muster/contract';
+import type { Lease, Registration } from '@muster/sdk';
+import { deregisterInstance, putInstance, send } from '@muster/sdk/admin';
+import type { InternalRegistration } from '@muster/sdk/core-client';
+import { DEADLINES, type Drain, type Listing, type ListingState, type ServiceSpec } from '@muster/supervisor';
+import { describeRefusal } from '../client/registry-client.ts';
+import type { Access, Agent } from './agent.ts';
+
+/** The registry refuses a longer reason. */
+const REASON_CHARS_MAX = 500;
+
+const UNLISTED: Listing = { async update() {}, async drain() {}, async close() {} };
+
+export function createListing({ agent, mayRegister }: Access, spec: ServiceSpec, id: string): Listing {
+  if (!mayRegister) return UNLISTED;
+  return spec.kind === 'self-registering'
+    ? new SharedListing(agent, spec, id)
+    : new OwnListing(agent, spec, id);
+}
+
+/** The supervisor checks the health itself, which only `change` can set. */
+type ChangeableRegistration = Registration & Pick<InternalRegistration, 'change'>;
+
+/** The entry of a program that knows nothing of Muster. The SDK keeps it registered through outages. */
+class OwnListing implements Listing {
+  readonly #agent: Agent;
+  readonly #spec: ServiceSpec;
+  readonly #id: string;
+  readonly #ending = new AbortController();
+  #registration: Promise<ChangeableRegistration> | undefined;
+
+  constructor(agent: Agent, spec: ServiceSpec, id: string) {
+    this.#agent = agent;
+    this.#spec = spec;
+    this.#id = id;
+  }
+
+  async update(state: ListingState): Promise<void> {
+    try {
+      if (this.#registration) {
+        const registration = await this.#registration;
+        this.#ending.signal.throwIfAborted();
+        await registration.change(describeState(this.#spec, state));
+      } else {
+        this.#registration = this.#register(state);
+        this.#registration.catch(() => (this.#registration = undefined));
+        await this.#registration;
+      }
+    } catch (error) {
+      if (this.#ending.signal.aborted) return;
+      const advice = await describeRefusal(error, this.#spec.name, 'readwrite', this.#agent.registry.env);
+      throw advice === undefined ? error : new Error(advice);
+    }
+  }
+
+  async drain({ timeoutMs, lingerMs, hasSuccessor }: Drain): Promise<void> {
+    const registration = await this.#stopRegistering();
+    if (!registration) return;
+    if (hasSuccessor) registration.change({ status: 'draining', weight: 0 }).catch(() => {});
+
+    const drained = deferred<void>();
+    const left = registration.drain({
+      waitForObservers: timeoutMs > 0,
+      timeout: `${timeoutMs}ms`,
+      ...(lingerMs !== undefined && { linger: `${lingerMs}ms` }),
+      stop: () => {
+        drained.resolve();
+        // The instance stays listed until `close`, which cuts this wait short.
+        return new Promise(() => {});
+      },
+    });
+    void left.then(() => drained.resolve());
+    await drained.promise;
+  }
+
+  async close(): Promise<void> {
+    const registration = await this.#stopRegistering();
+    await registration?.close();
+  }
+
+  async #register(state: ListingState): Promise<ChangeableRegistration> {
+    const { signal } = this.#ending;
+    // The SDK would warn in its own words, and the port may be that of another project's registry.
+    while (!(await this.#agent.isRegistryReachable()))
+      await pause(DEADLINES.slowPollMs, undefined, { signal });
+    signal.throwIfAborted();
+
+    const { check, url, address, port, ttl, warmup, ...description } = this.#spec.fields;
+    const registration = await this.#agent.registry.muster.services.register({
+      ...description,
+      ...describeState(this.#spec, state),
+      name: this.#spec.name,
+      id: this.#id,
+      ...(ttl !== undefined && { ttl: `${parseSeconds(ttl) as number}s` }),
+      ...(warmup !== undefined && { warmup: `${parseSeconds(warmup) as number}s` }),
+      shutdown: false,
+      signal,
+    });
+    return registration as ChangeableRegistration;
+  }
+
+  /** Gives up a registration that the registry has not confirmed, and returns one that it has. */
+  async #stopRegistering(): Promise<ChangeableRegistration | undefined> {
+    this.#ending.abort();
+    return this.#registration?.catch(() => undefined);
+  }
+}
+
+/**
+ * The entry of a program that registers itself. The supervisor writes it only before the program runs and after a crash. It does so
+ * with single requests, because a registration of the SDK would take the entry back from the program.
+ */
+class SharedListing implements Listing {
+  readonly #agent: Agent;
+  readonly #spec: ServiceSpec;
+  readonly #name: Parameters<typeof putInstance>[0];
+  #lease: Lease | undefined;
+  #writing: Promise<void> = Promise.resolve();
+
+  constructor(agent: Agent, spec: ServiceSpec, id: string) {
+    this.#agent = agent;
+    this.#spec = spec;
+    this.#name = { service: spec.name, id, lane: spec.fields.lane };
+  }
+
+  update(state: ListingState): Promise<void> {
+    this.#writing = this.#writing.then(() => this.#write(state)).catch(() => {});
+    return this.#writing;
+  }
+
+  async drain(): Promise<void> {}
+
+  async close(): Promise<void> {
+    await this.#writing;
+    await send(this.#agent.registry.muster, deregisterInstance(this.#name)).catch(() => {});
+    this.#revoke(this.#lease);
+  }
+
+  async #write({ status, reason }: ListingState): Promise<void> {
+    if (!(await this.#agent.isRegistryReachable())) return;
+    const { muster } = this.#agent.registry;
+    const { version, zone, lane } = this.#spec.fields;
+    const previous = this.#lease;
+    this.#lease = await muster.leases.grant(`${REGISTRATION_TTL_MS}ms`);
+
+    const fields = {
+      status,
+      healthReason: shortenReason(reason),
+      version,
+      zone,
+      lane,
+      leaseId: this.#lease.id,
+    };
+    const request = putInstance(this.#name, fields as InstancePut);
+    // A quick program may have registered already.
+    const headers = status === 'starting' && !previous ? { 'if-none-match': '*' } : {};
+    await send(muster, { ...request, headers }).finally(() => this.#revoke(previous));
+  }
+
+  #revoke(lease: Lease | undefined): void {
+    lease?.revoke().catch(() => {});
+  }
+}
+
+/** Returns the fields that change during an instance's life. An `undefined` among them removes the field. */
+function describeState({ fields }: ServiceSpec, { status, url, health, reason }: ListingState) {
+  const isPassing = health === 'passing';
+  const described = {
+    status: status === 'up' ? (fields.status ?? status) : status,
+    health: isPassing ? (fields.health ?? health) : health,
+    healthReason: shortenReason(reason) ?? (isPassing ? fields.healthReason : undefined),
+    url,
+    address: url && fields.address,
+    port: url && fields.port,
+  };
+  return described as Pick<InstancePut, keyof typeof described>;
+}
+
+function shortenReason(reason: string | undefined): string | undefined {
+  return reason?.slice(0, REASON_CHARS_MAX).toWellFormed();
+}

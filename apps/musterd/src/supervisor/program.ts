@@ -1,0 +1,137 @@
+import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { deferred, orElse } from '@muster/base';
+import { areForeign, isDefunct } from '@muster/cli/process-tree';
+import {
+  DEADLINES,
+  type Ending,
+  type Environment,
+  type GroupState,
+  type Program,
+  type Signal,
+} from '@muster/supervisor';
+import { listListeners } from './sockets.ts';
+
+/**
+ * Reads lines with the process groups that run. When its input ends, because this process has gone, it ends the groups of the last line.
+ * It detaches itself, so that what kills the children of this process spares it.
+ */
+const WATCHDOG = `(while read -r line; do groups=$line; done; [ -z "$groups" ] || {
+kill -s TERM -- $groups; kill -s CONT -- $groups; sleep ${DEADLINES.stop.watchdogGraceMs / 1000}; kill -s KILL -- $groups; }) <&3 &`;
+const groups = new Set<number>();
+let watchdog: Socket | undefined;
+
+/** Starts the watchdog unless it runs, and tells it the current `groups`. */
+function updateWatchdog(): void {
+  if (!watchdog) {
+    const stdio: StdioOptions = ['ignore', 'ignore', 'ignore', 'pipe'];
+    const shell = spawn('/bin/sh', ['-c', WATCHDOG], { stdio, cwd: '/', detached: true }).on(
+      'error',
+      () => {},
+    );
+    watchdog = (shell.stdio[3] as Socket).on('error', () => {}).unref();
+  }
+  watchdog.write(`${[...groups].map((pid) => -pid).join(' ')}\n`);
+}
+
+/** The input and the output of one program. */
+export type Streams = {
+  readonly stdio: StdioOptions;
+  /** This is called once the program has its descriptors, or has failed to start. */
+  onStart?(child: ChildProcess | undefined): void;
+  /** Resolves when the output of the ended program has been read, or soon. */
+  flush?(): Promise<void>;
+  readTail?(): string;
+};
+
+/** A program and its children in their own process group, which the terminal's Ctrl-C does not reach. */
+export class ProcessGroup implements Program {
+  readonly #exit = deferred<Ending>();
+  readonly exited = this.#exit.promise;
+  readonly #process: ChildProcess | undefined;
+  readonly #streams: Streams;
+  /** A server that a daemon starts for the program, as Gradle's does, is known only by this id in its environment. */
+  readonly #id = crypto.randomUUID();
+
+  /** The group ends when this process does, even by SIGKILL. It never throws. */
+  constructor(
+    [file = '', ...args]: readonly string[],
+    env: Environment,
+    cwd: string | undefined,
+    streams: Streams,
+  ) {
+    this.#streams = streams;
+    const fail = (error: unknown) => this.#exit.resolve(describeFailedStart(file, error as Error));
+
+    // The watchdog must run before the program does.
+    updateWatchdog();
+    try {
+      const marked = { ...env, MUSTER_RUN_ID: this.#id };
+      this.#process = spawn(file, args, { stdio: streams.stdio, cwd, env: marked, detached: true });
+      this.#process.once('exit', (status, signal) =>
+        this.#exit.resolve(signal ? { signal } : { status: status ?? 1 }),
+      );
+      this.#process.on('error', (error) => this.pid ?? fail(error));
+    } catch (error) {
+      fail(error);
+    }
+    if (this.pid) groups.add(this.pid);
+    updateWatchdog();
+    streams.onStart?.(this.#process);
+  }
+
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
+  /** Whether only other programs listen on a port. */
+  async hasLost(port: number): Promise<boolean> {
+    return areForeign(await listListeners(port), this.pid as number, this.#id);
+  }
+
+  /** The program is responsible for its children until it exits. Afterwards they get the signal. */
+  signal(signal: Signal): void {
+    if (!this.#signalProcess(signal)) this.#signalOwnGroup(signal);
+  }
+
+  signalGroup(signal: Signal): void {
+    // On platforms without process groups, signal just the program.
+    if (!this.#signalOwnGroup(signal)) this.#signalProcess(signal);
+  }
+
+  async inspectGroup(): Promise<GroupState> {
+    if (this.#signalOwnGroup(0) && !isDefunct(this.pid as number)) return 'running';
+
+    this.release();
+    await this.#streams.flush?.();
+    return signalProcessGroup(this.pid, 0) ? 'defunct' : 'gone';
+  }
+
+  readTail(): string {
+    return this.#streams.readTail?.() ?? '';
+  }
+
+  /** Sends no more signals to a group that has ended, because the system may give its id to another. */
+  release(): void {
+    if (groups.delete(this.pid as number)) updateWatchdog();
+  }
+
+  #signalProcess(signal: Signal): boolean {
+    return this.pid !== undefined && this.#process?.kill(signal as NodeJS.Signals) === true;
+  }
+
+  #signalOwnGroup(signal: Signal | 0): boolean {
+    return groups.has(this.pid as number) && signalProcessGroup(this.pid, signal);
+  }
+}
+
+/** Returns whether any process received the signal. */
+function signalProcessGroup(group: number | undefined, signal: Signal | 0): boolean {
+  return group !== undefined && orElse(() => process.kill(-group, signal), false);
+}
+
+/** The statuses are those of a shell. */
+export function describeFailedStart(file: string, { code, message }: NodeJS.ErrnoException): Ending {
+  if (code === 'ENOENT') return { status: 127, error: `cannot run ${file}: there is no such program` };
+  return { status: 126, error: `cannot run ${file}: ${message}` };
+}

@@ -1,0 +1,193 @@
+import { assert } from '@muster/base';
+import { DEADLINES } from '../core/deadlines.ts';
+import { describeEnding, type Ending, type Host } from '../core/host.ts';
+import type { MainLoop } from '../core/main-loop.ts';
+import { type ServiceSpec, takesCalls } from '../core/service-spec.ts';
+import { StateMachine } from '../core/state-machine.ts';
+import { Instance } from '../instance/instance.ts';
+import type { Stop } from '../instance/stop.ts';
+
+type ReplicaState =
+  /** The current instance has not ended. */
+  | 'active'
+  /** The program has ended, and is started again after a delay. */
+  | 'backingOff'
+  /** The delay is over, and the ended instance is deregistered. Its successor may have the same id. */
+  | 'renewing'
+  /** The program has ended, and is not started again. */
+  | 'done'
+  | 'stopping'
+  | 'stopped';
+
+/** A replica's state in one word, as `musterd ps` shows it. */
+export type ReplicaStatus =
+  /** The program waits for a dependency, or for its predecessor to end. */
+  | 'waiting'
+  /** The program cannot start, because a dependency has failed. */
+  | 'blocked'
+  | 'starting'
+  /** The program is ready, and takes calls. */
+  | 'serving'
+  /** A worker is ready, or a job has not ended yet. */
+  | 'running'
+  | 'unhealthy'
+  /** The program has ended, and will be started again. */
+  | 'restarting'
+  /** A worker or a job has ended with the status 0. */
+  | 'completed'
+  /** The program has ended in any other way, and is not started again. */
+  | 'failed'
+  | 'stopping'
+  | 'stopped';
+
+/** What keeps a service from starting. */
+export type Obstacle = {
+  /** A clause for the user, such as `migrate has failed`. */
+  readonly reason: string;
+  /** Whether waiting is not expected to help. */
+  readonly isFailure: boolean;
+};
+
+/** Keeps one instance of a service running, by starting its program again after a crash. */
+export class Replica {
+  readonly spec: ServiceSpec;
+  /** The replica's number within its service, from 0. */
+  readonly index: number;
+  /** The name before each line of the program's output. */
+  readonly label: string;
+  /** The latest instance. */
+  instance: Instance;
+  /** How often the program has been started again. */
+  restarts = 0;
+
+  readonly #loop: MainLoop;
+  readonly #host: Host;
+  readonly #machine: StateMachine<ReplicaState>;
+  #obstacle: Obstacle | undefined;
+  #isStopRequested = false;
+  #delayMs = 0;
+
+  /** Lists the first instance as `starting`. Its program waits for `start`. */
+  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, index: number) {
+    this.spec = spec;
+    this.index = index;
+    this.label = spec.replicas > 1 ? `${spec.key}-${index + 1}` : spec.key;
+    this.instance = new Instance(loop, host, spec, this.label);
+    this.#loop = loop;
+    this.#host = host;
+    this.#machine = new StateMachine<ReplicaState>(loop, 'active', {
+      active: { enter: () => this.#startAgain(), next: () => this.#awaitEnd() },
+      backingOff: { enter: () => this.#chooseDelay(), next: () => this.#awaitDelay() },
+      renewing: { enter: () => this.instance.stop({ cause: 'command' }), next: () => this.#awaitRemoval() },
+      done: { enter: () => this.#reportEnd(), next: () => (this.#isStopRequested ? 'stopping' : undefined) },
+      stopping: { next: () => (this.instance.state === 'gone' ? 'stopped' : undefined) },
+      stopped: {},
+    });
+  }
+
+  get status(): ReplicaStatus {
+    const { instance, spec } = this;
+    if (this.#machine.state === 'stopped') return 'stopped';
+    if (this.#isStopRequested) return 'stopping';
+    if (instance.ending) return this.#classifyEnding(instance.ending);
+
+    if (this.#obstacle?.isFailure) return 'blocked';
+    if (instance.state === 'pending') return this.restarts > 0 ? 'restarting' : 'waiting';
+    if (instance.isUnhealthy) return 'unhealthy';
+    if (spec.kind === 'job') return 'running';
+    if (!instance.isReady) return 'starting';
+    return takesCalls(spec) ? 'serving' : 'running';
+  }
+
+  /** Whether the replica has reached its goal: a job has succeeded, and any other program is ready. */
+  get isUp(): boolean {
+    return this.status === 'completed' || (this.spec.kind !== 'job' && this.instance.isReady);
+  }
+
+  /** Whether the program runs, or is to be started again. */
+  get isActive(): boolean {
+    return this.instance.isRunning || this.status === 'restarting';
+  }
+
+  /** Why the replica is not up, if more is known than its status. */
+  get problem(): string | undefined {
+    const { ending, problem } = this.instance;
+    if (this.isUp || this.#isStopRequested) return undefined;
+    return ending ? describeEnding(ending) : (this.#obstacle?.reason ?? problem);
+  }
+
+  /** Tells the user and the registry why the program has not been started. */
+  hold(obstacle: Obstacle): void {
+    const { reason, isFailure } = obstacle;
+    if (reason === this.#obstacle?.reason) return;
+
+    this.#obstacle = obstacle;
+    this.#host.say(`${this.label} ${isFailure ? 'cannot start' : 'waits'}, because ${reason}`);
+    this.instance.announce(isFailure ? reason : undefined);
+    this.#loop.wake();
+  }
+
+  start(): void {
+    this.#obstacle = undefined;
+    this.instance.start();
+  }
+
+  /** Stops the replica for good. Only the first call counts. */
+  stop(stop: Stop): void {
+    if (this.#isStopRequested) return;
+    this.#isStopRequested = true;
+    this.instance.stop(stop);
+    this.#loop.wake();
+  }
+
+  #classifyEnding({ status }: Ending): ReplicaStatus {
+    const { restart } = this.spec;
+    if (restart === 'always' || (restart === 'on-failure' && status !== 0)) return 'restarting';
+    if (status !== 0 || takesCalls(this.spec)) return 'failed';
+    return this.instance.hasEnded ? 'completed' : 'running';
+  }
+
+  #awaitEnd(): ReplicaState | undefined {
+    if (this.#isStopRequested) return 'stopping';
+    if (!this.instance.hasEnded) return undefined;
+    return this.status === 'restarting' ? 'backingOff' : 'done';
+  }
+
+  #chooseDelay(): void {
+    const { firstDelayMs, longestDelayMs, resetMs } = DEADLINES.crash;
+    const ranMs = this.#loop.nowMs - (this.instance.startedAtMs ?? 0);
+    const isRepeated = this.#delayMs > 0 && ranMs < resetMs;
+    this.#delayMs = isRepeated ? Math.min(2 * this.#delayMs, longestDelayMs) : firstDelayMs;
+    this.#host.say(`${this.label}: ${this.#describeEnd()}, and starts again in ${this.#delayMs / 1000} s`);
+  }
+
+  #awaitDelay(): ReplicaState | undefined {
+    if (this.#isStopRequested) return 'stopping';
+    return this.#machine.hasLasted(this.#delayMs) ? 'renewing' : undefined;
+  }
+
+  #awaitRemoval(): ReplicaState | undefined {
+    if (this.#isStopRequested) return 'stopping';
+    return this.instance.state === 'gone' ? 'active' : undefined;
+  }
+
+  #startAgain(): void {
+    this.restarts++;
+    this.instance = new Instance(this.#loop, this.#host, this.spec, this.label);
+    this.instance.start();
+  }
+
+  #reportEnd(): void {
+    const hasLeftForeground = this.instance.ending?.status === 0 && takesCalls(this.spec);
+    const hint = hasLeftForeground
+      ? '. A server must stay in the foreground, and a job needs register: false'
+      : '';
+    this.#host.say(`${this.label}: ${this.#describeEnd()}${hint}`);
+  }
+
+  #describeEnd(): string {
+    const { ending } = this.instance;
+    assert(ending !== undefined, 'an instance that was not stopped ends with its program');
+    return ending.status === 0 && !takesCalls(this.spec) ? 'completed' : describeEnding(ending);
+  }
+}

@@ -1,0 +1,60 @@
+/** The pure decisions of a restart: whether it is possible, and which replicas it replaces in which order. */
+import type { RolloutStart } from '@muster/contract';
+import { type ServiceSpec, speaksHttp, takesCalls } from '../core/service-spec.ts';
+import type { Replica } from './replica.ts';
+
+export type RestartOptions = {
+  /** A new instance has this long to become ready, or a job to end. `DEADLINES.restart` has the default. */
+  readonly timeoutMs?: number | undefined;
+  /** With this, a rollout moves the calls to the new version in steps. */
+  readonly canary?: Omit<RolloutStart, 'version'> | undefined;
+};
+
+/** One step of a restart. */
+export type Batch = {
+  /** The numbers of the new replicas. */
+  readonly indexes: readonly number[];
+  /** The replicas that they replace. */
+  readonly old: readonly Replica[];
+  /** Whether the old programs must have ended before the new ones start. */
+  readonly stopsFirst: boolean;
+};
+
+/** Returns at least one batch. Programs that can run side by side are replaced one at a time, and all others at once. */
+export function planRestart(spec: ServiceSpec, old: readonly Replica[], { canary }: RestartOptions): Batch[] {
+  const indexes = Array.from({ length: spec.replicas }, (_, index) => index);
+  const stopsFirst = mustStopFirst(spec, old);
+  if (stopsFirst || canary || indexes.length === 0) return [{ indexes, old, stopsFirst }];
+
+  // The replicas that serve are kept longest. The last batch also takes those that get no successor.
+  const queue = old.toSorted((a, b) => Number(a.isUp) - Number(b.isUp));
+  return indexes.map((index) => {
+    const isLast = index === indexes.length - 1;
+    return { indexes: [index], old: queue.slice(index, isLast ? undefined : index + 1), stopsFirst };
+  });
+}
+
+function mustStopFirst(spec: ServiceSpec, old: readonly Replica[]): boolean {
+  const sharesPort = spec.port !== undefined && old.some((replica) => replica.spec.port === spec.port);
+  if (sharesPort || sharesId(spec, old) || spec.kind === 'job') return true;
+  if (spec.updateOrder) return spec.updateOrder === 'stop-first';
+
+  // A single instance that speaks no HTTP may be a database, which would lose data if it ran twice in one folder.
+  return !speaksHttp(spec) && spec.replicas === 1 && old.length === 1;
+}
+
+export function sharesId(spec: ServiceSpec, old: readonly Replica[]): boolean {
+  return spec.id !== undefined && old.some((replica) => replica.spec.id === spec.id);
+}
+
+/** Returns why `spec` cannot be tried as a canary beside the `old` replicas. */
+export function findCanaryMistake(spec: ServiceSpec, old: readonly Replica[]): string | undefined {
+  const { version } = spec.fields;
+  if (!version || old.some((replica) => replica.spec.fields.version === version))
+    return `a canary needs a version that the old instances lack: give ${spec.key} a new version in the file`;
+  if (!takesCalls(spec) || spec.replicas === 0)
+    return `a canary needs calls to compare, and ${spec.key} takes none: restart it without --canary`;
+  if (mustStopFirst(spec, old))
+    return 'a canary needs HTTP or gRPC, and a port and an id of its own, and cannot have update_order: stop-first';
+  return undefined;
+}

@@ -1,0 +1,360 @@
+import { DEADLINES } from '../core/deadlines.ts';
+import { describeEnding, type Host, type RolloutProgress, type Say } from '../core/host.ts';
+import type { MainLoop, Task } from '../core/main-loop.ts';
+import { Notices } from '../core/notices.ts';
+import { Poll } from '../core/poll.ts';
+import { type ServiceSpec, takesCalls } from '../core/service-spec.ts';
+import { StateMachine } from '../core/state-machine.ts';
+import type { Instance } from '../instance/instance.ts';
+import { findObstacle } from './order.ts';
+import type { Replica } from './replica.ts';
+import { checkPortFree, haveStopped, type ReplicaSet } from './replica-set.ts';
+import { type Batch, findCanaryMistake, planRestart, type RestartOptions, sharesId } from './restart-plan.ts';
+import { SupervisorError } from './supervisor-error.ts';
+
+type RestartState =
+  /** The login, the registry, the port and the dependencies are checked. Nothing has changed yet. */
+  | 'preparing'
+  /** The rollout of a canary is being created. */
+  | 'openingRollout'
+  /** The next batch begins. Its new instances are listed as `starting`, so that calls wait for them. */
+  | 'announcing'
+  /** The old programs are stopped, because the new ones cannot run beside them. */
+  | 'stoppingFirst'
+  /** The new programs run, and have yet to show that they work. */
+  | 'starting'
+  /** The registry compares a canary with the old version. */
+  | 'rollingOut'
+  /** The new instances work, so the old ones are stopped. */
+  | 'retiring'
+  /** The new instances have failed, and are stopped. */
+  | 'reverting'
+  /** The old programs that this batch has stopped are started again. */
+  | 'restoring'
+  | 'done';
+
+/** Replaces the replicas of one service, batch by batch. A batch that fails is undone, and the batches before it stay. */
+export class Restart {
+  /** Why the restart has failed. It is complete once `isDone`. */
+  error: Error | undefined;
+
+  readonly #loop: MainLoop;
+  readonly #host: Host;
+  readonly #replicas: ReplicaSet;
+  readonly #spec: ServiceSpec;
+  readonly #options: RestartOptions;
+  readonly #say: Say;
+  readonly #notices: Notices;
+  readonly #machine: StateMachine<RestartState>;
+  readonly #preparation: Task;
+  readonly #rollout: Poll<RolloutProgress | undefined>;
+  #remaining: Batch[] = [];
+  #batch: Batch = { indexes: [], old: [], stopsFirst: false };
+  /** The new replicas of this batch, and the first instance of each. */
+  #added: Replica[] = [];
+  #candidates: Instance[] = [];
+  /** The old replicas that were active when this batch stopped them. */
+  #interrupted: Replica[] = [];
+  #restored: Replica[] = [];
+  /** The instance whose last lines explain the failure. */
+  #culprit: Instance | undefined;
+  #opening: Task | undefined;
+  #rollback: Task | undefined;
+  #hasVerdict = false;
+  #isCancelled = false;
+
+  /** `say` gets the progress, for the user who has asked for the restart. */
+  constructor(
+    loop: MainLoop,
+    host: Host,
+    replicas: ReplicaSet,
+    spec: ServiceSpec,
+    options: RestartOptions,
+    say: Say,
+  ) {
+    this.#loop = loop;
+    this.#host = host;
+    this.#replicas = replicas;
+    this.#spec = spec;
+    this.#options = options;
+    this.#say = say;
+    this.#notices = new Notices(say);
+    this.#preparation = loop.track(this.#prepare());
+    this.#rollout = new Poll(loop, () => host.registry.readRollout(spec));
+    this.#machine = new StateMachine<RestartState>(loop, 'preparing', {
+      preparing: { next: () => this.#awaitPreparation() },
+      openingRollout: { enter: () => this.#openRollout(), next: () => this.#awaitOpening() },
+      announcing: { enter: () => this.#beginBatch(), next: () => this.#awaitAnnouncement() },
+      stoppingFirst: { enter: () => this.#stopOld(), next: () => this.#awaitVacancy() },
+      starting: { enter: () => this.#startNew(), next: () => this.#awaitProof() },
+      rollingOut: { next: () => this.#awaitVerdict() },
+      retiring: { enter: () => this.#stopOld(), next: () => this.#awaitRetirement() },
+      reverting: { enter: () => this.#revert(), next: () => this.#awaitReversal() },
+      restoring: { enter: () => this.#restoreOld(), next: () => this.#awaitRestoration() },
+      done: { enter: () => this.#addLastLines() },
+    });
+  }
+
+  get isDone(): boolean {
+    return this.#machine.state === 'done';
+  }
+
+  /** Makes the restart fail without starting or stopping another program. The caller stops the service's replicas. */
+  cancel(reason: string): void {
+    if (this.isDone) return;
+    this.#isCancelled = true;
+    this.#refuse(reason);
+    this.#loop.wake();
+  }
+
+  get #timeoutMs(): number {
+    // A migration that is cut off may leave its work half done.
+    const usualMs = this.#spec.kind === 'job' ? Number.POSITIVE_INFINITY : DEADLINES.restart.timeoutMs;
+    return this.#options.timeoutMs ?? usualMs;
+  }
+
+  async #prepare(): Promise<void> {
+    const spec = this.#spec;
+    const old = this.#replicas.list(spec.key);
+    const mistake = this.#options.canary && findCanaryMistake(spec, old);
+    if (mistake) throw new SupervisorError(mistake, 'mistake');
+
+    await this.#host.registry.prepare(spec);
+    if (!(await this.#host.registry.isReachable(spec)))
+      throw new SupervisorError(`${spec.key} was not replaced, because no registry answers`);
+
+    const ownsPort = old.some((replica) => replica.spec.port === spec.port && replica.status !== 'stopped');
+    if (!ownsPort) await checkPortFree(this.#host, spec);
+  }
+
+  #awaitPreparation(): RestartState | undefined {
+    this.error ??= this.#preparation.error;
+    if (this.error) return 'done';
+    if (!this.#preparation.isDone) return undefined;
+
+    const obstacle = this.#spec.replicas > 0 ? findObstacle(this.#spec, this.#replicas.all) : undefined;
+    if (!obstacle) {
+      this.#remaining = planRestart(this.#spec, this.#replicas.list(this.#spec.key), this.#options);
+      return this.#options.canary ? 'openingRollout' : 'announcing';
+    }
+
+    if (obstacle.isFailure || this.#machine.hasLasted(this.#timeoutMs)) {
+      this.#refuse(obstacle.reason);
+      return 'done';
+    }
+    this.#notices.sayOnce(`${this.#spec.key} waits, because ${obstacle.reason}`);
+    return undefined;
+  }
+
+  #openRollout(): void {
+    const start = { ...this.#options.canary, version: this.#spec.fields.version as string };
+    this.#opening = this.#loop.track(this.#host.registry.startRollout(this.#spec, start));
+  }
+
+  #awaitOpening(): RestartState | undefined {
+    if (this.#opening?.isDone && !this.#opening.error) return this.#isCancelled ? 'reverting' : 'announcing';
+
+    const limitMs = this.#isCancelled ? DEADLINES.stop.registryMs : this.#timeoutMs;
+    if (!this.#opening?.error && !this.#machine.hasLasted(limitMs)) return undefined;
+
+    this.error ??= this.#opening?.error;
+    this.#refuse('the registry did not start its rollout in time');
+    return 'done';
+  }
+
+  #beginBatch(): void {
+    this.#batch = this.#remaining.shift() as Batch;
+    this.#added = [];
+    this.#candidates = [];
+    this.#interrupted = [];
+    // A successor with the same id would take over the entry of an instance that still serves.
+    if (!sharesId(this.#spec, this.#batch.old)) this.#addNew();
+  }
+
+  #addNew(): void {
+    this.#added = this.#batch.indexes.map((index) => this.#replicas.add(this.#spec, index));
+    this.#candidates = this.#added.map(({ instance }) => instance);
+  }
+
+  #awaitAnnouncement(): RestartState | undefined {
+    if (this.#isCancelled) return 'reverting';
+    if (!this.#batch.stopsFirst) return 'starting';
+    return this.#candidates.every(({ isAnnounced }) => isAnnounced) ? 'stoppingFirst' : undefined;
+  }
+
+  #stopOld(): void {
+    const { old, stopsFirst, indexes } = this.#batch;
+    for (const replica of old) {
+      if (replica.isActive) this.#interrupted.push(replica);
+      if (replica.instance.isRunning) this.#say(`${replica.instance.id} is draining`);
+      replica.stop({ cause: 'command', hasSuccessor: stopsFirst && indexes.length > 0 });
+    }
+  }
+
+  #awaitVacancy(): RestartState | undefined {
+    if (this.#isCancelled) return 'reverting';
+    if (!haveStopped(this.#batch.old)) return undefined;
+
+    this.#replicas.remove(this.#batch.old);
+    return 'starting';
+  }
+
+  #startNew(): void {
+    if (this.#added.length === 0) this.#addNew();
+    for (const replica of this.#added) {
+      const outlook = this.#spec.kind === 'job' ? ', and this command waits for its end' : '';
+      this.#say(`${replica.instance.id} is starting${outlook}`);
+      replica.start();
+    }
+  }
+
+  #awaitProof(): RestartState | undefined {
+    if (this.#isCancelled || this.#detectCrash()) return 'reverting';
+
+    const unproven = this.#candidates.find((instance) => !this.#isProven(instance));
+    if (!unproven) {
+      for (const instance of this.#candidates) this.#say(describeSuccess(instance));
+      return this.#options.canary ? 'rollingOut' : 'retiring';
+    }
+    if (!this.#machine.hasLasted(this.#timeoutMs)) return undefined;
+
+    const goal = this.#spec.kind === 'job' ? 'end' : 'serve';
+    const cause = unproven.problem ? `: ${unproven.problem}` : '';
+    this.#blame(
+      unproven,
+      `it did not ${goal} within ${this.#timeoutMs / 1000} s (--timeout allows more)${cause}`,
+    );
+    return 'reverting';
+  }
+
+  /** `#detectCrash` has ruled out the endings that are failures. */
+  #isProven(instance: Instance): boolean {
+    if (this.#spec.kind === 'job' || instance.ending) return instance.hasEnded;
+    return instance.hasBeenReadyFor(DEADLINES.restart.minReadyMs);
+  }
+
+  /** Records the failure and returns true if a new program has ended in a way that it should not. */
+  #detectCrash(): boolean {
+    const { kind } = this.#spec;
+    const replacesRunning =
+      this.#batch.old.some(({ instance }) => instance.isRunning) || this.#interrupted.length > 0;
+    const mayComplete =
+      kind === 'job' || (kind === 'worker' && (!replacesRunning || this.#spec.restart === 'always'));
+
+    for (const instance of this.#candidates) {
+      const { ending } = instance;
+      if (!ending || (ending.status === 0 && mayComplete)) continue;
+      this.#blame(instance, describeEnding(ending));
+      return true;
+    }
+    return false;
+  }
+
+  #awaitVerdict(): RestartState | undefined {
+    if (this.#isCancelled) return 'reverting';
+    const rollout = this.#rollout.takeNew(DEADLINES.slowPollMs);
+    if (!rollout) return undefined;
+
+    // The figures in a reason change all the time.
+    const topic = `${rollout.changedAt} ${rollout.reason?.replace(/[\d.]+/g, '')}`;
+    this.#notices.sayOnce(
+      `${rollout.version}, ${rollout.state}, ${rollout.share} %, ${rollout.reason}`,
+      topic,
+    );
+    if (rollout.state === 'running') return undefined;
+
+    this.#hasVerdict = true;
+    const { version } = this.#spec.fields;
+    if (rollout.state === 'promoted' && rollout.version === version) return 'retiring';
+
+    this.error = new SupervisorError(`${version} was rolled back: ${rollout.reason}`, 'rollback');
+    this.#culprit = this.#added[0]?.instance;
+    return 'reverting';
+  }
+
+  #awaitRetirement(): RestartState | undefined {
+    if (this.#isCancelled) return 'reverting';
+    if (!haveStopped(this.#batch.old)) return undefined;
+
+    this.#replicas.remove(this.#batch.old);
+    // A new program may have crashed while the old one drained. A promoted version stays, because the calls are routed to it.
+    if (!this.#hasVerdict && this.#detectCrash()) return 'reverting';
+    return this.#remaining.length > 0 ? 'announcing' : 'done';
+  }
+
+  #revert(): void {
+    if (this.#opening && !this.#hasVerdict) {
+      const reason = this.#isCancelled ? 'its instances were stopped' : 'an instance did not start';
+      this.#rollback = this.#loop.track(this.#host.registry.rollBack(this.#spec, reason));
+    }
+    if (this.#isCancelled) return;
+
+    // A job that has failed stays, so that `ps` shows it and the services that depend on it do not start.
+    const discarded = this.#added.filter(({ spec, status }) => spec.kind !== 'job' || status !== 'failed');
+    for (const replica of discarded) replica.stop({ cause: 'command', hasSuccessor: this.#mustRestore });
+  }
+
+  get #mustRestore(): boolean {
+    return this.#interrupted.length > 0 && this.#spec.kind !== 'job';
+  }
+
+  #awaitReversal(): RestartState | undefined {
+    const isRollingBack =
+      this.#rollback?.isDone === false && !this.#machine.hasLasted(DEADLINES.stop.registryMs);
+    if (isRollingBack) return undefined;
+    if (this.#isCancelled) return 'done';
+    if (this.#added.some(({ status, instance }) => status === 'stopping' || !instance.hasEnded))
+      return undefined;
+
+    // A service must keep a replica, because one without any seems to run elsewhere.
+    const hasOthers = this.#replicas.list(this.#spec.key).length > this.#added.length;
+    if (hasOthers || this.#mustRestore) this.#replicas.remove(this.#added);
+    return this.#mustRestore ? 'restoring' : 'done';
+  }
+
+  #restoreOld(): void {
+    this.#restored = this.#interrupted.map(({ spec, index }) => this.#replicas.add(spec, index));
+    for (const replica of this.#restored) {
+      this.#say(`${replica.instance.id} is starting with the earlier settings`);
+      replica.start();
+    }
+  }
+
+  #awaitRestoration(): RestartState | undefined {
+    if (this.#isCancelled || this.#restored.every(({ isUp }) => isUp)) return 'done';
+
+    const hasCrashed = this.#restored.some(({ instance, isUp }) => instance.ending && !isUp);
+    const limitMs = Math.max(this.#timeoutMs, DEADLINES.restart.timeoutMs);
+    if (!hasCrashed && !this.#machine.hasLasted(limitMs)) return undefined;
+
+    this.#say(
+      `${this.#spec.key} does not work with the earlier settings either: \`musterd logs ${this.#spec.key}\` shows why`,
+    );
+    return 'done';
+  }
+
+  #refuse(reason: string): void {
+    this.error ??= new SupervisorError(`${this.#spec.key} was not replaced, because ${reason}`);
+  }
+
+  #blame(instance: Instance, problem: string): void {
+    const { key, kind } = this.#spec;
+    this.#culprit = instance;
+    if (kind === 'job')
+      this.error = new SupervisorError(`${key} has failed: ${problem}`, 'failure', instance.ending?.status);
+    else this.#refuse(`its new instance failed: ${problem}`);
+
+    if (this.#batch.old.some((replica) => replica.instance.isRunning))
+      this.#say(`If two copies of ${key} cannot run side by side, give it \`update_order: stop-first\``);
+  }
+
+  #addLastLines(): void {
+    const tail = this.#culprit?.program?.readTail();
+    if (this.error && tail) this.error.message += `. Its last lines:\n${tail}`;
+  }
+}
+
+function describeSuccess({ id, spec, url, ending }: Instance): string {
+  if (ending) return `${id} has completed`;
+  return takesCalls(spec) ? `${id} serves at ${url}` : `${id} runs`;
+}

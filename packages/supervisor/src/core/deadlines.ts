@@ -1,0 +1,90 @@
+/** Every duration that the supervisor decides by, in milliseconds. */
+
+export const DEADLINES = {
+  /** Ports and process groups send no events, so they are inspected this often while something waits for them. */
+  pollMs: 100,
+  /** A rollout's state is read this often, and a program that answers with 503 is asked again this often. */
+  slowPollMs: 500,
+
+  start: {
+    /** A program's start waits this long for the registry to list the new instances as `starting`. */
+    announceMs: 2_000,
+    /** A request that asks whether a program is ready waits this long for its answer. After `secondPathMs`, another path is asked too. */
+    answerMs: 30_000,
+    secondPathMs: 3_000,
+    /** A program that speaks no HTTP is ready once its port has been open this long. PostgreSQL refuses clients for a moment after it has opened its port. */
+    openPortMs: 500,
+    /** A program without a port and without a check is ready once it has lasted this long. */
+    uptimeMs: 5_000,
+    /** Until a program's check first passes, it is repeated this often by default. */
+    checkEveryMs: 1_000,
+    /** A program that is not ready after this long is unhealthy by default. */
+    limitMs: 60_000,
+    /** After this long the user is told what an instance waits for. */
+    noticeMs: { foreignPort: 0, registry: 3_000, program: 10_000 },
+  },
+
+  crash: {
+    /** The delay before a program is started again. It doubles with each crash. */
+    firstDelayMs: 250,
+    longestDelayMs: 30_000,
+    /** A program that has run this long begins with the first delay again, as under Docker. */
+    resetMs: 10_000,
+    /** The registry gets this long to record a crash before the instance is deregistered. */
+    recordMs: 250,
+  },
+
+  restart: {
+    /** A new instance has this long to become ready by default. A job has no limit by default. */
+    timeoutMs: 60_000,
+    /** A new instance must stay ready this long before it replaces an old one. */
+    minReadyMs: 1_000,
+  },
+
+  /** The limits of a stop that depend on what has caused it. `StopLimits` explains the columns. */
+  stopBy: {
+    /** Ctrl-C, under `up` or `run`. */
+    interrupt: { drainMs: 2_500, unansweredMs: 30_000, graceMs: 10_000 },
+    /** `musterd restart` or `musterd stop`. */
+    command: { drainMs: 5_000, unansweredMs: 30_000, graceMs: 10_000 },
+    /** Another signal to `up`. */
+    signal: { drainMs: 5_000, unansweredMs: 7_500, graceMs: 10_000 },
+    /** Another signal to `run`. Its sender, such as systemd or Docker, has a grace period of its own. */
+    forwardedSignal: { drainMs: 5_000, unansweredMs: 7_500, graceMs: Number.POSITIVE_INFINITY },
+  } satisfies Record<string, StopLimits>,
+
+  stop: {
+    /** The registry gets this long to say who calls whom, which decides the order of an application's stop. */
+    listCallsMs: 200,
+    /** The registry gets this long for any other step. The SDK gives up after 3 s, and must have time to say so. */
+    registryMs: 3_500,
+    /** The signal waits for a connection until this long after the drain began, because Docker kills a container after 10 s. */
+    connectionMs: 7_500,
+    /** A connection is idle if the program has spoken last, and this long ago. */
+    idleMs: 3_000,
+    /** A program that outlives the SIGHUP of a closed terminal this long gets SIGTERM too. */
+    hangUpMs: 2_000,
+    /** The processes that a program leaves behind get this long to act on a signal that they may have had already. */
+    leftoversMs: 500,
+    /** Their grace period, if the program has crashed or its own is unlimited. Kubernetes gives a container as long. */
+    leftoversGraceMs: 30_000,
+    /** After this long the user is told what a stop waits for. */
+    noticeMs: 2_000,
+    /** A second Ctrl-C cuts every grace period to this, and the wait for the registry to `hurriedRegistryMs`. */
+    hurriedGraceMs: 2_000,
+    hurriedRegistryMs: 300,
+    /** If the supervisor itself is killed, a watchdog process sends its programs SIGTERM, and SIGKILL this much later. */
+    watchdogGraceMs: 2_000,
+    /** A process that outlasts SIGKILL this long is stuck in the kernel, and is given up. */
+    killMs: 5_000,
+  },
+} as const;
+
+type StopLimits = {
+  /** Callers get this long to acknowledge the drain. */
+  readonly drainMs: number;
+  /** The signal waits for a request without a response until this long after the drain began, unless the service sets `finish`. */
+  readonly unansweredMs: number;
+  /** The program is killed this long after its signal, unless the service sets `stop_grace_period`. */
+  readonly graceMs: number;
+};

@@ -1,0 +1,156 @@
+/** The interfaces through which the supervisor reaches the world. `musterd` implements them for a machine, and the simulator on virtual time. */
+import type { InstanceHealth, Rollout, RolloutStart } from '@muster/contract';
+import type { ServiceSpec, Signal } from './service-spec.ts';
+
+/** Prints a line for the user. */
+export type Say = (text: string) => void;
+
+/** No promise of these interfaces rejects, unless its comment says so. A call to the registry may never settle. */
+export interface Host {
+  readonly processes: Processes;
+  readonly ports: Ports;
+  readonly registry: Registry;
+  readonly say: Say;
+  /** Returns a random id for an instance of the service. */
+  createId(spec: ServiceSpec): string;
+}
+
+/** What one instance adds to its `ServiceSpec`. */
+export type Launch = {
+  /** The instance's id in the registry. */
+  readonly id: string;
+  /** The name before each line of the program's output. */
+  readonly label: string;
+  /** The port on which the program is to listen. */
+  readonly port: number;
+};
+
+export interface Processes {
+  /** Starts a program in a process group of its own. A program that cannot start has an `error` in its `Ending`. */
+  start(spec: ServiceSpec, launch: Launch): { readonly program: Program; readonly probe: Probe };
+}
+
+/** How a program has ended. */
+export type Ending =
+  | { readonly status: number; readonly signal?: never; readonly error?: string }
+  | { readonly status?: never; readonly signal: Signal; readonly error?: never };
+
+export function describeEnding({ status, signal, error }: Ending): string {
+  return error ?? `the program ended with ${signal ?? `exit status ${status}`}`;
+}
+
+/** A `defunct` group has only processes that have exited, and whose ids still exist. */
+export type GroupState = 'running' | 'defunct' | 'gone';
+
+/** A program, and the processes that it has started. */
+export interface Program {
+  readonly pid: number | undefined;
+  /** Resolves when the program itself has exited. Other processes of its group may still run. */
+  readonly exited: Promise<Ending>;
+  /** Signals only the program, as `kill` does. */
+  signal(signal: Signal): void;
+  /** Signals the whole group, as a terminal does. */
+  signalGroup(signal: Signal): void;
+  inspectGroup(): Promise<GroupState>;
+  /** Returns the last lines of the program's output. */
+  readTail(): string;
+}
+
+/** The URL at which callers reach a program, or what keeps that from being known. */
+export type Location =
+  | { readonly url: string }
+  | { readonly obstacle: 'registry' | 'program' | 'foreignPort'; readonly reason: string };
+
+export type CheckResult = {
+  readonly health: InstanceHealth;
+  /** Why the health is not `passing`. */
+  readonly reason?: string | undefined;
+  /** The last line that a failed command has printed. It may hold a secret, so it is not sent to the registry. */
+  readonly output?: string;
+  /** The program's new URL, if the address of its host has changed. */
+  readonly url?: string;
+};
+
+/** Examines one running program. */
+export interface Probe {
+  /** Looks whether the program listens or, if it registers itself, whether that registration serves. */
+  locate(): Promise<Location>;
+  /** Sends a request. The result is `passing` for any answer but 503 and its equivalents in gRPC. */
+  requestAnswer(): Promise<CheckResult>;
+  /** Runs the service's check once. */
+  check(): Promise<CheckResult>;
+  /** Ends the request or the command that is in flight. */
+  close(): void;
+}
+
+export type PortUsage = {
+  /** Whether the system tells of its sockets, as only Linux does. */
+  readonly isKnown: boolean;
+  readonly isListening: boolean;
+  readonly connections: readonly {
+    /** Whether the program has spoken last. */
+    readonly isAnswered: boolean;
+    /** The time since the program last sent anything. */
+    readonly quietMs: number;
+  }[];
+};
+
+export interface Ports {
+  /** Finds a free port, which no other instance gets until `release`. */
+  reserve(): Promise<number>;
+  release(port: number): void;
+  isTaken(port: number): Promise<boolean>;
+  inspect(port: number): Promise<PortUsage>;
+}
+
+/** What the registry is to say of an instance. */
+export type ListingState = {
+  readonly status: 'starting' | 'up' | 'down';
+  /** An instance has no URL until its program listens, and a worker or a job never has one. */
+  readonly url: string | undefined;
+  readonly health: InstanceHealth;
+  /** Why the instance has that status or that health. */
+  readonly reason: string | undefined;
+};
+
+export type Drain = {
+  /** Callers get this long to acknowledge the drain. With 0, they are not asked. */
+  readonly timeoutMs: number;
+  /** The least time that the drain takes. By default the SDK decides. */
+  readonly lingerMs: number | undefined;
+  /** Callers are to wait for a successor. They would otherwise call a draining instance while it is the only one. */
+  readonly hasSuccessor: boolean;
+};
+
+/** One instance's entry in the registry. */
+export interface Listing {
+  /** Resolves when the registry has the state. Rejects with advice for the user if the registry refuses. */
+  update(state: ListingState): Promise<void>;
+  /** Marks the instance as `draining`, and resolves when its callers have turned to others. */
+  drain(how: Drain): Promise<void>;
+  /** Deregisters the instance for good. */
+  close(): Promise<void>;
+}
+
+/** One service calls another. Both are given by their names. */
+export type Call = { readonly from?: string | undefined; readonly to: string };
+
+export type RolloutProgress = Pick<Rollout, 'version' | 'state' | 'share' | 'reason' | 'changedAt'>;
+
+/** Each service may have a registry and a login of its own, so most methods take the service. */
+export interface Registry {
+  /** Logs in, and opens the ports through which the service calls others. It must precede any other use of `spec`. Rejects with advice for the user. */
+  prepare(spec: ServiceSpec): Promise<void>;
+  /** Tells whether any member accepts a connection now. */
+  isReachable(spec: ServiceSpec): Promise<boolean>;
+  createListing(spec: ServiceSpec, id: string): Listing;
+  /** Lists who calls whom, including calls that the file does not declare. */
+  listCalls(): Promise<readonly Call[]>;
+  /** Closes the idle connections from the supervisor's own proxy to a service, which works without a registry too. */
+  disconnect(spec: ServiceSpec): void;
+  /** Rejects with advice for the user. */
+  startRollout(spec: ServiceSpec, start: RolloutStart): Promise<void>;
+  /** Resolves with `undefined` if the registry does not answer. */
+  readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined>;
+  rollBack(spec: ServiceSpec, reason: string): Promise<void>;
+}

@@ -1,0 +1,13 @@
+export type { Replica, ReplicaStatus } from './application/replica.ts';
+export { checkPortFree } from './application/replica-set.ts';
+export type { RestartOptions } from './application/restart-plan.ts';
+export { Supervisor } from './application/supervisor.ts';
+export { SupervisorError } from './application/supervisor-error.ts';
+export { DEADLINES } from './core/deadlines.ts';
+export type * from './core/host.ts';
+export { describeEnding } from './core/host.ts';
+export { MainLoop } from './core/main-loop.ts';
+export type * from './core/service-spec.ts';
+export { speaksHttp, takesCalls } from './core/service-spec.ts';
+export { Instance } from './instance/instance.ts';
+export type { Stop } from './instance/stop.ts';

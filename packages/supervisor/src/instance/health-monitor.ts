@@ -1,0 +1,176 @@
+import type { InstanceHealth } from '@muster/contract';
+import { DEADLINES } from '../core/deadlines.ts';
+import type { CheckResult, ListingState, Location, Probe, Say } from '../core/host.ts';
+import type { MainLoop } from '../core/main-loop.ts';
+import { Notices } from '../core/notices.ts';
+import { Poll } from '../core/poll.ts';
+import { type ServiceSpec, takesCalls } from '../core/service-spec.ts';
+import { StateMachine } from '../core/state-machine.ts';
+
+type MonitorState =
+  /** The program does not listen yet. */
+  | 'locating'
+  /** The program listens, or needs no port, and has yet to show that it is ready. */
+  | 'proving'
+  /** The program has been ready, and is checked from time to time. */
+  | 'watching';
+
+/** Finds out when a program is ready, and whether it stays healthy. */
+export class HealthMonitor {
+  /** The URL at which callers reach the program, once it listens. */
+  url: string | undefined;
+
+  readonly #loop: MainLoop;
+  readonly #spec: ServiceSpec;
+  readonly #probe: Probe;
+  readonly #notices: Notices;
+  readonly #machine: StateMachine<MonitorState>;
+  readonly #locations: Poll<Location>;
+  readonly #answers: Poll<CheckResult>;
+  readonly #checks: Poll<CheckResult>;
+  readonly #startedAtMs: number;
+  #health: InstanceHealth = 'passing';
+  #reason: string | undefined;
+  #output: string | undefined;
+  #failuresInARow = 0;
+
+  constructor(loop: MainLoop, spec: ServiceSpec, probe: Probe, say: Say) {
+    this.#loop = loop;
+    this.#spec = spec;
+    this.#probe = probe;
+    this.#notices = new Notices(say);
+    this.#locations = new Poll(loop, () => probe.locate());
+    this.#answers = new Poll(loop, () => probe.requestAnswer());
+    this.#checks = new Poll(loop, () => probe.check());
+    this.#startedAtMs = loop.nowMs;
+    this.#machine = new StateMachine<MonitorState>(loop, takesCalls(spec) ? 'locating' : 'proving', {
+      locating: { next: () => (this.#locate() ? 'proving' : undefined) },
+      proving: { next: () => (this.#proveReadiness() ? 'watching' : undefined) },
+      watching: { next: () => void this.#watch() },
+    });
+  }
+
+  /** Why the program is not ready, or not healthy. */
+  get problem(): string | undefined {
+    return this.#output ? `${this.#reason}: ${this.#output}` : this.#reason;
+  }
+
+  get hasBeenReady(): boolean {
+    return this.#machine.state === 'watching';
+  }
+
+  /** Whether the program fails its checks, or has taken too long to become ready. */
+  get isUnhealthy(): boolean {
+    if (this.hasBeenReady) return this.#health === 'critical';
+    return this.#hasRun(this.#spec.health.startLimitMs);
+  }
+
+  /** Returns what the registry is to say of the program. */
+  describe(): ListingState {
+    const { url } = this;
+    const reason = this.#reason;
+    if (this.hasBeenReady) return { status: 'up', url, health: this.#health, reason };
+
+    if (this.isUnhealthy && this.#hasRun(DEADLINES.start.limitMs)) {
+      // Calls no longer wait for the program. Its check may be wrong, so callers that have no other instance try it.
+      return { status: url ? 'up' : 'down', url, health: 'critical', reason };
+    }
+
+    // Each change is an event, so a program that starts as usual gets its URL together with the status `up`.
+    const isFailingCheck = this.#failuresInARow > 0 && this.#machine.hasLasted(DEADLINES.start.checkEveryMs);
+    if (isFailingCheck) return { status: 'starting', url, health: 'critical', reason };
+    return { status: 'starting', url: undefined, health: 'unknown', reason: undefined };
+  }
+
+  close(): void {
+    this.#loop.remove(this.#machine);
+    this.#probe.close();
+  }
+
+  #locate(): boolean {
+    const location = this.#locations.readLatest(DEADLINES.pollMs);
+    if (!location) return false;
+
+    if ('obstacle' in location) {
+      this.#explainWait(location.obstacle, location.reason);
+      return false;
+    }
+    this.url = location.url;
+    this.#reason = undefined;
+    return true;
+  }
+
+  #proveReadiness(): boolean {
+    switch (this.#spec.health.readiness) {
+      case 'uptime':
+        return this.#machine.hasLasted(DEADLINES.start.uptimeMs);
+      case 'port':
+        return this.#machine.hasLasted(DEADLINES.start.openPortMs);
+      case 'answer':
+        return this.#hasAnswered();
+      case 'check':
+        return this.#hasPassedCheck();
+    }
+  }
+
+  /** gunicorn and Puma open their port before they load the application, which may then fail. */
+  #hasAnswered(): boolean {
+    const answer = this.#answers.readLatest(DEADLINES.slowPollMs);
+    if (answer?.health === 'passing') {
+      this.#reason = undefined;
+      return true;
+    }
+
+    const problem = answer?.reason ?? 'it has not answered a request';
+    const advice =
+      '`health` names another path to ask, and a program that speaks no HTTP needs the scheme tcp';
+    this.#explainWait('program', `its port is open, but that is not enough (${problem}). ${advice}`);
+    return false;
+  }
+
+  #hasPassedCheck(): boolean {
+    const result = this.#checks.takeNew(this.#spec.health.startIntervalMs);
+    if (!result) return false;
+
+    this.#record(result);
+    if (result.health !== 'critical') return true;
+
+    const outlook = this.url ? 'listens, and gets calls' : 'runs, and is ready';
+    this.#notices.sayOnce(`${this.#spec.name} ${outlook} once its check passes: ${this.problem}`, 'check');
+    return false;
+  }
+
+  #watch(): void {
+    const { readiness, intervalMs } = this.#spec.health;
+    if (readiness === 'uptime') return;
+
+    const result = this.#checks.takeNew(intervalMs);
+    if (result) this.#record(result);
+  }
+
+  #record({ health, reason, output, url }: CheckResult): void {
+    this.#failuresInARow = health === 'critical' ? this.#failuresInARow + 1 : 0;
+    const isTolerated = health === 'critical' && this.#failuresInARow < this.#spec.health.retries;
+    if (isTolerated && this.hasBeenReady) return;
+
+    this.#health = health;
+    this.#reason = reason;
+    this.#output = output;
+    this.url = url ?? this.url;
+    this.#loop.wake();
+  }
+
+  #explainWait(obstacle: keyof typeof DEADLINES.start.noticeMs, reason: string): void {
+    this.#reason = reason;
+    const noticeMs = DEADLINES.start.noticeMs[obstacle];
+    if (!this.#machine.hasLasted(noticeMs)) return;
+
+    const after = noticeMs > 0 ? `, after ${noticeMs / 1000} s` : '';
+    const topic = `${this.#machine.state} ${obstacle}`;
+    this.#notices.sayOnce(`${this.#spec.name} is not registered yet${after}: ${reason}`, topic);
+  }
+
+  #hasRun(ms: number): boolean {
+    return this.#loop.hasReached(this.#startedAtMs + ms);
+  }
+}

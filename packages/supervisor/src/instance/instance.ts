@@ -1,0 +1,433 @@
+import { assert } from '@muster/base';
+import { parseUrlPort } from '@muster/contract';
+import { DEADLINES } from '../core/deadlines.ts';
+import {
+  describeEnding,
+  type Ending,
+  type GroupState,
+  type Host,
+  type PortUsage,
+  type Program,
+} from '../core/host.ts';
+import type { MainLoop, Task } from '../core/main-loop.ts';
+import { Notices } from '../core/notices.ts';
+import { Poll } from '../core/poll.ts';
+import { type ServiceSpec, type Signal, takesCalls } from '../core/service-spec.ts';
+import { StateMachine } from '../core/state-machine.ts';
+import { HealthMonitor } from './health-monitor.ts';
+import { Registration } from './registration.ts';
+import {
+  chooseGraceMs,
+  chooseLeftoversGraceMs,
+  chooseSignal,
+  findSignalTimeMs,
+  hasUnansweredRequest,
+  isFinishingRequests,
+  type Stop,
+  TERMINAL_SIGNALS,
+} from './stop.ts';
+
+/** An instance passes these states in this order, and skips those that do not apply. */
+type InstanceState =
+  /** The instance is listed as `starting`, so that calls wait for it. Its program waits for `start`. */
+  | 'pending'
+  /** The program runs, and is not ready yet. */
+  | 'starting'
+  /** The program has become ready, and the registry knows. */
+  | 'serving'
+  /** Callers are being told of the stop. */
+  | 'draining'
+  /** The signal is held back for the requests in flight. */
+  | 'finishing'
+  /** The program has had its signal, and its grace period runs. */
+  | 'terminating'
+  /** The program has exited. Other processes of its group may be left, as the server is when npm exits. */
+  | 'exited'
+  /** Those processes have had their signal, and their grace period runs. */
+  | 'terminatingLeftovers'
+  /** A grace period has run out, and the whole group has had SIGKILL. No other state sends that signal. */
+  | 'killing'
+  /** No process is left. An instance that has failed stays listed as `down` until `stop`. */
+  | 'ended'
+  /** The instance is being deregistered. */
+  | 'leaving'
+  | 'gone';
+
+/** One run of a program as an instance of a service, from its first listing until nothing of it is left. */
+export class Instance {
+  readonly spec: ServiceSpec;
+  readonly id: string;
+  /** The program, once it has been started. */
+  program: Program | undefined;
+  /** When the program was started. */
+  startedAtMs: number | undefined;
+
+  readonly #loop: MainLoop;
+  readonly #host: Host;
+  readonly #label: string;
+  readonly #notices: Notices;
+  readonly #registration: Registration;
+  readonly #machine: StateMachine<InstanceState>;
+  readonly #usage: Poll<PortUsage>;
+  #port: Task<number> | undefined;
+  #monitor: HealthMonitor | undefined;
+  #exit: Task<Ending> | undefined;
+  #group: Poll<GroupState> | undefined;
+  #stop: Stop | undefined;
+  #drainBeganAtMs = 0;
+  /** When a server among the leftover processes was last seen finishing its requests. */
+  #finishingAtMs = Number.NEGATIVE_INFINITY;
+  #skipsWaits = false;
+  /** When the second Ctrl-C came. */
+  #hurriedAtMs = Number.POSITIVE_INFINITY;
+  #hasFollowedHangUp = false;
+  #wasUnhealthy = false;
+
+  /** Lists the instance as `starting`. The registry must have prepared `spec`. `label` names the instance in the output. */
+  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, label = spec.key) {
+    this.spec = spec;
+    this.id = spec.id ?? host.createId(spec);
+    this.#loop = loop;
+    this.#host = host;
+    this.#label = label;
+    this.#notices = new Notices(host.say);
+    this.#registration = new Registration(loop, host, spec, this.id);
+    this.#usage = new Poll(loop, () => host.ports.inspect(this.#findListeningPort()));
+    this.#machine = new StateMachine<InstanceState>(loop, 'pending', {
+      pending: { next: () => this.#awaitStart() },
+      starting: { enter: () => this.#startProgram(), next: () => this.#awaitReadiness() },
+      serving: { enter: () => this.#reportServing(), next: () => this.#serve() },
+      draining: { enter: () => this.#drain(), next: () => this.#awaitDrain() },
+      finishing: { next: () => this.#awaitRequests() },
+      terminating: { enter: () => this.#signalProgram(), next: () => this.#awaitExit() },
+      exited: { enter: () => this.#reportExit(), next: () => this.#awaitLeftovers() },
+      terminatingLeftovers: {
+        enter: () => this.#signalLeftovers(),
+        next: () => this.#awaitSignalledLeftovers(),
+      },
+      killing: { enter: () => this.#kill(), next: () => this.#awaitDeath() },
+      ended: { enter: () => this.#releasePort(), next: () => this.#awaitRelease() },
+      leaving: { enter: () => this.#registration.remove(), next: () => this.#awaitRemoval() },
+      gone: { enter: () => this.#warnIfStillListed() },
+    });
+    this.announce();
+  }
+
+  get state(): InstanceState {
+    return this.#machine.state;
+  }
+
+  /** The URL at which callers reach the program, once it listens. */
+  get url(): string | undefined {
+    return this.#monitor?.url;
+  }
+
+  /** The port that the program was given. */
+  get port(): number | undefined {
+    return this.#port?.value;
+  }
+
+  /** How the program has ended. */
+  get ending(): Ending | undefined {
+    return this.#exit?.value;
+  }
+
+  /** Whether the program runs, and is not being stopped. */
+  get isRunning(): boolean {
+    return (this.state === 'starting' || this.state === 'serving') && !this.ending && !this.#stop;
+  }
+
+  get isUnhealthy(): boolean {
+    return this.isRunning && this.#monitor?.isUnhealthy === true;
+  }
+
+  get isReady(): boolean {
+    return this.isRunning && this.state === 'serving' && !this.isUnhealthy;
+  }
+
+  /** Why a running program is not ready. */
+  get problem(): string | undefined {
+    return this.#monitor?.problem ?? this.#registration.refusal;
+  }
+
+  /** Whether no process is left, and none will be started. */
+  get hasEnded(): boolean {
+    return this.state === 'ended' || this.state === 'leaving' || this.state === 'gone';
+  }
+
+  /** Whether calls to a pending instance wait for it by now, or the registry has taken too long to list it. */
+  get isAnnounced(): boolean {
+    if (this.state !== 'pending') return true;
+    return this.#registration.isAnswered || this.#machine.hasLasted(DEADLINES.start.announceMs);
+  }
+
+  hasBeenReadyFor(ms: number): boolean {
+    return this.isReady && this.#machine.hasLasted(ms);
+  }
+
+  /** Lists a pending instance as `starting`. With a reason why it cannot start, it is listed as `down`, so that calls do not wait for it. */
+  announce(failure?: string): void {
+    const status = failure === undefined ? 'starting' : 'down';
+    this.#registration.publish({ status, url: undefined, health: 'unknown', reason: failure });
+  }
+
+  /** Starts the program, unless it has been started or stopped. */
+  start(): void {
+    if (this.#port || this.#stop) return;
+    const { port } = this.spec;
+    this.#port = this.#loop.track(port === undefined ? this.#host.ports.reserve() : Promise.resolve(port));
+  }
+
+  /** Drains the instance, ends its program and deregisters it. Only the first call counts. */
+  stop(stop: Stop): void {
+    if (this.#stop) return;
+    this.#stop = stop;
+    this.#loop.wake();
+  }
+
+  /** Acts on a further signal during a stop: the program is signalled at once. SIGINT, the second Ctrl-C, also cuts its grace period short. */
+  hurry(signal: Signal): void {
+    this.#skipsWaits = true;
+    if (signal === 'SIGINT') this.#hurriedAtMs = Math.min(this.#hurriedAtMs, this.#loop.nowMs);
+    if (this.state === 'terminating' || this.state === 'terminatingLeftovers') this.#send(signal);
+    this.#loop.wake();
+  }
+
+  #awaitStart(): InstanceState | undefined {
+    if (this.#port?.isDone === false) return undefined;
+    if (this.#stop) return 'ended';
+    return this.#port ? 'starting' : undefined;
+  }
+
+  #startProgram(): void {
+    this.announce();
+    const launch = { id: this.id, label: this.#label, port: this.#port?.value ?? 0 };
+    const { program, probe } = this.#host.processes.start(this.spec, launch);
+    this.program = program;
+    this.startedAtMs = this.#loop.nowMs;
+    this.#exit = this.#loop.track(program.exited);
+    this.#group = new Poll(this.#loop, () => program.inspectGroup());
+    this.#monitor = new HealthMonitor(this.#loop, this.spec, probe, this.#host.say);
+  }
+
+  #awaitReadiness(): InstanceState | undefined {
+    if (this.ending) return 'exited';
+    if (this.#stop) return 'draining';
+
+    this.#publishHealth();
+    if (!this.#monitor?.hasBeenReady) return undefined;
+    if (this.spec.kind !== 'server') return 'serving';
+
+    const { isAnswered, refusal } = this.#registration;
+    if (refusal) this.#notices.sayOnce(`${this.spec.name} is not registered: ${refusal}`, 'refusal');
+    return isAnswered && !refusal ? 'serving' : undefined;
+  }
+
+  #reportServing(): void {
+    if (!this.url) return;
+    const { lane } = this.spec.fields;
+    const inLane = lane ? ` in the lane ${lane}` : '';
+    this.#host.say(`${this.id} is registered at ${this.url}${inLane}`);
+  }
+
+  #serve(): InstanceState | undefined {
+    if (this.ending) return 'exited';
+    if (this.#stop) return 'draining';
+
+    this.#publishHealth();
+    return undefined;
+  }
+
+  #publishHealth(): void {
+    assert(this.#monitor !== undefined, 'a running program has a monitor');
+    if (this.spec.kind !== 'self-registering') this.#registration.publish(this.#monitor.describe());
+
+    if (this.isUnhealthy === this.#wasUnhealthy) return;
+    this.#wasUnhealthy = this.isUnhealthy;
+    const news = this.isUnhealthy
+      ? `is unhealthy: ${this.problem ?? 'its check has not ended'}`
+      : 'is healthy';
+    this.#host.say(`${this.#label} ${news}`);
+  }
+
+  #drain(): void {
+    this.#monitor?.close();
+    this.#drainBeganAtMs = this.#loop.nowMs;
+    this.#registration.drain(this.#getStop());
+  }
+
+  #awaitDrain(): InstanceState | undefined {
+    if (this.ending) return 'exited';
+    if (this.#skipsWaits || this.spec.kind !== 'server') return 'terminating';
+    if (this.#registration.isDrained) return 'finishing';
+
+    const { drainMs } = DEADLINES.stopBy[this.#getStop().cause];
+    const limitMs = this.#registration.isRegistryAway ? 0 : drainMs + DEADLINES.stop.registryMs;
+    return this.#machine.hasLasted(limitMs + (this.spec.lingerMs ?? 0)) ? 'finishing' : undefined;
+  }
+
+  #awaitRequests(): InstanceState | undefined {
+    if (this.ending) return 'exited';
+    if (this.#skipsWaits || this.spec.finishMs === 0) return 'terminating';
+
+    const usage = this.#usage.readLatest(DEADLINES.pollMs);
+    if (!usage) return undefined;
+
+    const drain = { beganAtMs: this.#drainBeganAtMs, endedAtMs: this.#machine.sinceMs };
+    if (!this.#loop.hasReached(findSignalTimeMs(this.spec, this.#getStop(), usage, drain))) {
+      this.#explainWait(`the connections of ${this.#label} to end`);
+      return undefined;
+    }
+
+    if (hasUnansweredRequest(this.spec, usage)) {
+      const advice = '`finish` allows them more time';
+      this.#host.say(`${this.spec.name} gets its signal although it has requests in flight. ${advice}`);
+    }
+    return 'terminating';
+  }
+
+  #signalProgram(): void {
+    this.#send(chooseSignal(this.spec, this.#getStop()));
+  }
+
+  #awaitExit(): InstanceState | undefined {
+    if (this.ending) return 'exited';
+    if (this.#isGraceOver(chooseGraceMs(this.spec, this.#getStop()))) return 'killing';
+
+    this.#explainWait(`${this.#label} to end after ${chooseSignal(this.spec, this.#getStop())}`);
+    this.#followHangUp();
+    return undefined;
+  }
+
+  /** A program that only reloads at SIGHUP would stay for ever, with no terminal left to stop it from. */
+  #followHangUp(): void {
+    const isHungUp = this.#stop?.signal === 'SIGHUP' && !this.spec.stopSignal;
+    if (!isHungUp || this.#hasFollowedHangUp || !this.#machine.hasLasted(DEADLINES.stop.hangUpMs)) return;
+    this.#hasFollowedHangUp = true;
+    this.#send('SIGTERM');
+  }
+
+  #reportExit(): void {
+    assert(this.ending !== undefined, 'an exited program has an ending');
+    this.#monitor?.close();
+
+    const isPlanned = this.#stop !== undefined || this.ending.status === 0;
+    if (isPlanned) this.#registration.remove();
+    else this.#registration.publishFailure(describeEnding(this.ending));
+  }
+
+  /** A server that is finishing its requests has had a signal from its wrapper, and many servers give up at a second one. */
+  #awaitLeftovers(): InstanceState | undefined {
+    const group = this.#inspectGroup();
+    if (group === undefined) return undefined;
+    if (group !== 'running') return 'ended';
+
+    const usage = takesCalls(this.spec) ? this.#usage.readLatest(DEADLINES.pollMs) : undefined;
+    if (usage && isFinishingRequests(usage)) this.#finishingAtMs = this.#loop.nowMs;
+    this.#explainWait(this.#nameLeftovers());
+
+    const quietSinceMs = Math.max(this.#machine.sinceMs, this.#finishingAtMs);
+    const isQuiet = this.#loop.hasReached(quietSinceMs + DEADLINES.stop.leftoversMs);
+    const isOverdue = this.#machine.hasLasted(chooseLeftoversGraceMs(this.spec, this.#stop));
+    return isQuiet || isOverdue || this.#skipsWaits ? 'terminatingLeftovers' : undefined;
+  }
+
+  #signalLeftovers(): void {
+    this.program?.signalGroup(this.spec.stopSignal ?? 'SIGTERM');
+  }
+
+  #awaitSignalledLeftovers(): InstanceState | undefined {
+    if (this.#inspectGroup() !== 'running') return 'ended';
+    if (this.#isGraceOver(chooseLeftoversGraceMs(this.spec, this.#stop))) return 'killing';
+
+    this.#explainWait(this.#nameLeftovers());
+    return undefined;
+  }
+
+  #isGraceOver(graceMs: number): boolean {
+    const isCutShort = this.#loop.hasReached(this.#hurriedAtMs + DEADLINES.stop.hurriedGraceMs);
+    return isCutShort || this.#machine.hasLasted(graceMs);
+  }
+
+  #kill(): void {
+    this.program?.signalGroup('SIGKILL');
+
+    const advice =
+      'Give it a stop grace period if it needs more time, or a stop signal if it expects another';
+    if (this.ending) {
+      this.#host.say(
+        `${this.#nameLeftovers()} were killed: they did not end at ${this.spec.stopSignal ?? 'SIGTERM'}`,
+      );
+    } else {
+      const signal = chooseSignal(this.spec, this.#getStop());
+      this.#host.say(`${this.spec.name} is killed, because it did not end at ${signal}. ${advice}`);
+    }
+  }
+
+  #awaitDeath(): InstanceState | undefined {
+    const group = this.ending && this.#inspectGroup();
+    if (group === 'defunct' || group === 'gone') return 'ended';
+    if (!this.#machine.hasLasted(DEADLINES.stop.killMs)) return undefined;
+
+    this.#host.say(
+      `${this.#label} has outlasted SIGKILL, so its process group ${this.program?.pid} is left behind`,
+    );
+    return 'ended';
+  }
+
+  #releasePort(): void {
+    if (this.#port?.value) this.#host.ports.release(this.#port.value);
+  }
+
+  #awaitRelease(): InstanceState | undefined {
+    if (!this.#stop) return undefined;
+    const isRecorded = this.#registration.isAnswered || this.#machine.hasLasted(DEADLINES.crash.recordMs);
+    return isRecorded ? 'leaving' : undefined;
+  }
+
+  /** It also waits for the ids of the exited processes to go. Without an init process, as in a container, they never do. */
+  #awaitRemoval(): InstanceState | undefined {
+    const { isRemoved, isRegistryAway } = this.#registration;
+    const isReaped = !this.program || this.#inspectGroup() === 'gone';
+    if (isReaped && (isRemoved || isRegistryAway)) return 'gone';
+
+    const { registryMs, hurriedRegistryMs } = DEADLINES.stop;
+    const isHurried = Number.isFinite(this.#hurriedAtMs);
+    return this.#machine.hasLasted(isHurried ? hurriedRegistryMs : registryMs) ? 'gone' : undefined;
+  }
+
+  #warnIfStillListed(): void {
+    if (this.#registration.isRemoved || !this.#registration.hasOfferedCalls) return;
+    const outlook = 'It stays listed until its lease ends';
+    this.#host.say(`${this.id} was not deregistered, because the registry does not answer. ${outlook}`);
+  }
+
+  #send(signal: Signal): void {
+    if (TERMINAL_SIGNALS.includes(signal)) this.program?.signalGroup(signal);
+    else this.program?.signal(signal);
+  }
+
+  #inspectGroup(): GroupState | undefined {
+    return this.#group?.readLatest(DEADLINES.pollMs);
+  }
+
+  /** A program that registers itself may have chosen another port than the one that it was given. */
+  #findListeningPort(): number {
+    const chosen = this.spec.kind === 'self-registering' ? parseUrlPort(this.url ?? '') : undefined;
+    return chosen ?? this.#port?.value ?? 0;
+  }
+
+  #getStop(): Stop {
+    assert(this.#stop !== undefined, 'only a stop leads to this state');
+    return this.#stop;
+  }
+
+  #explainWait(what: string): void {
+    if (this.#machine.hasLasted(DEADLINES.stop.noticeMs)) this.#notices.sayOnce(`waiting for ${what}`);
+  }
+
+  #nameLeftovers(): string {
+    const { command, name } = this.spec;
+    return `the processes that ${typeof command === 'string' ? name : command[0]} left running`;
+  }
+}

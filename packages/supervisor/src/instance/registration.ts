@@ -1,0 +1,86 @@
+import { DEADLINES } from '../core/deadlines.ts';
+import type { Host, Listing, ListingState } from '../core/host.ts';
+import type { MainLoop, Task } from '../core/main-loop.ts';
+import type { ServiceSpec } from '../core/service-spec.ts';
+import type { Stop } from './stop.ts';
+
+/** Tells the registry of one instance, and says how far the registry has got. No step waits for a registry that refuses connections. */
+export class Registration {
+  /** Whether callers may have been sent to the instance. */
+  hasOfferedCalls = false;
+
+  readonly #loop: MainLoop;
+  readonly #host: Host;
+  readonly #spec: ServiceSpec;
+  readonly #listing: Listing;
+  #state: ListingState | undefined;
+  #update: Task | undefined;
+  #drain: Task | undefined;
+  #removal: Task | undefined;
+  #reachability: Task<boolean> | undefined;
+
+  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, id: string) {
+    this.#loop = loop;
+    this.#host = host;
+    this.#spec = spec;
+    this.#listing = host.registry.createListing(spec, id);
+  }
+
+  /** Whether the registry has accepted or refused the latest state. */
+  get isAnswered(): boolean {
+    return this.#update?.isDone === true;
+  }
+
+  /** Why the registry has refused the latest state. */
+  get refusal(): string | undefined {
+    return this.#update?.error?.message;
+  }
+
+  get isDrained(): boolean {
+    return this.#drain?.isDone === true;
+  }
+
+  get isRemoved(): boolean {
+    return this.#removal?.isDone === true;
+  }
+
+  /** Whether the registry refused connections at the drain or the removal. */
+  get isRegistryAway(): boolean {
+    return this.#reachability?.value === false;
+  }
+
+  /** Sends the state if it has changed. A reason alone is no change, because it may differ at every check, and every write wakes all callers. */
+  publish(state: ListingState): void {
+    const last = this.#state;
+    const isSame = last?.status === state.status && last.health === state.health && last.url === state.url;
+    if (isSame || this.#removal) return;
+
+    this.#state = state;
+    this.#update = this.#loop.track(this.#listing.update(state));
+    if (state.status === 'up' && this.#spec.kind === 'server') this.hasOfferedCalls = true;
+  }
+
+  /** Lists the instance as `down`. Its removal would otherwise look like a drain, for which no alert fires. */
+  publishFailure(reason: string): void {
+    const { url, health = 'unknown' } = this.#state ?? {};
+    this.publish({ status: 'down', url, health, reason });
+  }
+
+  drain({ cause, stopsRegistry, hasSuccessor = false }: Stop): void {
+    const asksCallers = this.hasOfferedCalls && !stopsRegistry;
+    const timeoutMs = asksCallers ? DEADLINES.stopBy[cause].drainMs : 0;
+    const drained = this.#listing.drain({ timeoutMs, lingerMs: this.#spec.lingerMs, hasSuccessor });
+    this.#drain = this.#loop.track(drained);
+    this.#checkReachability();
+  }
+
+  remove(): void {
+    if (this.#removal) return;
+    this.#removal = this.#loop.track(this.#listing.close());
+    this.#checkReachability();
+  }
+
+  #checkReachability(): void {
+    this.#reachability = this.#loop.track(this.#host.registry.isReachable(this.#spec));
+  }
+}
