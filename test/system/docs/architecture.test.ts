@@ -25,6 +25,10 @@ const { createLogger } = await import('../../../packages/daemon/src/logger.ts');
 const { ServiceProxy } = await import('../../../packages/proxy/src/index.ts');
 const { connectWithCalls } = await import('@muster/sdk/calls');
 const { addInstance } = await import('../../support/musterd-proxy.ts');
+const { Application } = await import('../../../apps/musterd/src/application/application.ts');
+const { readApplication } = await import('../../../apps/musterd/src/application/file.ts');
+const { Output } = await import('../../../apps/musterd/src/application/output.ts');
+const { COMMAND, Project } = await import('../../support/application.ts');
 const { call } = await import('../proxy/stage.ts');
 
 const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
@@ -76,6 +80,22 @@ async function prepareProxiedCall(t: TestContext): Promise<Action> {
   };
 }
 
+async function prepareService(): Promise<Action> {
+  const project = await Project.create();
+  project.write({ web: { command: `${COMMAND} > /dev/null` } });
+  const source = { file: `${project.cwd}/muster.yaml`, env: { ...process.env, MUSTER_ENDPOINTS: url } };
+  const application = new Application(source, [], Object.assign(new Output(), { say() {} }));
+  const { loop, supervisor } = application;
+
+  return async () => {
+    const specs = readApplication(source, []);
+    await supervisor.start(specs);
+    await loop.waitUntil(() => supervisor.replicas.every(({ isUp }) => isUp));
+    for (const spec of specs) await supervisor.restart(spec, {}, () => {});
+    await application.shutDown({ cause: 'interrupt' });
+  };
+}
+
 /** Does what a table follows, in this process. Only the functions that run meanwhile count. */
 type Action = () => Promise<void>;
 
@@ -84,6 +104,7 @@ const PATHS: Record<string, (t: TestContext) => Action | Promise<Action>> = {
   'A put': () => put,
   'A watch': () => watch,
   'A call through the proxy': prepareProxiedCall,
+  'A service of `muster.yaml`': prepareService,
 };
 
 async function assertPath(heading: string, act: Action): Promise<void> {

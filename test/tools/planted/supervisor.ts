@@ -1,0 +1,92 @@
+/** Faults of the supervisor that its simulator must find: `npm run sim:supervisor -- --planted ID`. */
+import type { Invariant } from '../sim/supervisor/world.ts';
+
+const bug = (id: string, invariant: Invariant, file: string, find: string, replace: string) => ({
+  id,
+  invariant,
+  edits: [{ file: `packages/supervisor/src/${file}`, find, replace }],
+});
+
+const INSTANCE = 'instance/instance.ts';
+const RESTART = 'application/restart.ts';
+
+export const SUPERVISOR_BUGS = [
+  bug(
+    'kill-without-a-signal',
+    'grace',
+    INSTANCE,
+    'this.#send(chooseSignal(this.spec, this.#getStop()));',
+    '',
+  ),
+  bug(
+    'drain-uses-up-the-grace-period',
+    'grace',
+    INSTANCE,
+    'this.#machine.hasLasted(graceMs)',
+    'this.#loop.hasReached(this.#drainBeganAtMs + graceMs)',
+  ),
+  bug(
+    'old-instance-stops-before-the-new-serves',
+    'overlap',
+    RESTART,
+    "if (!this.#batch.stopsFirst) return 'starting';",
+    '',
+  ),
+  bug(
+    'database-runs-twice',
+    'exclusive',
+    'application/restart-plan.ts',
+    'return !speaksHttp(spec) &&',
+    'return false &&',
+  ),
+  bug(
+    'server-outlives-its-wrapper',
+    'outlives',
+    INSTANCE,
+    "if (group !== 'running') return 'ended';",
+    "return 'ended';",
+  ),
+  bug(
+    'stop-waits-for-an-endless-connection',
+    'deadline',
+    'instance/stop.ts',
+    ': DEADLINES.stop.connectionMs',
+    ': Infinity',
+  ),
+  bug(
+    'failed-restart-restores-nothing',
+    'capacity',
+    RESTART,
+    "this.#mustRestore ? 'restoring' : 'done'",
+    "'done'",
+  ),
+  bug(
+    'signal-cuts-a-request',
+    'drain',
+    INSTANCE,
+    "if (this.#registration.isDrained) return 'finishing';",
+    "if (this.#registration.isDrained) return 'terminating';",
+  ),
+  bug(
+    'open-port-counts-as-an-answer',
+    'ready',
+    'instance/health-monitor.ts',
+    'return this.#hasAnswered();',
+    'return true;',
+  ),
+  bug('worker-is-trusted-at-once', 'overlap', 'instance/health-monitor.ts', 'DEADLINES.start.uptimeMs', '0'),
+  bug(
+    'failed-job-counts-as-a-success',
+    'success',
+    RESTART,
+    'ending.status === 0 && mayComplete',
+    "kind === 'job'",
+  ),
+  bug(
+    'api-starts-during-its-migration',
+    'order',
+    'application/order.ts',
+    "metBy: ['completed']",
+    "metBy: ['completed', 'running']",
+  ),
+];

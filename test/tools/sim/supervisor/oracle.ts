@@ -1,0 +1,294 @@
+/** Checks the `PROMISES`. Its durations are those of docs/reference/application.md, and deliberately not taken from the supervisor. */
+import type { Dependency, RestartOptions, Signal } from '../../../../packages/supervisor/src/index.ts';
+import type { SimulatedProgram } from './program.ts';
+import type { SimulatedRegistry } from './registry.ts';
+import type { Version } from './scenario.ts';
+import type { World } from './world.ts';
+
+const GRACE_MS = 10_000;
+const HURRIED_GRACE_MS = 2_000;
+/** The time for polls, for SIGKILL to act, and for a registry that hangs. */
+const SLACK_MS = 5_500;
+
+/** A restart that the supervisor has accepted. */
+type Replacement = {
+  readonly version: Version;
+  readonly options: RestartOptions;
+  readonly sinceMs: number;
+  /** The programs that served when it began. */
+  readonly found: readonly SimulatedProgram[];
+  isCancelled: boolean;
+};
+
+export class Oracle {
+  readonly programs: SimulatedProgram[] = [];
+  readonly #world: World;
+  readonly #registry: SimulatedRegistry;
+  readonly #replacements = new Map<string, Replacement>();
+  /** The services that a command has named, and among them those that have been scaled to nothing. */
+  readonly #commanded = new Set<string>();
+  readonly #emptied = new Set<string>();
+  #isShuttingDown = false;
+  #hurriedAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(world: World, registry: SimulatedRegistry) {
+    this.#world = world;
+    this.#registry = registry;
+  }
+
+  /** Checks the start of a program, and everything that later happens to it. */
+  watch(program: SimulatedProgram): void {
+    const { version, launch, listing } = program;
+    const hasTwin = this.#listAlive(version.key).length > 0;
+    this.#world.check(
+      !(version.isExclusive && hasTwin),
+      'exclusive',
+      `${launch.id} starts beside another copy`,
+    );
+    this.#world.check(!this.#isShuttingDown, 'outlives', `${launch.id} starts during the shutdown`);
+    for (const dependency of version.dependsOn)
+      this.#world.check(
+        this.#hasBeenMet(dependency),
+        'order',
+        `${launch.id} starts before ${dependency.key}`,
+      );
+
+    this.programs.push(program);
+    program.onSignal = (signal) =>
+      signal === 'SIGKILL' ? this.#checkKill(program) : this.#checkSignal(program, signal);
+    listing.onDrain = () => this.#checkDrain(program);
+    listing.onUpdate = ({ status, health }) => {
+      const isOffered = version.kind === 'server' && status === 'up' && health === 'passing';
+      this.#world.check(!isOffered || program.hasLoaded, 'ready', `${launch.id} is offered while it loads`);
+    };
+  }
+
+  async checkRestart(version: Version, options: RestartOptions, restart: Promise<void>): Promise<void> {
+    const { key } = version;
+    const ended = restart.catch((error: Error) => error);
+    if (this.#replacements.has(key) || this.#isShuttingDown) return;
+
+    const replacement = {
+      version,
+      options,
+      sinceMs: this.#world.nowMs,
+      found: this.#listServing(key),
+      isCancelled: false,
+    };
+    this.#replacements.set(key, replacement);
+    this.#commanded.add(key);
+    if (version.replicas === 0) this.#emptied.add(key);
+    // A canary waits for its registry.
+    if (!options.canary) this.#expectEnd(`the restart of ${key}`, ended, 380_000);
+
+    const error = await ended;
+    this.#replacements.delete(key);
+    this.#world.log(error ? error.message : `${key} is restarted`);
+    if (replacement.isCancelled) return;
+    if (error) this.#checkFailure(replacement, error);
+    else this.#checkSuccess(replacement);
+  }
+
+  async checkStop(key: string, stop: Promise<void>): Promise<void> {
+    const ended = stop.catch(() => {});
+    if (this.#isShuttingDown) return;
+    this.#commanded.add(key);
+    const replacement = this.#replacements.get(key);
+    if (replacement) replacement.isCancelled = true;
+
+    const alive = this.#listAlive(key);
+    this.#expectEnd(`the stop of ${key}`, ended, computeStopMs(alive));
+    await ended;
+    this.#world.check(
+      !alive.some(({ isAlive }) => isAlive),
+      'outlives',
+      `a program outlives the stop of ${key}`,
+    );
+  }
+
+  async checkShutdown(services: readonly Version[], shutDown: () => Promise<void>): Promise<void> {
+    this.#checkProgress(services);
+    this.#isShuttingDown = true;
+    for (const replacement of this.#replacements.values()) replacement.isCancelled = true;
+
+    // At worst, each service waits for all others.
+    const limitMs = services.reduce((sum, { key }) => sum + computeStopMs(this.#listAlive(key)), 0);
+    const ended = shutDown();
+    this.#expectEnd('the shutdown', ended, limitMs);
+    await ended;
+
+    for (const { isAlive, launch } of this.programs)
+      this.#world.check(!isAlive, 'outlives', `${launch.id} outlives the shutdown`);
+    for (const [id, { isClosed, status }] of this.#registry.listings) {
+      const isRemoved = isClosed && (status === undefined || this.#registry.hasBeenAway);
+      this.#world.check(isRemoved, 'outlives', `${id} stays listed`);
+    }
+  }
+
+  checkSecondCtrlC(shutdown: Promise<void>): void {
+    this.#hurriedAtMs = this.#world.nowMs;
+    this.#expectEnd('the hurried shutdown', shutdown, HURRIED_GRACE_MS + SLACK_MS);
+  }
+
+  #hasBeenMet({ key, condition, isRequired }: Dependency): boolean {
+    if (!isRequired || this.#emptied.has(key)) return true;
+    const programs = this.#list(key);
+    if (condition === 'service_started') return programs.length > 0;
+    return programs.some((program) =>
+      condition === 'service_healthy' ? program.hasLoaded : program.hasCompleted,
+    );
+  }
+
+  #checkDrain(program: SimulatedProgram): void {
+    const { version, launch } = program;
+    if (this.#isShuttingDown && !this.#isHurried && !this.#commanded.has(version.key)) {
+      const user = this.programs.find(
+        (other) => other.isAlive && other.version.dependsOn.some(({ key }) => key === version.key),
+      );
+      this.#world.check(!user, 'order', `${launch.id} is drained while ${user?.launch.id} needs it`);
+    }
+
+    const replacement = this.#replacements.get(version.key);
+    if (!replacement || replacement.isCancelled || version.isExclusive || replacement.version.replicas === 0)
+      return;
+    if (!replacement.found.includes(program) || !program.isServing) return;
+    const hasServed = (other: SimulatedProgram) =>
+      other.version === replacement.version &&
+      other.hasLoaded &&
+      (version.kind !== 'server' || other.listing.wasOffered);
+    this.#world.check(
+      this.programs.some(hasServed),
+      'overlap',
+      `${launch.id} is drained before a successor serves`,
+    );
+  }
+
+  #checkSignal(program: SimulatedProgram, signal: Signal): void {
+    if (this.#isHurried) return;
+    const { version, launch, listing } = program;
+    this.#world.check(signal === (version.stopSignal ?? 'SIGTERM'), 'grace', `${launch.id} gets ${signal}`);
+
+    if (version.kind !== 'server' || !listing.wasOffered || this.#registry.hasBeenAway) return;
+    this.#world.check(
+      listing.drainedAtMs !== undefined,
+      'drain',
+      `${launch.id} gets its signal before its drain has ended`,
+    );
+    this.#world.check(
+      !program.hasRequestInFlight || version.finishMs === 0,
+      'drain',
+      `${launch.id} loses a request`,
+    );
+  }
+
+  #checkKill({ version, launch, signalledAtMs }: SimulatedProgram): void {
+    this.#world.check(signalledAtMs !== undefined, 'grace', `${launch.id} is killed without a signal`);
+    const dueAtMs = Math.min(
+      (signalledAtMs ?? 0) + (version.graceMs ?? GRACE_MS),
+      this.#hurriedAtMs + HURRIED_GRACE_MS,
+    );
+    this.#world.check(
+      this.#world.nowMs >= dueAtMs,
+      'grace',
+      `${launch.id} is killed within its grace period`,
+    );
+  }
+
+  #checkSuccess({ version }: Replacement): void {
+    const { key, kind, replicas, behaviour } = version;
+    const own = this.#list(key).filter((program) => program.version === version);
+    // A flaw that shows late can pass any check.
+    const works = (program: SimulatedProgram) =>
+      kind === 'job' || behaviour.flaw !== 'none' ? program.hasLoaded : program.isServing;
+    this.#world.check(
+      own.filter(works).length >= replicas,
+      'success',
+      `${key} is said to be restarted, but does not work`,
+    );
+
+    const hasOld = this.#listAlive(key).some((program) => program.version !== version);
+    this.#world.check(!hasOld, 'outlives', `an old program outlives the restart of ${key}`);
+  }
+
+  #checkFailure({ version, options, found, sinceMs }: Replacement, error: Error): void {
+    const { key, behaviour } = version;
+    const hasTime = (options.timeoutMs ?? 0) >= 15_000;
+    const isSound = behaviour.flaw === 'none' && hasTime && !options.canary && version.dependsOn.length === 0;
+    const wasAway = this.#registry.hasBeenAway;
+    this.#world.check(
+      !isSound || wasAway || /already/.test(error.message),
+      'success',
+      `a sound version of ${key} fails`,
+    );
+
+    // The supervisor cannot answer for an old program that fails by itself, or for one that it has rightly accepted.
+    const hasFailedLate = this.#list(key).some(
+      (program) =>
+        program.hasLoaded &&
+        (program.failedAtMs ?? -1) >= sinceMs &&
+        (program.version !== version || version.replicas > 1),
+    );
+    if (hasFailedLate) return;
+
+    // Without a registry, a restored program runs but cannot be offered.
+    const left = wasAway ? this.#listAlive(key).filter(({ hasLoaded }) => hasLoaded) : this.#listServing(key);
+    this.#world.check(
+      left.length >= found.length,
+      'capacity',
+      `${key} had ${found.length} instances, and has ${left.length}`,
+    );
+  }
+
+  #checkProgress(services: readonly Version[]): void {
+    const isUndisturbed = this.#commanded.size === 0 && !this.#registry.hasBeenAway;
+    const hasHadTime = this.#world.nowMs > 15_000 * services.length;
+    if (!isUndisturbed || !hasHadTime || services.some(({ behaviour }) => behaviour.flaw !== 'none')) return;
+
+    for (const { key, replicas } of services) {
+      const up = this.#list(key).filter((program) => program.isServing || program.hasCompleted);
+      this.#world.check(
+        up.length === replicas,
+        'progress',
+        `${key} has ${up.length} of ${replicas} instances`,
+      );
+    }
+  }
+
+  #expectEnd(what: string, ended: Promise<unknown>, limitMs: number): void {
+    const { clock } = this.#world;
+    const timer = clock.schedule(limitMs, () =>
+      this.#world.check(false, 'deadline', `${what} takes over ${limitMs} ms`),
+    );
+    void ended.then(() => clock.cancel(timer));
+  }
+
+  get #isHurried(): boolean {
+    return Number.isFinite(this.#hurriedAtMs);
+  }
+
+  #list(key: string): SimulatedProgram[] {
+    return this.programs.filter(({ version }) => version.key === key);
+  }
+
+  #listAlive(key: string): SimulatedProgram[] {
+    return this.#list(key).filter(({ isAlive }) => isAlive);
+  }
+
+  #listServing(key: string): SimulatedProgram[] {
+    return this.#list(key).filter(({ isServing }) => isServing);
+  }
+}
+
+/** Returns the longest time in which programs that are stopped together may end and be deregistered. */
+function computeStopMs(programs: readonly SimulatedProgram[]): number {
+  const times = programs.map(({ version }) => {
+    const { lingerMs = 0, finishMs, graceMs = GRACE_MS, behaviour, scheme } = version;
+    const drainMs = 8_500;
+    const mayAwaitAnswer = scheme === 'http' && ['unanswered', 'request'].includes(behaviour.connection);
+    const usualMs = mayAwaitAnswer ? 30_000 : drainMs;
+    const signalMs = lingerMs + (finishMs === undefined ? usualMs : drainMs + finishMs);
+    // A server whose wrapper has gone may first finish its requests, and then gets a signal of its own.
+    return signalMs + (behaviour.isWrapped ? 2 * graceMs : graceMs);
+  });
+  return Math.max(0, ...times) + SLACK_MS;
+}

@@ -1,0 +1,131 @@
+import type {
+  Call,
+  Drain,
+  Listing,
+  ListingState,
+  Registry,
+  RolloutProgress,
+  ServiceSpec,
+} from '../../../../packages/supervisor/src/index.ts';
+import type { Version } from './scenario.ts';
+import type { World } from './world.ts';
+
+/** A registry that answers late, and not at all while it is away. */
+export class SimulatedRegistry implements Registry {
+  /** The latest listing with each id. */
+  readonly listings = new Map<string, SimulatedListing>();
+  hasBeenAway = false;
+  readonly #world: World;
+  readonly #verdictsAtMs = new Map<ServiceSpec, number>();
+  readonly #held: (() => void)[] = [];
+  #state: 'up' | 'refusing' | 'hanging' = 'up';
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  setState(state: 'up' | 'refusing' | 'hanging'): void {
+    this.#state = state;
+    if (state === 'up') for (const resume of this.#held.splice(0)) resume();
+    else this.hasBeenAway = true;
+  }
+
+  /** Resolves when a request has been served. */
+  async serve(): Promise<void> {
+    await this.#world.answer(undefined);
+    if (this.#state !== 'up') await new Promise<void>((resolve) => this.#held.push(resolve));
+  }
+
+  prepare(): Promise<void> {
+    return this.#world.answer(undefined, this.#state === 'hanging' ? 5_000 : undefined);
+  }
+
+  isReachable(): Promise<boolean> {
+    return this.#world.answer(this.#state !== 'refusing');
+  }
+
+  createListing(_: ServiceSpec, id: string): Listing {
+    this.#world.check(this.listings.get(id)?.isClosed !== false, 'exclusive', `${id} is listed twice`);
+    const listing = new SimulatedListing(this.#world, this, id);
+    this.listings.set(id, listing);
+    return listing;
+  }
+
+  async listCalls(): Promise<readonly Call[]> {
+    await this.serve();
+    const drawName = () => `s${this.#world.prng.int(0, 4)}`;
+    return Array.from({ length: 4 }, () => ({ from: drawName(), to: drawName() }));
+  }
+
+  disconnect(): void {}
+
+  async startRollout(spec: ServiceSpec): Promise<void> {
+    await this.serve();
+    this.#verdictsAtMs.set(spec, this.#world.nowMs + this.#world.prng.int(0, 20_000));
+  }
+
+  async readRollout(spec: ServiceSpec): Promise<RolloutProgress> {
+    await this.serve();
+    const verdict = (spec as Version).behaviour.flaw === 'none' ? 'promoted' : 'rolled-back';
+    const state = this.#world.nowMs < (this.#verdictsAtMs.get(spec) ?? 0) ? 'running' : verdict;
+    return { version: spec.fields.version ?? '', state, share: 50, reason: state, changedAt: '' };
+  }
+
+  rollBack(): Promise<void> {
+    return this.serve();
+  }
+}
+
+export class SimulatedListing implements Listing {
+  /** What callers see. */
+  status: ListingState['status'] | 'draining' | undefined;
+  /** Whether callers have ever seen the instance `up`. */
+  wasOffered = false;
+  /** When callers had stopped calling. */
+  drainedAtMs: number | undefined;
+  /** Whether the supervisor has asked for the drain or the removal. */
+  isLeaving = false;
+  isClosed = false;
+  onUpdate = (_: ListingState) => {};
+  onDrain = () => {};
+
+  readonly #world: World;
+  readonly #registry: SimulatedRegistry;
+  readonly #id: string;
+  #writing = Promise.resolve();
+
+  constructor(world: World, registry: SimulatedRegistry, id: string) {
+    this.#world = world;
+    this.#registry = registry;
+    this.#id = id;
+  }
+
+  update(state: ListingState): Promise<void> {
+    this.onUpdate(state);
+    return this.#write(state.status);
+  }
+
+  async drain({ timeoutMs, lingerMs = 0 }: Drain): Promise<void> {
+    this.onDrain();
+    this.isLeaving = true;
+    await this.#write('draining');
+    await this.#world.answer(undefined, Math.max(lingerMs, this.#world.prng.int(0, timeoutMs / 2)));
+    this.drainedAtMs = this.#world.nowMs;
+  }
+
+  close(): Promise<void> {
+    this.isLeaving = true;
+    this.isClosed = true;
+    return this.#write(undefined);
+  }
+
+  #write(status: SimulatedListing['status']): Promise<void> {
+    this.#writing = this.#writing.then(async () => {
+      await this.#registry.serve();
+      this.status = status;
+      this.wasOffered ||= status === 'up';
+      this.#world.log(`  ${this.#id} is ${status ?? 'deregistered'}`);
+    });
+    return this.#writing;
+  }
+}

@@ -1,0 +1,91 @@
+/** Runs the real supervisor on virtual time, against simulated programs, ports and a registry. */
+import { type Host, MainLoop, Supervisor } from '../../../../packages/supervisor/src/index.ts';
+import { Oracle } from './oracle.ts';
+import { SimulatedProgram } from './program.ts';
+import { type SimulatedListing, SimulatedRegistry } from './registry.ts';
+import { drawScenario, type Event, type Version } from './scenario.ts';
+import { type Violation, World } from './world.ts';
+
+type Result = {
+  /** The first promise that was broken. */
+  readonly violation: Violation | undefined;
+  /** What happened until then. */
+  readonly timeline: readonly string[];
+  /** How many programs were started. */
+  readonly programs: number;
+};
+
+export async function runSupervisorSeed(seed: number): Promise<Result> {
+  const world = new World(seed);
+  const { services, events } = drawScenario(world.prng);
+  const registry = new SimulatedRegistry(world);
+  const oracle = new Oracle(world, registry);
+  const supervisor = new Supervisor(new MainLoop(world.clock), createHost(world, registry, oracle));
+  let takesCommands = false;
+  let shutdown = Promise.resolve();
+  let isOver = false;
+
+  const perform = async (event: Event) => {
+    switch (event.type) {
+      case 'restart': {
+        if (!takesCommands) return;
+        const { version, options } = event;
+        world.log(`> restart ${version.key} with ${version.replicas} replicas ${JSON.stringify(options)}`);
+        return oracle.checkRestart(version, options, supervisor.restart(version, options, world.log));
+      }
+      case 'stop':
+        if (!takesCommands) return;
+        world.log(`> stop ${event.key}`);
+        return oracle.checkStop(event.key, supervisor.stop(event.key));
+      case 'registry':
+        world.log(`> the registry is ${event.state}`);
+        return registry.setState(event.state);
+      case 'second Ctrl-C':
+        world.log('> a second Ctrl-C');
+        oracle.checkSecondCtrlC(shutdown);
+        return supervisor.hurry();
+      case 'shutdown':
+        world.log(`> a shutdown by ${event.cause}`);
+        shutdown = oracle.checkShutdown(services, () => supervisor.shutDown({ cause: event.cause }));
+        await shutdown;
+        // A program that starts after the end must be seen too.
+        isOver = await world.answer(true, 60_000);
+    }
+  };
+
+  for (const event of events) world.clock.schedule(event.atMs, () => void perform(event));
+  supervisor.start(services).then(
+    () => (takesCommands = true),
+    (error) => world.log(error.message),
+  );
+  await world.runUntil(() => isOver);
+  return { violation: world.violation, timeline: world.timeline, programs: oracle.programs.length };
+}
+
+function createHost(world: World, registry: SimulatedRegistry, oracle: Oracle): Host {
+  let lastNumber = 1000;
+  const findOwner = (port: number) =>
+    oracle.programs.find(({ isAlive, launch }) => isAlive && launch.port === port);
+  return {
+    registry,
+    say: world.log,
+    createId: ({ key }) => `${key}-${++lastNumber}`,
+    processes: {
+      start(spec, launch) {
+        const listing = registry.listings.get(launch.id) as SimulatedListing;
+        const program = new SimulatedProgram(world, spec as Version, launch, listing);
+        oracle.watch(program);
+        return { program, probe: program };
+      },
+    },
+    ports: {
+      reserve: () => world.answer(++lastNumber),
+      release() {},
+      isTaken: (port) => world.answer(findOwner(port)?.isListening === true),
+      inspect: (port) =>
+        world.answer(
+          findOwner(port)?.describePort() ?? { isKnown: true, isListening: false, connections: [] },
+        ),
+    },
+  };
+}

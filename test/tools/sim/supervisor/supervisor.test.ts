@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { IS_STRESS, SEED } from '../../../support/stress.ts';
+import { runSupervisorSeed } from './run.ts';
+
+const SEEDS = IS_STRESS ? 20_000 : 400;
+
+test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, async () => {
+  for (let seed = SEED; seed < SEED + SEEDS; seed++) {
+    const { violation } = await runSupervisorSeed(seed);
+    assert.equal(violation, undefined, `replay with: npm run sim:supervisor -- --from ${seed} --seeds 1`);
+  }
+});
+
+test('a seed gives the same run each time', async () => {
+  for (let seed = 1; seed <= 10; seed++)
+    assert.deepEqual(await runSupervisorSeed(seed), await runSupervisorSeed(seed));
+});
