@@ -1,5 +1,7 @@
 /** Writes the JSON Schema of `muster.yaml`, for editors. `musterd up` checks the file with the same table of fields. */
+import { CONDITIONS } from '../apps/musterd/src/application/dependencies.ts';
 import { SERVICE_FIELDS } from '../apps/musterd/src/application/fields.ts';
+import { HEALTHCHECK_MEMBERS } from '../apps/musterd/src/application/healthcheck.ts';
 import { CHECK_MEMBERS } from '../packages/contract/src/gen/names.ts';
 import type { Field } from '../packages/contract/src/instance-schema.ts';
 
@@ -16,6 +18,24 @@ const SHAPES: Record<Field['type'], object> = {
   check: { type: ['object', 'string'], propertyNames: { enum: CHECK_MEMBERS } },
 };
 
+/** These fields of Compose have members of their own. */
+const NESTED_SHAPES: Record<string, object> = {
+  depends_on: {
+    ...LIST,
+    type: ['object', 'array', 'string'],
+    additionalProperties: {
+      type: 'object',
+      properties: { condition: { enum: CONDITIONS }, required: SHAPES.boolean, restart: SHAPES.boolean },
+    },
+  },
+  healthcheck: {
+    type: 'object',
+    properties: Object.fromEntries(
+      HEALTHCHECK_MEMBERS.map((name) => [name, name === 'test' ? LIST : SHAPES.text]),
+    ),
+  },
+};
+
 const closeObject = (required: string, properties: object) => ({
   type: 'object',
   required: [required],
@@ -27,7 +47,7 @@ const closeObject = (required: string, properties: object) => ({
 export function formatApplicationSchema(): string {
   const fields = Object.entries(SERVICE_FIELDS).map(([name, { type, help, expected }]) => [
     name,
-    { description: `${help} It takes ${expected}.`, ...SHAPES[type] },
+    { description: `${help} It takes ${expected}.`, ...(NESTED_SHAPES[name] ?? SHAPES[type]) },
   ]);
   const services = {
     type: 'object',

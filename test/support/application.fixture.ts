@@ -16,7 +16,8 @@ const flood = (response) => {
   for (let i = 0; i < 1000; i++) process.stdout.write(lines);
   process.stdout.write('flood ' + ++flooded + ' has ended\\n', () => response.end());
 };
-const server = http.createServer({ keepAliveTimeout: 600000 }, async ({ url }, response) => {
+const server = http.createServer({ keepAliveTimeout: 600000 }, async ({ url, headers }, response) => {
+  if (headers['user-agent'] === 'muster-probe' && HOW !== 'unready') return response.writeHead(HOW === 'loading' ? 503 : 404).end();
   if (url === '/env') return response.end(JSON.stringify({ ...process.env, cwd: process.cwd(), args: process.argv.slice(2) }));
   if (url === '/flood') return flood(response);
   if (url === '/ready') isReady = true;
@@ -25,7 +26,8 @@ const server = http.createServer({ keepAliveTimeout: 600000 }, async ({ url }, r
   if (HOW === 'fails' || !isReady) response.statusCode = 500;
   response.end(JSON.stringify({ pid: process.pid, version }));
 });
-if (HOW === 'calls first') call(CALLS).then(() => server.listen(PORT));
+if (HOW === 'preforks') (require('node:net').createServer().listen(PORT), setTimeout(() => process.exit(3), 2000));
+else if (HOW === 'calls first') call(CALLS).then(() => server.listen(PORT));
 else setTimeout(() => server.listen(PORT), HOW === 'late' ? 1500 : HOW === 'deaf' ? 1e9 : 0);
 process.on('SIGINT', () => HOW === 'stubborn' || process.exit(0));
 process.on('SIGTERM', () => {

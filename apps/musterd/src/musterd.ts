@@ -37,6 +37,21 @@ const COMMANDS = groupCommands<Branch>({
       summary: 'Lists the programs that `up` runs',
       load: async () => (await import('./application/commands.ts')).PS,
     },
+    {
+      name: 'stop',
+      summary: 'Stops one service under `up`',
+      load: async () => (await import('./application/commands.ts')).STOP,
+    },
+    {
+      name: 'logs',
+      summary: "Prints a service's latest output under `up`",
+      load: async () => (await import('./application/commands.ts')).LOGS,
+    },
+    {
+      name: 'exec',
+      summary: "Runs a command with a service's folder and variables, or that service in this terminal",
+      load: async () => (await import('./application/exec.ts')).EXEC,
+    },
   ],
   Services: [
     {

@@ -130,6 +130,7 @@ export {
   INSTANCE_FIELDS,
   INSTANCE_FILTERS,
   isMap,
+  isWithin,
   NAME_FIELDS,
   parseRegistration,
   REASON,

@@ -52,11 +52,16 @@ describe('a stop', { concurrency: 2 }, () => {
     assert.equal(await stopped, 'exit code 0');
   });
 
-  test('by Ctrl-C waits neither for a stubborn program nor for an idle connection', {
+  test('by Ctrl-C waits for a stubborn program only for its grace period, and not for an idle connection', {
     skip: skipWithout('ip'),
   }, async () => {
     using project = await Project.create();
-    project.write({ a: calling('b', 'stubborn'), b: calling('a'), wrapped: WRAPPED });
+    const brief = { stop_grace_period: '1s' };
+    project.write({
+      a: { ...calling('b', 'stubborn'), ...brief },
+      b: calling('a'),
+      wrapped: { ...WRAPPED, ...brief },
+    });
     const up = await project.up();
     const idle = connect(Number((await project.get('a', '/env')).PORT)).on('error', () => {});
     idle.write('GET /env HTTP/1.1\r\nHost: a\r\n\r\n');

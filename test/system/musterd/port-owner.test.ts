@@ -21,7 +21,17 @@ const SERVER = `require('node:net').createServer((socket) => socket.destroy()).l
 async function run(t: TestContext, script: string) {
   const [cwd, port] = [temporaryDirectory('owner'), String(await freePorts(1))];
   const command = ['sh', '-c', `echo "started $MUSTER_RUN_ID"; ${script}`];
-  const args = [MUSTERD, 'run', 'shop', `--port=${port}`, '--linger=0', '--finish=0', '--', ...command];
+  const args = [
+    MUSTERD,
+    'run',
+    'shop',
+    `--port=${port}`,
+    '--scheme=tcp',
+    '--linger=0',
+    '--finish=0',
+    '--',
+    ...command,
+  ];
   const env = { MUSTER_ENDPOINTS: `${cluster.endpoints}`, NODE: process.execPath, SERVER };
   const child = new Child(process.execPath, args, { cwd, env });
   t.after(() => child.stop('SIGINT'));

@@ -1,14 +1,16 @@
-import { waitAtMost } from '@muster/base';
+import { deferred, sleep, waitAtMost } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { foregroundClock } from '@muster/sdk/node-clock';
 import {
   DEADLINES,
+  type Environment,
   MainLoop,
   type RestartOptions,
   type ServiceSpec,
   type Stop,
   Supervisor,
 } from '@muster/supervisor';
+import { freePort } from '../process/ports.ts';
 import { createHost } from '../supervisor/host.ts';
 import { Agents } from './agents.ts';
 import type { Requester } from './control.ts';
@@ -16,6 +18,21 @@ import { readApplication } from './file.ts';
 import type { Output } from './output.ts';
 import { describeReplica, type Row } from './rows.ts';
 import type { Source } from './service.ts';
+
+/** What `musterd exec` needs to run a program as `up` would. */
+export type ServiceContext = {
+  readonly spec: ServiceSpec;
+  /** The variables that the service's programs inherit, with its login. */
+  readonly env: Environment;
+  /** The proxy's port for each service that it calls. */
+  readonly ports: Readonly<Record<string, number>>;
+  /** The port of a running instance, or else one that an instance could have. */
+  readonly port: number;
+  /** Whether the login may register the service. */
+  readonly mayRegister: boolean;
+};
+
+type Named = { readonly key: string };
 
 /** A running `musterd up`. It connects the supervisor with the file, the output and the commands from other terminals. */
 export class Application {
@@ -27,11 +44,16 @@ export class Application {
 
   readonly #source: Source;
   readonly #keys: readonly string[];
+  readonly #output: Output;
+  /** The keys of the services that run under `musterd exec`. */
+  readonly #handedOver = new Set<string>();
+  readonly #stopped = deferred<void>();
 
   /** `keys` are the only services of the file that this application may run. An empty list allows all. */
   constructor(source: Source, keys: readonly string[], output: Output) {
     this.#source = source;
     this.#keys = keys;
+    this.#output = output;
     this.agents = new Agents(source.env, output.say);
     const host = createHost({
       say: (text) => output.say(`musterd: ${text}`),
@@ -45,20 +67,105 @@ export class Application {
   }
 
   list(): Row[] {
-    return this.supervisor.replicas.map((replica) => describeReplica(replica, this.proxyPort));
+    const rows = this.supervisor.replicas.map((replica) => describeReplica(replica, this.proxyPort));
+    return rows.map((row) =>
+      this.#handedOver.has(row.service) ? { ...row, reason: 'it runs under musterd exec' } : row,
+    );
   }
 
-  async restart(
-    { key, options }: { key: string; options: RestartOptions },
-    { say }: Requester,
-  ): Promise<void> {
-    await this.supervisor.restart(this.#readService(key), options, say);
-    say(`${key} is restarted`);
+  /** Restarts a service, and then the running services that depend on it with `restart: true`. */
+  async restart({ key, options }: Named & { options: RestartOptions }, requester: Requester): Promise<void> {
+    this.#refuseIfHandedOver(key);
+    const dependents = this.supervisor.replicas
+      .filter(
+        ({ isActive, spec }) =>
+          isActive && spec.dependsOn.some((needed) => needed.key === key && needed.restarts),
+      )
+      .map(({ spec }) => spec.key);
+
+    const spec = this.#readService(key);
+    await this.supervisor.restart(spec, options, requester.say);
+    requester.say(`${key} ${spec.kind === 'job' ? 'has completed' : 'is restarted'}`);
+
+    for (const dependent of new Set(dependents))
+      await this.restart({ key: dependent, options: { timeoutMs: options.timeoutMs } }, requester);
+  }
+
+  async stop({ key }: Named, { say }: Requester): Promise<void> {
+    this.#checkKnown(key);
+    this.#refuseIfHandedOver(key);
+    say(`${key} is stopping`);
+    await this.supervisor.stop(key);
+    this.#output.say(`musterd: ${key} is stopped`);
+    say(`${key} is stopped. \`musterd restart ${key}\` starts it again`);
+  }
+
+  async printLogs({ key, follows }: Named & { follows: boolean }, { print, gone }: Requester): Promise<void> {
+    this.#checkKnown(key);
+    const log = this.#output.findLog(key);
+    print(log.read());
+    if (follows) await log.follow(print, Promise.race([gone, this.#stopped.promise]));
+  }
+
+  async describe({ key }: Named): Promise<ServiceContext> {
+    const spec = this.#readService(key);
+    const { agent, ports, mayRegister } = await this.agents.openAccess(spec);
+    const running = this.#listReplicas(key).find(({ instance }) => instance.isRunning);
+    const port = running?.instance.port ?? spec.port ?? (await freePort(0)) ?? 0;
+    // JSON would lose the variables that `undefined` removes.
+    const env = { ...agent.registry.env, ...spec.variables };
+    return { spec, env, ports: Object.fromEntries(ports), port, mayRegister };
+  }
+
+  /** Stops a service for as long as the requester runs it. Resolves with whether `up` resumes it afterwards. */
+  async handOver({ key }: Named, requester: Requester): Promise<{ readonly resumes: boolean }> {
+    this.#refuseIfHandedOver(key);
+    const replicas = this.#listReplicas(key);
+    const isJob = replicas.some(({ spec }) => spec.kind === 'job');
+    if (isJob && replicas.some(({ isActive, status }) => isActive || status === 'waiting'))
+      throw new Failure(`${key} has not ended yet: wait for it, or end it with \`musterd stop ${key}\``);
+
+    const resumes = !isJob && replicas.some(({ status }) => status !== 'stopped');
+    this.#handedOver.add(key);
+    void this.#takeBack(key, requester, resumes);
+    if (resumes) requester.say(`musterd: up stops ${key} while it runs in this terminal`);
+    if (!isJob) await this.supervisor.stop(key, true);
+    return { resumes };
   }
 
   async shutDown(stop: Stop): Promise<void> {
     await this.supervisor.shutDown(stop);
+    this.#stopped.resolve();
     await waitAtMost(foregroundClock, DEADLINES.stop.hurriedRegistryMs, this.agents.close());
+  }
+
+  async #takeBack(key: string, requester: Requester, resumes: boolean): Promise<void> {
+    await requester.gone;
+    // The program of a killed `exec` runs until its watchdog has ended it.
+    if (!requester.hasFinished) await sleep(foregroundClock, 2 * DEADLINES.stop.watchdogGraceMs);
+    this.#handedOver.delete(key);
+    if (!resumes || this.supervisor.isShuttingDown) return;
+
+    const say = (text: string) => this.#output.say(`musterd: ${text}`);
+    try {
+      await this.supervisor.restart(this.#readService(key), {}, say);
+    } catch (error) {
+      say((error as Error).message);
+    }
+  }
+
+  #refuseIfHandedOver(key: string): void {
+    if (this.#handedOver.has(key))
+      throw new Failure(`${key} runs under \`musterd exec\`: end it there first`);
+  }
+
+  /** A service that runs is known even if the file has a mistake by now, or no longer has the service. */
+  #checkKnown(key: string): void {
+    if (this.#listReplicas(key).length === 0) this.#readService(key);
+  }
+
+  #listReplicas(key: string) {
+    return this.supervisor.replicas.filter(({ spec }) => spec.key === key);
   }
 
   /** Reads a service from the file as that is now. */

@@ -12,7 +12,7 @@ import type { CommandBody } from '../process/command.ts';
 import { ask, listRunning, type RunningUp } from './control.ts';
 import { formatTable } from './rows.ts';
 
-const LANE_FLAG = string('Means the copy in this lane, if several `musterd up` run the service.');
+export const LANE_FLAG = string('Means the copy in this lane, if several `musterd up` run the service.');
 
 async function requireRunning(): Promise<RunningUp[]> {
   const running = await listRunning();
@@ -23,7 +23,7 @@ async function requireRunning(): Promise<RunningUp[]> {
 }
 
 /** Returns the socket of the `up` that runs a service. Without a lane, the copy outside any lane comes first. */
-async function findUp(key: string, laneFlag: string): Promise<string> {
+export async function findUp(key: string, laneFlag: string): Promise<string> {
   const running = await requireRunning();
   const lane = resolveLane(laneFlag) || '';
   const exact = running.find(({ rows }) => rows.some((row) => row.service === key && row.lane === lane));
@@ -44,7 +44,10 @@ export const PS: CommandBody = {
 };
 
 const RESTART_FLAGS = {
-  timeout: duration('How long a new instance may take until it serves.', '1m'),
+  timeout: duration(
+    'How long a new instance may take until it serves. With 0s it has a minute, and a job has no limit.',
+    '0s',
+  ),
   lane: LANE_FLAG,
   canary: bool("Move the calls to the file's new version in steps, and back if that does worse."),
   steps: START_FLAGS.steps,
@@ -56,7 +59,8 @@ export const RESTART: CommandBody = {
   usage: 'SERVICE ...',
   arity: [1, Number.POSITIVE_INFINITY],
   description: `It reads the service from the file as that is now. For each replica it starts a new instance, waits until that serves, and
-then drains an old one. If a new instance fails, the old ones stay, and the command fails with the program's last lines.`,
+then drains an old one. If a new instance fails, the old ones stay, and the command fails with the program's last lines.
+A job runs again, and the command exits with the job's status. A stopped service is started.`,
   examples: ['musterd restart cart', 'musterd restart cart --canary --steps 25,50 --every 30s'],
   flags: RESTART_FLAGS,
   async run({ args, flags }) {
@@ -66,5 +70,36 @@ then drains an old one. If a new instance fails, the old ones stay, and the comm
       canary: canary ? { steps: steps.map(Number), every, deadline } : undefined,
     };
     for (const key of args) await ask(await findUp(key, lane), 'restart', { key, options });
+  },
+};
+
+export const STOP: CommandBody = {
+  usage: 'SERVICE ...',
+  arity: [1, Number.POSITIVE_INFINITY],
+  description: 'It drains the instances and ends their programs. `musterd restart` starts the service again.',
+  examples: ['musterd stop worker'],
+  flags: { lane: LANE_FLAG },
+  async run({ args, flags }) {
+    for (const key of args) await ask(await findUp(key, flags.lane as string), 'stop', { key });
+  },
+};
+
+export const LOGS: CommandBody = {
+  usage: 'SERVICE',
+  arity: [1, 1],
+  description:
+    "`up` keeps the last 256 KB of each service's output in memory, including that of instances that have ended.",
+  examples: ['musterd logs api', 'musterd logs worker --follow'],
+  flags: {
+    follow: bool('Keeps printing new lines, until Ctrl-C or the end of `up`.', false, { short: 'f' }),
+    lane: LANE_FLAG,
+  },
+  async run({ args: [key = ''], flags }) {
+    // A reader such as `head` leaves when it has had enough.
+    process.stdout.on('error', ({ code }: NodeJS.ErrnoException) => process.exit(code === 'EPIPE' ? 0 : 1));
+    await ask(await findUp(key, flags.lane as string), 'printLogs', {
+      key,
+      follows: flags.follow as boolean,
+    });
   },
 };

@@ -19,12 +19,12 @@ const ANSWER_MS = 10_000;
 const UNREAD_BYTES_MAX = 4 * 2 ** 20;
 
 /** The methods of `Application` that a command can call. */
-const METHODS = ['list', 'restart'] as const;
+const METHODS = ['list', 'restart', 'stop', 'printLogs', 'describe', 'handOver'] as const;
 type Method = (typeof METHODS)[number];
 type Params<M extends Method> = Parameters<Application[M]>[0];
 type Result<M extends Method> = Awaited<ReturnType<Application[M]>>;
 
-/** The one line that a command sends. */
+/** The first line that a command sends. */
 type Request = { readonly method: Method; readonly params: never };
 
 /** `up` sends any number of lines with `output`, and then one with `result` or `error`. */
@@ -39,6 +39,8 @@ type Answer = {
 export class Requester {
   /** Resolves when the command has gone. */
   readonly gone: Promise<void>;
+  /** Whether the command has sent a second line, which says that it leaves in order. */
+  hasFinished = false;
   readonly #socket: Socket;
   #droppedBytes = 0;
 
@@ -75,9 +77,11 @@ export async function serveControl(application: Application): Promise<Server> {
 
   const server = createServer((socket) => {
     const requester = new Requester(socket.on('error', () => {}));
-    createInterface({ input: socket })
-      .on('error', () => {})
-      .once('line', async (line) => requester.send(await answer(application, line, requester)));
+    const lines = createInterface({ input: socket }).on('error', () => {});
+    lines.once('line', async (line) => {
+      lines.once('line', () => (requester.hasFinished = true));
+      requester.send(await answer(application, line, requester));
+    });
   });
 
   // The path of a socket may have only about 100 bytes.
@@ -115,7 +119,11 @@ export async function ask<M extends Method>(path: string, method: M, params: Par
 }
 
 /** Does the same on a connection that stays open. */
-async function askOn<M extends Method>(socket: Socket, method: M, params: Params<M>): Promise<Result<M>> {
+export async function askOn<M extends Method>(
+  socket: Socket,
+  method: M,
+  params: Params<M>,
+): Promise<Result<M>> {
   if (method === 'list')
     socket.setTimeout(ANSWER_MS, () =>
       socket.destroy(new Error('it does not answer. Was it suspended with Ctrl-Z?')),

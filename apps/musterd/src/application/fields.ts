@@ -40,6 +40,23 @@ export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
   },
   restart: oneOf(['on-failure', 'always', 'unless-stopped', 'no'], 'When a program is started again.'),
   register: oneOf(['true', 'self', 'false'], 'With self, the program registers itself with the SDK.'),
+  depends_on: {
+    type: 'map',
+    expected: 'a list of services, or services with their conditions',
+    // `readDependencies` checks the value, because that needs the other services.
+    accepts: () => true,
+    help: 'The services that start before this one, and stop after it.',
+  },
+  healthcheck: {
+    type: 'map',
+    expected: "Compose's fields, such as test and interval",
+    accepts: isMap,
+    help: 'A command that exits with 0 while the program is ready, such as pg_isready.',
+  },
+  update_order: oneOf(
+    ['start-first', 'stop-first'],
+    'With stop-first, a restart never runs two copies side by side.',
+  ),
   name: { ...NAME_FIELDS.name, help: 'The name under which it registers. The default is its key.' },
   ...RUN_FIELDS,
 };
@@ -47,8 +64,9 @@ export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
 /** Compose's words for which the file has another word, or none. */
 const ADVICE = new Map([
   ['working_dir', 'did you mean directory?'],
-  ['healthcheck', 'did you mean check, or health with a path?'],
-  ['depends_on', 'leave it out, because a call waits for a service that is starting'],
+  ['deploy', 'did you mean replicas, or update_order?'],
+  ['ports', 'did you mean port? Other services need none, because they use a reference to this one'],
+  ['image', '`up` runs no containers, so give the command that starts the program'],
   ['env', 'did you mean environment?'],
 ]);
 
@@ -61,6 +79,8 @@ export type ServiceValues = Record<string, unknown> & {
   readonly replicas?: number;
   readonly restart?: 'on-failure' | 'always' | 'unless-stopped' | 'no';
   readonly register?: 'true' | 'self' | 'false';
+  readonly healthcheck?: Readonly<Record<string, unknown>>;
+  readonly update_order?: 'start-first' | 'stop-first';
   readonly name?: string;
 };
 
@@ -93,6 +113,7 @@ function convertValue(name: string, field: Field, value: unknown, env: Environme
   // These are expanded for each instance, because they may name its port.
   if (name === 'command') return value;
   if (name === 'environment') return areTexts(value) ? convertPairs(value as string[]) : value;
+  if (name === 'healthcheck') return isMap(value) ? convertHealthcheck(value, env) : value;
 
   const expanded = mapTexts(value, (text) => expand(name, text, { env }));
   if (typeof expanded === 'string') return parseFieldTexts(field, [expanded]);
@@ -103,6 +124,11 @@ function convertValue(name: string, field: Field, value: unknown, env: Environme
 function convertPairs(items: readonly string[]): Record<string, string> {
   const pairs = items.map((item) => (item.includes('=') ? item.split(/=(.*)/s) : [item, `\${${item}}`]));
   return Object.fromEntries(pairs);
+}
+
+function convertHealthcheck({ test, ...others }: Record<string, unknown>, env: Environment): unknown {
+  const expanded = mapTexts(others, (text) => expand('healthcheck', text, { env }));
+  return Object.assign({ test }, expanded);
 }
 
 /** The members of a check may be numbers and booleans, but its headers stay texts. */

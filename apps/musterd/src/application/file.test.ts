@@ -29,7 +29,14 @@ test('a mistake is told with its line, its cause and a near name', () => {
   for (const [fields, problem] of [
     ['replica: 2', /yaml:4: services.cart.replica: there is no such field: did you mean replicas\?$/],
     ['zone: a\nworking_dir: b', /:5: .* did you mean directory\?$/],
-    ['depends_on: [db]', /:4: .* a call waits for a service that is starting$/],
+    ['depends_on: [db]', /:4: services.cart.depends_on.db: the file has no service db/],
+    ['depends_on: [cart]', /:4: .* there is a cycle: cart -> cart\./],
+    ['depends_on:\n  cart:\n    condition: service_helthy', /:6: .* did you mean service_healthy\?$/],
+    ['healthcheck: {test: [pg_isready]}', /healthcheck.test: expected .* \[CMD, pg_isready\]$/],
+    ['healthcheck:\n  test: a\n  interval: 5', /:6: .* expected a time with its unit/],
+    ['healthcheck: {test: a, retry: 1}', /there is no such field/],
+    ['healthcheck: {test: a}\nhealth: /', /expected only one of/],
+    ['stop_signal: SIGFOO', /:4: .* expected a signal such as SIGINT/],
     ['weight: heavy', /:4: services.cart.weight: expected a number .*, got "heavy"$/],
     ['check:\n  http: /\n  interval: soon', /:6: services.cart.check.interval: expected/],
     ['directory: nowhere', /:4: services.cart.directory: there is no folder .*nowhere$/],
@@ -95,4 +102,44 @@ test('the shell gives way to a simple command', () => {
     (text) => plan(read(`services: {a: {command: ${text}}}`)[0] as ServiceSpec).command[2],
   );
   assert.deepEqual(scripts, ['exec serve $PORT', 'A=1 serve', 'build && serve']);
+});
+
+test('a cycle is told once, with its services', () => {
+  const services =
+    'a: {command: x, depends_on: [b]}, b: {command: x, depends_on: [c]}, c: {command: x, depends_on: [a]}';
+  assert.throws(() => read(`services: {${services}}`), { message: /^.*a cycle: c -> a -> b -> c\..*$/ });
+});
+
+test('a service is a job if another waits for its end, or if it takes no calls and is never started again', () => {
+  const specs = read(`services:
+    migrate: {command: x}
+    seed: {command: x, register: false, restart: no}
+    worker: {command: x, register: false}
+    checked: {command: x, register: false, restart: no, healthcheck: {test: y}}
+    db: {command: x, scheme: tcp}
+    api: {command: x, depends_on: {migrate: {condition: service_completed_successfully}}}`);
+  assert.deepEqual(
+    specs.map(({ kind, restart, health }) => `${kind} ${restart} ${health.readiness}`),
+    [
+      'job no uptime',
+      'job no uptime',
+      'worker on-failure uptime',
+      'worker no check',
+      'server on-failure port',
+      'server on-failure answer',
+    ],
+  );
+});
+
+test("a healthcheck, a signal and a grace period are read in Compose's forms", () => {
+  const check = "healthcheck: {test: [CMD, ready, -p, '%{PORT}'], interval: 10s, start_period: 1m}";
+  const spec = readCart(`${check}\nstop_signal: INT\nstop_grace_period: 1m30s`);
+  assert.deepEqual(plan(spec).test, ['ready', '-p', '80']);
+  assert.deepEqual([spec.health.startLimitMs, spec.stopSignal, spec.graceMs], [90_000, 'SIGINT', 90_000]);
+  assert.equal(
+    plan(readCart('healthcheck: {test: [CMD-SHELL, ready %%USER]}')).test?.[2],
+    'exec ready $USER',
+  );
+  for (const off of ['{test: [NONE]}', '{disable: true}'])
+    assert.equal(readCart(`healthcheck: ${off}`).health.readiness, 'answer');
 });

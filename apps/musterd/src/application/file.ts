@@ -3,21 +3,28 @@ import { readFileSync } from 'node:fs';
 import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { FieldError, isMap } from '@muster/contract';
-import type { ServiceSpec } from '@muster/supervisor';
+import type { Dependency, ServiceSpec } from '@muster/supervisor';
 import { type Document, isMap as isMapNode, LineCounter, parseDocument, type Scalar } from 'yaml';
+import { addDependencies, checkNoCycle, type DependencyGraph, readDependencies } from './dependencies.ts';
 import { refuse, suggest } from './mistakes.ts';
 import { readService, type Source } from './service.ts';
 
 /** Returns the services with these keys, or else all. Throws a `Failure` that has a line for each service with a mistake. */
-export function readApplication(source: Source, keys: readonly string[]): ServiceSpec[] {
+export function readApplication(
+  source: Source,
+  keys: readonly string[],
+  { withDependencies = false } = {},
+): ServiceSpec[] {
   const file = new ApplicationFile(source.file);
   const { services } = file;
   const names = Object.entries(services).map(([key, fields]) => String(Object(fields).name ?? key));
 
+  const graph = readGraph(file);
+
   const specs: ServiceSpec[] = [];
-  for (const key of file.selectKeys(keys)) {
+  for (const key of file.selectKeys(withDependencies ? addDependencies(graph, keys) : keys)) {
     file.noteMistakeOf(key, () => {
-      const spec = readService(key, services[key], source);
+      const spec = readService(key, services[key], source, graph);
       checkExclusiveFields(spec, specs);
       checkReferences(spec, names);
       specs.push(spec);
@@ -26,6 +33,18 @@ export function readApplication(source: Source, keys: readonly string[]): Servic
 
   file.throwMistakes();
   return specs;
+}
+
+function readGraph(file: ApplicationFile): DependencyGraph {
+  const keys = Object.keys(file.services);
+  const graph = new Map<string, Dependency[]>();
+  for (const [key, fields] of Object.entries(file.services)) {
+    file.noteMistakeOf(key, () => {
+      graph.set(key, readDependencies(Object(fields).depends_on, keys));
+      checkNoCycle(graph, key);
+    });
+  }
+  return graph;
 }
 
 /** The parsed file, and the mistakes that have been found in it. */

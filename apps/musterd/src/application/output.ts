@@ -6,6 +6,7 @@ import { waitAtMost } from '@muster/base';
 import { foregroundClock } from '@muster/sdk/node-clock';
 import type { Streams } from '../supervisor/program.ts';
 import { openProgramStreams } from './program-streams.ts';
+import { ServiceLog } from './service-log.ts';
 
 const STDOUT = 1;
 const QUEUED_BYTES_MAX = 16 * 2 ** 20;
@@ -17,6 +18,7 @@ const COLOURS = [36, 33, 32, 35, 34, 96, 93, 92, 95, 94];
 export class Output {
   readonly #hasColours = wantsColours();
   readonly #colours = new Map<string, number>();
+  readonly #logs = new Map<string, ServiceLog>();
   readonly #queue: Buffer[] = [];
   /** Labels are padded to this width. */
   #width = 0;
@@ -35,12 +37,21 @@ export class Output {
   }
 
   /** Opens the streams for one program of the service `key`. Each line of its output gets `label` before it. */
-  open(_key: string, label: string): Streams {
+  open(key: string, label: string): Streams {
     const prefix = this.#formatPrefix(label);
+    const log = this.findLog(key);
+    const logPrefix = label === key ? '' : `${label} | `;
     return openProgramStreams((lines) => {
+      log.append(addPrefix(logPrefix, lines));
       if (this.#queuedBytes > QUEUED_BYTES_MAX) this.#droppedBytes += lines.length + 1;
       else this.#add(Buffer.from(addPrefix(prefix, lines), 'latin1'));
     });
+  }
+
+  findLog(key: string): ServiceLog {
+    const log = this.#logs.get(key) ?? new ServiceLog();
+    this.#logs.set(key, log);
+    return log;
   }
 
   /** Resolves with whether everything was written within `timeoutMs`. */
@@ -88,6 +99,7 @@ export function describeDropped(bytes: number): string {
 }
 
 function addPrefix(prefix: string, lines: string): string {
+  if (prefix === '') return `${lines}\n`;
   return `${prefix}${lines.replaceAll('\n', `\n${prefix}`)}\n`;
 }
 

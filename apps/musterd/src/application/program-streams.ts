@@ -15,7 +15,8 @@ const PROMPT_MS = 2_000;
 const TAIL = { bytes: 4096, lines: 20 };
 /** A daemon may keep the pipe of an ended program open, so the rest of the output is awaited only this long. */
 const FLUSH_MS = 100;
-const INPUT = 'ignore';
+/** A program's input stays open and empty, because watchers such as `esbuild --watch` quit at its end. */
+const INPUT = 'pipe';
 
 /**
  * Opens one pipe for a program's standard output and error. `print` gets whole lines without the last line feed, as Latin-1, which

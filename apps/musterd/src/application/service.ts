@@ -7,7 +7,9 @@ import { checkValue, NAME_FIELDS } from '@muster/contract';
 import type { Environment, ServiceKind, ServiceSpec } from '@muster/supervisor';
 import { escapeDollars, expand } from '../supervisor/references.ts';
 import { buildSpec, RUN_FIELDS } from '../supervisor/run-options.ts';
+import { type DependencyGraph, isAwaited } from './dependencies.ts';
 import { readValues, type ServiceValues } from './fields.ts';
+import { readHealthcheck } from './healthcheck.ts';
 import { refuse } from './mistakes.ts';
 
 /** A service with any of these variables has a login of its own, and inherits none of them. */
@@ -24,7 +26,12 @@ export type Source = {
 };
 
 /** Throws a `FieldError` for the first mistake. */
-export function readService(key: string, fields: unknown, source: Source): ServiceSpec {
+export function readService(
+  key: string,
+  fields: unknown,
+  source: Source,
+  graph: DependencyGraph,
+): ServiceSpec {
   checkValue('', NAME_FIELDS.name, key);
   const values = readValues(fields, source.env);
   const directory = findDirectory(values, source);
@@ -34,26 +41,51 @@ export function readService(key: string, fields: unknown, source: Source): Servi
   if (/^\d+$/.test(environment.PORT ?? '')) given.listenPort ??= Number(environment.PORT);
   if (source.lane) given.lane = source.lane;
 
+  const health = values.healthcheck && readHealthcheck(values.healthcheck);
+  if (health && hasPortCheck(values))
+    refuse('healthcheck', 'expected only one of healthcheck, check, and health with a path');
+  const kind = chooseKind(key, values, graph);
+
   const declaration = {
     key,
     name: values.name ?? key,
-    kind: chooseKind(values),
+    kind,
     command: values.command,
     directory,
     env,
     environment,
     replicas: values.replicas ?? 1,
-    restart: chooseRestart(values),
+    restart: chooseRestart(values, kind),
+    dependsOn: graph.get(key) ?? [],
+    updateOrder: values.update_order,
+    ...(health && { health }),
   };
   return buildSpec(declaration, given);
 }
 
-function chooseKind({ register }: ServiceValues): ServiceKind {
+function chooseKind(key: string, values: ServiceValues, graph: DependencyGraph): ServiceKind {
+  const { register, restart } = values;
+  if (isAwaited(graph, key, 'service_completed_successfully')) {
+    const because = `because another service waits for ${key} to complete`;
+    if (register && register !== 'false') refuse('register', `expected false, ${because}`);
+    if (restart === 'always' || restart === 'unless-stopped')
+      refuse('restart', `expected no or on-failure, ${because}`);
+    return 'job';
+  }
+
   if (register === 'self') return 'self-registering';
-  return register === 'false' ? 'worker' : 'server';
+  if (register !== 'false') return 'server';
+  const isMeantToStay =
+    values.healthcheck || hasPortCheck(values) || isAwaited(graph, key, 'service_healthy');
+  return restart === 'no' && !isMeantToStay ? 'job' : 'worker';
 }
 
-function chooseRestart({ restart = 'on-failure' }: ServiceValues): ServiceSpec['restart'] {
+function hasPortCheck({ check, health }: ServiceValues): boolean {
+  return check !== undefined || String(health).startsWith('/');
+}
+
+function chooseRestart({ restart }: ServiceValues, kind: ServiceKind): ServiceSpec['restart'] {
+  if (restart === undefined) return kind === 'job' ? 'no' : 'on-failure';
   return restart === 'unless-stopped' ? 'always' : restart;
 }
 

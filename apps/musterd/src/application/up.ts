@@ -1,7 +1,7 @@
 /** `musterd up`: runs the services of `muster.yaml`, each as `musterd run` would. */
 import type { Server } from 'node:net';
 import { deferred } from '@muster/base';
-import { createFieldFlags, Failure, LANE_FIELD, resolveLane, string } from '@muster/cli/command-line';
+import { bool, createFieldFlags, Failure, LANE_FIELD, resolveLane, string } from '@muster/cli/command-line';
 import { checkValues } from '@muster/contract';
 import { PROXY_PORT } from '@muster/proxy/port';
 import { DEADLINES, type Replica, type Say, type ServiceSpec, type Stop } from '@muster/supervisor';
@@ -42,6 +42,7 @@ on the port in PORT, and is started again if it crashes. A service takes the fla
   examples: ['musterd up', 'musterd up frontend --lane alice'],
   flags: {
     file: string('The file with the services.', 'muster.yaml', { file: true, short: 'f' }),
+    'no-deps': bool('Runs the named services without those that they depend on. --lane implies it.'),
     ...createFieldFlags({ lane: LANE_FIELD }),
     ...PROJECT_FLAGS,
   },
@@ -51,7 +52,14 @@ on the port in PORT, and is started again if it crashes. A service takes the fla
     );
     const lane = (flags.lane as string[] | undefined)?.at(-1);
     const registryFlags = [...own, ...args.slice(dashAt ?? args.length)];
-    return up({ file: flags.file as string, keys: args.slice(0, dashAt), lane, registryFlags });
+    const withDependencies = !flags['no-deps'] && !lane;
+    return up({
+      file: flags.file as string,
+      keys: args.slice(0, dashAt),
+      withDependencies,
+      lane,
+      registryFlags,
+    });
   },
 };
 
@@ -59,6 +67,9 @@ type UpOptions = {
   readonly file: string;
   /** The services to run. The default is all. */
   readonly keys?: readonly string[];
+  /** Whether the services that `keys` depend on run too. */
+  readonly withDependencies?: boolean;
+  /** A lane that replaces those in the file. */
   readonly lane?: string | undefined;
   /** The flags of plain `musterd`, for a registry that has to be started. */
   readonly registryFlags: readonly string[];
@@ -69,7 +80,7 @@ type UpOptions = {
 /** Why `up` ends. With an `error`, its exit status is not 0. */
 type Outcome = { readonly cause: Stop['cause']; readonly error?: Error | undefined };
 
-/** Runs an application until a stop signal, and then exits. Rejects with a `Failure` if it has started no program. */
+/** Runs an application until a stop signal, or until nothing is left to run, and then exits. Rejects with a `Failure` if it has failed. */
 export async function up(options: UpOptions): Promise<void> {
   const source = describeSource(options);
   const specs = await chooseServices(source, options);
@@ -94,7 +105,10 @@ export async function up(options: UpOptions): Promise<void> {
       output.say(`musterd: commands such as ps and restart will not work: ${message}`);
       return undefined;
     });
-    await reportStart(application, banner, options, output.say);
+    void reportStart(application, banner, options, output.say);
+
+    await application.loop.waitUntil(() => application.supervisor.hasNothingLeftToRun);
+    outcome.resolve({ cause: 'signal', error: findFailure(application.supervisor.replicas) });
   };
   run().catch((error) => outcome.resolve({ cause: 'signal', error: convertToFailure(error) }));
 
@@ -119,15 +133,34 @@ function describeSource({ file, lane }: UpOptions): Source {
   return { file, env, lane: lane && env.MUSTER_LANE };
 }
 
-/** Reads the services that are to run. Rejects with a `Failure` if another `up` runs one of them. */
-async function chooseServices(source: Source, { keys = [] }: UpOptions): Promise<ServiceSpec[]> {
-  const specs = readApplication(source, keys);
-  const elsewhere = (await listRunning()).flatMap(({ rows }) => rows);
-  for (const { key, fields } of specs) {
-    if (elsewhere.some(({ service, lane }) => service === key && lane === (fields.lane ?? '')))
-      throw new Failure(`${key} runs under another \`musterd up\` already: \`musterd restart\` replaces it`);
-  }
-  return specs;
+/** Reads the services that are to run. Another `up` may run a dependency, but none of the services that were asked for. */
+async function chooseServices(
+  source: Source,
+  { keys = [], withDependencies = false }: UpOptions,
+): Promise<ServiceSpec[]> {
+  const specs = readApplication(source, keys, { withDependencies });
+  const rows = (await listRunning()).flatMap((running) => running.rows);
+  const runsElsewhere = ({ key, fields }: ServiceSpec) =>
+    rows.some(({ service, lane }) => service === key && lane === (fields.lane ?? ''));
+
+  const taken = specs.filter(runsElsewhere).find(({ key }) => keys.length === 0 || keys.includes(key));
+  if (taken)
+    throw new Failure(
+      `${taken.key} runs under another \`musterd up\` already: \`musterd restart\` replaces it`,
+    );
+  return specs.filter((spec) => !runsElsewhere(spec));
+}
+
+/** Returns why an application that has ended by itself has failed, with the exit status of its first failed program. */
+function findFailure(replicas: readonly Replica[]): Failure | undefined {
+  const culprit = replicas.find(({ status }) => status === 'failed') ?? replicas.find(({ isUp }) => !isUp);
+  if (!culprit) return undefined;
+
+  const { label, problem, instance } = culprit;
+  return new Failure(
+    `Nothing is left to run, and ${label} has failed: ${problem}`,
+    instance.ending?.status || 1,
+  );
 }
 
 function listenToSignals({ supervisor }: Application, say: Say, end: (outcome: Outcome) => void): void {

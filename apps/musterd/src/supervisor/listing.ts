@@ -56,10 +56,10 @@ class OwnListing implements Listing {
     }
   }
 
-  async drain({ timeoutMs, lingerMs, hasSuccessor }: Drain): Promise<void> {
+  async drain({ timeoutMs, lingerMs, refusesCalls }: Drain): Promise<void> {
     const registration = await this.#stopRegistering();
     if (!registration) return;
-    if (hasSuccessor) registration.change({ status: 'draining', weight: 0 }).catch(() => {});
+    if (refusesCalls) registration.change({ status: 'draining', weight: 0 }).catch(() => {});
 
     const drained = deferred<void>();
     const left = registration.drain({
@@ -110,7 +110,7 @@ class OwnListing implements Listing {
 }
 
 /**
- * The entry of a program that registers itself. The supervisor writes it only before the program runs and after a crash. It does so
+ * The entry of a program that registers itself. The supervisor writes it only before the program runs and after a failure. It does so
  * with single requests, because a registration of the SDK would take the entry back from the program.
  */
 class SharedListing implements Listing {

@@ -1,4 +1,6 @@
 /** What describes a program: the flags and variables of `musterd run`, which are also the fields of a service in `muster.yaml`. */
+import { constants } from 'node:os';
+import { goDurationMs } from '@muster/base';
 import {
   createFieldFlags,
   Failure,
@@ -16,10 +18,10 @@ import {
   formatVariable,
   INSTANCE_FIELDS,
   type InstancePut,
+  isWithin,
   NAME_FIELDS,
   parseDurationMs,
   parseRegistration,
-  parseSeconds,
   parseUrlPort,
   REGISTRATION_FIELDS,
   readVariables,
@@ -29,6 +31,8 @@ import {
   type Environment,
   type HealthSpec,
   type ServiceSpec,
+  type Signal,
+  speaksHttp,
   takesCalls,
   type UpstreamSpec,
 } from '@muster/supervisor';
@@ -38,6 +42,7 @@ import type { Invocation } from '../process/command.ts';
 import { PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
 import { ALL_SERVICES, planLaunch } from './launch.ts';
 
+const DAY_MS = 86_400_000;
 const SECONDS = {
   type: 'number',
   expected: 'up to 3600 seconds',
@@ -71,8 +76,17 @@ export const RUN_FIELDS = {
     ...SECONDS,
     help: 'Then wait for up to this many seconds until the program has no connections. The default is 7.5 s, and at Ctrl-C 30 s for a request without a response.',
   },
+  stop_signal: {
+    type: 'text',
+    flag: 'stop-signal',
+    expected: 'a signal such as SIGINT',
+    accepts: (text) => parseSignal(String(text)) !== undefined,
+    help: 'The signal that stops the program, such as SIGINT. By default, up sends SIGTERM, and run passes on the signal that it got.',
+  },
   stop_grace_period: {
-    ...INSTANCE_FIELDS.warmup,
+    type: 'number',
+    expected: 'a time of up to 24h, such as 30s or 1m30s',
+    accepts: (time) => isWithin(convertToMs(time as string), 0, DAY_MS),
     flag: 'stop-grace-period',
     help: 'Kill the program if it still runs this long after its signal, such as 30s. The default is 10s, but run sets no limit after SIGTERM.',
   },
@@ -100,8 +114,8 @@ const HAS_PORT = /^[^/]+\/\/[^/?#]*:\d+(?:[/?#]|$)/;
 export const RUN_DEFINITION = {
   usage: 'NAME [FLAGS] -- COMMAND ...',
   description: `COMMAND must listen on the port in the variable PORT; '$PORT' in quotes becomes that port in the arguments, too.
-It is registered as an instance of service NAME when the port answers, and is healthy while the port is open, unless --check or
---health /PATH asks for more.
+It gets calls as an instance of service NAME once it has answered a request, and not with 503. It is healthy while its port is open,
+unless --check or --health /PATH asks for more. A program that speaks neither HTTP nor gRPC needs --scheme tcp.
 
 At a shutdown, callers that use Muster's SDK are waited for, for 5 s at most, and --linger SECONDS gives others time.
 The program gets the signal when its requests in flight have finished.`,
@@ -122,7 +136,7 @@ The program gets the signal when its requests in flight have finished.`,
       'Calling other services': ['upstream', 'env', 'proxy', 'cache-file'],
       'Where callers reach the program': ['address', 'url', 'listen-port', 'scheme'],
       'Which calls it gets': ['tag', 'meta', 'weight', 'warmup', 'lane'],
-      'Health and shutdown': ['check', 'ttl', 'linger', 'finish', 'stop-grace-period'],
+      'Health and shutdown': ['check', 'ttl', 'linger', 'finish', 'stop-signal', 'stop-grace-period'],
     },
   ),
   /** `npm exec` takes the dashes away. */
@@ -145,6 +159,7 @@ type RunValues = Record<string, unknown> & {
   scheme?: string;
   linger?: number;
   finish?: number;
+  stop_signal?: string;
   stop_grace_period?: number | string;
   upstream?: string[];
   proxy?: boolean;
@@ -212,7 +227,7 @@ export function buildSpec(declaration: Declaration, given: Record<string, unknow
     restart: 'no',
     dependsOn: [],
     updateOrder: undefined,
-    stopSignal: undefined,
+    stopSignal: parseSignal(values.stop_signal ?? ''),
     lingerMs: convertToMs(values.linger),
     finishMs: convertToMs(values.finish),
     graceMs: convertToMs(values.stop_grace_period),
@@ -267,7 +282,9 @@ function planHealth(spec: Pick<ServiceSpec, 'kind' | 'scheme' | 'fields'>): Heal
 }
 
 function chooseReadiness(spec: Pick<ServiceSpec, 'kind' | 'scheme' | 'fields'>): HealthSpec['readiness'] {
-  return takesCalls(spec) ? 'check' : 'uptime';
+  if (spec.fields.check || spec.kind === 'self-registering') return 'check';
+  if (!takesCalls(spec)) return 'uptime';
+  return speaksHttp(spec) ? 'answer' : 'port';
 }
 
 /** Returns the listed upstreams and those that a placeholder names. A trial launch finds the latter, and any bad placeholder too. */
@@ -288,5 +305,14 @@ function listUpstreams(spec: ServiceSpec): UpstreamSpec[] {
 /** A number counts seconds, and a text has its unit. */
 function convertToMs(time: number | string | undefined): number | undefined {
   if (time === undefined) return undefined;
-  return 1000 * (typeof time === 'number' ? time : (parseSeconds(time) as number));
+  return typeof time === 'number' ? time * 1000 : goDurationMs(String(time));
+}
+
+/** Takes `SIGINT`, `INT` or `2`, as Docker does. */
+function parseSignal(text: string): Signal | undefined {
+  const word = text.toUpperCase();
+  const found = Object.entries(constants.signals).find(([name, number]) =>
+    [name, name.slice('SIG'.length), `${number}`].includes(word),
+  );
+  return found?.[0] as Signal | undefined;
 }

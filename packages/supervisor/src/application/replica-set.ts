@@ -9,6 +9,8 @@ export class ReplicaSet {
   all: readonly Replica[] = [];
   readonly #loop: MainLoop;
   readonly #host: Host;
+  /** A service keeps its place in `all` across restarts. */
+  readonly #ranks = new Map<string, number>();
 
   constructor(loop: MainLoop, host: Host) {
     this.#loop = loop;
@@ -21,7 +23,9 @@ export class ReplicaSet {
 
   add(spec: ServiceSpec, index: number): Replica {
     const replica = new Replica(this.#loop, this.#host, spec, index);
-    this.all = [...this.all, replica];
+    if (!this.#ranks.has(spec.key)) this.#ranks.set(spec.key, this.#ranks.size);
+    const getRank = ({ spec }: Replica) => this.#ranks.get(spec.key) ?? 0;
+    this.all = [...this.all, replica].sort((a, b) => getRank(a) - getRank(b));
     return replica;
   }
 

@@ -118,8 +118,8 @@ export type Drain = {
   readonly timeoutMs: number;
   /** The least time that the drain takes. By default the SDK decides. */
   readonly lingerMs: number | undefined;
-  /** Callers are to wait for a successor. They would otherwise call a draining instance while it is the only one. */
-  readonly hasSuccessor: boolean;
+  /** New calls are to wait, or to fail. Callers would otherwise call a draining instance while it is the only one. */
+  readonly refusesCalls: boolean;
 };
 
 /** One instance's entry in the registry. */
@@ -146,7 +146,7 @@ export interface Registry {
   createListing(spec: ServiceSpec, id: string): Listing;
   /** Lists who calls whom, including calls that the file does not declare. */
   listCalls(): Promise<readonly Call[]>;
-  /** Closes the idle connections from the supervisor's own proxy to a service, which works without a registry too. */
+  /** Ends the idle and the endless connections from the supervisor's own proxy to a service, which works without a registry too. */
   disconnect(spec: ServiceSpec): void;
   /** Rejects with advice for the user. */
   startRollout(spec: ServiceSpec, start: RolloutStart): Promise<void>;

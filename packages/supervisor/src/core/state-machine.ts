@@ -1,7 +1,7 @@
 import type { MainLoop } from './main-loop.ts';
 
 /** A machine's table has one row for each state. */
-export type States<Name extends string> = Record<
+type States<Name extends string> = Record<
   Name,
   {
     /** Runs once, when the machine comes from another state. */

@@ -240,7 +240,9 @@ export class Instance {
 
   #publishHealth(): void {
     assert(this.#monitor !== undefined, 'a running program has a monitor');
-    if (this.spec.kind !== 'self-registering') this.#registration.publish(this.#monitor.describe());
+    const state = this.#monitor.describe();
+    // A program that registers itself also tells its own health, unless it has failed to register.
+    if (this.spec.kind !== 'self-registering' || state.status === 'down') this.#registration.publish(state);
 
     if (this.isUnhealthy === this.#wasUnhealthy) return;
     this.#wasUnhealthy = this.isUnhealthy;

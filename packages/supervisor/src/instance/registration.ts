@@ -1,7 +1,7 @@
 import { DEADLINES } from '../core/deadlines.ts';
 import type { Host, Listing, ListingState } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
-import type { ServiceSpec } from '../core/service-spec.ts';
+import { type ServiceSpec, speaksHttp } from '../core/service-spec.ts';
 import type { Stop } from './stop.ts';
 
 /** Tells the registry of one instance, and says how far the registry has got. No step waits for a registry that refuses connections. */
@@ -63,13 +63,17 @@ export class Registration {
   /** Lists the instance as `down`. Its removal would otherwise look like a drain, for which no alert fires. */
   publishFailure(reason: string): void {
     const { url, health = 'unknown' } = this.#state ?? {};
+    // This reason is news, even if the instance is listed as down for another.
+    this.#state = undefined;
     this.publish({ status: 'down', url, health, reason });
   }
 
   drain({ cause, stopsRegistry, hasSuccessor = false }: Stop): void {
     const asksCallers = this.hasOfferedCalls && !stopsRegistry;
     const timeoutMs = asksCallers ? DEADLINES.stopBy[cause].drainMs : 0;
-    const drained = this.#listing.drain({ timeoutMs, lingerMs: this.#spec.lingerMs, hasSuccessor });
+    // The clients of a database connect again at once, and would hold up its stop.
+    const refusesCalls = hasSuccessor || !speaksHttp(this.#spec);
+    const drained = this.#listing.drain({ timeoutMs, lingerMs: this.#spec.lingerMs, refusesCalls });
     this.#drain = this.#loop.track(drained);
     this.#checkReachability();
   }

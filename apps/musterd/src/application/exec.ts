@@ -1,0 +1,93 @@
+/** `musterd exec`: runs a command, or a service itself, in the user's terminal with what `up` gives that service. */
+import { spawn } from 'node:child_process';
+import { connect } from 'node:net';
+import { Failure } from '@muster/cli/command-line';
+import { foregroundClock } from '@muster/sdk/node-clock';
+import { type Ending, type Environment, Instance, MainLoop } from '@muster/supervisor';
+import { formatClientName, openRegistry } from '../client/registry-client.ts';
+import type { CommandBody } from '../process/command.ts';
+import { Agent } from '../supervisor/agent.ts';
+import { awaitEnding, exitLike, passSignals, say } from '../supervisor/foreground.ts';
+import { createHost } from '../supervisor/host.ts';
+import { planLaunch } from '../supervisor/launch.ts';
+import { describeFailedStart } from '../supervisor/program.ts';
+import { setVariables } from '../supervisor/run-options.ts';
+import type { ServiceContext } from './application.ts';
+import { findUp, LANE_FLAG } from './commands.ts';
+import { ask, askOn } from './control.ts';
+
+/** These variables describe the user's terminal, which may differ from that of `up`. */
+const TERMINAL_VARIABLES = ['TERM', 'COLORTERM', 'COLUMNS', 'LINES', 'NO_COLOR', 'FORCE_COLOR'];
+
+export const EXEC: CommandBody = {
+  usage: 'SERVICE [-- COMMAND ...]',
+  arity: [1, Number.POSITIVE_INFINITY],
+  description: `The command gets the service's folder and variables, and reaches other services as the service does. \`exec\` exits with
+the command's status.
+
+Without a command, the service itself runs in this terminal, where a debugger can read your input. \`up\` stops its own
+instances of the service meanwhile, so that this one gets all calls, and starts them again afterwards.`,
+  examples: ['musterd exec api -- python manage.py shell', 'musterd exec api'],
+  flags: { lane: LANE_FLAG },
+  async run({ args: [key = '', ...command], dashAt, flags }) {
+    if (dashAt !== undefined && dashAt !== 1)
+      throw new Failure('expected one service before the dashes: musterd exec SERVICE -- COMMAND', 2);
+
+    const path = await findUp(key, flags.lane as string);
+    const context = await ask(path, 'describe', { key });
+    exitLike(await (command.length > 0 ? runCommand(context, command) : runService(context, path)));
+  },
+};
+
+/** The command stays in this process group, so the terminal is its own and sends it Ctrl-C. */
+function runCommand(context: ServiceContext, [file = '', ...args]: readonly string[]): Promise<Ending> {
+  const { spec, ports, port } = context;
+  const findPort = (service: string) => ports[service] as number;
+  const { env } = planLaunch(spec, { id: '', port, findPort, env: chooseEnvironment(context) });
+  const child = spawn(file, args, { cwd: spec.directory, env, stdio: 'inherit' });
+
+  for (const signal of ['SIGINT', 'SIGQUIT'] as const) process.on(signal, () => {});
+  for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR1'] as const)
+    process.on(signal, () => child.kill(signal));
+  return new Promise((resolve) => {
+    child.once('error', (error) => resolve(describeFailedStart(file, error)));
+    child.once('exit', (status, signal) => resolve(signal ? { signal } : { status: status ?? 1 }));
+  });
+}
+
+async function runService(context: ServiceContext, path: string): Promise<Ending> {
+  const { spec, mayRegister } = context;
+  setVariables({});
+  const registry = await openRegistry(
+    {},
+    { clientName: formatClientName(spec.name) },
+    chooseEnvironment(context),
+  );
+  const agent = new Agent(registry, say);
+  // The program calls others through the proxy of `up`, whose ports may be fixed.
+  const access = { agent, mayRegister, ports: new Map(Object.entries(context.ports)) };
+  const host = createHost({ say, openAccess: async () => access, openStreams: () => ({ stdio: 'inherit' }) });
+  await host.registry.prepare(spec);
+
+  const connection = connect(path).on('error', () => {});
+  const { resumes } = await askOn(connection, 'handOver', { key: spec.key }).catch(async (error) => {
+    connection.destroy();
+    await agent.close();
+    throw error;
+  });
+
+  const loop = new MainLoop(foregroundClock);
+  const instance = new Instance(loop, host, spec);
+  passSignals(instance, { hasSuccessor: resumes });
+  connection.resume().once('close', () => instance.stop({ cause: 'signal' }));
+  instance.start();
+
+  const ending = await awaitEnding(loop, instance, agent);
+  await new Promise((resolve) => connection.write('ended\n', resolve));
+  return ending;
+}
+
+function chooseEnvironment({ env }: ServiceContext): Environment {
+  const terminal = TERMINAL_VARIABLES.map((name) => [name, process.env[name]]);
+  return { ...env, ...Object.fromEntries(terminal) };
+}
