@@ -15,8 +15,8 @@ import { until } from '../../support/until.ts';
 
 /** These guides need a project, and commands that keep running. */
 const WITH_MUSTERD = ['other-languages.md', 'application.md', 'canaries.md'];
-/** `test/interop/guides.test.ts` follows this guide, which needs grpcio. */
-const WITH_GRPC = 'grpc.md';
+/** The interop tier follows these guides, which need grpcio or Django. */
+const IN_INTEROP = ['grpc.md', 'databases.md'];
 const WITH_TWO_CLUSTERS = 'clusters.md';
 /** The commands of these guides look at what their examples have done. */
 const AFTER_EXAMPLE = ['incidents.md', 'lanes.md'];
@@ -24,7 +24,7 @@ const AFTER_EXAMPLE = ['incidents.md', 'lanes.md'];
 for (const page of readdirSync(GUIDES)) {
   const guide = readFileSync(new URL(page, GUIDES), 'utf8');
   const blocks = guide.match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm);
-  if (blocks === null || [...WITH_MUSTERD, WITH_GRPC, WITH_TWO_CLUSTERS].includes(page)) continue;
+  if (blocks === null || [...WITH_MUSTERD, ...IN_INTEROP, WITH_TWO_CLUSTERS].includes(page)) continue;
   test(`the commands of ${page} run`, { skip: skipWithout('curl', 'dig', 'jq') }, async (t) => {
     const cluster = await startMuster(1, { flags: ['--listen-dns=127.0.0.1:0'] });
     t.after(() => cluster.close());

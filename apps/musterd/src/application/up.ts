@@ -26,8 +26,9 @@ const FLUSH_MS = 300;
 
 export const UP: CommandBody = {
   usage: '[SERVICE ...] [FLAGS] [-- REGISTRY_FLAG ...]',
-  description: `It uses the registry in MUSTER_ENDPOINTS, or else this project's, which it starts unless that runs. Each program must listen
-on the port in PORT, and is started again if it crashes. A service takes the flags of \`musterd run\` as fields:
+  description: `It uses the registry in MUSTER_ENDPOINTS, or else this project's, which it starts unless that runs. A server must listen
+on the port in PORT, and is started again if it crashes. A database has "scheme: tcp", and a worker has "register: false".
+A service takes Compose's depends_on and healthcheck, and the flags of \`musterd run\`, as fields:
 
   services:
     frontend:

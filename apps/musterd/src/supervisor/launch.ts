@@ -54,7 +54,7 @@ function listProvidedVariables(
   { id, port, env, findPort }: LaunchContext,
 ): NodeJS.ProcessEnv {
   const provided: NodeJS.ProcessEnv = { ...env, ...spec.variables, PORT: String(port) };
-  if (spec.kind === 'self-registering') provided.MUSTER_ID = id;
+  if (spec.kind === 'self-registering' || spec.kind === 'worker') provided.MUSTER_ID = id;
 
   for (const { service, isListed } of spec.upstreams)
     if (isListed) Object.assign(provided, formatUpstreamVariables(service, findPort(service)));
