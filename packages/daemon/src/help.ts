@@ -23,13 +23,19 @@ export function formatHelp({ usage, paragraphs, examples, rows }: HelpPage): str
     const start = label.length > width ? label + indent : label.padEnd(width + 2);
     return `\n  ${start}${wrap(text, PAGE_WIDTH - width - 4).join(indent)}`;
   };
-  const blocks = [`Usage: ${usage}`, ...paragraphs.map((text) => wrap(text, PAGE_WIDTH).join('\n'))];
+  const blocks = [`Usage: ${usage}`, ...paragraphs.map(formatParagraph)];
   if (examples) blocks.push(['Examples:', ...examples].join('\n  '));
   for (const title of new Set(rows.map(({ section }) => section))) {
     const lines = rows.filter(({ section }) => section === title).map(formatRow);
     blocks.push(`${title}:${lines.join('')}`);
   }
   return `${blocks.join('\n\n')}\n`;
+}
+
+/** An indented block, such as an example of a file, keeps its lines. */
+function formatParagraph(text: string): string {
+  const isIndented = text.split('\n').every((line) => line.startsWith('  '));
+  return isIndented ? text : wrap(text, PAGE_WIDTH).join('\n');
 }
 
 function wrap(text: string, width: number): string[] {
