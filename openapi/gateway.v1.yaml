@@ -2995,7 +2995,9 @@ components:
         servingSince:
           type: string
           format: date-time
-          description: When an instance with a `warmup` last began to get calls, by the receiving server's clock.
+          description: |
+            When the instance last began to get calls, by the receiving server's clock. Only an instance that has a `warmup`,
+            or that was registered without an address, has this time.
         ttl: { type: integer, description: Seconds }
         leaseId: { $ref: "#/components/schemas/LeaseId" }
         permanent: { type: boolean, description: It has no lease and stays until it is deregistered. }
@@ -3159,6 +3161,7 @@ components:
               additionalProperties: { type: integer }
               description: |
                 The calls by status: a number of HTTP, a name of gRPC, `timeout`, `reset`, `refused`, `unreachable` or `cancelled`.
+                `connected` counts the connections of plain TCP, inside which errors cannot be seen.
                 `pending` counts the calls that had got nothing for unusually long, and is no part of `calls`.
             caller:
               type: [string, "null"]
@@ -3488,6 +3491,9 @@ components:
         serving:
           type: integer
           description: How many get calls, because they are `up`, not `critical`, and have an address and a weight above 0.
+        running:
+          type: integer
+          description: How many are `up` and not `critical`, and have no address, as workers do. It is absent if there are none.
         status:
           type: object
           description: Instance counts by status. Values that are not instance documents count as `malformed`.

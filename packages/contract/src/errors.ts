@@ -353,6 +353,7 @@ const GRPC_TO_HTTP: readonly number[] = [
 /**
  * An HTTP status such as `404`, the name of a gRPC status such as `UNIMPLEMENTED`, or one of these:
  *
+ * - `connected`: a connection of plain TCP came about. What the server has said in it is unknown.
  * - `timeout`: the caller's time ran out.
  * - `reset`: the connection broke, or the response was cut short or malformed.
  * - `refused`: the instance's port is closed, or a server of another service has it.
@@ -374,6 +375,7 @@ export type Outcome =
 /** gRPC's statuses have the class of the HTTP status that google.rpc.Code gives them. */
 const OUTCOMES: Readonly<Record<CallStatus, Outcome>> = {
   OK: 'success',
+  connected: 'success',
   429: 'serverError',
   RESOURCE_EXHAUSTED: 'serverError',
   UNKNOWN: 'serverError',

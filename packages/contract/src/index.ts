@@ -147,6 +147,7 @@ export {
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json/json-codec.ts';
 export { jsonDifferences } from './json/json-differences.ts';
 export { isQueueEntry, leaseInKey, parseLockKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
+export { findCrash, findOutageStart, needsEvents } from './outages.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
@@ -185,10 +186,14 @@ export {
   classifyService,
   compileSearch,
   computeSlowStart,
+  describeConnections,
   describeProblem,
   type Evidence,
   formatStatuses,
+  hasAddress,
   instanceIdentity,
+  isPlainTcp,
+  isRunning,
   isServing,
   preferLocal,
   REGISTRATION_TTL_MS,

@@ -1,5 +1,5 @@
 import { hostAndPort } from './instance-address.ts';
-import type { Instance, ServiceSummary, TrafficProblem, TrafficRow } from './resources.ts';
+import type { Instance, RegistryEvent, ServiceSummary, TrafficProblem, TrafficRow } from './resources.ts';
 
 type Deciding = Partial<Pick<Instance, 'status' | 'health' | 'weight' | 'url' | 'address' | 'port'>>;
 
@@ -10,6 +10,15 @@ type Deciding = Partial<Pick<Instance, 'status' | 'health' | 'weight' | 'url' | 
 export function isServing({ status, health, weight = 1, url, address, port }: Deciding): boolean {
   const isReachable = url !== undefined || (address !== undefined && port !== undefined);
   return status === 'up' && health !== 'critical' && weight > 0 && isReachable;
+}
+
+/** A worker or a job never has an address, and a server may have none while it starts. */
+export const hasAddress = ({ url, address, port }: Deciding): boolean =>
+  (url ?? address ?? port) !== undefined;
+
+/** Decides whether an instance works without taking calls, as a worker does: it is up, not critical, and has no address. */
+export function isRunning(instance: Deciding): boolean {
+  return instance.status === 'up' && instance.health !== 'critical' && !hasAddress(instance);
 }
 
 /** Leaves out the instances of other clusters, unless there are only such. */
@@ -69,6 +78,7 @@ export function compileSearch(search: string): (instance: Instance) => boolean {
       instance.malformed ? 'malformed' : status,
       health,
       isServing(instance) ? 'serving' : '',
+      isRunning(instance) ? 'running' : '',
       ...tags.map((tag) => `tag=${tag}`),
       ...named.map(([name, value]) => value && `${name}=${value}`),
       // The prefix keeps metadata named `zone` from passing for the instance's zone.
@@ -89,27 +99,37 @@ export type Evidence = {
   /** Whether a client follows the service, and whether the service's last instance has left on purpose. */
   readonly hasCallers?: boolean;
   readonly wasStopped?: boolean | undefined;
+  /** The result of `findCrash`. A start after a crash is no recovery yet. */
+  readonly crash?: RegistryEvent | undefined;
 };
 
 /** A service needs attention if its tone is `bad` or `warn`. `summary` is absent if the service has no instance. */
 export function classifyService(summary: ServiceSummary | undefined, evidence: Evidence): Condition {
-  const { instances = 0, serving = 0, status = {}, health = {}, remote } = summary ?? {};
+  const { instances = 0, serving = 0, running = 0, status = {}, health = {}, remote } = summary ?? {};
   const { calls, errors, problems = [] } = evidence.traffic ?? {};
-  if (serving === 0 && !remote?.serving) {
+  const isCallable = serving > 0 || Boolean(remote?.serving);
+  const isRestarting = Boolean(evidence.crash && status.starting);
+  if (!isCallable && (errors || problems.length > 0)) return { tone: 'bad', state: 'unavailable' };
+
+  if (!isCallable && running === 0) {
     const { draining = 0, maintenance = 0 } = status;
     // An instance that has never passed its check stays `starting`.
     const starting = health.critical ? 0 : (status.starting ?? 0);
     const isPlanned = instances > 0 ? draining + maintenance + starting === instances : evidence.wasStopped;
-    if (!isPlanned || errors || problems.length > 0) return { tone: 'bad', state: 'unavailable' };
+    if (!isPlanned || isRestarting) return { tone: 'bad', state: 'unavailable' };
     return { tone: 'neutral', state: starting ? 'starting' : 'stopped' };
   }
+
   if (problems.some(({ by }) => by !== 'instance')) return { tone: 'bad', state: 'failing' };
-  if (problems.length > 0 || health.critical || health.warning || status.down || status.malformed)
-    return { tone: 'warn', state: 'degraded' };
+  const hasSickInstance = health.critical || health.warning || status.down || status.malformed;
+  if (problems.length > 0 || hasSickInstance || isRestarting) return { tone: 'warn', state: 'degraded' };
+  if (!isCallable) return { tone: 'neutral', state: 'running' };
+
   // Many imported services are not meant to run here.
   if (serving === 0)
     return { tone: instances || calls || evidence.hasCallers ? 'warn' : 'neutral', state: 'on fallback' };
   if (!evidence.isComplete) return { tone: 'neutral', state: 'unknown' };
+  if (isPlainTcp(evidence.traffic)) return { tone: 'neutral', state: 'reachable' };
   return calls ? { tone: 'good', state: 'healthy' } : { tone: 'neutral', state: 'no reports' };
 }
 
@@ -119,11 +139,25 @@ export function classifyInstance(instance: Instance, { traffic, isComplete }: Ev
   if (malformed || status === 'down') return { tone: 'bad', state: malformed ? 'malformed' : status };
   if (status !== 'up') return { tone: status === 'draining' ? 'warn' : 'neutral', state: status };
   if (health === 'critical') return { tone: 'bad', state: health };
+  if (isRunning(instance))
+    return health === 'warning' ? { tone: 'warn', state: health } : { tone: 'neutral', state: 'running' };
   if (!isServing(instance)) return { tone: 'neutral', state: weight === 0 ? 'weight 0' : 'no address' };
   if (traffic?.failingShare) return { tone: 'bad', state: 'failing' };
   if (traffic?.avoided) return { tone: 'warn', state: 'avoided' };
   if (health === 'warning') return { tone: 'warn', state: health };
-  return { tone: isComplete ? 'good' : 'neutral', state: 'serving' };
+
+  const areErrorsKnown = isComplete && !isPlainTcp(traffic) && !instance.url?.startsWith('tcp:');
+  return { tone: areErrorsKnown ? 'good' : 'neutral', state: 'serving' };
+}
+
+/** Whether a row counts connections of plain TCP. Its `errors` then lack whatever the server has refused in its own protocol. */
+export const isPlainTcp = (traffic: Evidence['traffic']): boolean => Boolean(traffic?.statuses?.connected);
+
+/** Says what is known of plain TCP, without a full stop at the end. */
+export function describeConnections({ calls, errors }: TrafficRow): string {
+  const connections = calls === 1 ? '1 connection' : `${calls} connections`;
+  const failures = errors > 0 ? `, of which ${errors} failed` : '';
+  return `${connections}${failures}. Errors inside plain TCP cannot be seen`;
 }
 
 const SUBJECTS = { service: 'Service', version: 'Version', operation: 'Operation', instance: 'Instance' };

@@ -19,7 +19,7 @@ import { awaitProtocol } from './protocol-detection.ts';
 import { Relay } from './relay.ts';
 import { parseTarget, type RequestTarget } from './request-target.ts';
 import { explainFailure, Forwarder, sendRefusal, sendText } from './responses.ts';
-import { formatServiceList } from './service-list.ts';
+import { formatServiceList, listCallableServices } from './service-list.ts';
 import { TcpForwarder } from './tcp.ts';
 
 /**
@@ -264,7 +264,7 @@ export class ServiceProxy {
 
   async #sendServiceList(exchange: Exchange, target: RequestTarget): Promise<void> {
     try {
-      const names = await this.#muster.services.names();
+      const names = await listCallableServices(this.#muster);
       sendText(exchange, 200, 'text/html; charset=utf-8', formatServiceList(names, target.port));
     } catch (error) {
       sendRefusal(exchange, explainFailure(error as Error, 'the registry'));

@@ -1,7 +1,7 @@
 /** Computes the registry's answers in the plainest way from a scan, and compares a snapshot with them. */
 import assert from 'node:assert/strict';
 import { concatBytes, runSteps, utf8Text } from '@muster/base';
-import { decodeOverride, type Instance, isServing } from '@muster/contract';
+import { decodeOverride, type Instance, isRunning, isServing } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import type { Listing, Snapshot } from '../src/index.ts';
 import { decodeInstance, isSameOverride, parseOverrideKey } from '../src/store/instances.ts';
@@ -38,6 +38,7 @@ export function assertEqualsScan(
     name,
     instances: own.length,
     serving: own.filter(isServing).length,
+    ...(own.some(isRunning) && { running: own.filter(isRunning).length }),
     status: tally(own, ({ status, malformed }) => (malformed ? 'malformed' : status)),
     health: tally(own, ({ health }) => health),
     ...(versioned(own).length > 0 && { versions: tally(versioned(own), ({ version = '' }) => version) }),

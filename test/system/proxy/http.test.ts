@@ -15,6 +15,7 @@ import { text } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
 import { describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { putInstance, send as sendToRegistry } from '@muster/sdk/admin';
 import { WebSocket, WebSocketServer } from 'ws';
 import { http2Fields, http2Frame } from '../../support/http2-frames.ts';
 import { addInstance, listen, register } from '../../support/musterd-proxy.ts';
@@ -465,7 +466,10 @@ test('curl reaches a service by its .localhost name, through the proxy and throu
       JSON.parse(await curl(...how, '-x', `127.0.0.1:${stage.proxy.port}`, `http://${host}/b`)).url,
       '/b',
     );
-  assert.ok((await curl(`http://127.0.0.1:${stage.proxy.port}/`)).includes(`href="http://${local}/"`));
+  await sendToRegistry(stage.muster, putInstance({ service: 'worker', id: 'a' }, {}));
+  const index = await curl(`http://127.0.0.1:${stage.proxy.port}/`);
+  assert.ok(index.includes(`href="http://${local}/"`));
+  assert.doesNotMatch(index, /worker/);
 });
 
 test('a GET is repeated if its instance dies between the head and the body, which uvicorn writes apart', async () => {

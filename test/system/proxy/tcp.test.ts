@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
+import { runMusterctl } from '../../suites/musterctl-routing-suite.ts';
 import { addInstance, awaitOutput, register } from '../../support/musterd-proxy.ts';
 import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
@@ -88,6 +89,15 @@ async function sendThroughTunnel(service: string, bytes: string): Promise<string
   socket.end(bytes);
   return (await ended).slice(head.length);
 }
+
+test('a server that refuses every client in its own protocol is reachable, and not healthy', async () => {
+  await addInstance(stage.muster, 'full', createReverser('FATAL'), 'tcp');
+  assert.match(await sendThroughTunnel('full', 'hello\n'), /^FATAL/);
+  await until(async () => {
+    const states = await runMusterctl(stage.endpoint, 'service status');
+    assert.match(states, /^full, reachable, 1 connection\./m);
+  });
+});
 
 test('an instance that is registered as HTTP gets no other bytes, also beside one that takes them', async () => {
   for (const scheme of ['http', 'HTTP', 'ws', 'grpc', 'h2c']) {

@@ -42,8 +42,10 @@ export function wordEvent({
   const say = (predicate: string, tone: Tone = 'neutral') => ({ subject, predicate, tone });
   const before = from ? ` from ${from}` : '';
   switch (type) {
-    case 'registered':
-      return say(version ? `registered with version ${version}` : 'registered', 'good');
+    case 'registered': {
+      const registered = to ? `registered as ${to}` : 'registered';
+      return say(version ? `${registered} with version ${version}` : registered, getStateTone(to ?? 'up'));
+    }
     case 'deregistered':
       return say('deregistered');
     case 'expired':

@@ -289,9 +289,11 @@ export class Attempt {
     this.#isCounted = status !== 'pending';
 
     const { name } = this.#call.kind.operation;
+    // Plain TCP has no status. The one that opens its tunnel is no answer of the instance.
+    const isConnection = this.#call.scheme === 'tcp' && classifyStatus(status) === 'success';
     this.#service.meter
       ?.forCaller(this.#call.caller)
-      .record(this.target, name, status, latencyMs, this.#isRandom);
+      .record(this.target, name, isConnection ? 'connected' : status, latencyMs, this.#isRandom);
   }
 
   /** Records the end of a response. Without a status of its own, it has that of its headers. */

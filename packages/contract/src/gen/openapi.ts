@@ -1358,7 +1358,8 @@ export interface components {
             warmup?: number;
             /**
              * Format: date-time
-             * @description When an instance with a `warmup` last began to get calls, by the receiving server's clock.
+             * @description When the instance last began to get calls, by the receiving server's clock. Only an instance that has a `warmup`,
+             *     or that was registered without an address, has this time.
              */
             servingSince?: string;
             /** @description Seconds */
@@ -1499,6 +1500,7 @@ export interface components {
             operation?: string | null;
             /**
              * @description The calls by status: a number of HTTP, a name of gRPC, `timeout`, `reset`, `refused`, `unreachable` or `cancelled`.
+             *     `connected` counts the connections of plain TCP, inside which errors cannot be seen.
              *     `pending` counts the calls that had got nothing for unusually long, and is no part of `calls`.
              */
             statuses?: {
@@ -1734,6 +1736,8 @@ export interface components {
             instances: number;
             /** @description How many get calls, because they are `up`, not `critical`, and have an address and a weight above 0. */
             serving: number;
+            /** @description How many are `up` and not `critical`, and have no address, as workers do. It is absent if there are none. */
+            running?: number;
             /** @description Instance counts by status. Values that are not instance documents count as `malformed`. */
             status: {
                 [key: string]: number;

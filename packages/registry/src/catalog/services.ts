@@ -5,6 +5,7 @@ import {
   INSTANCE_HEALTHS,
   INSTANCE_STATUSES,
   type Instance,
+  isRunning,
   isServiceName,
   isServing,
   servicesPrefix,
@@ -169,6 +170,7 @@ class Service {
   readonly #remote = { instances: 0, serving: 0 };
   #healthy = 0;
   #serving = 0;
+  #running = 0;
   #checked = 0;
   /** Whether the last instance that went out of service did so on purpose. */
   #wasPlanned = false;
@@ -199,6 +201,7 @@ class Service {
       name: this.name,
       instances: instances.length - this.#remote.instances,
       serving: this.#serving,
+      ...(this.#running > 0 && { running: this.#running }),
       status: this.#pickCounts([...INSTANCE_STATUSES, 'malformed']),
       health: this.#pickCounts(INSTANCE_HEALTHS),
       ...(versions.length > 0 && { versions: Object.fromEntries(versions) }),
@@ -260,6 +263,7 @@ class Service {
     if (status === 'up' && health !== 'critical') this.#healthy += sign;
     if (entry.value.check) this.#checked += sign;
     if (isServing(entry.value)) this.#serving += sign;
+    if (isRunning(entry.value)) this.#running += sign;
   }
 
   #pickCounts(words: readonly string[]): Record<string, number> {

@@ -7,6 +7,7 @@ import {
   decodeOverride,
   decodeStored,
   describeRoutes,
+  hasAddress,
   type InstanceOverride,
   instanceOfKey,
   isConfigName,
@@ -91,7 +92,8 @@ function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undef
   if (action === 'deregister') return [];
   if (!prevKv || prevKv.lease !== lease) {
     const why = after.health === 'passing' ? undefined : after.healthReason;
-    return [{ type: 'registered', ...common, reason: why, writtenAt: after.registeredAt }];
+    const to = after.status === 'up' ? undefined : after.status;
+    return [{ type: 'registered', ...common, to, reason: why, writtenAt: after.registeredAt }];
   }
   const before = decodeStored(prevKv.value) ?? MALFORMED;
   const events: Description[] = [];
@@ -100,7 +102,10 @@ function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undef
     const to = formatOverride(after.override);
     events.push({ type: 'override', ...common, from, to, reason });
   }
-  const changed = (['url', 'address', 'port', 'version', 'zone', 'weight'] as const).filter(
+  // An instance's first address and its first good health are part of its start, which is one event.
+  const hasStarted = before.status === 'starting' && after.status === 'up';
+  const addressFields = hasStarted && !hasAddress(before) ? [] : (['url', 'address', 'port'] as const);
+  const changed = ([...addressFields, 'version', 'zone', 'weight'] as const).filter(
     (name) => before[name] !== after[name],
   );
   const format = (stored: StoredInstance) => formatFields(changed.map((name) => [name, stored[name] ?? '']));
@@ -111,7 +116,8 @@ function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undef
     events.push({ type: 'status', ...common, from: before.status, to: after.status, reason: why });
   const was = findHealth(before);
   const is = findHealth(after);
-  if (was.health !== is.health)
+  const isFirstPass = hasStarted && was.health === 'unknown' && is.health === 'passing';
+  if (was.health !== is.health && !isFirstPass)
     events.push({ type: 'health', ...common, from: was.health, to: is.health, reason: abridge(is.reason) });
   return events;
 }

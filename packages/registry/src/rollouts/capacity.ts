@@ -7,7 +7,7 @@ export type Capacity = {
   readonly warm: number;
   /** The number of instances in slow start. */
   readonly warming: number;
-  /** The time since the oldest warm instance registered. */
+  /** The time since the oldest warm instance began to serve. */
   readonly uptimeSeconds: number;
   /** The warm instances' part of the weight, beside the instances of the other versions. */
   readonly percent: number;
@@ -19,7 +19,9 @@ export function measureCapacity(version: string, instances: readonly Instance[],
   const old = serving.filter((instance) => instance.version !== version);
   const warm = fresh.filter((instance) => computeSlowStart(instance, wallMs).part === 1);
 
-  const firstMs = warm.reduce((ms, it) => Math.min(ms, Date.parse(it.registeredAt ?? '') || 0), wallMs);
+  const findStartMs = ({ servingSince, registeredAt }: Instance) =>
+    Date.parse(servingSince ?? registeredAt ?? '') || 0;
+  const firstMs = warm.reduce((ms, instance) => Math.min(ms, findStartMs(instance)), wallMs);
   const weigh = (some: readonly Instance[]) => sum(some, ({ weight }) => weight);
   return {
     warm: warm.length,

@@ -7,6 +7,7 @@ import {
   decodeAuthor,
   decodeStored,
   type Heartbeat,
+  hasAddress,
   hideHeaders,
   type Instance,
   type InstanceOverride,
@@ -96,15 +97,18 @@ export function buildDocument(
 }
 
 /**
- * Returns `servingSince` for a document with a `warmup`. Slow start begins whenever the instance begins to get calls. `before`
- * is the former document of the same owner.
+ * Returns `servingSince` for a document with a `warmup`. Slow start begins whenever the instance begins to get calls. A document
+ * that was registered without an address gets the time too, because its `registeredAt` says nothing of how long it has served.
+ * `before` is the former document of the same owner.
  */
 export function trackServing(
   before: StoredInstance | undefined,
   after: StoredInstance,
   clock: Clock,
 ): Pick<StoredInstance, 'servingSince'> {
-  if (after.warmup === undefined) return {};
+  const isLate = before && (!hasAddress(before) || (before.servingSince && before.warmup === undefined));
+  if (after.warmup === undefined && !isLate) return {};
+
   const begins = wantsCalls(after) && !(before && wantsCalls(before));
   const servingSince = begins ? new Date(clock.wallMs()).toISOString() : before?.servingSince;
   return servingSince === undefined ? {} : { servingSince };

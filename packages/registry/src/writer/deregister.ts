@@ -2,6 +2,7 @@
 import {
   computeEffectiveFields,
   decodeStored,
+  hasAddress,
   ifLease,
   ifModRevision,
   KvError,
@@ -44,10 +45,16 @@ async function markLeaving(change: Change, kv: KeyValue, isOwner: boolean): Prom
   const stored = decodeStored(kv.value);
   if (!stored) return undefined;
   const isUp = { ...stored, ...computeEffectiveFields(stored) }.status === 'up';
+  // A short job ends while it is `starting`, which must not look like a loss either. With an address, it could get calls by draining.
+  const mustDrain = isUp || (stored.status === 'starting' && !hasAddress(stored));
   if (isOwner && stored.status === 'draining') return undefined;
   try {
     await context.yieldToParse(kv, call);
-    const value = withMembers(kv.value, isUp ? { status: 'draining' } : {}, buildAuthor('deregister', kv));
+    const value = withMembers(
+      kv.value,
+      mustDrain ? { status: 'draining' } : {},
+      buildAuthor('deregister', kv),
+    );
     const header = await putIf(change, kv, { value, ignoreLease: true });
     return typeof header === 'string' ? undefined : (header.revision ?? 0);
   } catch (error) {

@@ -5,6 +5,7 @@ import {
   checkWellFormed,
   decodeStored,
   type Heartbeat,
+  hasAddress,
   type InstancePut,
   KvError,
   leaseIdFromHex,
@@ -67,7 +68,9 @@ export async function register(change: Change, fields: InstancePut, isMember: bo
       if (own && before && put.health === undefined) keepHealth(stored, before);
       // Another owner is another process, which has not passed the check yet.
       if (!own && !put.permanent) delete stored.verdict;
-      Object.assign(stored, trackServing(own || put.permanent ? listed : undefined, stored, context.clock));
+      // A program that registers itself takes over the entry without an address that its supervisor has written.
+      const isSameLife = own || put.permanent || (listed && !hasAddress(listed));
+      Object.assign(stored, trackServing(isSameLife ? listed : undefined, stored, context.clock));
       const kept = put.permanent
         ? NO_LEASE
         : own && (await renewOwnLease(change, own, before, wanted, ttlSeconds));

@@ -179,7 +179,7 @@ export const SERVICE: Group = {
       usage: '[SERVICE]',
       flags: SERVICE_FLAGS,
       formats: FORMATS,
-      run: async (call) => (await import('./reports.ts')).printStatus(call),
+      run: async (call) => (await import('./status.ts')).printStatus(call),
     }),
     verb({
       name: 'traffic',

@@ -1,14 +1,14 @@
 /** What the servers have seen of services: their events and their traffic. */
 import type { EventType, RegistryEvent, TrafficBy } from '@muster/contract';
-import { classifyInstance, classifyService, describeProblem, formatStatuses } from '@muster/contract';
-import { getTraffic, listEvents, listServices } from '@muster/sdk/admin';
+import { formatStatuses } from '@muster/contract';
+import { getTraffic, listEvents } from '@muster/sdk/admin';
 import { isOutage } from '../../client/registry.ts';
 import type { Run } from '../../parser/command.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
-import type { EVENTS_FLAGS, SERVICE_FLAGS, TRAFFIC_FLAGS } from './flags.ts';
-import { openRegistry, readServiceName, requireInstances } from './service.ts';
+import type { EVENTS_FLAGS, TRAFFIC_FLAGS } from './flags.ts';
+import { openRegistry, readServiceName } from './service.ts';
 
 const EVENT_COLUMNS = ['TIME', 'TYPE', 'SERVICE', 'INSTANCE', 'CHANGE', 'USER', 'REASON'];
 const PAGE_MAX = 1000;
@@ -25,8 +25,10 @@ function toCells({
   to,
   ...said
 }: RegistryEvent): string[] {
+  const transition =
+    (from ?? to) === undefined ? undefined : [from, to ?? 'none'].filter(Boolean).join(' -> ');
   const change =
-    (from ?? to) === undefined ? (said.version ?? '') : [from, to ?? 'none'].filter(Boolean).join(' -> ');
+    type === 'registered' ? [said.version, to].filter(Boolean).join(' ') : (transition ?? said.version ?? '');
   return [
     time,
     type,
@@ -109,35 +111,4 @@ export const serviceTraffic: Run<typeof TRAFFIC_FLAGS> = async (call) => {
     cells,
     () => rows,
   );
-};
-
-export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
-  const selection = call.args.length > 0 && { service: readServiceName(call.args, 'status') };
-  const by = selection ? 'instance' : 'service';
-  const registry = await openRegistry(call);
-  const { rows, unknown } = (await registry.send(getTraffic({ ...selection, by, window: '30s' }))).body;
-  for (const text of unknown) call.io.err(`Warning: this lacks ${text}\n`);
-  const traffics = new Map(rows.map((row) => [row[by], row]));
-  const isComplete = unknown.length === 0;
-  const states: { name: string; state: string; why: string }[] = [];
-  if (selection) {
-    for (const instance of await requireInstances(call, registry, selection)) {
-      const name = instance.id;
-      const traffic = traffics.get(instance.id);
-      const why =
-        traffic?.failingShare || traffic?.avoided ? describeProblem({ ...traffic, by, label: name }) : '';
-      states.push({ name, state: classifyInstance(instance, { traffic, isComplete }).state, why });
-    }
-  } else {
-    const listed = new Map((await registry.send(listServices())).body.services.map((row) => [row.name, row]));
-    for (const name of new Set([
-      ...rows.flatMap((row) => (row.errors ? row.service : [])),
-      ...listed.keys(),
-    ])) {
-      const traffic = traffics.get(name);
-      const why = traffic?.problems?.map(describeProblem).join('. ') ?? '';
-      states.push({ name, state: classifyService(listed.get(name), { traffic, isComplete }).state, why });
-    }
-  }
-  return listView([by.toUpperCase(), 'STATE', 'WHY'], states.map(Object.values), () => states);
 };

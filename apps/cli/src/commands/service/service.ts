@@ -5,6 +5,7 @@ import {
   INSTANCE_FILTERS,
   type Instance,
   type InstanceFilter,
+  isRunning,
   leaseIdFromHex,
   NAME_FIELDS,
   NO_PROBER_WARNING,
@@ -96,13 +97,15 @@ export const serviceList: Run<Flags> = async (call) => {
   const instances = await readAllInstances(registry, filter);
   const names = [...new Set(instances.map((instance) => instance.service))];
   const hasChecks = instances.some((instance) => instance.check);
+  const hasCritical = hasChecks || instances.some((instance) => instance.health === 'critical');
+  const hasDown = instances.some((instance) => instance.status === 'down');
   const hasRemote = instances.some((instance) => instance.cluster);
   const rows = names.map((name) => {
     const all = instances.filter((instance) => instance.service === name);
     const own = all.filter((instance) => !instance.cluster);
     const remote = hasRemote && { remote: all.length - own.length };
     const count = (status: string) => own.filter((instance) => instance.status === status).length;
-    const critical = hasChecks && {
+    const critical = hasCritical && {
       critical: own.filter((instance) => instance.health === 'critical').length,
     };
     return {
@@ -112,12 +115,14 @@ export const serviceList: Run<Flags> = async (call) => {
       draining: count('draining'),
       ...critical,
       ...remote,
+      ...(hasDown && { down: count('down') }),
     };
   });
   const cells = rows.map((row) => Object.values(row).map(String));
   const json = () => rows;
-  const head = ['SERVICE', 'INSTANCES', 'UP', 'DRAINING', ...(hasChecks ? ['CRITICAL'] : [])];
+  const head = ['SERVICE', 'INSTANCES', 'UP', 'DRAINING', ...(hasCritical ? ['CRITICAL'] : [])];
   if (hasRemote) head.push('REMOTE');
+  if (hasDown) head.push('DOWN');
   await call.printer.print(listView(head, cells, json));
   if (hasChecks) await warnWithoutProber(call, registry);
 };
@@ -137,11 +142,14 @@ export const serviceShow: Run<Flags> = async (call) => {
   const instances = await requireInstances(call, registry, { service, lane }, filter);
   const hasChecks = instances.some((instance) => instance.check);
   const hasOrigins = instances.some((instance) => instance.origin);
+  const hasReasons = instances.some((instance) => instance.healthReason);
   const rows = instances.map((instance) => [
     ...toCells(instance, hasChecks),
     ...(hasOrigins ? [instance.origin ?? ''] : []),
+    ...(hasReasons ? [instance.healthReason ?? ''] : []),
   ]);
   const head = [...COLUMNS, ...(hasChecks ? ['CHECK'] : []), ...(hasOrigins ? ['ORIGIN'] : [])];
+  if (hasReasons) head.push('REASON');
   const json = () => instances.map(toJson);
   await call.printer.print(listView(head, rows, json));
   if (hasChecks) await warnWithoutProber(call, registry);
@@ -171,8 +179,8 @@ function formatLocation({ url, address = '', port }: Instance): string {
 const formatStatus = (instance: Instance) => (instance.malformed ? 'malformed' : instance.status);
 
 function toCells(instance: Instance, withCheck = instance.check !== undefined): string[] {
-  const status =
-    instance.override?.status === undefined ? formatStatus(instance) : `${instance.status} (override)`;
+  const ownStatus = isRunning(instance) ? 'up (running)' : formatStatus(instance);
+  const status = instance.override?.status === undefined ? ownStatus : `${instance.status} (override)`;
   const lease = instance.permanent ? 'permanent' : (instance.leaseId ?? 'none');
   const cells = [
     instance.id,
@@ -194,6 +202,7 @@ export function toJson(instance: Instance): GoValue {
     address: formatLocation(instance),
     status: formatStatus(instance),
     health,
+    health_reason: instance.healthReason,
     zone,
     version,
     lane: instance.lane,

@@ -1,7 +1,7 @@
 /** Says how the nodes of the map are doing. */
 import type { Tone } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
-import { SEVERITY } from '../services/condition.ts';
+import { describeWorkers, SEVERITY } from '../services/condition.ts';
 import { type AssessedService, needsAttention } from '../services/trouble.ts';
 import type { Edge, Node } from './graph.ts';
 
@@ -18,6 +18,7 @@ export function describeNodes(services: readonly AssessedService[]): GetState {
     const { tone, state, serving, instances, traffic } = service;
     const [worst] = traffic?.problems ?? [];
     if (state === 'failing' && worst?.by === 'version') return { tone, text: `${worst.label} fails` };
+    if (state === 'running') return { tone, text: describeWorkers(service) ?? state };
     const isUsual = state === 'healthy' || state === 'no reports';
     const text = isUsual ? `${number(serving)} of ${number(instances)} serving` : state;
     return { tone, text, isDead: state === 'unavailable' };

@@ -3,9 +3,11 @@ import {
   classifyInstance,
   type Evidence,
   type Instance,
+  isRunning,
   isServing,
   type ServiceSummary,
 } from '@muster/contract';
+import { number } from '../../ui/format.ts';
 
 export const SEVERITY = { bad: 0, warn: 1, neutral: 2, good: 3 };
 
@@ -48,6 +50,11 @@ export function listFindings({ status, health }: ServiceSummary) {
 export const countCallable = ({ serving, remote }: ServiceSummary): number =>
   serving + (remote?.serving ?? 0);
 
+/** Returns `2 of 3 running` for a service that works without taking calls, and `undefined` for any other. */
+export function describeWorkers({ serving, running, instances }: ServiceSummary): string | undefined {
+  return running && serving === 0 ? `${number(running)} of ${number(instances)} running` : undefined;
+}
+
 /** Counts as `GET /v1/services` does. */
 export function summarizeService(name: string, all: readonly Instance[]): ServiceSummary {
   const { instances = [], remote } = Object.groupBy(all, ({ cluster }) => (cluster ? 'remote' : 'instances'));
@@ -55,6 +62,7 @@ export function summarizeService(name: string, all: readonly Instance[]): Servic
     name,
     instances: instances.length,
     serving: instances.filter(isServing).length,
+    ...(instances.some(isRunning) && { running: instances.filter(isRunning).length }),
     status: Object.fromEntries(
       countBy(instances, (instance) => (instance.malformed ? 'malformed' : instance.status)),
     ),

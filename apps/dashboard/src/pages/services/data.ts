@@ -5,6 +5,7 @@ import {
   type InstanceList,
   isServiceName,
   type KeyPage,
+  needsEvents,
   type ObserverList,
   type RegistryEvent,
   type ServiceList,
@@ -20,8 +21,8 @@ import { getErrorStatus } from '../../api/errors.ts';
 import { may, permissions, UNKNOWN } from '../../api/permissions.ts';
 import { pause, type Resource, useLive, usePolled } from '../../api/resource.ts';
 import { call, json } from '../../api/session.ts';
-import { countCallable, summarizeService } from './condition.ts';
-import { assessServices, findOutageStart, type RatedRow } from './trouble.ts';
+import { summarizeService } from './condition.ts';
+import { assessServices, type RatedRow } from './trouble.ts';
 
 /** A view that changes all the time is drawn at most this often. */
 const REDRAW_MS = 300;
@@ -29,8 +30,8 @@ const REDRAW_MS = 300;
 const POLL_MS = 500;
 /** A user who may not read the whole namespace costs one request for each service. */
 const SINGLE_SERVICES_MAX = 100;
-/** Each of these services without an instance costs one request for its events. */
-const OUTAGES_MAX = 25;
+/** The events of at most this many services are read, because each service costs a request. */
+const HISTORIES_MAX = 25;
 
 /** It is short, so that an incident shows soon, and is gone soon after its end. */
 const RECENT = '30s';
@@ -155,15 +156,18 @@ export function useAssessed(
   const traffic = useTraffic(ns, 'service', service);
   const isComplete = traffic.data?.unknown.length === 0;
   const reports = { rows: traffic.data?.rows ?? [], isComplete, calls: calls?.calls ?? [] };
-  const empty = assessServices(listed, reports).flatMap((row) => (countCallable(row) ? [] : row.name));
+  const unsettled = assessServices(listed, reports)
+    .filter((row) => needsEvents(row) && row.name === (service ?? row.name))
+    .slice(0, HISTORIES_MAX);
   const load = async (signal: AbortSignal) => {
-    const found = new Map<string, RegistryEvent | undefined>();
-    for (const name of service ? empty.filter((other) => other === service) : empty.slice(0, OUTAGES_MAX))
-      found.set(name, findOutageStart((await json(listEvents({ ns, service: name }), signal)).events));
+    const found = new Map<string, readonly RegistryEvent[]>();
+    for (const { name } of unsettled)
+      found.set(name, (await json(listEvents({ ns, service: name }), signal)).events);
     return found;
   };
-  const outages = usePolled(load, [ns], 5_000, [empty.join()]).data;
-  return { services: assessServices(listed, { ...reports, outages }), traffic, isComplete };
+  const states = unsettled.map(({ name, state }) => `${name} ${state}`);
+  const histories = usePolled(load, [ns], 5_000, [states.join()]).data;
+  return { services: assessServices(listed, { ...reports, histories }), traffic, isComplete };
 }
 
 /** Returns a function that finds what callers report of an instance. */

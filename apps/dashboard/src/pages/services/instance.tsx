@@ -15,7 +15,8 @@ import { ActionButtons, PendingAction } from './actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
 import { countCallable, explainHealth, summarizeService } from './condition.ts';
 import { useEvents, useEvidence, useInstances } from './data.ts';
-import { EVENTS_SHOWN, InstanceBadges, RecentEvents, trailTo } from './parts.tsx';
+import { InstanceBadges, RecentEvents, trailTo } from './parts.tsx';
+import { RECENT_EVENTS } from './recent-events.ts';
 
 const HEALTH_TONES = { passing: 'good', warning: 'warn', critical: 'bad', unknown: 'neutral' } as const;
 /** The page presents these fields in ways of their own. Every other field of a registration is shown as plain text. */
@@ -26,7 +27,7 @@ const PLAIN_FIELDS = INSTANCE_FIELD_NAMES.filter((name) => !PRESENTED.test(name)
 export function InstancePage({ service, id }: { readonly service: string; readonly id: string }) {
   const resource = useInstances(namespace.value, service);
   const instance = resource.data?.find((candidate) => candidate.id === id);
-  const events = useEvents({ ns: namespace.value, service, instance: id, limit: EVENTS_SHOWN });
+  const events = useEvents({ ns: namespace.value, service, instance: id, limit: RECENT_EVENTS.shown });
   const find = useEvidence(namespace.value, service);
   const summary = summarizeService(service, resource.data ?? []);
   return (

@@ -11,11 +11,12 @@ import { PageTitle } from '../../ui/layout.tsx';
 import { href, namespace, route, setQuery } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
-import { countCallable } from './condition.ts';
+import { countCallable, describeWorkers } from './condition.ts';
 import { type Services, useAssessed, useCalls, useEvents, useServices } from './data.ts';
 import { StaleOrigins } from './origins.tsx';
-import { EVENTS_SHOWN, RecentEvents, ServiceBadges } from './parts.tsx';
+import { RecentEvents, ServiceBadges } from './parts.tsx';
 import { hasProxy, ProxyLink } from './proxy-link.tsx';
+import { RECENT_EVENTS } from './recent-events.ts';
 import { FoundInstances } from './search.tsx';
 import { Diagnosis, listTrafficColumns, TrafficGaps } from './traffic.tsx';
 import { type AssessedService, needsAttention } from './trouble.ts';
@@ -43,7 +44,7 @@ const COLUMNS: readonly Column<AssessedService>[] = [
     class: 'number wide-only',
     cell: (service) => (
       <>
-        {number(service.serving)} of {number(service.instances)}
+        {describeWorkers(service) ?? `${number(service.serving)} of ${number(service.instances)}`}
         {service.remote && <span class="detail">+ {number(service.remote.serving)} remote</span>}
       </>
     ),
@@ -53,7 +54,7 @@ const COLUMNS: readonly Column<AssessedService>[] = [
 const LINK: Column<AssessedService> = {
   title: 'Address',
   class: 'wide-only',
-  cell: ({ name }) => <ProxyLink service={name} />,
+  cell: (service) => <ProxyLink service={service} />,
 };
 
 function Versions({ service: { versions = {}, traffic } }: { readonly service: AssessedService }) {
@@ -73,7 +74,7 @@ function Versions({ service: { versions = {}, traffic } }: { readonly service: A
 
 export function Overview() {
   const resource = useServices(namespace.value);
-  const events = useEvents({ ns: namespace.value, limit: EVENTS_SHOWN });
+  const events = useEvents({ ns: namespace.value, limit: RECENT_EVENTS.read });
   // A user who may read nothing of the default namespace starts in one that the permissions name.
   const start =
     getErrorStatus(resource.error) === 403 && !route.value.query.has('ns') && permittedNamespaces()[0];

@@ -14,9 +14,8 @@ import { Card } from '../../ui/layout.tsx';
 import { href, namespace } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { formatAddress, listFindings } from './condition.ts';
+import { selectRecentEvents } from './recent-events.ts';
 import type { AssessedService } from './trouble.ts';
-
-export const EVENTS_SHOWN = 10;
 
 export function InstanceName({ instance }: { readonly instance: Instance }) {
   return (
@@ -42,7 +41,7 @@ export function InstanceBadges({ instance, ...evidence }: Evidence & { readonly 
 
 export function ServiceBadges({ service }: { readonly service: AssessedService }) {
   const findings = listFindings(service);
-  const idle = service.instances - service.serving;
+  const idle = service.instances - service.serving - (service.running ?? 0);
   return (
     <span class="badges">
       <Badge tone={service.tone}>{service.state}</Badge>
@@ -65,7 +64,7 @@ export function RecentEvents({ resource, service }: RecentEventsProps) {
     <Card title="Recent events" aside={<a href={href(['history'], { service })}>Show all</a>}>
       <Loaded resource={resource} what="the events">
         {(events) =>
-          events.length > 0 ? <EventList events={events.slice(0, EVENTS_SHOWN)} /> : <Empty title="None" />
+          events.length > 0 ? <EventList events={selectRecentEvents(events)} /> : <Empty title="None" />
         }
       </Loaded>
     </Card>

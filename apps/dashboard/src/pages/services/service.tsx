@@ -8,7 +8,14 @@ import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { ActionButtons, mayChange, PendingAction } from './actions.tsx';
 import { BulkActions } from './bulk-actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
-import { countBy, countCallable, explainHealth, sortedInstances, summarizeService } from './condition.ts';
+import {
+  countBy,
+  countCallable,
+  describeWorkers,
+  explainHealth,
+  sortedInstances,
+  summarizeService,
+} from './condition.ts';
 import { useAssessed, useCalls, useEvents, useEvidence, useInstances } from './data.ts';
 import { Lanes } from './lanes.tsx';
 import { StaleOrigins } from './origins.tsx';
@@ -28,9 +35,10 @@ const listColumns = (find: ReturnType<typeof useEvidence>): Column<Instance>[] =
     cell: (instance) => (
       <>
         <InstanceBadges instance={instance} {...find(instance)} />
-        {(instance.verdict ?? instance.healthReason) && instance.health !== 'passing' && (
-          <span class="detail">{explainHealth(instance)}</span>
-        )}
+        {(instance.verdict ?? instance.healthReason) &&
+          (instance.health !== 'passing' || instance.status === 'down') && (
+            <span class="detail">{explainHealth(instance)}</span>
+          )}
         {instance.override?.reason && <q class="detail">{instance.override.reason}</q>}
         {instance.weight !== 1 && instance.weight !== 0 && (
           <span class="detail">weight {number(instance.weight)}</span>
@@ -59,14 +67,14 @@ export function ServicePage({ service }: { readonly service: string }) {
   const origins = useMemo(() => countBy(resource.data ?? [], ({ origin }) => origin), [resource.data]);
   const note = summary && (
     <>
-      {number(serving)} of {number(summary.instances)} can be called
+      {describeWorkers(summary) ?? `${number(serving)} of ${number(summary.instances)} can be called`}
       {summary.remote && `, and ${number(summary.remote.serving)} remote`} <ServiceBadges service={summary} />
     </>
   );
   return (
     <>
       <PageTitle title={service} trail={trailTo()} note={note}>
-        <ProxyLink service={service} />
+        {summary && <ProxyLink service={summary} />}
         <a class="button" href={href(['history'], { service })}>
           History
         </a>
@@ -75,7 +83,9 @@ export function ServicePage({ service }: { readonly service: string }) {
         {(instances) => (
           <>
             {summary &&
-              (['unavailable', 'on fallback'].includes(summary.state) || summary.traffic?.problems) && (
+              (['unavailable', 'on fallback', 'reachable'].includes(summary.state) ||
+                summary.crash ||
+                summary.traffic?.problems) && (
                 <Notice tone={summary.tone}>
                   <strong>
                     <Diagnosis service={summary} />

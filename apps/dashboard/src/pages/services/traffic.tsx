@@ -1,6 +1,6 @@
 /** Shows what callers report: as columns of a table, as a sentence, and as charts. */
 import type { RegistryEvent, Traffic, TrafficCounts, TrafficRow } from '@muster/contract';
-import { describeProblem, formatStatuses } from '@muster/contract';
+import { describeConnections, describeProblem, formatStatuses, isPlainTcp } from '@muster/contract';
 import { getErrorMessage } from '../../api/errors.ts';
 import type { Resource } from '../../api/resource.ts';
 import { Chart, FRACTIONS } from '../../ui/chart.tsx';
@@ -19,11 +19,21 @@ const NAMES_SHOWN = 3;
 const LIST = new Intl.ListFormat('en-GB');
 
 /** Errors that are too few to count as a failure still get a colour. */
-export const showErrors = ({ calls, errors, failingShare }: TrafficRow) => (
-  <span class="errors" data-tone={failingShare ? 'bad' : errors > 0 ? 'warn' : 'neutral'}>
-    {percent(errors / (calls || 1))}
-  </span>
-);
+export function showErrors(row: TrafficRow) {
+  const { calls, errors, failingShare } = row;
+  if (errors === 0 && isPlainTcp(row))
+    return (
+      <span class="muted" title={describeConnections(row)}>
+        unknown
+      </span>
+    );
+
+  return (
+    <span class="errors" data-tone={failingShare ? 'bad' : errors > 0 ? 'warn' : 'neutral'}>
+      {percent(errors / (calls || 1))}
+    </span>
+  );
+}
 
 /** Returns the columns for the rate, the errors and the latency. A phone has room only for the errors. */
 export function listTrafficColumns<T>(find: (row: T) => RatedRow | undefined): Column<T>[] {
@@ -75,8 +85,18 @@ function Since({ time }: { readonly time: string | undefined }) {
 
 /** Says what is wrong and since when, or nothing. */
 export function Diagnosis({ service }: { readonly service: AssessedService }) {
-  const { state, callers, traffic, outage } = service;
+  const { state, callers, traffic, outage, crash } = service;
+  if (state === 'reachable' && traffic) return `${describeConnections(traffic)}.`;
   if (state === 'on fallback') return 'No local instance serves, so calls go to another cluster.';
+
+  const isCalledInVain = state === 'unavailable' && callers.length > 0;
+  if (crash && !isCalledInVain && !traffic?.problems)
+    return (
+      <>
+        An instance has been down
+        <Since time={crash.time} />. {crash.reason && <q>{crash.reason}</q>}
+      </>
+    );
   if (state === 'unavailable')
     return (
       <>
@@ -158,6 +178,7 @@ export function TrafficCharts({ service, events }: TrafficChartsProps) {
   const { data, error } = useTrafficPoints(namespace.value, service);
   const { times, lines } = data && !error ? sampleTraffic(data) : { times: [], lines: [] };
   if (lines.length === 0) return null;
+  const isTcp = data?.rows.some(isPlainTcp);
   const marks = events.map((event) => {
     const { subject, predicate, tone } = wordEvent(event);
     const text = `${subject} ${predicate}${event.user ? ` by ${event.user}` : ''}`;
@@ -172,15 +193,15 @@ export function TrafficCharts({ service, events }: TrafficChartsProps) {
     <div class="charts">
       <Chart
         {...draw(({ calls, seconds }) => calls / seconds)}
-        title="Calls"
+        title={isTcp ? 'Connections' : 'Calls'}
         about="per second, by version"
         format={rounded}
         steps={FRACTIONS}
       />
       <Chart
         {...draw(({ calls, errors }) => (calls > 0 ? errors / calls : null))}
-        title="Errors"
-        about="share of the calls"
+        title={isTcp ? 'Failed connections' : 'Errors'}
+        about={isTcp ? 'share of the connections' : 'share of the calls'}
         format={percent}
         steps={[0.01, 0.05, 0.1, 0.25, 0.5]}
       />

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RegistryEvent } from '@muster/contract';
-import { assessServices, findOutageStart, needsAttention } from './trouble.ts';
+import { findOutageStart, type RegistryEvent } from '@muster/contract';
+import { assessServices, needsAttention } from './trouble.ts';
 
 const summarize = (name: string) => ({ name, instances: 1, serving: 1, status: { up: 1 }, health: {} });
 const report = (service: string, errors: number) => ({
@@ -14,7 +14,7 @@ const report = (service: string, errors: number) => ({
 });
 
 test('dead services lead, then failing ones, and one that was stopped counts only while calls to it fail', () => {
-  const leave = (to: string) => ({ type: 'status', to, time: '', revision: 1 }) as const;
+  const leave = (to: string) => [{ type: 'status', to, time: '', revision: 1 }] as const;
   const assessed = assessServices(['canary', 'few', 'idle'].map(summarize), {
     isComplete: true,
     rows: [
@@ -24,7 +24,7 @@ test('dead services lead, then failing ones, and one that was stopped counts onl
       report('missed', 2),
     ],
     calls: ['awaited', 'crashed', 'ended', '*'].map((to) => ({ from: 'few', to, clients: 1 })),
-    outages: new Map(
+    histories: new Map(
       Object.entries({ crashed: leave('down'), ended: leave('draining'), missed: leave('draining') }),
     ),
   });

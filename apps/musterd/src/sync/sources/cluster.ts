@@ -2,6 +2,7 @@
 import { sleep } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import {
+  hasAddress,
   INSTANCE_FIELDS,
   type Instance,
   instanceIdentity,
@@ -284,6 +285,8 @@ class ClusterReflector {
     if (services && !services.includes(service)) return undefined;
     const skip = (why: string) => void this.#sink.warn(`${service}/${id} is skipped: ${why}`);
     if (malformed) return skip('its value is not an instance document');
+    // Workers, jobs and servers that do not listen yet are no fallback for any call.
+    if (!hasAddress(instance)) return undefined;
     const copy = Object.fromEntries(
       IMPORTED_FIELDS.flatMap((name) => (name in instance ? [[name, instance[name]]] : [])),
     ) as SourceInstance;

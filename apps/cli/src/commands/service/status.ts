@@ -1,0 +1,104 @@
+/** `service status` shows the same states as the console. */
+import {
+  classifyInstance,
+  classifyService,
+  describeConnections,
+  describeProblem,
+  findCrash,
+  findOutageStart,
+  type Instance,
+  isPlainTcp,
+  needsEvents,
+  type RegistryEvent,
+  type ServiceSummary,
+  type Traffic,
+  type TrafficRow,
+} from '@muster/contract';
+import { getTraffic, listEvents, listServices } from '@muster/sdk/admin';
+import type { RegistryClient } from '../../client/registry.ts';
+import type { Call, Run } from '../../parser/command.ts';
+import { listView } from '../../print/printer.ts';
+import { errorText } from '../../process/failure.ts';
+import { inParallel } from '../../process/parallel.ts';
+import type { SERVICE_FLAGS } from './flags.ts';
+import { openRegistry, readServiceName, requireInstances } from './service.ts';
+
+const CONCURRENCY = 8;
+
+type StatusRow = { readonly name: string; readonly state: string; readonly why: string };
+
+export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
+  const selection = call.args.length > 0 && { service: readServiceName(call.args, 'status') };
+  const by = selection ? 'instance' : 'service';
+  const registry = await openRegistry(call);
+  const { body: traffic } = await registry.send(getTraffic({ ...selection, by, window: '30s' }));
+  for (const text of traffic.unknown) call.io.err(`Warning: this lacks ${text}\n`);
+
+  const states = selection
+    ? assessInstances(await requireInstances(call, registry, selection), traffic)
+    : await assessServices(call, registry, traffic);
+  return listView([by.toUpperCase(), 'STATE', 'WHY'], states.map(Object.values), () => states);
+};
+
+function assessInstances(instances: readonly Instance[], { rows, unknown }: Traffic): StatusRow[] {
+  const traffics = new Map(rows.map((row) => [row.instance, row]));
+  return instances.map((instance) => {
+    const traffic = traffics.get(instance.id);
+    const { state } = classifyInstance(instance, { traffic, isComplete: unknown.length === 0 });
+    return { name: instance.id, state, why: explainInstance(instance, traffic) };
+  });
+}
+
+function explainInstance(instance: Instance, traffic: TrafficRow | undefined): string {
+  const { id, status, health, healthReason, verdict } = instance;
+  if (status === 'down' && healthReason) return healthReason;
+  if (traffic?.failingShare || traffic?.avoided)
+    return describeProblem({ ...traffic, by: 'instance', label: id });
+  if (health === 'critical' || health === 'warning')
+    return (verdict?.health === health ? verdict.reason : healthReason) ?? '';
+  return traffic && isPlainTcp(traffic) ? describeConnections(traffic) : '';
+}
+
+async function assessServices(
+  call: Call,
+  registry: RegistryClient,
+  { rows, unknown }: Traffic,
+): Promise<StatusRow[]> {
+  const { services } = (await registry.send(listServices())).body;
+  const histories = await readEvents(call, registry, services);
+  const summaries = new Map(services.map((summary) => [summary.name, summary]));
+  const traffics = new Map(rows.map((row) => [row.service, row]));
+  const withErrors = rows.filter(({ errors }) => errors > 0).map(({ service }) => service);
+
+  return [...new Set([...withErrors, ...summaries.keys()])].map((name) => {
+    const traffic = traffics.get(name);
+    const events = histories.get(name) ?? [];
+    const crash = findCrash(events);
+    const { state } = classifyService(summaries.get(name), {
+      traffic,
+      crash,
+      isComplete: unknown.length === 0,
+    });
+
+    const cause = state === 'unavailable' ? (crash ?? findOutageStart(events)) : crash;
+    const reasons = traffic?.problems?.map(describeProblem) ?? [];
+    if (cause?.reason) reasons.push(`Instance ${cause.instance}: ${cause.reason}`);
+    if (traffic && state === 'reachable') reasons.push(describeConnections(traffic));
+    return { name, state, why: reasons.join('. ') };
+  });
+}
+
+/** Returns the latest events of the services that need them. A gateway in front of etcd may be unable to read any. */
+async function readEvents(call: Call, registry: RegistryClient, services: readonly ServiceSummary[]) {
+  const histories = new Map<string, readonly RegistryEvent[]>();
+  const names = services.filter(needsEvents).map(({ name }) => name);
+  try {
+    await inParallel(CONCURRENCY, async () => {
+      for (let service = names.pop(); service; service = names.pop())
+        histories.set(service, (await registry.send(listEvents({ service }))).body.events);
+    });
+  } catch (error) {
+    call.io.err(`Warning: this lacks the events, which tell of crashes: ${errorText(error)}\n`);
+  }
+  return histories;
+}
