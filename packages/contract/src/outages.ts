@@ -8,12 +8,13 @@ export function needsEvents({ serving, running, remote, status }: ServiceSummary
   return Boolean(!isWorking || status.down || status.starting);
 }
 
-/** Finds the event with which an instance went `down`, unless an instance has come up or has left in order since. */
+/** Finds the event with which an instance went `down`, unless an instance has come up or left in order since, or an operator has stepped in. */
 export function findCrash(events: readonly RegistryEvent[]): RegistryEvent | undefined {
   let crash: RegistryEvent | undefined;
   const starting = new Set<string | undefined>();
   for (const event of [...events].reverse()) {
     const { type, instance, to: status = 'up' } = event;
+    if (type === 'override' && instance === crash?.instance) crash = undefined;
     // A short job succeeds before it is `up`.
     if (type === 'deregistered' && starting.has(instance)) crash = undefined;
     if (type !== 'registered' && type !== 'status') continue;

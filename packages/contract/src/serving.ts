@@ -99,7 +99,7 @@ export type Evidence = {
   /** Whether a client follows the service, and whether the service's last instance has left on purpose. */
   readonly hasCallers?: boolean;
   readonly wasStopped?: boolean | undefined;
-  /** The result of `findCrash`. A start after a crash is no recovery yet. */
+  /** The result of `findCrash`. Neither the drain of the crashed instance nor the start of its successor is a recovery. */
   readonly crash?: RegistryEvent | undefined;
 };
 
@@ -108,7 +108,7 @@ export function classifyService(summary: ServiceSummary | undefined, evidence: E
   const { instances = 0, serving = 0, running = 0, status = {}, health = {}, remote } = summary ?? {};
   const { calls, errors, problems = [] } = evidence.traffic ?? {};
   const isCallable = serving > 0 || Boolean(remote?.serving);
-  const isRestarting = Boolean(evidence.crash && status.starting);
+  const isRestarting = Boolean(evidence.crash && (status.starting || status.draining));
   if (!isCallable && (errors || problems.length > 0)) return { tone: 'bad', state: 'unavailable' };
 
   if (!isCallable && running === 0) {

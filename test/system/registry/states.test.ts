@@ -45,8 +45,12 @@ test('a start after a crash needs attention until the worker is running', async 
   await put('pair', 'steady', { status: 'up' });
   await crashAndRestart('pair');
   await crashAndRestart('worker');
+  await put('leaving', 'a', { status: 'up' });
+  await put('leaving', 'a', { status: 'down' });
+  await put('leaving', 'a', { status: 'draining' });
   const states = await ctl('service status');
   assert.match(states, /^fresh, starting/m);
+  assert.match(states, /^leaving, unavailable/m);
   assert.match(states, /^pair, degraded, .*exited with 3/m);
   assert.match(states, /^worker, unavailable, .*exited with 3/m);
 

@@ -32,6 +32,8 @@ const POLL_MS = 500;
 const SINGLE_SERVICES_MAX = 100;
 /** The events of at most this many services are read, because each service costs a request. */
 const HISTORIES_MAX = 25;
+/** A service has no instance between a crashed instance and its successor. It keeps its row and its events for this long. */
+const RESTART_GAP_MS = 5_000;
 
 /** It is short, so that an incident shows soon, and is gone soon after its end. */
 const RECENT = '30s';
@@ -156,8 +158,15 @@ export function useAssessed(
   const traffic = useTraffic(ns, 'service', service);
   const isComplete = traffic.data?.unknown.length === 0;
   const reports = { rows: traffic.data?.rows ?? [], isComplete, calls: calls?.calls ?? [] };
-  const unsettled = assessServices(listed, reports)
-    .filter((row) => needsEvents(row) && row.name === (service ?? row.name))
+
+  const crashSeenAtMs = useMemo(() => new Map<string, number>(), [ns]);
+  for (const [name, atMs] of crashSeenAtMs)
+    if (performance.now() - atMs > RESTART_GAP_MS) crashSeenAtMs.delete(name);
+  const absent = [...crashSeenAtMs.keys()].filter((name) => !listed.some((row) => row.name === name));
+  const summaries = [...listed, ...absent.map((name) => summarizeService(name, []))];
+
+  const unsettled = assessServices(summaries, reports)
+    .filter((row) => (needsEvents(row) || crashSeenAtMs.has(row.name)) && row.name === (service ?? row.name))
     .slice(0, HISTORIES_MAX);
   const load = async (signal: AbortSignal) => {
     const found = new Map<string, readonly RegistryEvent[]>();
@@ -167,7 +176,11 @@ export function useAssessed(
   };
   const states = unsettled.map(({ name, state }) => `${name} ${state}`);
   const histories = usePolled(load, [ns], 5_000, [states.join()]).data;
-  return { services: assessServices(listed, { ...reports, histories }), traffic, isComplete };
+
+  const services = assessServices(summaries, { ...reports, histories });
+  for (const { name, crash, instances } of services)
+    if (crash && instances > 0) crashSeenAtMs.set(name, performance.now());
+  return { services, traffic, isComplete };
 }
 
 /** Returns a function that finds what callers report of an instance. */
