@@ -2,6 +2,7 @@
 import { CONDITIONS } from '../apps/musterd/src/application/dependencies.ts';
 import { SERVICE_FIELDS } from '../apps/musterd/src/application/fields.ts';
 import { HEALTHCHECK_MEMBERS } from '../apps/musterd/src/application/healthcheck.ts';
+import { ENV_FILE_MEMBERS } from '../apps/musterd/src/application/variables.ts';
 import { CHECK_MEMBERS } from '../packages/contract/src/gen/names.ts';
 import type { Field } from '../packages/contract/src/instance-schema.ts';
 
@@ -26,6 +27,14 @@ const NESTED_SHAPES: Record<string, object> = {
     additionalProperties: {
       type: 'object',
       properties: { condition: { enum: CONDITIONS }, required: SHAPES.boolean, restart: SHAPES.boolean },
+    },
+  },
+  env_file: {
+    ...LIST,
+    items: {
+      type: ['string', 'object'],
+      required: ['path'],
+      properties: Object.fromEntries(ENV_FILE_MEMBERS.map((name) => [name, SHAPES.text])),
     },
   },
   healthcheck: {

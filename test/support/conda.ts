@@ -11,6 +11,7 @@ const VERSIONS = {
   actionlint: '1.7.12',
   caddy: '2.11.2',
   consul: '1.7.3',
+  'docker-compose': '5.5.1',
   'kubernetes-helm': '3.19.0',
   'kubernetes-server': '1.34.3',
   traefik: '3.7.1',
@@ -39,7 +40,7 @@ export async function installCondaPrograms(): Promise<void> {
   );
   if (installer === undefined)
     throw new Error(
-      'actionlint, Caddy, Consul, Helm, Kubernetes and Traefik come from conda-forge: install micromamba, and try again.',
+      'actionlint, Caddy, Compose, Consul, Helm, Kubernetes and Traefik come from conda-forge: install micromamba, and try again.',
     );
   console.log(`Installing with ${installer}: ${PACKAGES.join(' ')}`);
   rmSync(HOME, { recursive: true, force: true });

@@ -20,7 +20,7 @@ describe('an application with a registry of its own', async () => {
   const project = await Project.create({ GREETING: 'hello' });
   after(() => project[Symbol.dispose]());
   mkdirSync(join(project.cwd, 'stock'));
-  writeFileSync(join(project.cwd, '.env'), 'SECRET=a$b\n');
+  writeFileSync(join(project.cwd, '.env'), `PART='a$b'\nSECRET=\${PART}$unset\n`);
   const services = {
     front: calling('cart', 'calls first'),
     cart: { ...calling('stock', 'late'), replicas: 2, version: '1.10' },
@@ -48,6 +48,7 @@ describe('an application with a registry of its own', async () => {
   });
 
   test('gives a program its folder, its port and its variables', async () => {
+    assert.match(up.output, /\.env:2: SECRET: the variable after a \$ is not set/);
     const { cwd, args, PORT, AT, SAY, SECRET, FRONT_URL } = await project.get('stock', '/env');
     assert.deepEqual(
       [cwd, args, SAY, SECRET, FRONT_URL],
@@ -110,6 +111,7 @@ describe('an application with a registry of its own', async () => {
   });
 
   test('refuses a second up, a bad file and an unknown name, and goes on', async () => {
+    writeFileSync(join(project.cwd, '.env'), 'SECRET=mended\n');
     project.write(services);
     assert.match((await project.command('up')).output, /^\w+ runs under another `musterd up` already/);
     assert.match(

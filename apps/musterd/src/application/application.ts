@@ -51,7 +51,7 @@ export class Application {
 
   /** `keys` are the only services of the file that this application may run. An empty list allows all. */
   constructor(source: Source, keys: readonly string[], output: Output) {
-    this.#source = source;
+    this.#source = { ...source, warn: output.say };
     this.#keys = keys;
     this.#output = output;
     this.agents = new Agents(source.env, output.say);

@@ -1,7 +1,7 @@
 /** The fields of a service in `muster.yaml`, and how their texts become checked values. */
 import { checkValue, type Field, isMap, NAME_FIELDS, parseFieldTexts } from '@muster/contract';
-import type { CommandLine, Environment } from '@muster/supervisor';
-import { expand } from '../supervisor/references.ts';
+import type { CommandLine } from '@muster/supervisor';
+import { expand, type Scope } from '../supervisor/references.ts';
 import { RUN_FIELDS } from '../supervisor/run-options.ts';
 import { refuse, suggest } from './mistakes.ts';
 
@@ -28,10 +28,15 @@ export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
   environment: {
     type: 'map',
     expected: 'names with values, or a list of NAME=VALUE',
-    accepts: (all) => isMap(all) && areTexts(Object.values(all)),
+    accepts: (all) => isMap(all) && areTexts(Object.values(all).filter((value) => value !== null)),
     help: `Variables for the program. \${cart.address}, .url, .host and .port lead to the service cart.`,
   },
-  env_file: { type: 'list', expected: 'paths', accepts: areTexts, help: 'Files with more variables.' },
+  env_file: {
+    type: 'list',
+    expected: 'paths, or entries with path, required and format',
+    accepts: Array.isArray,
+    help: 'Files with more variables.',
+  },
   replicas: {
     type: 'number',
     expected: 'a whole number from 0 to 99',
@@ -74,8 +79,8 @@ const ADVICE = new Map([
 export type ServiceValues = Record<string, unknown> & {
   readonly command: CommandLine;
   readonly directory?: string;
-  readonly environment?: Readonly<Record<string, string>>;
-  readonly env_file?: readonly string[];
+  readonly environment?: Readonly<Record<string, string | null>>;
+  readonly env_file?: readonly unknown[];
   readonly replicas?: number;
   readonly restart?: 'on-failure' | 'always' | 'unless-stopped' | 'no';
   readonly register?: 'true' | 'self' | 'false';
@@ -85,14 +90,14 @@ export type ServiceValues = Record<string, unknown> & {
 };
 
 /** Throws a `FieldError` for the first unknown field or bad value. */
-export function readValues(fields: unknown, env: Environment): ServiceValues {
+export function readValues(fields: unknown, scope: Scope): ServiceValues {
   if (!isMap(fields)) refuse('', 'expected the fields of a service, such as command');
 
   const values: Record<string, unknown> = {};
   for (const [name, written] of Object.entries(fields)) {
     if (name.startsWith('x-')) continue;
     const field = findField(name);
-    const value = convertValue(name, field, written, env);
+    const value = convertValue(name, field, written, scope);
     const isHealthPath = name === 'health' && String(value).startsWith('/');
     if (!isHealthPath) checkValue(name, field, value);
     values[name] = value;
@@ -109,25 +114,37 @@ function findField(name: string): Field {
 }
 
 /** Converts a value as the flag of its field would. A text also stands for a list with that one item. */
-function convertValue(name: string, field: Field, value: unknown, env: Environment): unknown {
+function convertValue(name: string, field: Field, value: unknown, scope: Scope): unknown {
   // These are expanded for each instance, because they may name its port.
   if (name === 'command') return value;
-  if (name === 'environment') return areTexts(value) ? convertPairs(value as string[]) : value;
-  if (name === 'healthcheck') return isMap(value) ? convertHealthcheck(value, env) : value;
+  if (name === 'environment') return convertEnvironment(value, scope);
+  if (name === 'healthcheck') return isMap(value) ? convertHealthcheck(value, scope) : value;
 
-  const expanded = mapTexts(value, (text) => expand(name, text, { env }));
+  const expanded = mapTexts(value, (text) => expand(name, text, scope));
   if (typeof expanded === 'string') return parseFieldTexts(field, [expanded]);
   return field.type === 'check' && isMap(expanded) ? convertCheck(field, expanded) : expanded;
 }
 
-/** Converts a list of `NAME=VALUE`. A name alone passes on the variable of `up`. */
-function convertPairs(items: readonly string[]): Record<string, string> {
-  const pairs = items.map((item) => (item.includes('=') ? item.split(/=(.*)/s) : [item, `\${${item}}`]));
-  return Object.fromEntries(pairs);
+/** A name without a value gets `null`. The mistakes are told here, because `checkValue` would show the values. */
+function convertEnvironment(value: unknown, scope: Scope): unknown {
+  if (areTexts(value)) return Object.fromEntries((value as string[]).map((item) => splitPair(item, scope)));
+
+  const field = findField('environment');
+  if (!field.accepts(value)) refuse('environment', `expected ${field.expected}`);
+  return value;
 }
 
-function convertHealthcheck({ test, ...others }: Record<string, unknown>, env: Environment): unknown {
-  const expanded = mapTexts(others, (text) => expand('healthcheck', text, { env }));
+/** Splits `NAME=VALUE`. In this form, Compose expands the name too. */
+function splitPair(item: string, scope: Scope): [string, string | null] {
+  const [written = '', text = null] = item.split(/=(.*)/s);
+  const name = expand('environment', written, scope);
+  if (!/^[^=]+$/.test(name))
+    refuse('environment', 'expected each item to begin with the name of one variable');
+  return [name, text];
+}
+
+function convertHealthcheck({ test, ...others }: Record<string, unknown>, scope: Scope): unknown {
+  const expanded = mapTexts(others, (text) => expand('healthcheck', text, scope));
   return Object.assign({ test }, expanded);
 }
 
@@ -139,6 +156,7 @@ function convertCheck(field: Field, { headers, ...others }: Record<string, unkno
 
 /** Converts each text in a value, at any depth. */
 function mapTexts(value: unknown, convert: (text: string) => unknown): unknown {
+  if (value === null) return convert('');
   if (Array.isArray(value)) return value.map((item) => mapTexts(item, convert));
   if (!isMap(value)) return typeof value === 'string' ? convert(value) : value;
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapTexts(item, convert)]));

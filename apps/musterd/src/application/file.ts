@@ -4,10 +4,19 @@ import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { FieldError, isMap } from '@muster/contract';
 import type { Dependency, ServiceSpec } from '@muster/supervisor';
-import { type Document, isMap as isMapNode, LineCounter, parseDocument, type Scalar } from 'yaml';
+import {
+  type Document,
+  isMap as isMapNode,
+  isScalar,
+  LineCounter,
+  parseDocument,
+  type Scalar,
+  visit,
+} from 'yaml';
 import { addDependencies, checkNoCycle, type DependencyGraph, readDependencies } from './dependencies.ts';
 import { refuse, suggest } from './mistakes.ts';
-import { readService, type Source } from './service.ts';
+import { type DeclaredService, readService, type Source } from './service.ts';
+import { readDotEnv, refuseVariable, type Variables } from './variables.ts';
 
 /** Returns the services with these keys, or else all. Throws a `Failure` that has a line for each service with a mistake. */
 export function readApplication(
@@ -21,18 +30,24 @@ export function readApplication(
 
   const graph = readGraph(file);
 
-  const specs: ServiceSpec[] = [];
+  // Several services may load one env file, whose warnings are told once.
+  const warnings = new Set<string>();
+  const collecting = { ...source, warn: (text: string) => warnings.add(text) };
+  const dotEnv = readDotEnv(collecting);
+
+  const declared: DeclaredService[] = [];
   for (const key of file.selectKeys(withDependencies ? addDependencies(graph, keys) : keys)) {
     file.noteMistakeOf(key, () => {
-      const spec = readService(key, services[key], source, graph);
-      checkExclusiveFields(spec, specs);
-      checkReferences(spec, names);
-      specs.push(spec);
+      const service = readService(key, services[key], collecting, graph, dotEnv);
+      checkExclusiveFields(service, declared);
+      checkReferences(service, names, dotEnv);
+      declared.push(service);
     });
   }
 
+  for (const warning of warnings) source.warn?.(warning);
   file.throwMistakes();
-  return specs;
+  return declared.map(({ spec }) => spec);
 }
 
 function readGraph(file: ApplicationFile): DependencyGraph {
@@ -108,6 +123,8 @@ class ApplicationFile {
     });
     const [error] = document.errors;
     if (error) throw new Failure(`${this.#formatPlace(error.pos[0])}: ${error.message}`, 2);
+
+    restoreNulls(document);
     return document;
   }
 
@@ -141,20 +158,56 @@ class ApplicationFile {
   }
 }
 
-/** No two instances can have the same port or the same id. */
-function checkExclusiveFields({ port, id, replicas }: ServiceSpec, earlier: readonly ServiceSpec[]): void {
-  if ((port || id) && replicas > 1) refuse('replicas', `instances cannot share one ${port ? 'port' : 'id'}`);
+/** The failsafe schema makes an empty text of `NAME:`, which in `environment` means something else than `NAME: ""`. */
+function restoreNulls(document: Document): void {
+  visit(document, {
+    Pair(_, { value }) {
+      const isPlain = isScalar(value) && value.type === 'PLAIN';
+      if (isPlain && /^(|~|null|Null|NULL)$/.test(String(value.value))) value.value = null;
+    },
+  });
+}
 
-  const rival = port && earlier.find((other) => other.port === port);
-  if (rival) refuse('port', `${rival.key} has port ${port} too`);
+/** No two instances can have the same port or the same id. */
+function checkExclusiveFields(service: DeclaredService, earlier: readonly DeclaredService[]): void {
+  const { port, id, replicas } = service.spec;
+  if (port && replicas > 1) refusePort(service, 'replicas', 'instances cannot share one port');
+  if (id && replicas > 1) refuse('replicas', 'instances cannot share one id');
+
+  const rival = port && earlier.find((other) => other.spec.port === port);
+  if (!rival) return;
+
+  const place = rival.variables.get('PORT')?.place ?? 'its environment';
+  const cause = rival.hasPortVariable ? `, from PORT in ${place}` : '';
+  refusePort(service, 'port', `${rival.spec.key} has port ${port} too${cause}`);
+}
+
+function refusePort({ variables, hasPortVariable }: DeclaredService, field: string, problem: string): never {
+  const variable = hasPortVariable && variables.get('PORT');
+  if (!variable) refuse(field, problem);
+
+  const remedy = `For a free port, remove that variable, or put PORT: \${PORT} into this service's environment.`;
+  refuseVariable('PORT', variable, `${problem}. ${remedy}`);
 }
 
 /** A placeholder must name a listed upstream, or one of the `names` of the file's services. */
-function checkReferences({ upstreams, environment }: ServiceSpec, names: readonly string[]): void {
-  const unknown = upstreams.find(({ service, isListed }) => !isListed && !names.includes(service))?.service;
+function checkReferences(
+  { spec, variables }: DeclaredService,
+  names: readonly string[],
+  dotEnv: Variables,
+): void {
+  const unknown = spec.upstreams.find(
+    ({ service, isListed }) => !isListed && !names.includes(service),
+  )?.service;
   if (unknown === undefined) return;
 
-  const variable = Object.keys(environment).find((name) => environment[name]?.includes(`{${unknown}.`));
   const problem = `the file has no service ${unknown}: ${suggest(unknown, names)} (If it runs elsewhere, list it under upstream.)`;
-  refuse(variable ? `environment.${variable}` : 'command', problem);
+  const findCause = (among: Variables) => [...among].find(([, { text }]) => text.includes(`{${unknown}.`));
+
+  const own = findCause(variables);
+  if (own) refuseVariable(...own, problem);
+
+  const [name, variable] = findCause(dotEnv) ?? [];
+  if (variable) refuse('', `${variable.place}: ${name}: ${problem}`);
+  refuse('command', problem);
 }

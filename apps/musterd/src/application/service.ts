@@ -1,16 +1,23 @@
 /** Turns one service of `muster.yaml` into a `ServiceSpec`. */
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { parseEnv } from 'node:util';
 import { orElse } from '@muster/base';
-import { checkValue, NAME_FIELDS } from '@muster/contract';
+import { checkValue, FieldError, NAME_FIELDS } from '@muster/contract';
 import type { Environment, ServiceKind, ServiceSpec } from '@muster/supervisor';
-import { escapeDollars, expand } from '../supervisor/references.ts';
+import {
+  createScope,
+  escapeDollars,
+  expand,
+  listVariables,
+  PORT_PLACEHOLDER,
+  type Scope,
+} from '../supervisor/references.ts';
 import { buildSpec, RUN_FIELDS } from '../supervisor/run-options.ts';
 import { type DependencyGraph, isAwaited } from './dependencies.ts';
 import { readValues, type ServiceValues } from './fields.ts';
 import { readHealthcheck } from './healthcheck.ts';
 import { refuse } from './mistakes.ts';
+import { listTexts, readServiceVariables, refuseVariable, type Variables } from './variables.ts';
 
 /** A service with any of these variables has a login of its own, and inherits none of them. */
 export const LOGIN_VARIABLE = /^MUSTER_(USER|CERT|KEY|(PASSWORD|TOKEN)(_FILE)?)$/;
@@ -23,6 +30,18 @@ export type Source = {
   readonly env: Environment;
   /** A lane that replaces those in the file. */
   readonly lane?: string | undefined;
+  /** Is told of what is probably a mistake, although Compose accepts it. */
+  readonly warn?: (text: string) => void;
+};
+
+/** A service, with what the checks across services need to name the cause of a mistake. */
+export type DeclaredService = {
+  /** What the supervisor runs. */
+  readonly spec: ServiceSpec;
+  /** The variables of `spec.environment`, with their places. */
+  readonly variables: Variables;
+  /** Whether the variable `PORT` has fixed the port, and not a field. */
+  readonly hasPortVariable: boolean;
 };
 
 /** Throws a `FieldError` for the first mistake. */
@@ -31,20 +50,27 @@ export function readService(
   fields: unknown,
   source: Source,
   graph: DependencyGraph,
-): ServiceSpec {
+  dotEnv: Variables,
+): DeclaredService {
   checkValue('', NAME_FIELDS.name, key);
-  const values = readValues(fields, source.env);
+  const scope = createScope(source.env, listTexts(dotEnv));
+  const values = readValues(fields, scope);
   const directory = findDirectory(values, source);
-  const { env, environment } = readVariables(values, directory, source);
+  const variables = readServiceVariables(values, scope, source);
+  const { env, environment } = applyMusterVariables(variables, directory, scope, source);
 
   const given = Object.fromEntries(Object.entries(values).filter(([name]) => name in RUN_FIELDS));
-  if (/^\d+$/.test(environment.PORT ?? '')) given.listenPort ??= Number(environment.PORT);
+  const port = given.listenPort === undefined ? readPortVariable(variables, scope) : undefined;
+  if (port !== undefined) given.listenPort = port;
   if (source.lane) given.lane = source.lane;
 
   const health = values.healthcheck && readHealthcheck(values.healthcheck);
   if (health && hasPortCheck(values))
     refuse('healthcheck', 'expected only one of healthcheck, check, and health with a path');
   const kind = chooseKind(key, values, graph);
+
+  const texts = [values.command, health?.test?.command ?? [], Object.values(environment)].flat();
+  const named = new Set(texts.flatMap(listVariables));
 
   const declaration = {
     key,
@@ -54,13 +80,39 @@ export function readService(
     directory,
     env,
     environment,
+    dotEnv: listTexts(new Map([...dotEnv].filter(([name]) => named.has(name)))),
     replicas: values.replicas ?? 1,
     restart: chooseRestart(values, kind),
     dependsOn: graph.get(key) ?? [],
     updateOrder: values.update_order,
     ...(health && { health }),
   };
-  return buildSpec(declaration, given);
+  try {
+    return { spec: buildSpec(declaration, given), variables, hasPortVariable: port !== undefined };
+  } catch (error) {
+    if (error instanceof FieldError) blameVariable(error, variables);
+    throw error;
+  }
+}
+
+/** If the error is about one of the service's variables, such as `MUSTER_WEIGHT`, this throws it anew with the variable's place. */
+function blameVariable({ expected }: FieldError, variables: Variables): void {
+  const [, name = ''] = / from (MUSTER_\w+)/.exec(expected) ?? [];
+  const variable = variables.get(name);
+  if (variable) refuseVariable(name, variable, `expected ${expected}`);
+}
+
+/** Returns the number in the service's own variable `PORT`, unless that depends on the instance. */
+function readPortVariable(variables: Variables, scope: Scope): number | undefined {
+  const variable = variables.get('PORT');
+  if (!variable) return undefined;
+
+  const lookUp = (name: string) => (name === 'PORT' ? PORT_PLACEHOLDER : scope.lookUp(name));
+  const value = orElse(() => expand('PORT', variable.text, { lookUp }), '');
+  if (!/^\d+$/.test(value)) return undefined;
+
+  if (Number(value) > 65_535) refuseVariable('PORT', variable, 'expected a port of at most 65535');
+  return Number(value);
 }
 
 function chooseKind(key: string, values: ServiceValues, graph: DependencyGraph): ServiceKind {
@@ -95,13 +147,13 @@ function findDirectory({ directory = '.' }: ServiceValues, { file }: Source): st
   return path;
 }
 
-function readVariables(
-  values: ServiceValues,
+function applyMusterVariables(
+  variables: Variables,
   directory: string,
+  scope: Scope,
   source: Source,
 ): Pick<ServiceSpec, 'env' | 'environment'> {
-  const fromFiles = (values.env_file ?? []).map((path) => readEnvFile(source.file, path));
-  const environment: Record<string, string> = Object.assign({}, ...fromFiles, values.environment);
+  const environment = listTexts(variables);
 
   const hasLogin = Object.keys(environment).some((name) => LOGIN_VARIABLE.test(name));
   const isInherited = ([name]: [string, unknown]) => !hasLogin || !LOGIN_VARIABLE.test(name);
@@ -110,19 +162,10 @@ function readVariables(
   // The variables of Muster describe the instance and its login, as they do under `musterd run`.
   for (const [name, text] of Object.entries(environment)) {
     if (!name.startsWith('MUSTER_')) continue;
-    const value = expand(`environment.${name}`, text, source);
+    const value = expand(`environment.${name}`, text, scope);
     const isPath = value !== '' && /(_FILE|CERT|KEY)$/.test(name);
     env[name] = isPath ? resolve(directory, value) : value;
     environment[name] = escapeDollars(env[name]);
   }
   return { env, environment };
-}
-
-/** The values of such a file are not expanded. */
-function readEnvFile(beside: string, path: string): Record<string, string> {
-  const text = orElse(() => readFileSync(resolve(dirname(beside), path), 'utf8'), undefined);
-  if (text === undefined) refuse('env_file', `cannot read ${path}`);
-  return Object.fromEntries(
-    Object.entries(parseEnv(text)).map(([name, value = '']) => [name, escapeDollars(value)]),
-  );
 }

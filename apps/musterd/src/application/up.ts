@@ -139,7 +139,8 @@ async function chooseServices(
   source: Source,
   { keys = [], withDependencies = false }: UpOptions,
 ): Promise<ServiceSpec[]> {
-  const specs = readApplication(source, keys, { withDependencies });
+  const warn = (text: string) => process.stderr.write(`musterd: ${text}\n`);
+  const specs = readApplication({ ...source, warn }, keys, { withDependencies });
   const rows = (await listRunning()).flatMap((running) => running.rows);
   const runsElsewhere = ({ key, fields }: ServiceSpec) =>
     rows.some(({ service, lane }) => service === key && lane === (fields.lane ?? ''));

@@ -2,7 +2,15 @@
 import { addProxyVariables } from '@muster/proxy/variables';
 import type { CommandLine, Environment, ServiceSpec } from '@muster/supervisor';
 import { formatUpstreamVariables } from '../proxy/options.ts';
-import { expand, type Scope } from './references.ts';
+import {
+  createScope,
+  expand,
+  expandScript,
+  fillTemplate,
+  listVariables,
+  type Ports,
+  type Scope,
+} from './references.ts';
 
 /** The proxy's port for each called service. The port that leads to any service is under `ALL_SERVICES`. */
 export type ProxyPorts = ReadonlyMap<string, number>;
@@ -31,19 +39,37 @@ export type LaunchPlan = {
   readonly env: Environment;
 };
 
-/** Throws a `FieldError` for a placeholder that cannot be expanded. */
+/** Never throws for a spec that has passed `checkLaunch`, even if a variable has gone since, as in the terminal of `exec`. */
 export function planLaunch(spec: ServiceSpec, context: LaunchContext): LaunchPlan {
-  const { findPort } = context;
+  return expandSpec(spec, context, { isLenient: true });
+}
+
+/** Throws a `FieldError` for a placeholder that cannot be expanded. Calls `findPort` for each service that any launch may need. */
+export function checkLaunch(spec: ServiceSpec, findPort: Ports['findPort']): void {
+  const context = { id: spec.key, port: 0, findPort, env: spec.env };
+  expandSpec(spec, context, { onUnused: (template) => fillTemplate('', template, context) });
+}
+
+function expandSpec(spec: ServiceSpec, context: LaunchContext, rules: Omit<Scope, 'lookUp'>): LaunchPlan {
+  const { test } = spec.health;
   const provided = listProvidedVariables(spec, context);
+  const outerScope = { ...createScope(provided, spec.dotEnv), ...rules };
 
   const env = { ...provided };
   for (const [name, text] of Object.entries(spec.environment))
-    env[name] = expand(`environment.${name}`, text, { env: provided, findPort });
+    env[name] = expand(`environment.${name}`, text, outerScope, context);
 
-  const { test } = spec.health;
+  // A shell gets the values from `.env` as variables, so that it never takes a part of a password for its own syntax.
+  const scripts = [spec.command, test?.command].filter((command) => typeof command === 'string');
+  for (const name of scripts.flatMap(listVariables)) {
+    const template = outerScope.lookUp(name);
+    if (template !== undefined) env[name] ??= fillTemplate('command', template, context);
+  }
+
+  const scope = { ...createScope(env, spec.dotEnv), ...rules };
   return {
-    command: expandCommand('command', spec.command, { env, findPort }),
-    test: test && expandCommand('healthcheck.test', test.command, { env, findPort }),
+    command: expandCommand('command', spec.command, scope, context),
+    test: test && expandCommand('healthcheck.test', test.command, scope, context),
     env,
   };
 }
@@ -61,10 +87,10 @@ function listProvidedVariables(
   return spec.setsProxy ? addProxyVariables(provided, findPort(ALL_SERVICES)) : provided;
 }
 
-function expandCommand(field: string, command: CommandLine, scope: Scope): readonly string[] {
-  if (typeof command !== 'string') return command.map((word) => expand(field, word, scope));
+function expandCommand(field: string, command: CommandLine, scope: Scope, ports: Ports): readonly string[] {
+  if (typeof command !== 'string') return command.map((word) => expand(field, word, scope, ports));
 
   // A shell that stays would take the program's signals, and hide the signal that ends the program.
   const exec = NEEDS_SHELL.test(command.trim()) ? '' : 'exec ';
-  return ['/bin/sh', '-c', exec + expand(field, command, { ...scope, isScript: true })];
+  return ['/bin/sh', '-c', exec + expandScript(field, command, ports)];
 }

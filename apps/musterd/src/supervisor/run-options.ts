@@ -40,7 +40,7 @@ import { endpoints } from '../client/project.ts';
 import { REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { Invocation } from '../process/command.ts';
 import { PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
-import { ALL_SERVICES, planLaunch } from './launch.ts';
+import { ALL_SERVICES, checkLaunch } from './launch.ts';
 
 const DAY_MS = 86_400_000;
 const SECONDS = {
@@ -149,7 +149,10 @@ The program gets the signal when its requests in flight have finished.`,
 /** The members of a `ServiceSpec` that do not come from `RUN_FIELDS`. Only a file sets the optional ones. */
 type Declaration = Pick<ServiceSpec, 'name' | 'kind' | 'command' | 'environment' | 'env'> &
   Partial<
-    Pick<ServiceSpec, 'key' | 'directory' | 'replicas' | 'restart' | 'dependsOn' | 'updateOrder' | 'health'>
+    Pick<
+      ServiceSpec,
+      'key' | 'directory' | 'dotEnv' | 'replicas' | 'restart' | 'dependsOn' | 'updateOrder' | 'health'
+    >
   >;
 
 /** The checked values of `RUN_FIELDS`, which explains each. */
@@ -298,7 +301,7 @@ function listUpstreams(spec: ServiceSpec): UpstreamSpec[] {
     upstreams.push({ service, port: 0, isListed: false });
     return 0;
   };
-  planLaunch(spec, { id: '', port: 0, findPort, env: spec.env });
+  checkLaunch(spec, findPort);
   return upstreams;
 }
 

@@ -27,6 +27,8 @@ export type ServiceSpec = {
   readonly variables: Environment;
   /** The variables that the service sets itself. Placeholders are expanded for each instance. */
   readonly environment: Readonly<Record<string, string>>;
+  /** The values from the project's `.env` that the placeholders name. The program does not inherit them. */
+  readonly dotEnv?: Readonly<Record<string, string>>;
 
   /** A fixed id for the instance. By default each instance gets a random id. */
   readonly id: string | undefined;
