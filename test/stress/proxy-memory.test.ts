@@ -73,7 +73,11 @@ for (const node of nodes()) {
   }, async (t) => {
     const ports = await freePorts(2);
     const upstreams = VERSIONS.flatMap((version, i) => ['--upstream', `${SERVICES[version]}=${ports[i]}`]);
-    const program = ['node', '-e', 'require("node:http").createServer().listen(process.env.PORT)'];
+    const program = [
+      'node',
+      '-e',
+      'require("node:http").createServer((_, out) => out.end()).listen(process.env.PORT)',
+    ];
     const env = { ...plainEnv(node), MUSTER_ENDPOINTS: cluster.endpoints.join() };
     const child = new Child(
       join(project, 'node_modules/.bin/musterd'),

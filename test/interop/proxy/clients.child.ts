@@ -154,7 +154,8 @@ async function startRun(url: string): Promise<void> {
     `${variable}=${path}`,
     ...earlier,
   ];
-  const print = 'console.log(JSON.stringify(process.env)); net.createServer().listen(process.env.PORT)';
+  const print =
+    'console.log(JSON.stringify(process.env)); http.createServer((_, out) => out.end()).listen(process.env.PORT)';
   const flags = ['--upstream', 'web', '--upstream', 'rpc', '--proxy'];
   const command = [MUSTERD, 'run', 'clients', ...flags, '--', process.execPath, '-e', print];
   run = new Child('env', ['-i', ...variables, process.execPath, ...command]);

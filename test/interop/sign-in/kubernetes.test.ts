@@ -232,10 +232,7 @@ describe('the tokens of service accounts', { skip: !PROGRAM || !FAKETIME }, () =
     const { events } = (
       await send(root, listEvents({ service: 'orders', type: ['expired', 'deregistered'] }))
     ).body;
-    assert.deepEqual(
-      events.filter((event) => !JSON.stringify(event).includes('"starting-')),
-      [],
-    );
+    assert.deepEqual(events, []);
     assert.deepEqual([seen, watch.output.match(/value-\d+/g)], [written, written]);
     await until(() => view.all.some(({ metadata }) => metadata?.round === `${written.length}`));
     const added = await listen(createServer((_, out) => out.end('added')));

@@ -97,7 +97,7 @@ describe('a long request finishes', { concurrency: true }, () => {
   }
 
   it('or a flush, within a grace period that is longer than the usual one', async (t) => {
-    const flush = `require('node:net').createServer().listen(process.env.PORT);
+    const flush = `require('node:http').createServer((_, out) => out.end()).listen(process.env.PORT);
       process.on('SIGTERM', () => setTimeout(() => process.exit(console.log('flushed')), 33_000));`;
     const command = ['sh', '-c', '"$0" -e "$1"; true', process.execPath, flush];
     const args = [MUSTERD, 'run', 'slow', '--stop-grace-period=1m', '--', ...command];
@@ -134,7 +134,12 @@ it('the events have the signal or exit status of a crash, also before the progra
     await run.exited;
     assert.match(await read(), new RegExp(`^status .* ${reason}$`, 'm'));
   };
-  await crash('killed', `require('node:net').createServer().listen(process.env.PORT)`, 'SIGKILL', 'SIGKILL');
+  await crash(
+    'killed',
+    `require('node:http').createServer((_, out) => out.end()).listen(process.env.PORT)`,
+    'SIGKILL',
+    'SIGKILL',
+  );
   await crash('early', 'setInterval(() => {}, 1000)', 'SIGUSR2', 'exit status 3');
 });
 

@@ -41,7 +41,7 @@ const program = [
   '--',
   process.execPath,
   '-e',
-  'http.createServer().listen(process.env.PORT)',
+  'http.createServer((_, out) => out.end()).listen(process.env.PORT)',
 ];
 const run = new Child(process.execPath, [MUSTERD, ...program], { env: { MUSTER_ENDPOINTS: clientUrl } });
 const warnings: string[] = [];

@@ -138,7 +138,7 @@ test('run publishes another address, port and scheme, and probes the program whe
 
 test("a flag of run wins over its variable, and the program inherits only what is not the instance's alone", async (t) => {
   const program = `console.log(Object.entries(process.env).filter(([name]) => /^MUSTER_(ID|ZONE|NAMESPACE|WEIGHT|TAGS)$/.test(name)).sort().join(' '));
-    http.createServer().listen(process.env.PORT)`;
+    http.createServer((_, out) => out.end()).listen(process.env.PORT)`;
   const env = { MUSTER_ID: 'one', MUSTER_ZONE: 'a', MUSTER_WEIGHT: '3', MUSTER_PORT: 'tcp://10.0.0.1:2379' };
   const child = await run(t, 'wrapped --zone b --namespace staging --tag x', program, env);
   assert.match(child.output, /^MUSTER_NAMESPACE,staging MUSTER_ZONE,b$/m);
@@ -149,7 +149,11 @@ test("a flag of run wins over its variable, and the program inherits only what i
 });
 
 test('run deregisters a permanent instance when its program ends', async (t) => {
-  const child = await run(t, 'lasting --permanent', 'http.createServer().listen(process.env.PORT)');
+  const child = await run(
+    t,
+    'lasting --permanent',
+    'http.createServer((_, out) => out.end()).listen(process.env.PORT)',
+  );
   assert.equal((await list('lasting'))[0]?.permanent, true);
   await child.stop();
   assert.deepEqual(await list('lasting'), []);

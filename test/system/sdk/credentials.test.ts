@@ -179,7 +179,14 @@ test('musterd run and musterd ctl register again with a rotated password', async
   const file = secretFile('old');
   const env = { MUSTER_ENDPOINTS: endpoints.join(), MUSTER_USER: 'tools', MUSTER_PASSWORD_FILE: file };
   for (const args of [
-    ['run', 'tools', '--', process.execPath, '-e', 'http.createServer().listen(process.env.PORT)'],
+    [
+      'run',
+      'tools',
+      '--',
+      process.execPath,
+      '-e',
+      'http.createServer((_, out) => out.end()).listen(process.env.PORT)',
+    ],
     ['ctl', 'service', 'register', 'tools', '--address=10.0.0.1'],
   ]) {
     const child = new Child(process.execPath, [MUSTERD, ...args], { env });

@@ -79,8 +79,8 @@ export const SUPERVISOR_BUGS = [
     'failed-job-counts-as-a-success',
     'success',
     RESTART,
-    'ending.status === 0 && mayComplete',
-    "kind === 'job'",
+    'ending.status === 0 && this.#mayComplete',
+    'this.#mayComplete',
   ),
   bug(
     'api-starts-during-its-migration',
@@ -89,4 +89,6 @@ export const SUPERVISOR_BUGS = [
     "metBy: ['completed']",
     "metBy: ['completed', 'running']",
   ),
+  bug('crash-of-an-earlier-batch-goes-unseen', 'success', RESTART, '...this.#accepted.values(), ', ''),
+  bug('sick-successor-is-accepted', 'success', RESTART, "state === 'serving' && isUnhealthy", 'false'),
 ];

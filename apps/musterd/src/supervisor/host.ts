@@ -66,6 +66,8 @@ class SdkRegistry implements Registry {
 
   async prepare(spec: ServiceSpec): Promise<void> {
     const access = await this.#openAccess(spec);
+    // A placeholder that cannot be expanded must fail the command now, and not the main loop later.
+    planLaunchWith(access, spec, { id: '', label: '', port: 0 });
     this.#accesses.set(spec, access);
     this.#agents.add(access.agent);
   }

@@ -40,15 +40,16 @@ class OwnListing implements Listing {
 
   async update(state: ListingState): Promise<void> {
     try {
-      if (this.#registration) {
-        const registration = await this.#registration;
-        this.#ending.signal.throwIfAborted();
+      const isFirst = this.#registration === undefined;
+      this.#registration ??= this.#register().catch((error) => {
+        this.#registration = undefined;
+        throw error;
+      });
+      const registration = await this.#registration;
+
+      const isListedSo = isFirst && state.status === 'starting' && state.health === 'unknown';
+      if (!isListedSo && !this.#ending.signal.aborted)
         await registration.change(describeState(this.#spec, state));
-      } else {
-        this.#registration = this.#register(state);
-        this.#registration.catch(() => (this.#registration = undefined));
-        await this.#registration;
-      }
     } catch (error) {
       if (this.#ending.signal.aborted) return;
       const advice = await describeRefusal(error, this.#spec.name, 'readwrite', this.#agent.registry.env);
@@ -81,17 +82,18 @@ class OwnListing implements Listing {
     await registration?.close();
   }
 
-  async #register(state: ListingState): Promise<ChangeableRegistration> {
+  async #register(): Promise<ChangeableRegistration> {
     const { signal } = this.#ending;
     // The SDK would warn in its own words, and the port may be that of another project's registry.
     while (!(await this.#agent.isRegistryReachable()))
       await pause(DEADLINES.slowPollMs, undefined, { signal });
     signal.throwIfAborted();
 
-    const { check, url, address, port, ttl, warmup, ...description } = this.#spec.fields;
+    const { check, url, address, port, healthReason, ttl, warmup, ...description } = this.#spec.fields;
     const registration = await this.#agent.registry.muster.services.register({
       ...description,
-      ...describeState(this.#spec, state),
+      status: 'starting',
+      health: 'unknown',
       name: this.#spec.name,
       id: this.#id,
       ...(ttl !== undefined && { ttl: `${parseSeconds(ttl) as number}s` }),
@@ -155,8 +157,10 @@ class SharedListing implements Listing {
       leaseId: this.#lease.id,
     };
     const request = putInstance(this.#name, fields as InstancePut);
-    // A quick program may have registered already.
-    const headers = status === 'starting' && !previous ? { 'if-none-match': '*' } : {};
+    // A quick program may have registered already, so `starting` replaces only an entry of the supervisor.
+    if (status === 'starting' && previous)
+      await send(muster, deregisterInstance(this.#name, previous.id)).catch(() => {});
+    const headers = status === 'starting' ? { 'if-none-match': '*' } : {};
     await send(muster, { ...request, headers }).finally(() => this.#revoke(previous));
   }
 

@@ -40,7 +40,8 @@ function mustStopFirst(spec: ServiceSpec, old: readonly Replica[]): boolean {
   if (spec.updateOrder) return spec.updateOrder === 'stop-first';
 
   // A single instance that speaks no HTTP may be a database, which would lose data if it ran twice in one folder.
-  return !speaksHttp(spec) && spec.replicas === 1 && old.length === 1;
+  const wasSingle = old.some((replica) => replica.spec.replicas === 1);
+  return !speaksHttp(spec) && spec.replicas === 1 && wasSingle;
 }
 
 export function sharesId(spec: ServiceSpec, old: readonly Replica[]): boolean {

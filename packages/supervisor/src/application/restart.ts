@@ -29,11 +29,11 @@ type RestartState =
   | 'retiring'
   /** The new instances have failed, and are stopped. */
   | 'reverting'
-  /** The old programs that this batch has stopped are started again. */
+  /** The old programs that have no working successor are started again. */
   | 'restoring'
   | 'done';
 
-/** Replaces the replicas of one service, batch by batch. A batch that fails is undone, and the batches before it stay. */
+/** Replaces the replicas of one service, batch by batch. At a failure the batch is undone, and the replicas of earlier batches stay if they still work. */
 export class Restart {
   /** Why the restart has failed. It is complete once `isDone`. */
   error: Error | undefined;
@@ -53,13 +53,16 @@ export class Restart {
   /** The new replicas of this batch, and the first instance of each. */
   #added: Replica[] = [];
   #candidates: Instance[] = [];
-  /** The old replicas that were active when this batch stopped them. */
-  #interrupted: Replica[] = [];
+  /** The same for the earlier batches. */
+  readonly #accepted = new Map<Replica, Instance>();
+  /** The old replicas that were active when they were stopped. */
+  readonly #interrupted: Replica[] = [];
   #restored: Replica[] = [];
   /** The instance whose last lines explain the failure. */
   #culprit: Instance | undefined;
   #opening: Task | undefined;
   #rollback: Task | undefined;
+  #rolloutReadAtMs = 0;
   #hasVerdict = false;
   #isCancelled = false;
 
@@ -164,9 +167,9 @@ export class Restart {
 
   #beginBatch(): void {
     this.#batch = this.#remaining.shift() as Batch;
+    for (const replica of this.#added) this.#accepted.set(replica, replica.instance);
     this.#added = [];
     this.#candidates = [];
-    this.#interrupted = [];
     // A successor with the same id would take over the entry of an instance that still serves.
     if (!sharesId(this.#spec, this.#batch.old)) this.#addNew();
   }
@@ -209,7 +212,7 @@ export class Restart {
   }
 
   #awaitProof(): RestartState | undefined {
-    if (this.#isCancelled || this.#detectCrash()) return 'reverting';
+    if (this.#isCancelled || this.#detectFault()) return 'reverting';
 
     const unproven = this.#candidates.find((instance) => !this.#isProven(instance));
     if (!unproven) {
@@ -227,32 +230,43 @@ export class Restart {
     return 'reverting';
   }
 
-  /** `#detectCrash` has ruled out the endings that are failures. */
+  /** `#detectFault` has ruled out the endings that are failures. */
   #isProven(instance: Instance): boolean {
     if (this.#spec.kind === 'job' || instance.ending) return instance.hasEnded;
     return instance.hasBeenReadyFor(DEADLINES.restart.minReadyMs);
   }
 
-  /** Records the failure and returns true if a new program has ended in a way that it should not. */
-  #detectCrash(): boolean {
-    const { kind } = this.#spec;
-    const replacesRunning =
-      this.#batch.old.some(({ instance }) => instance.isRunning) || this.#interrupted.length > 0;
-    const mayComplete =
-      kind === 'job' || (kind === 'worker' && (!replacesRunning || this.#spec.restart === 'always'));
-
-    for (const instance of this.#candidates) {
-      const { ending } = instance;
-      if (!ending || (ending.status === 0 && mayComplete)) continue;
-      this.#blame(instance, describeEnding(ending));
+  /** Records the failure and returns true if any new instance has a fault. */
+  #detectFault(): boolean {
+    for (const instance of [...this.#accepted.values(), ...this.#candidates]) {
+      const fault = this.#findFault(instance);
+      if (fault === undefined) continue;
+      this.#blame(instance, fault);
       return true;
     }
     return false;
   }
 
+  #findFault({ ending, state, isUnhealthy, problem }: Instance): string | undefined {
+    if (ending) return ending.status === 0 && this.#mayComplete ? undefined : describeEnding(ending);
+    return state === 'serving' && isUnhealthy ? `it has become unhealthy: ${problem}` : undefined;
+  }
+
+  /** Whether the status 0 is a success. A worker that ends for good is no substitute for one that ran. */
+  get #mayComplete(): boolean {
+    const { kind, restart } = this.#spec;
+    if (kind !== 'worker') return kind === 'job';
+
+    const replacesRunning =
+      this.#interrupted.length > 0 || this.#batch.old.some(({ instance }) => instance.isRunning);
+    return !replacesRunning || restart === 'always';
+  }
+
   #awaitVerdict(): RestartState | undefined {
     if (this.#isCancelled) return 'reverting';
     const rollout = this.#rollout.takeNew(DEADLINES.slowPollMs);
+    if (rollout) this.#rolloutReadAtMs = this.#loop.nowMs;
+    if (this.#hasLostRollout()) return 'reverting';
     if (!rollout) return undefined;
 
     // The figures in a reason change all the time.
@@ -272,22 +286,40 @@ export class Restart {
     return 'reverting';
   }
 
+  /** Records the failure and returns true if the registry has been away for too long, or has been wiped. */
+  #hasLostRollout(): boolean {
+    const sinceMs = Math.max(this.#rolloutReadAtMs, this.#machine.sinceMs);
+    if (!this.#loop.hasReached(sinceMs + DEADLINES.start.noticeMs.registry)) return false;
+    this.#notices.sayOnce('waiting for the registry, which does not tell how the rollout goes');
+
+    const { unreadRolloutMs } = DEADLINES.restart;
+    if (!this.#loop.hasReached(sinceMs + unreadRolloutMs)) return false;
+    this.#refuse(`its rollout could not be read for ${unreadRolloutMs / 1000} s`);
+    return true;
+  }
+
   #awaitRetirement(): RestartState | undefined {
     if (this.#isCancelled) return 'reverting';
     if (!haveStopped(this.#batch.old)) return undefined;
 
     this.#replicas.remove(this.#batch.old);
-    // A new program may have crashed while the old one drained. A promoted version stays, because the calls are routed to it.
-    if (!this.#hasVerdict && this.#detectCrash()) return 'reverting';
+    // A new program may have failed while the old one drained. A promoted version stays, because the calls are routed to it.
+    if (!this.#hasVerdict && this.#detectFault()) return 'reverting';
     return this.#remaining.length > 0 ? 'announcing' : 'done';
   }
 
   #revert(): void {
     if (this.#opening && !this.#hasVerdict) {
-      const reason = this.#isCancelled ? 'its instances were stopped' : 'an instance did not start';
+      const reason = this.#culprit ? 'an instance did not start' : 'its instances were stopped';
       this.#rollback = this.#loop.track(this.#host.registry.rollBack(this.#spec, reason));
     }
     if (this.#isCancelled) return;
+
+    for (const [replica, instance] of this.#accepted) {
+      // A replica of an earlier batch is discarded too, or else it stands in for one of the old replicas.
+      if (this.#findFault(instance)) this.#added.push(replica);
+      else this.#interrupted.shift();
+    }
 
     // A job that has failed stays, so that `ps` shows it and the services that depend on it do not start.
     const discarded = this.#added.filter(({ spec, status }) => spec.kind !== 'job' || status !== 'failed');

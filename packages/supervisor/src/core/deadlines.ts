@@ -5,6 +5,8 @@ export const DEADLINES = {
   pollMs: 100,
   /** A rollout's state is read this often, and a program that answers with 503 is asked again this often. */
   slowPollMs: 500,
+  /** A registration that the registry has refused is tried again this often. */
+  refusedMs: 5_000,
 
   start: {
     /** A program's start waits this long for the registry to list the new instances as `starting`. */
@@ -39,6 +41,8 @@ export const DEADLINES = {
     timeoutMs: 60_000,
     /** A new instance must stay ready this long before it replaces an old one. */
     minReadyMs: 1_000,
+    /** A canary is given up if its rollout cannot be read for this long. */
+    unreadRolloutMs: 120_000,
   },
 
   /** The limits of a stop that depend on what has caused it. `StopLimits` explains the columns. */
@@ -70,7 +74,7 @@ export const DEADLINES = {
     leftoversGraceMs: 30_000,
     /** After this long the user is told what a stop waits for. */
     noticeMs: 2_000,
-    /** A second Ctrl-C cuts every grace period to this, and the wait for the registry to `hurriedRegistryMs`. */
+    /** A second Ctrl-C, or any second stop signal to `up`, cuts every grace period to this, and the wait for the registry to `hurriedRegistryMs`. */
     hurriedGraceMs: 2_000,
     hurriedRegistryMs: 300,
     /** If the supervisor itself is killed, a watchdog process sends its programs SIGTERM, and SIGKILL this much later. */

@@ -273,7 +273,7 @@ export class Instance {
     if (this.#skipsWaits || this.spec.finishMs === 0) return 'terminating';
 
     const usage = this.#usage.readLatest(DEADLINES.pollMs);
-    if (!usage) return undefined;
+    if (!usage) return this.#machine.hasLasted(DEADLINES.stop.connectionMs) ? 'terminating' : undefined;
 
     const drain = { beganAtMs: this.#drainBeganAtMs, endedAtMs: this.#machine.sinceMs };
     if (!this.#loop.hasReached(findSignalTimeMs(this.spec, this.#getStop(), usage, drain))) {
@@ -321,7 +321,6 @@ export class Instance {
   /** A server that is finishing its requests has had a signal from its wrapper, and many servers give up at a second one. */
   #awaitLeftovers(): InstanceState | undefined {
     const group = this.#inspectGroup();
-    if (group === undefined) return undefined;
     if (group !== 'running') return 'ended';
 
     const usage = takesCalls(this.spec) ? this.#usage.readLatest(DEADLINES.pollMs) : undefined;
@@ -409,8 +408,8 @@ export class Instance {
     else this.program?.signal(signal);
   }
 
-  #inspectGroup(): GroupState | undefined {
-    return this.#group?.readLatest(DEADLINES.pollMs);
+  #inspectGroup(): GroupState {
+    return this.#group?.readLatest(DEADLINES.pollMs) ?? 'running';
   }
 
   /** A program that registers itself may have chosen another port than the one that it was given. */

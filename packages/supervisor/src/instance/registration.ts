@@ -14,6 +14,7 @@ export class Registration {
   readonly #spec: ServiceSpec;
   readonly #listing: Listing;
   #state: ListingState | undefined;
+  #sentAtMs = 0;
   #update: Task | undefined;
   #drain: Task | undefined;
   #removal: Task | undefined;
@@ -49,13 +50,16 @@ export class Registration {
     return this.#reachability?.value === false;
   }
 
-  /** Sends the state if it has changed. A reason alone is no change, because it may differ at every check, and every write wakes all callers. */
+  /** Sends the state if it has changed, or was refused. A reason alone is no change, because it may differ at every check, and every write wakes all callers. */
   publish(state: ListingState): void {
     const last = this.#state;
     const isSame = last?.status === state.status && last.health === state.health && last.url === state.url;
-    if (isSame || this.#removal) return;
+    const isRetryDue =
+      this.refusal !== undefined && this.#loop.hasReached(this.#sentAtMs + DEADLINES.refusedMs);
+    if (this.#removal || (isSame && !isRetryDue)) return;
 
     this.#state = state;
+    this.#sentAtMs = this.#loop.nowMs;
     this.#update = this.#loop.track(this.#listing.update(state));
     if (state.status === 'up' && this.#spec.kind === 'server') this.hasOfferedCalls = true;
   }

@@ -78,8 +78,7 @@ export class Oracle {
     this.#replacements.set(key, replacement);
     this.#commanded.add(key);
     if (version.replicas === 0) this.#emptied.add(key);
-    // A canary waits for its registry.
-    if (!options.canary) this.#expectEnd(`the restart of ${key}`, ended, 380_000);
+    this.#expectEnd(`the restart of ${key}`, ended, 380_000);
 
     const error = await ended;
     this.#replacements.delete(key);
@@ -119,8 +118,8 @@ export class Oracle {
 
     for (const { isAlive, launch } of this.programs)
       this.#world.check(!isAlive, 'outlives', `${launch.id} outlives the shutdown`);
-    for (const [id, { isClosed, status }] of this.#registry.listings) {
-      const isRemoved = isClosed && (status === undefined || this.#registry.hasBeenAway);
+    for (const [id, { isClosed, status, leftAtMs }] of this.#registry.listings) {
+      const isRemoved = isClosed && (status === undefined || this.#registry.wasAwaySince(leftAtMs));
       this.#world.check(isRemoved, 'outlives', `${id} stays listed`);
     }
   }
@@ -168,7 +167,8 @@ export class Oracle {
     const { version, launch, listing } = program;
     this.#world.check(signal === (version.stopSignal ?? 'SIGTERM'), 'grace', `${launch.id} gets ${signal}`);
 
-    if (version.kind !== 'server' || !listing.wasOffered || this.#registry.hasBeenAway) return;
+    if (version.kind !== 'server' || !listing.wasOffered || this.#registry.wasAwaySince(listing.leftAtMs))
+      return;
     this.#world.check(
       listing.drainedAtMs !== undefined,
       'drain',
@@ -197,9 +197,13 @@ export class Oracle {
   #checkSuccess({ version }: Replacement): void {
     const { key, kind, replicas, behaviour } = version;
     const own = this.#list(key).filter((program) => program.version === version);
-    // A flaw that shows late can pass any check.
-    const works = (program: SimulatedProgram) =>
-      kind === 'job' || behaviour.flaw !== 'none' ? program.hasLoaded : program.isServing;
+    const works = (program: SimulatedProgram) => {
+      if (kind === 'job') return program.hasCompleted;
+      if (program.failedAtMs === undefined) return program.isServing;
+      // A crash shows at once, and a sickness after up to two checks.
+      const unnoticedMs = behaviour.flaw === 'sickensLate' ? 10_500 : 0;
+      return program.hasLoaded && this.#world.nowMs - program.failedAtMs <= unnoticedMs;
+    };
     this.#world.check(
       own.filter(works).length >= replicas,
       'success',
@@ -214,7 +218,7 @@ export class Oracle {
     const { key, behaviour } = version;
     const hasTime = (options.timeoutMs ?? 0) >= 15_000;
     const isSound = behaviour.flaw === 'none' && hasTime && !options.canary && version.dependsOn.length === 0;
-    const wasAway = this.#registry.hasBeenAway;
+    const wasAway = this.#registry.wasAwaySince(sinceMs);
     this.#world.check(
       !isSound || wasAway || /already/.test(error.message),
       'success',
@@ -240,8 +244,9 @@ export class Oracle {
   }
 
   #checkProgress(services: readonly Version[]): void {
-    const isUndisturbed = this.#commanded.size === 0 && !this.#registry.hasBeenAway;
-    const hasHadTime = this.#world.nowMs > 15_000 * services.length;
+    const isUndisturbed = this.#commanded.size === 0;
+    const latestStartMs = this.#world.nowMs - 15_000 * services.length;
+    const hasHadTime = latestStartMs > 0 && !this.#registry.wasAwaySince(latestStartMs);
     if (!isUndisturbed || !hasHadTime || services.some(({ behaviour }) => behaviour.flaw !== 'none')) return;
 
     for (const { key, replicas } of services) {

@@ -14,10 +14,10 @@ import type { World } from './world.ts';
 export class SimulatedRegistry implements Registry {
   /** The latest listing with each id. */
   readonly listings = new Map<string, SimulatedListing>();
-  hasBeenAway = false;
   readonly #world: World;
   readonly #verdictsAtMs = new Map<ServiceSpec, number>();
   readonly #held: (() => void)[] = [];
+  #awayUntilMs = Number.NEGATIVE_INFINITY;
   #state: 'up' | 'refusing' | 'hanging' = 'up';
 
   constructor(world: World) {
@@ -27,7 +27,19 @@ export class SimulatedRegistry implements Registry {
   setState(state: 'up' | 'refusing' | 'hanging'): void {
     this.#state = state;
     if (state === 'up') for (const resume of this.#held.splice(0)) resume();
-    else this.hasBeenAway = true;
+    this.#awayUntilMs = state === 'up' ? this.#world.nowMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** Tells whether the registry has been away at or after a time, or has refused a request. */
+  wasAwaySince(atMs: number): boolean {
+    return this.#awayUntilMs >= atMs;
+  }
+
+  /** Now and then the registry refuses a write, as a full store does. */
+  drawRefusal(): boolean {
+    if (!this.#world.prng.chance(0.005)) return false;
+    this.#awayUntilMs = Math.max(this.#awayUntilMs, this.#world.nowMs + 5_000);
+    return true;
   }
 
   /** Resolves when a request has been served. */
@@ -85,6 +97,8 @@ export class SimulatedListing implements Listing {
   drainedAtMs: number | undefined;
   /** Whether the supervisor has asked for the drain or the removal. */
   isLeaving = false;
+  /** When it has first asked for either. */
+  leftAtMs = Number.POSITIVE_INFINITY;
   isClosed = false;
   onUpdate = (_: ListingState) => {};
   onDrain = () => {};
@@ -102,12 +116,14 @@ export class SimulatedListing implements Listing {
 
   update(state: ListingState): Promise<void> {
     this.onUpdate(state);
+    if (this.#registry.drawRefusal()) return Promise.reject(new Error('the store is full'));
     return this.#write(state.status);
   }
 
   async drain({ timeoutMs, lingerMs = 0 }: Drain): Promise<void> {
     this.onDrain();
     this.isLeaving = true;
+    this.leftAtMs = Math.min(this.leftAtMs, this.#world.nowMs);
     await this.#write('draining');
     await this.#world.answer(undefined, Math.max(lingerMs, this.#world.prng.int(0, timeoutMs / 2)));
     this.drainedAtMs = this.#world.nowMs;
@@ -115,6 +131,7 @@ export class SimulatedListing implements Listing {
 
   close(): Promise<void> {
     this.isLeaving = true;
+    this.leftAtMs = Math.min(this.leftAtMs, this.#world.nowMs);
     this.isClosed = true;
     return this.#write(undefined);
   }

@@ -144,10 +144,14 @@ function drawBehaviour(prng: Prng, role: Role, readiness: string, flawedShare: n
 }
 
 function drawCommands(prng: Prng, services: readonly Version[], lengthMs: number): Event[] {
+  let atMs = 0;
+  let service = prng.pick(services);
   return Array.from({ length: prng.int(0, 6) }, (_, index): Event => {
-    const atMs = prng.int(0, lengthMs);
-    const service = prng.pick(services);
-    if (prng.chance(0.15)) return { atMs, type: 'stop', key: service.key };
+    // An impatient user gives the next command for the same service before the last has ended.
+    const isImpatient = index > 0 && prng.chance(0.3);
+    atMs = isImpatient ? atMs + prng.int(1, 3_000) : prng.int(0, lengthMs);
+    service = isImpatient ? service : prng.pick(services);
+    if (prng.chance(isImpatient ? 0.4 : 0.1)) return { atMs, type: 'stop', key: service.key };
 
     const version = {
       ...service,

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ServiceSpec } from '../core/service-spec.ts';
+import type { Replica } from './replica.ts';
+import { planRestart } from './restart-plan.ts';
+
+const WEB = { kind: 'server', scheme: 'http', replicas: 1 };
+const DATABASE = { ...WEB, scheme: 'tcp' };
+
+const CASES: [what: string, spec: object, oldCount: number, batches: string][] = [
+  ['replicas are replaced one at a time', { ...WEB, replicas: 2 }, 2, '+1 -1, +1 -1'],
+  ['surplus replicas go last', { ...WEB, replicas: 2 }, 4, '+1 -1, +1 -3'],
+  ['a service can go to no replicas', { ...WEB, replicas: 0 }, 2, '+0 -2'],
+  ['a fixed port is freed first', { ...WEB, port: 80 }, 1, '-1 +1'],
+  ['a job never runs twice', { ...WEB, kind: 'job' }, 1, '-1 +1'],
+  ['stop-first ends all replicas', { ...WEB, replicas: 2, updateOrder: 'stop-first' }, 2, '-2 +2'],
+  ['a database stops first', DATABASE, 1, '-1 +1'],
+  ['a database stops first after a cancelled restart has left a second replica', DATABASE, 2, '-2 +1'],
+  ['a TCP service can start first', { ...DATABASE, updateOrder: 'start-first' }, 1, '+1 -1'],
+];
+
+for (const [what, spec, oldCount, expected] of CASES)
+  test(what, () => {
+    const replicas = Array.from({ length: oldCount }, () => ({ spec, isUp: true }) as Replica);
+    const batches = planRestart(spec as ServiceSpec, replicas, {}).map(({ indexes, old, stopsFirst }) =>
+      stopsFirst ? `-${old.length} +${indexes.length}` : `+${indexes.length} -${old.length}`,
+    );
+    assert.equal(batches.join(', '), expected);
+  });
