@@ -1,6 +1,6 @@
 export type { Replica, ReplicaStatus } from './application/replica.ts';
 export { checkPortFree } from './application/replica-set.ts';
-export type { RestartOptions } from './application/restart-plan.ts';
+export { describeRollback, type RestartOptions } from './application/restart-plan.ts';
 export { Supervisor } from './application/supervisor.ts';
 export { SupervisorError } from './application/supervisor-error.ts';
 export { DEADLINES } from './core/deadlines.ts';

@@ -231,15 +231,15 @@ test('services with logins of their own register and call as those users', async
   writeFileSync(join(project.cwd, 'password'), 'cart-secret');
   project.env.MUSTER_USER = 'front:front-secret';
   project.write({ front: calling('cart'), cart: {} });
-  const refused = await project.command('up', ...project.portFlags);
-  assert.match(refused.output, /^cart was not started, because .* user front has no role/);
-  assert.doesNotMatch(refused.output, /pid/);
-  assert.equal(refused.status, 1);
+  const up = project.spawn('up', ...project.portFlags);
+  await awaitOutput(up, /cart cannot start, because .* user front has no role/);
+  await awaitOutput(up, /Not all services are up:\n.*\nfront +serving .*\ncart +blocked/);
+  assert.doesNotMatch(up.output, /^cart +\| pid/m);
   project.write({
     front: calling('cart'),
     cart: { environment: { MUSTER_USER: 'cart', MUSTER_PASSWORD_FILE: 'password' } },
   });
-  await project.up();
+  assert.equal((await project.command('restart', 'cart')).status, 0);
   await project.get('front');
   assert.doesNotMatch(JSON.stringify(await project.get('cart', '/env')), /front-secret/);
   assert.equal((await project.get('front', '/env')).MUSTER_PASSWORD_FILE, undefined);

@@ -91,4 +91,11 @@ export const SUPERVISOR_BUGS = [
   ),
   bug('crash-of-an-earlier-batch-goes-unseen', 'success', RESTART, '...this.#accepted.values(), ', ''),
   bug('sick-successor-is-accepted', 'success', RESTART, "state === 'serving' && isUnhealthy", 'false'),
+  bug(
+    'rolled-back-version-is-deployed',
+    'success',
+    'application/restart-plan.ts',
+    "rollout?.state === 'rolled-back'",
+    'false',
+  ),
 ];

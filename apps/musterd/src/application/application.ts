@@ -1,5 +1,7 @@
+import { basename, dirname, join, resolve } from 'node:path';
 import { deferred, sleep, waitAtMost } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
+import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { foregroundClock } from '@muster/sdk/node-clock';
 import {
   DEADLINES,
@@ -16,6 +18,7 @@ import { Agents } from './agents.ts';
 import type { Requester } from './control.ts';
 import { readApplication } from './file.ts';
 import type { Output } from './output.ts';
+import { findFolderOfLink, resolveLinks } from './release-link.ts';
 import { describeReplica, type Row } from './rows.ts';
 import type { Source } from './service.ts';
 
@@ -32,7 +35,22 @@ export type ServiceContext = {
   readonly mayRegister: boolean;
 };
 
+/** What `musterd restart --canary` needs to start a rollout. */
+export type CanaryContext = {
+  readonly namespace: string;
+  /** The name under which the service is registered. */
+  readonly service: string;
+  /** The version in the file. */
+  readonly version: string;
+  /** How many instances of it this `up` will run. */
+  readonly replicas: number;
+  /** The variables that lead to the service's registry, without a login. */
+  readonly location: Environment;
+};
+
 type Named = { readonly key: string };
+/** `from` is the working folder of the command. */
+type Deploy = Named & { readonly from: string };
 
 /** A running `musterd up`. It connects the supervisor with the file, the output and the commands from other terminals. */
 export class Application {
@@ -74,8 +92,12 @@ export class Application {
   }
 
   /** Restarts a service, and then the running services that depend on it with `restart: true`. */
-  async restart({ key, options }: Named & { options: RestartOptions }, requester: Requester): Promise<void> {
+  async restart(
+    { key, from, options }: Deploy & { options: RestartOptions },
+    requester: Requester,
+  ): Promise<void> {
     this.#refuseIfHandedOver(key);
+    this.#refuseOtherRelease(from);
     const dependents = this.supervisor.replicas
       .filter(
         ({ isActive, spec }) =>
@@ -88,7 +110,29 @@ export class Application {
     requester.say(`${key} ${spec.kind === 'job' ? 'has completed' : 'is restarted'}`);
 
     for (const dependent of new Set(dependents))
-      await this.restart({ key: dependent, options: { timeoutMs: options.timeoutMs } }, requester);
+      await this.restart({ key: dependent, from, options: { timeoutMs: options.timeoutMs } }, requester);
+  }
+
+  /** Rejects unless the service can be restarted as a canary now. */
+  async describeCanary({ key, from }: Deploy): Promise<CanaryContext> {
+    this.#refuseIfHandedOver(key);
+    this.#refuseOtherRelease(from);
+    const { spec, env } = await this.describe({ key });
+    this.supervisor.checkRestart(spec, { isCanary: true });
+
+    const { MUSTER_ENDPOINTS, MUSTER_CACERT, MUSTER_NAMESPACE } = env;
+    return {
+      namespace: MUSTER_NAMESPACE || DEFAULT_NAMESPACE,
+      service: spec.name,
+      version: spec.fields.version as string,
+      replicas: spec.replicas,
+      location: { MUSTER_ENDPOINTS, MUSTER_CACERT: MUSTER_CACERT && resolve(MUSTER_CACERT) },
+    };
+  }
+
+  /** Returns the folder of the file, with any links on its path. */
+  locate(): string {
+    return dirname(resolve(this.#source.file));
   }
 
   async stop({ key }: Named, { say }: Requester): Promise<void> {
@@ -152,6 +196,15 @@ export class Application {
     } catch (error) {
       say((error as Error).message);
     }
+  }
+
+  /** A user in another folder with a file of the same name means that file, which this `up` would not read. */
+  #refuseOtherRelease(from: string): void {
+    const { file } = this.#source;
+    const meant = resolveLinks(join(from, basename(file)));
+    if (!meant || meant === resolveLinks(file) || findFolderOfLink(this.locate())) return;
+    const advice = 'To deploy releases, start `up` in a link such as `current`, and change that link';
+    throw new Failure(`this \`musterd up\` runs ${resolve(file)}, and not ${meant}. ${advice}`, 2);
   }
 
   #refuseIfHandedOver(key: string): void {

@@ -65,11 +65,16 @@ A job runs again, and the command exits with the job's status. A stopped service
   flags: RESTART_FLAGS,
   async run({ args, flags }) {
     const { timeout, lane, canary, steps, every, deadline } = flags as FlagValues<typeof RESTART_FLAGS>;
-    const options = {
-      timeoutMs: timeout.ms || undefined,
-      canary: canary ? { steps: steps.map(Number), every, deadline } : undefined,
-    };
-    for (const key of args) await ask(await findUp(key, lane), 'restart', { key, options });
+    const options = { timeoutMs: timeout.ms || undefined };
+    for (const key of args) {
+      const path = await findUp(key, lane);
+      if (canary) {
+        const { restartAsCanary } = await import('./canary.ts');
+        await restartAsCanary(path, key, options, { steps: steps.map(Number), every, deadline });
+      } else {
+        await ask(path, 'restart', { key, from: process.cwd(), options });
+      }
+    }
   },
 };
 

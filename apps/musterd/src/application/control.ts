@@ -1,6 +1,6 @@
 /** The Unix socket in `.muster/` through which other commands reach `musterd up`. Each side sends lines of JSON. */
 import { once } from 'node:events';
-import { lstatSync, readdirSync, rmSync } from 'node:fs';
+import { lstatSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -11,6 +11,7 @@ import { Project } from '../client/project.ts';
 import { convertToFailure } from '../supervisor/failure.ts';
 import type { Application } from './application.ts';
 import { describeDropped } from './output.ts';
+import { findFolderOfLink, findLogicalFolder, listAncestors, resolveLinks } from './release-link.ts';
 import type { Row } from './rows.ts';
 
 /** An `up` that has not listed its programs after this long is suspended or hangs. */
@@ -18,8 +19,20 @@ const ANSWER_MS = 10_000;
 /** A command that leaves more than this unread loses output, so that `up` neither waits nor grows. */
 const UNREAD_BYTES_MAX = 4 * 2 ** 20;
 
+/** An `up` behind a link has a second socket in this folder beside the link, where commands find it from any release. */
+const BESIDE_LINK = '.muster-links';
+
 /** The methods of `Application` that a command can call. */
-const METHODS = ['list', 'restart', 'stop', 'printLogs', 'describe', 'handOver'] as const;
+const METHODS = [
+  'list',
+  'restart',
+  'stop',
+  'printLogs',
+  'describe',
+  'describeCanary',
+  'locate',
+  'handOver',
+] as const;
 type Method = (typeof METHODS)[number];
 type Params<M extends Method> = Parameters<Application[M]>[0];
 type Result<M extends Method> = Awaited<ReturnType<Application[M]>>;
@@ -69,12 +82,35 @@ export class Requester {
   }
 }
 
-/** Opens the socket of this process, which only its user and root can use. */
-export async function serveControl(application: Application): Promise<Server> {
+/** Opens the sockets of this process, which only its user and root can use. Returns the function that closes them. */
+export async function serveControl(
+  application: Application,
+  warn: (text: string) => void,
+): Promise<() => void> {
+  const servers: Server[] = [];
   const project = new Project();
-  project.refuseLinks();
-  project.prepare();
+  const serveIn = async (directory: string, prepare: () => void) => {
+    try {
+      project.refuseLinks(directory);
+      prepare();
+      servers.push(await listen(application, directory));
+    } catch (error) {
+      warn(
+        `commands such as ps and restart will not find this \`up\` by ${directory}: ${(error as Error).message}`,
+      );
+    }
+  };
 
+  await serveIn(project.directory, () => project.prepare());
+  const folderOfLink = findFolderOfLink(application.locate());
+  const beside = folderOfLink && join(folderOfLink, BESIDE_LINK);
+  if (beside) await serveIn(beside, () => mkdirSync(beside, { recursive: true, mode: 0o700 }));
+  return () => {
+    for (const server of servers) server.close();
+  };
+}
+
+async function listen(application: Application, directory: string): Promise<Server> {
   const server = createServer((socket) => {
     const requester = new Requester(socket.on('error', () => {}));
     const lines = createInterface({ input: socket }).on('error', () => {});
@@ -85,7 +121,7 @@ export async function serveControl(application: Application): Promise<Server> {
   });
 
   // The path of a socket may have only about 100 bytes.
-  const path = relative('', join(project.directory, `up-${process.pid}.sock`));
+  const path = relative('', join(directory, `up-${process.pid}.sock`));
   rmSync(path, { force: true });
   const umask = process.umask(0o077);
   server.listen(path);
@@ -154,23 +190,38 @@ export type RunningUp = { readonly path: string; readonly rows: readonly Row[] }
 
 /** Lists each `musterd up` that this user runs in the nearest folder that has any. */
 export async function listRunning(): Promise<RunningUp[]> {
-  for (const folder of listFolders(process.cwd())) {
-    const asked = await Promise.all(listOwnSockets(folder).map(askForRows));
-    const running = asked.filter((up) => up !== undefined);
+  const folders = listFolders(process.cwd());
+  for (const folder of folders) {
+    const running = await listRunningIn(join(folder, '.muster'));
     if (running.length > 0) return running;
   }
-  return [];
+  return listRunningBehindLinks(folders);
 }
 
-function listOwnSockets(folder: string): string[] {
-  const directory = relative('', join(folder, '.muster'));
+/** Lists each `up` that was started in another release, behind a link that now leads to one of `folders`. */
+async function listRunningBehindLinks(folders: readonly string[]): Promise<RunningUp[]> {
+  const above = [...listAncestors(process.cwd()), ...listAncestors(findLogicalFolder())];
+  const found: RunningUp[] = [];
+  for (const folder of new Set(above.flatMap((path) => resolveLinks(path) ?? []))) {
+    for (const running of await listRunningIn(join(folder, BESIDE_LINK))) {
+      const release = resolveLinks(await ask(running.path, 'locate', undefined));
+      if (folder === process.cwd() || folders.includes(release ?? '')) found.push(running);
+    }
+  }
+  return found;
+}
+
+async function listRunningIn(directory: string): Promise<RunningUp[]> {
   const names = orElse(() => readdirSync(directory), []).filter((name) => /^up-\d+\.sock$/.test(name));
-  return names.map((name) => join(directory, name)).filter(mayUse);
+  const paths = names.map((name) => relative('', join(directory, name)));
+  const usable = process.getuid?.() === 0 ? paths : paths.filter(isOwn);
+  const asked = await Promise.all(usable.map(askForRows));
+  return asked.filter((running) => running !== undefined);
 }
 
-function mayUse(path: string): boolean {
-  const user = process.getuid?.() ?? 0;
-  return user === 0 || orElse(() => lstatSync(path).uid === user, false);
+/** Whether this user runs the `up` of a socket. Root can also command that of any other user. */
+export function isOwn(path: string): boolean {
+  return orElse(() => lstatSync(path).uid === (process.getuid?.() ?? 0), false);
 }
 
 /** Removes the socket if its process has gone. */

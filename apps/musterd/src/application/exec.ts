@@ -14,7 +14,7 @@ import { describeFailedStart } from '../supervisor/program.ts';
 import { setVariables } from '../supervisor/run-options.ts';
 import type { ServiceContext } from './application.ts';
 import { findUp, LANE_FLAG } from './commands.ts';
-import { ask, askOn } from './control.ts';
+import { ask, askOn, isOwn } from './control.ts';
 
 /** These variables describe the user's terminal, which may differ from that of `up`. */
 const TERMINAL_VARIABLES = ['TERM', 'COLORTERM', 'COLUMNS', 'LINES', 'NO_COLOR', 'FORCE_COLOR'];
@@ -34,6 +34,11 @@ instances of the service meanwhile, so that this one gets all calls, and starts 
       throw new Failure('expected one service before the dashes: musterd exec SERVICE -- COMMAND', 2);
 
     const path = await findUp(key, flags.lane as string);
+    // Root would run whatever the other user's file and variables say, and leave files that this user cannot change.
+    if (!isOwn(path))
+      throw new Failure(
+        'another user runs this `musterd up`: run `musterd exec` as that user, with `sudo -u`',
+      );
     const context = await ask(path, 'describe', { key });
     exitLike(await (command.length > 0 ? runCommand(context, command) : runService(context, path)));
   },

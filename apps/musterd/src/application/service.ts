@@ -1,5 +1,5 @@
 /** Turns one service of `muster.yaml` into a `ServiceSpec`. */
-import { statSync } from 'node:fs';
+import { realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { orElse } from '@muster/base';
 import { checkValue, FieldError, NAME_FIELDS } from '@muster/contract';
@@ -144,7 +144,8 @@ function chooseRestart({ restart }: ServiceValues, kind: ServiceKind): ServiceSp
 function findDirectory({ directory = '.' }: ServiceValues, { file }: Source): string {
   const path = resolve(dirname(file), directory);
   if (!orElse(() => statSync(path).isDirectory(), false)) refuse('directory', `there is no folder ${path}`);
-  return path;
+  // A program that crashes comes back from the same release, even if a link leads to another by then.
+  return realpathSync(path);
 }
 
 function applyMusterVariables(

@@ -1,13 +1,15 @@
 /** `musterd up`: runs the services of `muster.yaml`, each as `musterd run` would. */
-import type { Server } from 'node:net';
-import { deferred } from '@muster/base';
+import { resolve } from 'node:path';
+import { deferred, nearest } from '@muster/base';
 import { bool, createFieldFlags, Failure, LANE_FIELD, resolveLane, string } from '@muster/cli/command-line';
 import { checkValues } from '@muster/contract';
 import { PROXY_PORT } from '@muster/proxy/port';
+import { findRegistry } from '@muster/sdk/project';
 import { DEADLINES, type Replica, type Say, type ServiceSpec, type Stop } from '@muster/supervisor';
 import { endpoints, Project } from '../client/project.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { ignoreUserSignals, onStop, watchTerminal } from '../process/stop-signals.ts';
+import { type Systemd, takeOverNotification } from '../process/systemd.ts';
 import { PROJECT_FLAGS } from '../project/project-flags.ts';
 import { type LoadProxy, openProjectProxy } from '../project/project-proxy.ts';
 import { startRegistry } from '../project/serve.ts';
@@ -17,8 +19,9 @@ import { Application } from './application.ts';
 import { listRunning, serveControl } from './control.ts';
 import { readApplication } from './file.ts';
 import { Output } from './output.ts';
+import { findLogicalFolder } from './release-link.ts';
 import { formatTable } from './rows.ts';
-import type { Source } from './service.ts';
+import { LOGIN_VARIABLE, type Source } from './service.ts';
 
 /** The table is shown after this long even if a service does not serve yet. */
 const SLOW_MS = 15_000;
@@ -83,6 +86,7 @@ type Outcome = { readonly cause: Stop['cause']; readonly error?: Error | undefin
 
 /** Runs an application until a stop signal, or until nothing is left to run, and then exits. Rejects with a `Failure` if it has failed. */
 export async function up(options: UpOptions): Promise<void> {
+  const systemd = takeOverNotification();
   const source = describeSource(options);
   const specs = await chooseServices(source, options);
   setVariables({});
@@ -93,23 +97,29 @@ export async function up(options: UpOptions): Promise<void> {
   const outcome = deferred<Outcome>();
   listenToSignals(application, output.say, outcome.resolve);
 
-  const { registry, proxy } = await openRegistryAndProxy(options.registryFlags, application, output.say);
+  const { registry, proxy } = await openRegistryAndProxy(
+    options.registryFlags,
+    specs,
+    application,
+    output.say,
+  );
   application.proxyPort = proxy?.port;
 
-  let control: Server | undefined;
+  let closeControl = () => {};
   const run = async () => {
-    const banner = registry ? await registry.serving : `The console:    ${endpoints()[0]}/ui/`;
+    const banner = registry ? await registry.serving : formatConsoleLine(specs);
     if (banner === undefined) throw new Failure('no program was started, because the registry did not start');
 
     await application.supervisor.start(specs);
-    control = await serveControl(application).catch(({ message }) => {
-      output.say(`musterd: commands such as ps and restart will not work: ${message}`);
-      return undefined;
-    });
+    closeControl = await serveControl(application, (text) => output.say(`musterd: ${text}`));
     void reportStart(application, banner, options, output.say);
+    if (systemd) await reportToSystemd(application, systemd);
 
     await application.loop.waitUntil(() => application.supervisor.hasNothingLeftToRun);
-    outcome.resolve({ cause: 'signal', error: findFailure(application.supervisor.replicas) });
+    outcome.resolve({
+      cause: 'signal',
+      error: findFailure('Nothing is left to run', application.supervisor.replicas),
+    });
   };
   run().catch((error) => outcome.resolve({ cause: 'signal', error: convertToFailure(error) }));
 
@@ -119,7 +129,7 @@ export async function up(options: UpOptions): Promise<void> {
   await application.shutDown({ cause, stopsRegistry: registry !== undefined });
   registry?.stop();
   await registry?.over;
-  control?.close();
+  closeControl();
   await exit(output, error);
 }
 
@@ -131,7 +141,9 @@ function describeSource({ file, lane }: UpOptions): Source {
     ...process.env,
     MUSTER_LANE: resolveLane(lane ?? process.env.MUSTER_LANE),
   };
-  return { file, env, lane: lane && env.MUSTER_LANE };
+  const folder = findLogicalFolder();
+  const path = folder === process.cwd() ? file : resolve(folder, file);
+  return { file: path, env, lane: lane && env.MUSTER_LANE };
 }
 
 /** Reads the services that are to run. Another `up` may run a dependency, but none of the services that were asked for. */
@@ -154,15 +166,12 @@ async function chooseServices(
 }
 
 /** Returns why an application that has ended by itself has failed, with the exit status of its first failed program. */
-function findFailure(replicas: readonly Replica[]): Failure | undefined {
+function findFailure(lead: string, replicas: readonly Replica[]): Failure | undefined {
   const culprit = replicas.find(({ status }) => status === 'failed') ?? replicas.find(({ isUp }) => !isUp);
   if (!culprit) return undefined;
 
   const { label, problem, instance } = culprit;
-  return new Failure(
-    `Nothing is left to run, and ${label} has failed: ${problem}`,
-    instance.ending?.status || 1,
-  );
+  return new Failure(`${lead}, and ${label} has failed: ${problem}`, instance.ending?.status || 1);
 }
 
 function listenToSignals({ supervisor }: Application, say: Say, end: (outcome: Outcome) => void): void {
@@ -180,14 +189,21 @@ function listenToSignals({ supervisor }: Application, say: Say, end: (outcome: O
 }
 
 /** Starts the project's registry if there is no other, and opens the port for `NAME.localhost`. */
-async function openRegistryAndProxy(flags: readonly string[], { agents }: Application, say: Say) {
+async function openRegistryAndProxy(
+  flags: readonly string[],
+  specs: readonly ServiceSpec[],
+  { agents }: Application,
+  say: Say,
+) {
   const loadProxy: LoadProxy = async () => {
     const agent = await agents.find();
     const proxy = await agent.loadProxy();
     return { serve: (server) => proxy.serve(server, undefined, '') };
   };
 
-  const isShared = process.env.MUSTER_ENDPOINTS || (await new Project().running());
+  const local = specs.filter(({ env }) => !env.MUSTER_ENDPOINTS);
+  const isShared = local.length === 0 || (await new Project().running());
+  if (!isShared) for (const spec of local) refuseIfMeantForAnotherRegistry(spec);
   const registry = isShared ? undefined : await startRegistry(flags, { say, loadProxy });
   if (registry) return { registry, proxy: registry.proxy };
 
@@ -197,6 +213,45 @@ async function openRegistryAndProxy(flags: readonly string[], { agents }: Applic
 
   const port = Number(flags.findLast(isProxyFlag)?.split('=')[1] ?? PROXY_PORT);
   return { proxy: port ? await openProjectProxy([], port, loadProxy) : undefined };
+}
+
+/** The registry that `up` starts is open to every local user, and no other host would find a service there. */
+function refuseIfMeantForAnotherRegistry({ key, env, environment }: ServiceSpec): void {
+  const names = Object.entries({ ...env, ...environment }).flatMap(([name, value]) => (value ? [name] : []));
+  const misspelt = names.find(
+    (name) => /^MU/i.test(name) && nearest(name.toUpperCase(), ['MUSTER_ENDPOINTS']),
+  );
+  if (misspelt)
+    throw new Failure(`nothing was started, because ${misspelt} is set: did you mean MUSTER_ENDPOINTS?`, 2);
+
+  const login = names.find((name) => LOGIN_VARIABLE.test(name));
+  if (!login) return;
+  const advice =
+    "Set MUSTER_ENDPOINTS, or start `musterd` first if the login is for this project's own registry";
+  throw new Failure(
+    `nothing was started, because ${key} has a login in ${login}, but no registry. ${advice}`,
+    2,
+  );
+}
+
+function formatConsoleLine([first]: readonly ServiceSpec[]): string {
+  const [url] = endpoints(findRegistry(first?.env ?? process.env));
+  return `The console:    ${url}/ui/`;
+}
+
+/**
+ * Lets the unit's start succeed, or rejects if a program has failed. A service that is blocked because its login is refused does not
+ * fail the unit, which would end all other services.
+ */
+async function reportToSystemd({ loop, supervisor }: Application, systemd: Systemd): Promise<void> {
+  await loop.waitUntil(() => supervisor.replicas.every(hasSettled));
+  const { replicas } = supervisor;
+  const missing = replicas.filter(({ isUp }) => !isUp);
+  const hasFailed = missing.some(({ status }) => status === 'failed') || missing.length === replicas.length;
+  if (missing.length > 0 && hasFailed) throw findFailure('The unit did not start', replicas);
+
+  const labels = missing.map(({ label }) => label).join(', ');
+  systemd.reportReady(labels ? `Not started: ${labels}` : 'All services are up');
 }
 
 /** Prints the table of services when the start takes long, when it has failed, and when all services are up. */

@@ -9,6 +9,7 @@ import type { Command } from '../process/command.ts';
 import { INIT_CLUSTER } from './cluster/commands.ts';
 import { readExampleEnvironment, readUnit, TARBALL } from './cluster/templates.ts';
 import { INIT_ENVOY } from './envoy-bootstrap.ts';
+import { INIT_SERVICE, INIT_UP } from './units.ts';
 import { INIT_XDS } from './xds-bootstrap.ts';
 
 const OWN = new URL('../../deploy/', import.meta.url);
@@ -39,7 +40,7 @@ compose.yaml has an example of a service of yours, which finds the members by MU
   },
   {
     name: 'systemd',
-    summary: 'Writes a unit and an etcd.env, for certificates of your own',
+    summary: 'Writes the unit and the etcd.env of a member, for certificates of your own',
     files: () => ({ 'muster.service': readUnit(), 'etcd.env': readExampleEnvironment() }),
     next: `${HOW_TO_MAKE}These are for certificates of your own, or an etcd.env that you have. Otherwise \`musterd init cluster\` does it all.
 Then, on each of three hosts:
@@ -85,6 +86,8 @@ export const INIT = {
   examples: ['musterd init cluster --hosts 10.0.0.11,10.0.0.12,10.0.0.13', 'musterd init compose'],
   children: [
     INIT_CLUSTER,
+    INIT_SERVICE,
+    INIT_UP,
     ...TARGETS.map((target): Command => ({ ...target, arity: [0, 0], run: () => writeTarget(target) })),
     INIT_XDS,
     INIT_ENVOY,

@@ -48,8 +48,11 @@ export class Agent {
   /** Checks that a service may register, and opens the ports through which it calls others. Rejects with a `Failure`. */
   async prepare(spec: ServiceSpec): Promise<Access> {
     const refusal = await this.#findRefusal(spec);
-    if (refusal !== undefined && takesCalls(spec))
-      throw new Failure(`${spec.name} was not started, because it cannot be registered: ${refusal}`);
+    if (refusal !== undefined && takesCalls(spec)) {
+      // `up` says itself what follows from the refusal.
+      const subject = this.#isShared ? spec.name : `${spec.name} was not started, because it`;
+      throw new Failure(`${subject} cannot be registered: ${refusal}`);
+    }
 
     const ports = new Map<string, number>();
     for (const { service, port } of spec.upstreams) {

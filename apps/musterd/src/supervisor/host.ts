@@ -1,8 +1,7 @@
 /** The supervisor's `Host` on a real machine, with a real registry. */
 import { assert } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
-import type { CallList, RolloutStart } from '@muster/contract';
-import { getRollout, patchRollout, send, startRollout } from '@muster/sdk/admin';
+import type { CallList } from '@muster/contract';
+import { send } from '@muster/sdk/admin';
 import {
   type Call,
   DEADLINES,
@@ -20,6 +19,7 @@ import { type LaunchPlan, planLaunch } from './launch.ts';
 import { createListing } from './listing.ts';
 import { ProgramProbe } from './probe.ts';
 import { ProcessGroup, type Streams } from './program.ts';
+import { readRollout, rollBack } from './rollouts.ts';
 import { MachinePorts } from './sockets.ts';
 
 /** An id has at most 128 characters, of which its random part takes nine. */
@@ -78,12 +78,12 @@ class SdkRegistry implements Registry {
     return access;
   }
 
-  isReachable(spec: ServiceSpec): Promise<boolean> {
-    return this.getAccess(spec).agent.isRegistryReachable();
+  async isReachable(spec: ServiceSpec): Promise<boolean> {
+    return this.#accesses.get(spec)?.agent.isRegistryReachable() ?? false;
   }
 
   createListing(spec: ServiceSpec, id: string): Listing {
-    return createListing(this.getAccess(spec), spec, id);
+    return createListing(this.#accesses.get(spec), spec, id);
   }
 
   async listCalls(): Promise<readonly Call[]> {
@@ -102,24 +102,12 @@ class SdkRegistry implements Registry {
     for (const { registry } of this.#agents) registry.calls.forget(name);
   }
 
-  async startRollout(spec: ServiceSpec, start: RolloutStart): Promise<void> {
-    await send(this.#getClient(spec), startRollout({ service: spec.name }, start)).catch((error) => {
-      const remedy =
-        error.code === 'CONFLICT' ? `. \`musterd ctl rollout rollback ${spec.name}\` ends it` : '';
-      throw new Failure(error.message + remedy);
-    });
+  readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined> {
+    return readRollout(this.#getClient(spec), spec.name);
   }
 
-  async readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined> {
-    const response = await send(this.#getClient(spec), getRollout({ service: spec.name })).catch(
-      () => undefined,
-    );
-    return response?.body;
-  }
-
-  async rollBack(spec: ServiceSpec, reason: string): Promise<void> {
-    const request = patchRollout({ service: spec.name }, { state: 'rolled-back', reason });
-    await send(this.#getClient(spec), request).catch(() => {});
+  rollBack(spec: ServiceSpec, reason: string): Promise<void> {
+    return rollBack(this.#getClient(spec), spec.name, spec.fields.version, reason);
   }
 
   #getClient(spec: ServiceSpec) {

@@ -14,8 +14,9 @@ const REASON_CHARS_MAX = 500;
 
 const UNLISTED: Listing = { async update() {}, async drain() {}, async close() {} };
 
-export function createListing({ agent, mayRegister }: Access, spec: ServiceSpec, id: string): Listing {
-  if (!mayRegister) return UNLISTED;
+export function createListing(access: Access | undefined, spec: ServiceSpec, id: string): Listing {
+  if (!access?.mayRegister) return UNLISTED;
+  const { agent } = access;
   return spec.kind === 'self-registering'
     ? new SharedListing(agent, spec, id)
     : new OwnListing(agent, spec, id);

@@ -1,17 +1,22 @@
 /** `musterd run NAME -- COMMAND`: registers any unmodified program as an instance of a service. */
+
+import { Exit, Failure } from '@muster/cli/command-line';
 import { foregroundClock } from '@muster/sdk/node-clock';
-import { checkPortFree, Instance, MainLoop } from '@muster/supervisor';
+import { checkPortFree, describeRollback, Instance, MainLoop, type ServiceSpec } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
+import { takeOverNotification } from '../process/systemd.ts';
 import { Agent } from './agent.ts';
 import { convertToFailure } from './failure.ts';
 import { awaitEnding, exitLike, passSignals, say } from './foreground.ts';
 import { createHost } from './host.ts';
+import { countOtherVersions, readRollout } from './rollouts.ts';
 import { parseRunOptions, RUN_DEFINITION } from './run-options.ts';
 
 export const RUN: CommandBody = { ...RUN_DEFINITION, run };
 
 async function run(invocation: Invocation): Promise<void> {
+  const systemd = takeOverNotification();
   const spec = parseRunOptions(invocation);
   const { name, cacheFile } = spec;
   const client = { clientName: formatClientName(name), ...(cacheFile && { cacheFile }) };
@@ -25,6 +30,7 @@ async function run(invocation: Invocation): Promise<void> {
   try {
     await host.registry.prepare(spec);
     await checkPortFree(host, spec);
+    if (systemd) await refuseIfRolledBack(agent, spec);
   } catch (error) {
     await agent.close();
     throw convertToFailure(error as Error);
@@ -34,5 +40,19 @@ async function run(invocation: Invocation): Promise<void> {
   const instance = new Instance(loop, host, spec);
   passSignals(instance);
   instance.start();
+  void loop
+    .waitUntil(() => instance.isReady)
+    .then(() => systemd?.reportReady(`${instance.id} serves at ${instance.url}`));
   exitLike(await awaitEnding(loop, instance, agent));
+}
+
+/** Such a version would get no calls, so its unit must not count as started: a pipeline would go on to stop the good version. */
+async function refuseIfRolledBack(agent: Agent, { name, fields }: ServiceSpec): Promise<void> {
+  const { muster } = agent.registry;
+  if (!fields.version || fields.lane || !(await agent.isRegistryReachable())) return;
+
+  const rollout = await readRollout(muster, name).catch(() => undefined);
+  if (rollout?.state !== 'rolled-back' || rollout.version !== fields.version) return;
+  if ((await countOtherVersions(muster, name, fields.version)) === 0) return;
+  throw new Failure(`${name} was not started, because ${describeRollback(name, rollout)}`, Exit.ROLLED_BACK);
 }

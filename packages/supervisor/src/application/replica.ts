@@ -23,7 +23,7 @@ type ReplicaState =
 export type ReplicaStatus =
   /** The program waits for a dependency, or for its predecessor to end. */
   | 'waiting'
-  /** The program cannot start, because a dependency has failed. */
+  /** The program cannot start, because a dependency has failed or its login is refused. */
   | 'blocked'
   | 'starting'
   /** The program is ready, and takes calls. */

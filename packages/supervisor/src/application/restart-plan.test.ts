@@ -22,7 +22,7 @@ const CASES: [what: string, spec: object, oldCount: number, batches: string][] =
 for (const [what, spec, oldCount, expected] of CASES)
   test(what, () => {
     const replicas = Array.from({ length: oldCount }, () => ({ spec, isUp: true }) as Replica);
-    const batches = planRestart(spec as ServiceSpec, replicas, {}).map(({ indexes, old, stopsFirst }) =>
+    const batches = planRestart(spec as ServiceSpec, replicas, false).map(({ indexes, old, stopsFirst }) =>
       stopsFirst ? `-${old.length} +${indexes.length}` : `+${indexes.length} -${old.length}`,
     );
     assert.equal(batches.join(', '), expected);

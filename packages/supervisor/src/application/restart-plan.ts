@@ -1,13 +1,14 @@
 /** The pure decisions of a restart: whether it is possible, and which replicas it replaces in which order. */
-import type { RolloutStart } from '@muster/contract';
+import type { RolloutProgress } from '../core/host.ts';
 import { type ServiceSpec, speaksHttp, takesCalls } from '../core/service-spec.ts';
 import type { Replica } from './replica.ts';
+import { SupervisorError } from './supervisor-error.ts';
 
 export type RestartOptions = {
   /** A new instance has this long to become ready, or a job to end. `DEADLINES.restart` has the default. */
   readonly timeoutMs?: number | undefined;
-  /** With this, a rollout moves the calls to the new version in steps. */
-  readonly canary?: Omit<RolloutStart, 'version'> | undefined;
+  /** The user has asked for a canary, so the restart fails unless the new version has a rollout. Any restart joins one that runs. */
+  readonly isCanary?: boolean;
 };
 
 /** One step of a restart. */
@@ -21,10 +22,10 @@ export type Batch = {
 };
 
 /** Returns at least one batch. Programs that can run side by side are replaced one at a time, and all others at once. */
-export function planRestart(spec: ServiceSpec, old: readonly Replica[], { canary }: RestartOptions): Batch[] {
+export function planRestart(spec: ServiceSpec, old: readonly Replica[], joinsRollout: boolean): Batch[] {
   const indexes = Array.from({ length: spec.replicas }, (_, index) => index);
   const stopsFirst = mustStopFirst(spec, old);
-  if (stopsFirst || canary || indexes.length === 0) return [{ indexes, old, stopsFirst }];
+  if (stopsFirst || joinsRollout || indexes.length === 0) return [{ indexes, old, stopsFirst }];
 
   // The replicas that serve are kept longest. The last batch also takes those that get no successor.
   const queue = old.toSorted((a, b) => Number(a.isUp) - Number(b.isUp));
@@ -58,4 +59,34 @@ export function findCanaryMistake(spec: ServiceSpec, old: readonly Replica[]): s
   if (mustStopFirst(spec, old))
     return 'a canary needs HTTP or gRPC, and a port and an id of its own, and cannot have update_order: stop-first';
   return undefined;
+}
+
+/** Whether the restart puts a version in the place of another, so that a rollout may have a say. Lanes have no rollouts. */
+export function changesVersion(spec: ServiceSpec, old: readonly Replica[]): boolean {
+  const { version, lane } = spec.fields;
+  if (!version || lane || !takesCalls(spec) || spec.replicas === 0) return false;
+  return old.some((replica) => replica.isActive && replica.spec.fields.version !== version);
+}
+
+/** Decides whether the old instances stay until the verdict of the service's `latest` rollout. Throws a `SupervisorError` if that rollout forbids the restart. */
+export function decideJoining(
+  spec: ServiceSpec,
+  old: readonly Replica[],
+  latest: RolloutProgress | undefined,
+  { isCanary }: RestartOptions,
+): boolean {
+  const rollout = latest?.version === spec.fields.version ? latest : undefined;
+  const refusal = `${spec.key} was not replaced, because`;
+  if (rollout?.state === 'rolled-back')
+    throw new SupervisorError(`${refusal} ${describeRollback(spec.name, rollout)}`, 'rollback');
+  if (isCanary && !rollout)
+    throw new SupervisorError(
+      `${refusal} its registry has no rollout of ${spec.fields.version}: does your MUSTER_ENDPOINTS name another?`,
+    );
+  return rollout?.state === 'running' && !mustStopFirst(spec, old);
+}
+
+export function describeRollback(service: string, { version, reason }: RolloutProgress): string {
+  const advice = `Give the repair a new version, or try this one again after \`musterd ctl rollout start ${service} ${version}\``;
+  return `${version} was rolled back (${reason}). ${advice}`;
 }

@@ -7,16 +7,21 @@ import { type ServiceSpec, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
 import type { Instance } from '../instance/instance.ts';
 import { findObstacle } from './order.ts';
-import type { Replica } from './replica.ts';
+import type { Obstacle, Replica } from './replica.ts';
 import { checkPortFree, haveStopped, type ReplicaSet } from './replica-set.ts';
-import { type Batch, findCanaryMistake, planRestart, type RestartOptions, sharesId } from './restart-plan.ts';
+import {
+  type Batch,
+  changesVersion,
+  decideJoining,
+  planRestart,
+  type RestartOptions,
+  sharesId,
+} from './restart-plan.ts';
 import { SupervisorError } from './supervisor-error.ts';
 
 type RestartState =
-  /** The login, the registry, the port and the dependencies are checked. Nothing has changed yet. */
+  /** The login, the registry, the port, the version's rollout and the dependencies are checked. Nothing has changed yet. */
   | 'preparing'
-  /** The rollout of a canary is being created. */
-  | 'openingRollout'
   /** The next batch begins. Its new instances are listed as `starting`, so that calls wait for them. */
   | 'announcing'
   /** The old programs are stopped, because the new ones cannot run beside them. */
@@ -60,7 +65,8 @@ export class Restart {
   #restored: Replica[] = [];
   /** The instance whose last lines explain the failure. */
   #culprit: Instance | undefined;
-  #opening: Task | undefined;
+  /** Whether the new version has a running rollout, whose verdict decides between the old and the new replicas. */
+  #joinsRollout = false;
   #rollback: Task | undefined;
   #rolloutReadAtMs = 0;
   #hasVerdict = false;
@@ -86,7 +92,6 @@ export class Restart {
     this.#rollout = new Poll(loop, () => host.registry.readRollout(spec));
     this.#machine = new StateMachine<RestartState>(loop, 'preparing', {
       preparing: { next: () => this.#awaitPreparation() },
-      openingRollout: { enter: () => this.#openRollout(), next: () => this.#awaitOpening() },
       announcing: { enter: () => this.#beginBatch(), next: () => this.#awaitAnnouncement() },
       stoppingFirst: { enter: () => this.#stopOld(), next: () => this.#awaitVacancy() },
       starting: { enter: () => this.#startNew(), next: () => this.#awaitProof() },
@@ -119,50 +124,40 @@ export class Restart {
   async #prepare(): Promise<void> {
     const spec = this.#spec;
     const old = this.#replicas.list(spec.key);
-    const mistake = this.#options.canary && findCanaryMistake(spec, old);
-    if (mistake) throw new SupervisorError(mistake, 'mistake');
-
     await this.#host.registry.prepare(spec);
     if (!(await this.#host.registry.isReachable(spec)))
       throw new SupervisorError(`${spec.key} was not replaced, because no registry answers`);
 
     const ownsPort = old.some((replica) => replica.spec.port === spec.port && replica.status !== 'stopped');
     if (!ownsPort) await checkPortFree(this.#host, spec);
+
+    if (!this.#options.isCanary && !changesVersion(spec, old)) return;
+    const rollout = await this.#host.registry.readRollout(spec);
+    this.#joinsRollout = decideJoining(spec, old, rollout, this.#options);
   }
 
   #awaitPreparation(): RestartState | undefined {
     this.error ??= this.#preparation.error;
     if (this.error) return 'done';
-    if (!this.#preparation.isDone) return undefined;
 
-    const obstacle = this.#spec.replicas > 0 ? findObstacle(this.#spec, this.#replicas.all) : undefined;
+    const obstacle = this.#findObstacle();
     if (!obstacle) {
-      this.#remaining = planRestart(this.#spec, this.#replicas.list(this.#spec.key), this.#options);
-      return this.#options.canary ? 'openingRollout' : 'announcing';
+      this.#remaining = planRestart(this.#spec, this.#replicas.list(this.#spec.key), this.#joinsRollout);
+      return 'announcing';
     }
 
     if (obstacle.isFailure || this.#machine.hasLasted(this.#timeoutMs)) {
       this.#refuse(obstacle.reason);
       return 'done';
     }
-    this.#notices.sayOnce(`${this.#spec.key} waits, because ${obstacle.reason}`);
+    if (this.#machine.hasLasted(DEADLINES.start.noticeMs.registry))
+      this.#notices.sayOnce(`${this.#spec.key} waits, because ${obstacle.reason}`);
     return undefined;
   }
 
-  #openRollout(): void {
-    const start = { ...this.#options.canary, version: this.#spec.fields.version as string };
-    this.#opening = this.#loop.track(this.#host.registry.startRollout(this.#spec, start));
-  }
-
-  #awaitOpening(): RestartState | undefined {
-    if (this.#opening?.isDone && !this.#opening.error) return this.#isCancelled ? 'reverting' : 'announcing';
-
-    const limitMs = this.#isCancelled ? DEADLINES.stop.registryMs : this.#timeoutMs;
-    if (!this.#opening?.error && !this.#machine.hasLasted(limitMs)) return undefined;
-
-    this.error ??= this.#opening?.error;
-    this.#refuse('the registry did not start its rollout in time');
-    return 'done';
+  #findObstacle(): Obstacle | undefined {
+    if (!this.#preparation.isDone) return { reason: 'the registry has not answered', isFailure: false };
+    return this.#spec.replicas > 0 ? findObstacle(this.#spec, this.#replicas.all) : undefined;
   }
 
   #beginBatch(): void {
@@ -217,7 +212,7 @@ export class Restart {
     const unproven = this.#candidates.find((instance) => !this.#isProven(instance));
     if (!unproven) {
       for (const instance of this.#candidates) this.#say(describeSuccess(instance));
-      return this.#options.canary ? 'rollingOut' : 'retiring';
+      return this.#joinsRollout ? 'rollingOut' : 'retiring';
     }
     if (!this.#machine.hasLasted(this.#timeoutMs)) return undefined;
 
@@ -275,10 +270,10 @@ export class Restart {
       `${rollout.version}, ${rollout.state}, ${rollout.share} %, ${rollout.reason}`,
       topic,
     );
-    if (rollout.state === 'running') return undefined;
+    const { version } = this.#spec.fields;
+    if (rollout.state === 'running' && rollout.version === version) return undefined;
 
     this.#hasVerdict = true;
-    const { version } = this.#spec.fields;
     if (rollout.state === 'promoted' && rollout.version === version) return 'retiring';
 
     this.error = new SupervisorError(`${version} was rolled back: ${rollout.reason}`, 'rollback');
@@ -309,7 +304,7 @@ export class Restart {
   }
 
   #revert(): void {
-    if (this.#opening && !this.#hasVerdict) {
+    if (this.#joinsRollout && !this.#hasVerdict) {
       const reason = this.#culprit ? 'an instance did not start' : 'its instances were stopped';
       this.#rollback = this.#loop.track(this.#host.registry.rollBack(this.#spec, reason));
     }

@@ -8,7 +8,7 @@ import { findObstacle, planStopOrder, type StopOrder } from './order.ts';
 import type { Replica } from './replica.ts';
 import { checkPortFree, haveStopped, ReplicaSet } from './replica-set.ts';
 import { Restart } from './restart.ts';
-import type { RestartOptions } from './restart-plan.ts';
+import { findCanaryMistake, type RestartOptions } from './restart-plan.ts';
 import { SupervisorError } from './supervisor-error.ts';
 
 type SupervisorState =
@@ -62,25 +62,41 @@ export class Supervisor {
     return this.replicas.length > 0 && this.replicas.every(isOver) && !this.#isAnyRestarting();
   }
 
-  /** Lists all instances as `starting`, and lets their programs start. If it rejects, it has started none. Call it once. */
+  /**
+   * Lists all instances as `starting`, and lets their programs start. A service that cannot be prepared, as when its login is refused,
+   * is blocked until its restart. If this rejects, it has started no program. Call it once.
+   */
   async start(specs: readonly ServiceSpec[]): Promise<void> {
-    await Promise.all(specs.map((spec) => this.#host.registry.prepare(spec)));
+    const prepare = (spec: ServiceSpec) => this.#host.registry.prepare(spec).catch((error: Error) => error);
+    const refusals = await Promise.all(specs.map(prepare));
     await Promise.all(specs.map((spec) => checkPortFree(this.#host, spec)));
     this.#refuseDuringShutdown();
 
-    for (const spec of specs) {
-      for (let index = 0; index < spec.replicas; index++) this.#waiting.add(this.#replicas.add(spec, index));
+    for (const [position, spec] of specs.entries()) {
+      const refusal = refusals[position];
+      for (let index = 0; index < spec.replicas; index++) {
+        const replica = this.#replicas.add(spec, index);
+        if (refusal) replica.hold({ reason: refusal.message, isFailure: true });
+        else this.#waiting.add(replica);
+      }
     }
   }
 
-  /** Replaces the replicas of a service, or starts it if it has none. It resolves when the new ones work and the old ones are gone. */
-  async restart(spec: ServiceSpec, options: RestartOptions, say: Say): Promise<void> {
+  /** Throws what `restart` would reject with before it has asked the registry anything. */
+  checkRestart(spec: ServiceSpec, { isCanary }: RestartOptions): void {
     this.#refuseDuringShutdown();
     if (this.#isRestarting(spec.key)) {
       const advice = `wait until that has ended, or end it with \`musterd stop ${spec.key}\``;
       throw new SupervisorError(`${spec.key} is being restarted already: ${advice}`);
     }
 
+    const mistake = isCanary && findCanaryMistake(spec, this.#replicas.list(spec.key));
+    if (mistake) throw new SupervisorError(mistake, 'mistake');
+  }
+
+  /** Replaces the replicas of a service, or starts it if it has none. It resolves when the new ones work and the old ones are gone. */
+  async restart(spec: ServiceSpec, options: RestartOptions, say: Say): Promise<void> {
+    this.checkRestart(spec, options);
     const restart = new Restart(this.#loop, this.#host, this.#replicas, spec, options, say);
     this.#restarts.set(spec.key, restart);
     await this.#loop.waitUntil(() => restart.isDone);

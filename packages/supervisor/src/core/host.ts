@@ -1,5 +1,5 @@
 /** The interfaces through which the supervisor reaches the world. `musterd` implements them for a machine, and the simulator on virtual time. */
-import type { InstanceHealth, Rollout, RolloutStart } from '@muster/contract';
+import type { InstanceHealth, Rollout } from '@muster/contract';
 import type { ServiceSpec, Signal } from './service-spec.ts';
 
 /** Prints a line for the user. */
@@ -139,7 +139,7 @@ export type RolloutProgress = Pick<Rollout, 'version' | 'state' | 'share' | 'rea
 
 /** Each service may have a registry and a login of its own, so most methods take the service. */
 export interface Registry {
-  /** Logs in, and opens the ports through which the service calls others. It must precede any other use of `spec`. Rejects with advice for the user. */
+  /** Logs in, and opens the ports through which the service calls others. It must precede any other use of `spec`. Rejects with advice for the user, and the service's listings then do nothing. */
   prepare(spec: ServiceSpec): Promise<void>;
   /** Tells whether any member accepts a connection now. */
   isReachable(spec: ServiceSpec): Promise<boolean>;
@@ -148,9 +148,8 @@ export interface Registry {
   listCalls(): Promise<readonly Call[]>;
   /** Ends the idle and the endless connections from the supervisor's own proxy to a service, which works without a registry too. */
   disconnect(spec: ServiceSpec): void;
-  /** Rejects with advice for the user. */
-  startRollout(spec: ServiceSpec, start: RolloutStart): Promise<void>;
-  /** Resolves with `undefined` if the registry does not answer. */
+  /** Reads the service's latest rollout, if it has had any. Rejects if the registry does not answer. */
   readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined>;
+  /** Ends the running rollout of the spec's version, if the service's login may. */
   rollBack(spec: ServiceSpec, reason: string): Promise<void>;
 }

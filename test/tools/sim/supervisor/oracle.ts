@@ -194,8 +194,16 @@ export class Oracle {
     );
   }
 
-  #checkSuccess({ version }: Replacement): void {
+  #checkSuccess({ version, found }: Replacement): void {
     const { key, kind, replicas, behaviour } = version;
+    const hasReplacedServer =
+      kind === 'server' && replicas > 0 && found.some(({ failedAtMs }) => failedAtMs === undefined);
+    this.#world.check(
+      !hasReplacedServer || version.rollout !== 'rolled-back',
+      'success',
+      `${key} now has a version that was rolled back`,
+    );
+
     const own = this.#list(key).filter((program) => program.version === version);
     const works = (program: SimulatedProgram) => {
       if (kind === 'job') return program.hasCompleted;
@@ -217,7 +225,13 @@ export class Oracle {
   #checkFailure({ version, options, found, sinceMs }: Replacement, error: Error): void {
     const { key, behaviour } = version;
     const hasTime = (options.timeoutMs ?? 0) >= 15_000;
-    const isSound = behaviour.flaw === 'none' && hasTime && !options.canary && version.dependsOn.length === 0;
+    const isSound =
+      behaviour.flaw === 'none' &&
+      hasTime &&
+      !options.isCanary &&
+      !version.isRefused &&
+      version.rollout !== 'rolled-back' &&
+      version.dependsOn.length === 0;
     const wasAway = this.#registry.wasAwaySince(sinceMs);
     this.#world.check(
       !isSound || wasAway || /already/.test(error.message),
@@ -249,7 +263,11 @@ export class Oracle {
     const hasHadTime = latestStartMs > 0 && !this.#registry.wasAwaySince(latestStartMs);
     if (!isUndisturbed || !hasHadTime || services.some(({ behaviour }) => behaviour.flaw !== 'none')) return;
 
-    for (const { key, replicas } of services) {
+    const hasRefusal = services.some(({ isRefused }) => isRefused);
+    const expected = services.filter(
+      ({ isRefused, dependsOn }) => !isRefused && !(hasRefusal && dependsOn.length > 0),
+    );
+    for (const { key, replicas } of expected) {
       const up = this.#list(key).filter((program) => program.isServing || program.hasCompleted);
       this.#world.check(
         up.length === replicas,

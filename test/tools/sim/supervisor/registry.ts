@@ -48,8 +48,9 @@ export class SimulatedRegistry implements Registry {
     if (this.#state !== 'up') await new Promise<void>((resolve) => this.#held.push(resolve));
   }
 
-  prepare(): Promise<void> {
-    return this.#world.answer(undefined, this.#state === 'hanging' ? 5_000 : undefined);
+  async prepare(spec: ServiceSpec): Promise<void> {
+    await this.#world.answer(undefined, this.#state === 'hanging' ? 5_000 : undefined);
+    if ((spec as Version).isRefused) throw new Error('its login is refused');
   }
 
   isReachable(): Promise<boolean> {
@@ -71,14 +72,14 @@ export class SimulatedRegistry implements Registry {
 
   disconnect(): void {}
 
-  async startRollout(spec: ServiceSpec): Promise<void> {
+  async readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined> {
     await this.serve();
-    this.#verdictsAtMs.set(spec, this.#world.nowMs + this.#world.prng.int(0, 20_000));
-  }
+    const { rollout, behaviour } = spec as Version;
+    if (!rollout) return undefined;
+    if (rollout === 'running' && !this.#verdictsAtMs.has(spec))
+      this.#verdictsAtMs.set(spec, this.#world.nowMs + this.#world.prng.int(1, 20_000));
 
-  async readRollout(spec: ServiceSpec): Promise<RolloutProgress> {
-    await this.serve();
-    const verdict = (spec as Version).behaviour.flaw === 'none' ? 'promoted' : 'rolled-back';
+    const verdict = rollout === 'running' && behaviour.flaw === 'none' ? 'promoted' : 'rolled-back';
     const state = this.#world.nowMs < (this.#verdictsAtMs.get(spec) ?? 0) ? 'running' : verdict;
     return { version: spec.fields.version ?? '', state, share: 50, reason: state, changedAt: '' };
   }

@@ -37,6 +37,10 @@ export type Version = ServiceSpec & {
   /** Two programs of the service must never run side by side. */
   readonly isExclusive: boolean;
   readonly behaviour: Behaviour;
+  /** The state of the version's rollout when its restart begins. Another host may have started that rollout. */
+  readonly rollout?: 'running' | 'rolled-back' | undefined;
+  /** The registry refuses the service's login. */
+  readonly isRefused: boolean;
 };
 
 export type Event = { readonly atMs: number } & (
@@ -74,6 +78,7 @@ function drawService(prng: Prng, earlier: readonly Version[]): Version {
   return {
     role,
     isExclusive,
+    isRefused: prng.chance(0.03),
     behaviour: drawBehaviour(prng, role, readiness, 0.2),
     key,
     name,
@@ -155,13 +160,17 @@ function drawCommands(prng: Prng, services: readonly Version[], lengthMs: number
 
     const version = {
       ...service,
+      isRefused: prng.chance(0.03),
+      rollout: prng.chance(0.25)
+        ? prng.pick(['running', 'running', 'running', 'rolled-back'] as const)
+        : undefined,
       fields: { version: `${index + 1}` },
       replicas: prng.chance(0.2) ? prng.int(0, service.isExclusive ? 1 : 3) : service.replicas,
       behaviour: drawBehaviour(prng, service.role, service.health.readiness, 0.5),
     };
     const options = {
       timeoutMs: prng.pick([3_000, 15_000, 15_000, 30_000]),
-      canary: prng.chance(0.2) ? {} : undefined,
+      isCanary: prng.chance(version.rollout ? 0.5 : 0.02),
     };
     return { atMs, type: 'restart', version, options };
   });

@@ -1,0 +1,216 @@
+/** `musterd init service` and `musterd init up`, which write units for systemd. */
+import { existsSync, writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { basename, dirname, resolve } from 'node:path';
+import { bool, Failure, string } from '@muster/cli/command-line';
+import { DEADLINES, type ServiceSpec } from '@muster/supervisor';
+import { readApplication } from '../application/file.ts';
+import { findLogicalFolder } from '../application/release-link.ts';
+import { REGISTRY_FLAGS } from '../client/registry-client.ts';
+import type { Command, Invocation } from '../process/command.ts';
+import { parseRunOptions, RUN_DEFINITION } from '../supervisor/run-options.ts';
+
+/** A start gets this long beyond the time after which the program counts as unhealthy, and a stop beyond the supervisor's limits. */
+const SPARE_MS = 30_000;
+
+/** A unit logs in by its variables, so it takes all flags of `run` but those of the login. */
+const RUN_FLAGS = Object.fromEntries(
+  Object.entries(RUN_DEFINITION.flags).filter(([name]) => !(name in REGISTRY_FLAGS)),
+);
+
+/** Each text is escaped for systemd already. */
+type Unit = {
+  readonly description: string;
+  /** The user of the system who runs the programs. */
+  readonly user: string;
+  readonly directory: string;
+  /** Each is `NAME=VALUE`. */
+  readonly variables: readonly string[];
+  /** The arguments of `musterd`. */
+  readonly words: readonly string[];
+  /** The services that the unit runs. At worst they start and stop one after another. */
+  readonly specs: readonly ServiceSpec[];
+};
+
+export const INIT_SERVICE: Command = {
+  name: 'service',
+  summary: 'Writes a unit for systemd that runs one service under `musterd run`',
+  usage: 'NAME [FLAGS] -- COMMAND ...',
+  description: `It takes the flags of \`musterd run\`, and the registry in MUSTER_ENDPOINTS. If that has TLS, the service logs in with the
+folder of \`musterd cert issue\`, copied to /etc/NAME. \`systemctl restart\` drains the old instance, returns when the new
+one serves, and fails if it does not.`,
+  examples: [
+    'musterd init service orders --upstream payments -- node server.js',
+    'musterd init service orders --per-version -- node server.js',
+  ],
+  flags: {
+    directory: string("The program's folder on its hosts. The default is /opt/NAME."),
+    'system-user': string('The user of the system who runs the program. The default is NAME.'),
+    'per-version': bool(
+      'Writes the template NAME@.service. NAME@2.0 then runs the version 2.0 from the subfolder 2.0, beside other versions.',
+    ),
+    ...RUN_FLAGS,
+  },
+  run: writeServiceUnit,
+};
+
+export const INIT_UP: Command = {
+  name: 'up',
+  summary: "Writes a unit for systemd that runs this folder's muster.yaml, on one small host",
+  usage: '[FLAGS]',
+  arity: [0, 0],
+  description:
+    'All programs run as one user, and end together with `up`. Give programs that do not trust each other `musterd init service`.',
+  flags: {
+    file: string('The file with the services.', 'muster.yaml', { file: true, short: 'f' }),
+    'system-user': string('The user of the system who runs the programs. The default is you.'),
+  },
+  run: writeUpUnit,
+};
+
+function writeServiceUnit(invocation: Invocation): void {
+  const { flags, args, dashAt } = invocation;
+  if (dashAt !== 1 || args.length < 2)
+    throw new Failure(
+      `expected the name of a service and a command: musterd init service ${INIT_SERVICE.usage}`,
+      2,
+    );
+  const endpoints = process.env.MUSTER_ENDPOINTS;
+  if (!endpoints) throw new Failure('set MUSTER_ENDPOINTS to the registry that the service is to use', 2);
+  const isTemplate = flags['per-version'] as boolean;
+  if (isTemplate && (flags.version || flags.id))
+    throw new Failure(
+      "with --per-version, the unit's name gives the version, and each instance needs its own id: leave out --version and --id",
+      2,
+    );
+
+  const location = copyVariables('MUSTER_ENDPOINTS', 'MUSTER_NAMESPACE');
+  const spec = parseRunOptions(invocation);
+  const { name } = spec;
+  const user = (flags['system-user'] as string) || name;
+  const directory = escapePath(resolve((flags.directory as string) || `/opt/${name}`));
+  const hasTls = endpoints.includes('https:');
+  const login = [
+    `MUSTER_CACERT=/etc/${name}/ca.pem`,
+    `MUSTER_CERT=/etc/${name}/client.pem`,
+    `MUSTER_KEY=/etc/${name}/client-key.pem`,
+  ];
+  const version = isTemplate ? ['--version=%i'] : [];
+
+  const file = isTemplate ? `${name}@.service` : `${name}.service`;
+  writeUnit(file, {
+    description: isTemplate ? `${name} %i` : name,
+    user: escapePath(user),
+    directory: isTemplate ? `${directory}/%i` : directory,
+    variables: hasTls ? [...location, ...login] : location,
+    words: [
+      'run',
+      name,
+      ...version,
+      ...[...formatRunFlags(flags), '--', ...args.slice(1)].map(quoteArgument),
+    ],
+    specs: [spec],
+  });
+
+  console.log(
+    `Written: ${file}. Then, on each host that has musterd installed globally:\n  sudo useradd --system ${user}`,
+  );
+  if (hasTls)
+    console.log(
+      `  sudo install -D -o ${user} -m 600 -t /etc/${name} ${name}/*.pem   (from musterd cert issue)`,
+    );
+  console.log(
+    `  sudo cp ${file} /etc/systemd/system/\n  sudo systemctl enable --now ${isTemplate ? `${name}@VERSION` : name}`,
+  );
+}
+
+function writeUpUnit({ flags }: Invocation): void {
+  const specs = readApplication({ file: flags.file as string, env: process.env }, []);
+  const path = resolve(findLogicalFolder(), flags.file as string);
+  const directory = dirname(path);
+
+  const file = 'muster-up.service';
+  writeUnit(file, {
+    description: escapePath(`The services of ${basename(path)} in ${directory}`),
+    user: escapePath((flags['system-user'] as string) || userInfo().username),
+    directory: escapePath(directory),
+    // The commands in the file may rely on the user's PATH. The user's login is not for the services.
+    variables: copyVariables('PATH', 'MUSTER_ENDPOINTS', 'MUSTER_CACERT', 'MUSTER_NAMESPACE'),
+    words: ['up', quoteArgument(`--file=${path}`)],
+    specs,
+  });
+  console.log(
+    `Written: ${file}. Then:\n  sudo cp ${file} /etc/systemd/system/\n  sudo systemctl enable --now muster-up`,
+  );
+}
+
+function writeUnit(file: string, { description, user, directory, variables, words, specs }: Unit): void {
+  if (existsSync(file)) throw new Failure(`nothing was written: ${file} would be overwritten`);
+  const addUpSeconds = (measureMs: (spec: ServiceSpec) => number) =>
+    Math.ceil(specs.reduce((sum, spec) => sum + measureMs(spec), SPARE_MS) / 1000);
+
+  writeFileSync(
+    file,
+    `[Unit]
+Description=${description}
+Wants=network-online.target
+# On a host that also runs a member, the member must outlast the drain.
+After=network-online.target muster.service
+
+[Service]
+User=${user}
+WorkingDirectory=${directory}
+${variables.map((variable) => `Environment=${variable}`).join('\n')}
+ExecStart=/usr/bin/env musterd ${words.join(' ')}
+# A start succeeds only when musterd reports that the programs serve.
+Type=notify
+NotifyAccess=all
+TimeoutStartSec=${addUpSeconds(({ health }) => health.startLimitMs)}
+# Only musterd gets SIGTERM, and passes it on after the drain. By default, systemd would signal the programs at once.
+KillMode=mixed
+TimeoutStopSec=${addUpSeconds(estimateStopMs)}
+# Java and shells exit with 143 at SIGTERM.
+SuccessExitStatus=143
+Restart=on-failure
+RestartSec=5
+NoNewPrivileges=yes
+LimitNOFILE=65536
+
+[Install]
+WantedBy=multi-user.target
+`,
+  );
+}
+
+function estimateStopMs({ lingerMs = 0, finishMs, graceMs }: ServiceSpec): number {
+  const limits = DEADLINES.stopBy.signal;
+  return lingerMs + (finishMs ?? limits.unansweredMs) + (graceMs ?? limits.graceMs);
+}
+
+function formatRunFlags(flags: Invocation['flags']): string[] {
+  return Object.keys(RUN_FLAGS).flatMap((name) =>
+    [flags[name] ?? []].flat().map((value) => `--${name}=${value}`),
+  );
+}
+
+function copyVariables(...names: string[]): string[] {
+  return names.filter((name) => process.env[name]).map((name) => quote(`${name}=${process.env[name]}`));
+}
+
+/** In a command, systemd would also expand variables (systemd.service(5)). */
+function quoteArgument(word: string): string {
+  return quote(word.replaceAll('$', '$$$$'));
+}
+
+/** systemd reads JSON's escapes within double quotes, and `%` begins one of its specifiers (systemd.syntax(7)). */
+function quote(word: string): string {
+  const escaped = word.replaceAll('%', '%%');
+  return /^[\w@%$+=:,./-]+$/.test(escaped) ? escaped : JSON.stringify(escaped);
+}
+
+/** Settings that take one path or one name know no quotes. */
+function escapePath(text: string): string {
+  if (/[\n\\]/.test(text))
+    throw new Failure(`a unit cannot name ${JSON.stringify(text)}: choose a plainer name`, 2);
+  return text.replaceAll('%', '%%');
+}

@@ -1,0 +1,104 @@
+/** Deploys under `musterd up`: to several hosts, and behind a link to the newest release. */
+import assert from 'node:assert/strict';
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { servicesPrefix } from '@muster/contract';
+import { connect } from '@muster/sdk';
+import { patchRollout, send } from '@muster/sdk/admin';
+import { Project } from '../../support/application.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { startMuster } from '../../support/muster.ts';
+import { awaitOutput } from '../../support/musterd-proxy.ts';
+import { addUsers, PASSWORD } from '../../support/users.ts';
+
+describe('a deploy', { concurrency: 2 }, () => {
+  test("joins the rollout of its version with the user's login, and never installs a version that was rolled back", async (t) => {
+    const cluster = await startMuster(1);
+    t.after(() => cluster.close());
+    const MUSTER_ENDPOINTS = `${cluster.endpoints}`;
+    await addUsers(MUSTER_ENDPOINTS, 'READWRITE', servicesPrefix('default', 'web'));
+    await using root = connect({ endpoints: MUSTER_ENDPOINTS, auth: { name: 'root', password: PASSWORD } });
+
+    const asService = { MUSTER_ENDPOINTS, MUSTER_USER: 'shop', MUSTER_PASSWORD: PASSWORD };
+    using first = await Project.create(asService);
+    using second = await Project.create(asService);
+    const hosts = [first, second];
+    const writeVersion = (version: string) => hosts.map((host) => host.write({ web: { version } }));
+    const listPids = () => Promise.all(hosts.map((host) => host.listPids('web')));
+    writeVersion('1');
+    await Promise.all(hosts.map((host) => host.up()));
+
+    writeVersion('2');
+    assert.match((await first.command('restart', 'web', '--canary')).output, /uses your own login/);
+    for (const host of hosts) host.env.MUSTER_USER = 'root';
+    const deploys = hosts.map((host) => host.spawn('restart', 'web', '--canary'));
+    await Promise.all(
+      deploys.map((deploy) => awaitOutput(deploy, /on the other hosts too[\s\S]*^2, running/m)),
+    );
+    await send(root, patchRollout({ service: 'web' }, { state: 'promoted' }));
+    for (const deploy of deploys) assert.equal(await deploy.exited, 'exit code 0');
+    const good = await listPids();
+
+    // A plain restart joins too, and so keeps its old instance until the verdict.
+    writeVersion('3');
+    const canary = first.spawn('restart', 'web', '--canary');
+    await awaitOutput(canary, /^3, running/m);
+    const plain = second.spawn('restart', 'web');
+    await awaitOutput(plain, /^3, running/m);
+    await send(root, patchRollout({ service: 'web' }, { state: 'rolled-back' }));
+    for (const deploy of [canary, plain]) assert.equal(await deploy.exited, 'exit code 6');
+
+    for (const { status, output } of await Promise.all([
+      first.command('restart', 'web'),
+      second.command('restart', 'web', '--canary'),
+    ])) {
+      assert.match(output, /web was not replaced, because 3 was rolled back/);
+      assert.equal(status, 6);
+    }
+    assert.deepEqual(await listPids(), good);
+    assert.equal((await second.get('web')).version, '2');
+  });
+
+  test('follows the link `current`, also after the first release has been deleted', async (t) => {
+    const cluster = await startMuster(1);
+    t.after(() => cluster.close());
+    const top = temporaryDirectory('releases');
+    const current = join(top, 'current');
+    const release = async (version: string) => {
+      mkdirSync(join(top, 'releases', version, '.git'), { recursive: true });
+      rmSync(current, { force: true });
+      symlinkSync(join('releases', version), current);
+      const project = await Project.create({ MUSTER_ENDPOINTS: `${cluster.endpoints}` }, current);
+      project.write({ web: { version } });
+      return project;
+    };
+
+    using first = await release('1');
+    await first.up();
+    for (const version of ['2', '3']) {
+      const { status, output } = await (await release(version)).command('restart', 'web');
+      assert.equal(status, 0, output);
+      const { cwd, MUSTER_VERSION } = await first.get('web', '/env');
+      assert.deepEqual([cwd, MUSTER_VERSION], [join(top, 'releases', version), version]);
+      rmSync(join(top, 'releases', '1'), { recursive: true, force: true });
+    }
+  });
+
+  test('starts no open registry for services that are meant for another', async () => {
+    using project = await Project.create();
+    project.write({ web: { environment: { MUSTER_USER: 'web:secret' } } });
+    const refused = await project.command('up', ...project.portFlags);
+    assert.match(
+      refused.output,
+      /^nothing was started, because web has a login in MUSTER_USER, but no registry/,
+    );
+    assert.equal(refused.status, 2);
+
+    project.env.MUSTER_ENDPOINT = 'https://registry.example:2379';
+    assert.match(
+      (await project.command('up', ...project.portFlags)).output,
+      /MUSTER_ENDPOINT is set: did you mean/,
+    );
+  });
+});
