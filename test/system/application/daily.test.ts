@@ -130,6 +130,7 @@ describe('musterd up', { concurrency: 3 }, () => {
     const [port, address] = await freePorts(2);
     project.write({ web: { port, stop_signal: 'SIGINT', upstream: `web=${address}` } });
     const up = await project.up();
+    assert.match(up.output, new RegExp(`^web +serving +http://127.0.0.1:${address}$`, 'm'));
     const follower = project.spawn('logs', 'web', '--follow');
     await awaitOutput(follower, /^pid \d+\n/);
 

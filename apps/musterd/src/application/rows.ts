@@ -38,6 +38,9 @@ export function describeReplica(replica: Replica, proxyPort: number | undefined)
 }
 
 function findAddress({ spec, instance }: Replica, proxyPort: number | undefined): string {
+  const fixed = spec.upstreams.find(({ service, port }) => service === spec.name && port !== 0);
+  if (fixed) return `${speaksHttp(spec) ? 'http' : spec.scheme}://127.0.0.1:${fixed.port}`;
+
   // A browser writes a host in lower case.
   const hasHost = takesCalls(spec) && speaksHttp(spec) && !/[A-Z]/.test(spec.name);
   if (!proxyPort || !hasHost) return (instance.isRunning && instance.url) || '';

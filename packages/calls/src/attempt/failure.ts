@@ -52,7 +52,7 @@ type Consequences = {
   readonly status?: CallStatus;
   /** Whether the time that the attempt has waited counts as a lower bound of the instance's latency. */
   readonly boundsLatency?: true;
-  /** Whether `Target.isCutOff` is set. */
+  /** Whether the instance's process is suspected to be dead until its next response. `Target.isCutOff` says what follows. */
   readonly cutsOff?: true;
   /** Whether the call's span lists the attempt as failed. */
   readonly isTraced?: true;
