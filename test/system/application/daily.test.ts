@@ -56,7 +56,7 @@ describe('musterd up', { concurrency: 3 }, () => {
     touch(project, 'ready');
     await awaitOutput(up, /Not all services are up:[\s\S]*^api +blocked .* migrate has failed$/m);
     await expectCommand(project, 'restart api', 1, /because migrate has failed/);
-    await expectCommand(project, 'restart migrate', 7, /migrate has failed: .* exit status 7/);
+    await expectCommand(project, 'restart api migrate', 7, /migrate has failed: .* exit status 7/);
     assert.doesNotMatch(up.output, /^api +\||^All services|unrelated/m);
 
     touch(project, 'mended');
@@ -191,6 +191,16 @@ describe('musterd up', { concurrency: 3 }, () => {
       7,
       /Nothing is left to run, and migrate has failed/,
     );
+  });
+
+  test('sends SIGINT, and not SIGKILL, to a database that outlasts SIGTERM, as PostgreSQL 15 does in a long query', async () => {
+    using project = await create('interrupt');
+    const script = `net.createServer().listen(process.env.PORT);
+      process.on('SIGTERM', () => {}).on('SIGINT', () => process.exit(console.log('a clean stop')))`;
+    project.write({ db: { command: [process.execPath, '-e', script], scheme: 'tcp' } });
+    const up = await project.up();
+    await up.stop();
+    await awaitOutput(up, /a clean stop/);
   });
 
   test('cuts a grace period short at a second Ctrl-C', async () => {

@@ -16,7 +16,8 @@ import { freePort } from '../process/ports.ts';
 import { createHost } from '../supervisor/host.ts';
 import { Agents } from './agents.ts';
 import type { Requester } from './control.ts';
-import { readApplication } from './file.ts';
+import { sortByDependencies } from './dependencies.ts';
+import { readApplication, readDependencyGraph } from './file.ts';
 import type { Output } from './output.ts';
 import { findFolderOfLink, resolveLinks } from './release-link.ts';
 import { describeReplica, type Row } from './rows.ts';
@@ -91,6 +92,11 @@ export class Application {
     );
   }
 
+  /** Orders the services of one command, so that new code does not run before its migration. */
+  orderRestarts(keys: readonly string[]): string[] {
+    return sortByDependencies(readDependencyGraph(this.#source.file), keys);
+  }
+
   /** Restarts a service, and then the running services that depend on it with `restart: true`. */
   async restart(
     { key, from, options }: Deploy & { options: RestartOptions },
@@ -107,7 +113,7 @@ export class Application {
 
     const spec = this.#readService(key);
     await this.supervisor.restart(spec, options, requester.say);
-    requester.say(`${key} ${spec.kind === 'job' ? 'has completed' : 'is restarted'}`);
+    requester.say(`${key} ${describeRestart(spec)}`);
 
     for (const dependent of new Set(dependents))
       await this.restart({ key: dependent, from, options: { timeoutMs: options.timeoutMs } }, requester);
@@ -230,4 +236,9 @@ export class Application {
       );
     return readApplication(this.#source, [key])[0] as ServiceSpec;
   }
+}
+
+function describeRestart({ kind, replicas }: ServiceSpec): string {
+  if (replicas === 0) return 'is stopped, because it has no replicas';
+  return kind === 'job' ? 'has completed' : 'is restarted';
 }

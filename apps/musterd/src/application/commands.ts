@@ -39,7 +39,7 @@ export const PS: CommandBody = {
   arity: [0, 0],
   async run() {
     const running = await requireRunning();
-    console.log(formatTable(running.flatMap(({ rows }) => rows)));
+    console.log(formatTable(running.flatMap(({ rows }) => rows)) || 'No service has a replica.');
   },
 };
 
@@ -66,7 +66,8 @@ A job runs again, and the command exits with the job's status. A stopped service
   async run({ args, flags }) {
     const { timeout, lane, canary, steps, every, deadline } = flags as FlagValues<typeof RESTART_FLAGS>;
     const options = { timeoutMs: timeout.ms || undefined };
-    for (const key of args) {
+    const keys = await ask(await findUp(args[0] as string, lane), 'orderRestarts', args);
+    for (const key of keys) {
       const path = await findUp(key, lane);
       if (canary) {
         const { restartAsCanary } = await import('./canary.ts');

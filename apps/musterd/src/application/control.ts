@@ -25,6 +25,7 @@ const BESIDE_LINK = '.muster-links';
 /** The methods of `Application` that a command can call. */
 const METHODS = [
   'list',
+  'orderRestarts',
   'restart',
   'stop',
   'printLogs',

@@ -67,3 +67,15 @@ export function isAwaited(graph: DependencyGraph, key: string, condition: Depend
     .flat()
     .some((dependency) => dependency.key === key && dependency.condition === condition);
 }
+
+/** Puts each key after those that it depends on, and otherwise keeps the order. The graph has no cycle. */
+export function sortByDependencies(graph: DependencyGraph, keys: readonly string[]): string[] {
+  const sorted = new Set<string>();
+  const visit = (key: string) => {
+    if (sorted.has(key)) return;
+    for (const dependency of graph.get(key) ?? []) visit(dependency.key);
+    sorted.add(key);
+  };
+  for (const key of keys) visit(key);
+  return [...sorted].flatMap((key) => keys.filter((given) => given === key));
+}

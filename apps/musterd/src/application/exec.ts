@@ -74,6 +74,11 @@ async function runService(context: ServiceContext, path: string): Promise<Ending
   const host = createHost({ say, openAccess: async () => access, openStreams: () => ({ stdio: 'inherit' }) });
   await host.registry.prepare(spec);
 
+  // The instance is listed before `up` stops its own, so that calls wait for it. A fixed id is free only afterwards.
+  const loop = new MainLoop(foregroundClock);
+  const announced = spec.id === undefined ? new Instance(loop, host, spec) : undefined;
+  await loop.waitUntil(() => announced?.isAnnounced !== false);
+
   const connection = connect(path).on('error', () => {});
   const { resumes } = await askOn(connection, 'handOver', { key: spec.key }).catch(async (error) => {
     connection.destroy();
@@ -81,8 +86,7 @@ async function runService(context: ServiceContext, path: string): Promise<Ending
     throw error;
   });
 
-  const loop = new MainLoop(foregroundClock);
-  const instance = new Instance(loop, host, spec);
+  const instance = announced ?? new Instance(loop, host, spec);
   passSignals(instance, { hasSuccessor: resumes });
   connection.resume().once('close', () => instance.stop({ cause: 'signal' }));
   instance.start();

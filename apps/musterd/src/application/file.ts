@@ -50,6 +50,14 @@ export function readApplication(
   return declared.map(({ spec }) => spec);
 }
 
+/** Reads only the dependencies of a file's services. Throws a `Failure` for a mistake in them. */
+export function readDependencyGraph(path: string): DependencyGraph {
+  const file = new ApplicationFile(path);
+  const graph = readGraph(file);
+  file.throwMistakes();
+  return graph;
+}
+
 function readGraph(file: ApplicationFile): DependencyGraph {
   const keys = Object.keys(file.services);
   const graph = new Map<string, Dependency[]>();

@@ -184,7 +184,7 @@ WantedBy=multi-user.target
 
 function estimateStopMs({ lingerMs = 0, finishMs, graceMs }: ServiceSpec): number {
   const limits = DEADLINES.stopBy.signal;
-  return lingerMs + (finishMs ?? limits.unansweredMs) + (graceMs ?? limits.graceMs);
+  return lingerMs + (finishMs ?? limits.unansweredMs) + (graceMs ?? 2 * limits.graceMs);
 }
 
 function formatRunFlags(flags: Invocation['flags']): string[] {

@@ -193,8 +193,14 @@ export class Restart {
     if (this.#isCancelled) return 'reverting';
     if (!haveStopped(this.#batch.old)) return undefined;
 
-    this.#replicas.remove(this.#batch.old);
+    this.#forgetOld();
     return 'starting';
+  }
+
+  #forgetOld(): void {
+    for (const { instance } of this.#batch.old)
+      if (instance.wasKilled) this.#say(`${instance.id} was killed, because it outlasted its grace period`);
+    this.#replicas.remove(this.#batch.old);
   }
 
   #startNew(): void {
@@ -297,7 +303,7 @@ export class Restart {
     if (this.#isCancelled) return 'reverting';
     if (!haveStopped(this.#batch.old)) return undefined;
 
-    this.#replicas.remove(this.#batch.old);
+    this.#forgetOld();
     // A new program may have failed while the old one drained. A promoted version stays, because the calls are routed to it.
     if (!this.#hasVerdict && this.#detectFault()) return 'reverting';
     return this.#remaining.length > 0 ? 'announcing' : 'done';

@@ -23,6 +23,7 @@ import {
   findSignalTimeMs,
   hasUnansweredRequest,
   isFinishingRequests,
+  isInterruptedBeforeKill,
   type Stop,
   TERMINAL_SIGNALS,
 } from './stop.ts';
@@ -45,6 +46,8 @@ type InstanceState =
   | 'exited'
   /** Those processes have had their signal, and their grace period runs. */
   | 'terminatingLeftovers'
+  /** A grace period has run out for a program that may be a database. Its group has had SIGINT, and a last grace period runs. */
+  | 'interrupting'
   /** A grace period has run out, and the whole group has had SIGKILL. No other state sends that signal. */
   | 'killing'
   /** No process is left. An instance that has failed stays listed as `down` until `stop`. */
@@ -61,6 +64,8 @@ export class Instance {
   program: Program | undefined;
   /** When the program was started. */
   startedAtMs: number | undefined;
+  /** Whether the supervisor has sent SIGKILL. */
+  wasKilled = false;
 
   readonly #loop: MainLoop;
   readonly #host: Host;
@@ -105,6 +110,7 @@ export class Instance {
         enter: () => this.#signalLeftovers(),
         next: () => this.#awaitSignalledLeftovers(),
       },
+      interrupting: { enter: () => this.#interrupt(), next: () => this.#awaitInterruption() },
       killing: { enter: () => this.#kill(), next: () => this.#awaitDeath() },
       ended: { enter: () => this.#releasePort(), next: () => this.#awaitRelease() },
       leaving: { enter: () => this.#registration.remove(), next: () => this.#awaitRemoval() },
@@ -294,7 +300,7 @@ export class Instance {
 
   #awaitExit(): InstanceState | undefined {
     if (this.ending) return 'exited';
-    if (this.#isGraceOver(chooseGraceMs(this.spec, this.#getStop()))) return 'killing';
+    if (this.#isGraceOver(chooseGraceMs(this.spec, this.#getStop()))) return this.#escalate();
 
     this.#explainWait(`${this.#label} to end after ${chooseSignal(this.spec, this.#getStop())}`);
     this.#followHangUp();
@@ -339,7 +345,7 @@ export class Instance {
 
   #awaitSignalledLeftovers(): InstanceState | undefined {
     if (this.#inspectGroup() !== 'running') return 'ended';
-    if (this.#isGraceOver(chooseLeftoversGraceMs(this.spec, this.#stop))) return 'killing';
+    if (this.#isGraceOver(chooseLeftoversGraceMs(this.spec, this.#stop))) return this.#escalate();
 
     this.#explainWait(this.#nameLeftovers());
     return undefined;
@@ -350,7 +356,25 @@ export class Instance {
     return isCutShort || this.#machine.hasLasted(graceMs);
   }
 
+  #escalate(): InstanceState {
+    const isInterrupted = this.#stop && !this.#skipsWaits && isInterruptedBeforeKill(this.spec, this.#stop);
+    return isInterrupted ? 'interrupting' : 'killing';
+  }
+
+  #interrupt(): void {
+    this.#host.say(
+      `${this.#label} gets SIGINT, because it did not end at SIGTERM. \`stop_signal: SIGINT\` would save that wait`,
+    );
+    this.#send('SIGINT');
+  }
+
+  #awaitInterruption(): InstanceState | undefined {
+    if (this.#hasGroupEnded()) return 'ended';
+    return this.#isGraceOver(chooseLeftoversGraceMs(this.spec, this.#stop)) ? 'killing' : undefined;
+  }
+
   #kill(): void {
+    this.wasKilled = true;
     this.program?.signalGroup('SIGKILL');
 
     const advice =
@@ -366,8 +390,7 @@ export class Instance {
   }
 
   #awaitDeath(): InstanceState | undefined {
-    const group = this.ending && this.#inspectGroup();
-    if (group === 'defunct' || group === 'gone') return 'ended';
+    if (this.#hasGroupEnded()) return 'ended';
     if (!this.#machine.hasLasted(DEADLINES.stop.killMs)) return undefined;
 
     this.#host.say(
@@ -406,6 +429,10 @@ export class Instance {
   #send(signal: Signal): void {
     if (TERMINAL_SIGNALS.includes(signal)) this.program?.signalGroup(signal);
     else this.program?.signal(signal);
+  }
+
+  #hasGroupEnded(): boolean {
+    return this.ending !== undefined && this.#inspectGroup() !== 'running';
   }
 
   #inspectGroup(): GroupState {

@@ -27,7 +27,16 @@ export function chooseGraceMs(spec: ServiceSpec, stop: Stop): number {
   return spec.graceMs ?? DEADLINES.stopBy[stop.cause].graceMs;
 }
 
-/** Returns the same time for the processes that a program has left behind. `stop` is absent if the program has ended by itself. */
+/**
+ * Whether a program that has outlasted its grace period gets SIGINT and another one, before SIGKILL. At SIGTERM, PostgreSQL waits for
+ * a long query even if its client has gone. At SIGINT it stops in order, and after SIGKILL it would run crash recovery.
+ */
+export function isInterruptedBeforeKill(spec: ServiceSpec, stop: Stop): boolean {
+  const hasOwnSettings = spec.stopSignal !== undefined || spec.graceMs !== undefined;
+  return !speaksHttp(spec) && !hasOwnSettings && chooseSignal(spec, stop) === 'SIGTERM';
+}
+
+/** Returns the grace period of the processes that a program has left behind. `stop` is absent if the program has ended by itself. */
 export function chooseLeftoversGraceMs(spec: ServiceSpec, stop: Stop | undefined): number {
   const graceMs = stop ? chooseGraceMs(spec, stop) : spec.graceMs;
   return graceMs !== undefined && Number.isFinite(graceMs) ? graceMs : DEADLINES.stop.leftoversGraceMs;

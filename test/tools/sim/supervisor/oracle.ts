@@ -165,7 +165,9 @@ export class Oracle {
   #checkSignal(program: SimulatedProgram, signal: Signal): void {
     if (this.#isHurried) return;
     const { version, launch, listing } = program;
-    this.#world.check(signal === (version.stopSignal ?? 'SIGTERM'), 'grace', `${launch.id} gets ${signal}`);
+    const isOverdue = this.#world.nowMs >= (program.signalledAtMs ?? Number.POSITIVE_INFINITY) + GRACE_MS;
+    const usual = version.role === 'database' && isOverdue ? 'SIGINT' : 'SIGTERM';
+    this.#world.check(signal === (version.stopSignal ?? usual), 'grace', `${launch.id} gets ${signal}`);
 
     if (version.kind !== 'server' || !listing.wasOffered || this.#registry.wasAwaySince(listing.leftAtMs))
       return;
@@ -311,7 +313,9 @@ function computeStopMs(programs: readonly SimulatedProgram[]): number {
     const usualMs = mayAwaitAnswer ? 30_000 : drainMs;
     const signalMs = lingerMs + (finishMs === undefined ? usualMs : drainMs + finishMs);
     // A server whose wrapper has gone may first finish its requests, and then gets a signal of its own.
-    return signalMs + (behaviour.isWrapped ? 2 * graceMs : graceMs);
+    const wrapperMs = behaviour.isWrapped ? graceMs : 0;
+    const interruptMs = scheme === 'tcp' ? graceMs : 0;
+    return signalMs + wrapperMs + graceMs + interruptMs;
   });
   return Math.max(0, ...times) + SLACK_MS;
 }
