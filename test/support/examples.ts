@@ -16,6 +16,7 @@ export function assertPrints(code: string, stdout: string): void {
 /** Creates the PEM files that examples read from `TLS_DIR`, and returns their directory. */
 export function exampleCertificates(): string {
   const authority = new CertificateAuthority();
-  for (const name of ['billing', 'shop']) authority.issue({ name, hosts: [name], addresses: [] }, name);
+  for (const name of ['billing', 'shop'])
+    authority.issue({ name, hosts: [`${name}.muster`], addresses: [] }, name);
   return authority.directory;
 }

@@ -11,7 +11,11 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const CACHE = join(ROOT, 'node_modules/.cache/muster-test');
 
 /** Go builds sooner without C, without data for debuggers, and with fewer garbage collections in the compiler. */
-const QUICK_BUILD = { CGO_ENABLED: '0', GOFLAGS: '-gcflags=all=-dwarf=false -ldflags=-w', GOGC: '400' };
+export const QUICK_BUILD = {
+  CGO_ENABLED: '0',
+  GOFLAGS: '-gcflags=all=-dwarf=false -ldflags=-w',
+  GOGC: '400',
+};
 
 /** Shell commands that leave the program at `$1`. */
 const PROGRAMS = {

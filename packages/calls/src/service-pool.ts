@@ -308,7 +308,11 @@ export class ServicePool extends Dispatcher implements Upstream {
   getConnections(target: Target): Connections {
     const { instance, identity } = target;
     const known = this.#connections.get(identity);
-    if (known && known.url === instance.url) return known;
+    if (known && known.url === instance.url) {
+      known.refreshTls();
+      return known;
+    }
+
     this.#disconnect(identity);
     try {
       const opened = new Connections(instance, this.#options, this.#protocolGuess);

@@ -14,7 +14,7 @@
  * | `role:viewer+lane:alice` | all holders of tokens to whom an issuer's rule gives these roles |
  * | `muster-gateway/orders` | a stand-alone gateway that calls etcd in the name of `orders` |
  */
-import { DEFAULT_NAMESPACE } from './service-keys.ts';
+import { DEFAULT_NAMESPACE, isNamespace, isServiceName } from './service-keys.ts';
 
 const SERVICE_ROLE_PREFIX = 'service:';
 const INTERNAL_ROLE_PREFIX = 'muster-';
@@ -57,6 +57,29 @@ export function splitServiceName(text: string, ns = DEFAULT_NAMESPACE): { ns: st
 export function joinServiceName(ns: string, name: string, home = DEFAULT_NAMESPACE): string {
   return ns === home ? name : `${ns}/${name}`;
 }
+
+/**
+ * Returns the name under which a service's certificate serves: `orders.muster`, or `orders.staging.ns.muster`. TLS ignores case and gives
+ * dots a meaning, so other characters than `a-z`, `0-9` and `-` are escaped: `shop.v1` has `shop_2ev1.muster`. No two services share a name.
+ */
+export function toServerName(ns: string, service: string): string {
+  const toLabel = (text: string) =>
+    text.replace(/[^a-z\d-]/g, (char) => `_${char.charCodeAt(0).toString(16)}`);
+  return ns === DEFAULT_NAMESPACE
+    ? `${toLabel(service)}.muster`
+    : `${toLabel(service)}.${toLabel(ns)}.ns.muster`;
+}
+
+/** Returns the `toServerName` of the service whose user this would be, or `undefined` if no service can have this user. */
+export function findServerName(user: string): string | undefined {
+  const { ns, name } = splitServiceName(user);
+  const isAdministrator = user === ROOT || user === 'admin';
+  const isService = isNamespace(ns) && isServiceName(name) && joinServiceName(ns, name) === user;
+  return isService && !isAdministrator ? toServerName(ns, name) : undefined;
+}
+
+/** Whether a host has the form of a `toServerName`, so that some service's certificate would be valid for it. */
+export const isServerName = (host: string): boolean => /^[\w-]+(\.[\w-]+\.ns)?\.muster\.?$/i.test(host);
 
 /** Returns the role that holds the permissions of a service's user. */
 export const toServiceRole = (user: string): string => SERVICE_ROLE_PREFIX + user;

@@ -2,6 +2,7 @@ export {
   ACCESS_ROLE,
   BUILT_IN_ROLES,
   type BuiltInRole,
+  findServerName,
   formatGrant,
   type Grant,
   type GrantKind,
@@ -10,6 +11,7 @@ export {
   isInternalRole,
   isIssuerRole,
   isRuleUser,
+  isServerName,
   isTokenRole,
   isUserRole,
   joinServiceName,
@@ -23,6 +25,7 @@ export {
   toGrantRole,
   toIssuerRole,
   toRuleUser,
+  toServerName,
   toServiceRole,
   toStoreRoles,
 } from './access-names.ts';

@@ -376,7 +376,7 @@ export function callsSuite(startCluster: StartCluster): void {
       await outcome({ instanceTls: { ca, servername } }),
       /CERTIFICATE_REQUIRED|SOCKET|ECONNRESET|EPIPE/,
     );
-    // The certificates for the registry are not used for instances.
+    // The certificates for the registry are used only for instances that have their service's certificate.
     assert.equal(await outcome({ tls }), 'SELF_SIGNED_CERT_IN_CHAIN');
     await assert.rejects(outcome({ instanceTls: { serverName: 'a' } as object }), /did you mean servername/);
   });

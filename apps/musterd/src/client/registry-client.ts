@@ -62,10 +62,10 @@ export async function openRegistry(
     (await useLogin(endpoints(registry)).catch((error) => Promise.reject(new Failure(error.message))));
   if (file) env.MUSTER_TOKEN_FILE = file;
   try {
-    const { muster, calls } = connectIn(env, options);
+    const client = connectIn(env, options);
     // If the port is another project's, leave child programs to find the registry themselves.
     if (!describeForeign(registry)) env.MUSTER_ENDPOINTS = endpoints(registry).join(',');
-    return { ...registry, muster, calls, env };
+    return { ...registry, ...client, env };
   } catch (error) {
     if (error instanceof MusterError) throw new Failure(error.message, 2);
     throw error;

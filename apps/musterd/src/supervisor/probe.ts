@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type Instance, type InstancePut, isLoopback, isServing } from '@muster/contract';
 import type { Check } from '@muster/sdk';
 import { getInstance, send } from '@muster/sdk/admin';
-import { createHealthCheck } from '@muster/sdk/health-check';
+import { createHealthCheck, createProbeTlsChooser, type ProbeTlsChooser } from '@muster/sdk/health-check';
 import { probeGrpcAnswer, probeHttpAnswer } from '@muster/sdk/health-probes';
 import {
   type CheckResult,
@@ -39,6 +39,7 @@ export class ProgramProbe implements Probe {
   readonly #say: Say;
   readonly #closing = new AbortController();
   readonly #checkPort: () => Promise<CheckResult>;
+  readonly #chooseTls: ProbeTlsChooser;
   /** This machine's addresses towards the registry, once that has answered. */
   #routes: readonly string[] = [];
   /** The host at which the program listens. */
@@ -52,7 +53,10 @@ export class ProgramProbe implements Probe {
 
     const { spec, launch } = subject;
     const check = (spec.fields.check ?? { tcp: true }) as Check;
-    this.#checkPort = createHealthCheck(check, async () => formatUrl(spec.scheme, this.#host, launch.port));
+    const { readTls } = agent.registry;
+    const getUrl = async () => formatUrl(spec.scheme, this.#host, launch.port);
+    this.#checkPort = createHealthCheck(check, getUrl, { readTls });
+    this.#chooseTls = createProbeTlsChooser(readTls);
   }
 
   locate(): Promise<Location> {
@@ -63,15 +67,9 @@ export class ProgramProbe implements Probe {
     const { spec, launch } = this.#subject;
     const answered = new AbortController();
     const signal = AbortSignal.any([answered.signal, this.#closing.signal]);
-    const target = {
-      host: this.#host,
-      port: launch.port,
-      timeoutMs: DEADLINES.start.answerMs,
-      // The supervisor calls its own program, usually at an address that the certificate does not name.
-      tls: /^(https|grpcs|wss)$/.test(spec.scheme) ? { rejectUnauthorized: false } : undefined,
-      headers: { 'user-agent': 'muster-probe' },
-      signal,
-    };
+    const address = { host: this.#host, port: launch.port, timeoutMs: DEADLINES.start.answerMs };
+    const tls = /^(https|grpcs|wss)$/.test(spec.scheme) ? await this.#chooseTls(address) : undefined;
+    const target = { ...address, tls, headers: { 'user-agent': 'muster-probe' }, signal };
     if (spec.scheme.startsWith('grpc')) return probeGrpcAnswer(target);
 
     const ask = (path: string) => probeHttpAnswer(target, path, spec.scheme === 'h2c');

@@ -6,17 +6,21 @@
 import 'reflect-metadata';
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { isIP } from 'node:net';
+import { findServerName } from '@muster/contract';
 import * as x509 from '@peculiar/x509';
 
 export type KeyPair = { readonly cert: string; readonly key: string };
 
-/** A member's certificate cannot log in, and a client's cannot pass as a member's. */
+/** A member's certificate cannot log in, and a client's cannot serve. A service's serves only under the service's name. */
 const USAGES = {
   client: [x509.ExtendedKeyUsage.clientAuth],
+  service: [x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth],
   member: [x509.ExtendedKeyUsage.serverAuth],
   peer: [x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth],
 };
-export type Purpose = keyof typeof USAGES;
+
+/** A client whose user is named like a service gets a service's certificate. */
+export type Purpose = 'client' | 'member' | 'peer';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const DAY_MS = 86_400_000;
@@ -48,7 +52,10 @@ export async function issueCertificate(
   key = generateKey(),
 ): Promise<KeyPair> {
   const hosts = { client: [], member: [name, '127.0.0.1', 'localhost'], peer: [name] }[purpose];
-  const cert = await sign(toSubject('CN', name), key, authority, days, listExtensions(purpose, hosts));
+  // Some clients take the common name for a host, but only if there is no alternative name. So a service `localhost` is no member.
+  const serverName = purpose === 'client' ? findServerName(name) : undefined;
+  const extensions = serverName ? listExtensions('service', [serverName]) : listExtensions(purpose, hosts);
+  const cert = await sign(toSubject('CN', name), key, authority, days, extensions);
   return { cert, key };
 }
 
@@ -62,7 +69,7 @@ export async function createSelfSigned(hosts: readonly string[], days: number): 
 
 const toSubject = (field: 'CN' | 'O', value: string) => new x509.Name([{ [field]: [{ utf8String: value }] }]);
 
-function listExtensions(purpose: Purpose, hosts: readonly string[]): x509.Extension[] {
+function listExtensions(purpose: keyof typeof USAGES, hosts: readonly string[]): x509.Extension[] {
   const names = [...new Set(hosts)].map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }) as const);
   return [
     new x509.BasicConstraintsExtension(false, undefined, true),

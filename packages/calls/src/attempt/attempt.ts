@@ -56,6 +56,9 @@ export class Attempt {
   readonly wasCutOff: boolean;
   /** The `Host` that a proxy has passed on. */
   virtualHost: string | undefined;
+  /** Whether the connection has failed because the instance's certificate needs the other kind of check. */
+  needsOtherTrust = false;
+  readonly #trust: Connections['trust'];
   readonly #service: Service;
   readonly #call: ParentCall & Pick<Call, 'session'>;
   #state: AttemptState = 'connecting';
@@ -71,6 +74,7 @@ export class Attempt {
   constructor(service: Service, target: Target, connections: Connections, call: ParentCall, sinceMs: number) {
     this.connections = connections;
     this.isHttp2 = connections.isHttp2 || call.scheme === 'grpc';
+    this.#trust = connections.trust;
     this.target = target;
     this.#service = service;
     this.#call = call;
@@ -267,6 +271,10 @@ export class Attempt {
 
   /** Lets the connections learn from an error. Returns whether the instance has left the request unread, and it can be sent again. */
   #learnProtocol(error: unknown): boolean {
+    if (this.#trust && this.#state === 'connecting')
+      this.needsOtherTrust = this.connections.learnTrust(this.#trust, error);
+    if (this.needsOtherTrust) return this.#call.isBodyWhole;
+
     const needsHttp2 = this.#call.scheme === 'grpc';
     return this.connections.learnFrom(error, this.isHttp2, needsHttp2) && this.#call.isBodyWhole;
   }

@@ -109,7 +109,8 @@ export abstract class Call implements RoutedRequest {
   #onlyRemote = false;
   /** An instance that closed an idle connection under this request. It may get the request again, over a new connection. */
   #hungUp: Target | undefined;
-  #secondChance: Target | undefined;
+  /** The instances that were last tried again, for another protocol and for another check of their certificate. */
+  #secondChances: { protocol?: Target; trust?: Target } | undefined;
   #wait: Wait | undefined;
   /** An attempt that is slow to connect. If the source reports another instance, the call connects to that instance too. */
   #slow: Attempt | undefined;
@@ -247,8 +248,7 @@ export abstract class Call implements RoutedRequest {
     }
 
     // The instance has not read the request, because it wants another protocol or a new connection. So it is tried once more.
-    if (retry === 'unread' && this.#secondChance !== failed.target && !failed.connections.isClosed) {
-      this.#secondChance = failed.target;
+    if (retry === 'unread' && !failed.connections.isClosed && this.#takeSecondChance(failed)) {
       this.#tried = this.#tried.filter((target) => target !== failed.target);
       this.#send(failed.target);
       return true;
@@ -259,6 +259,15 @@ export abstract class Call implements RoutedRequest {
     if ((retry === 'unsent' || retry === 'unread') && this.#goOn(false, error)) return true;
     this.settled();
     return false;
+  }
+
+  /** Returns false if the instance has been tried again for the same reason already. */
+  #takeSecondChance({ target, needsOtherTrust }: Attempt): boolean {
+    const reason = needsOtherTrust ? 'trust' : 'protocol';
+    if (this.#secondChances?.[reason] === target) return false;
+
+    this.#secondChances = { ...this.#secondChances, [reason]: target };
+    return true;
   }
 
   #repeatAfterPause(failed: Attempt, error: Error): void {

@@ -1,15 +1,21 @@
-import type { Instance } from '@muster/contract';
+import { DEFAULT_NAMESPACE, type Instance, toServerName } from '@muster/contract';
 import { buildConnector, type Dispatcher, Pool } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import { qualifyName } from './headers.ts';
 import { NO_HTTP2, openHttp2Pool, REFUSED_STREAM } from './http2-pool.ts';
 import { INSTANCE_IDLE_MS, RESPONSE_HEAD_BYTES_MAX } from './node-request.ts';
+import { chooseTrust, guessTrust, type Trust } from './trust.ts';
 
 export type ConnectionOptions = {
   /** The namespace that requests name, so that a server of another service can refuse them. Default: `default`. */
   readonly namespace?: string | undefined;
   /** Returns options of `tls.connect` for an instance with an `https` URL, before the first connection to it. */
   readonly getTls?: (instance: Instance) => object | undefined;
+  /**
+   * Returns the registry's authority and the caller's certificate as options of `tls.connect`, for instances without a result of `getTls`.
+   * It is called for each request, and must return the same object until the files are renewed.
+   */
+  readonly getOwnTls?: (() => object) | undefined;
   /** Replaces undici's `Pool`. */
   readonly openPool?: (origin: string) => HttpPool;
 };
@@ -38,11 +44,18 @@ export class Connections {
   /** The path of the instance's URL, without a trailing slash. */
   readonly prefix: string;
   readonly serviceHeader: string;
-  readonly tls: object | undefined;
+  /** The options of `tls.connect` for new connections. */
+  tls: object | undefined;
+  /** How the instance's certificate is checked. It is absent if there is no choice, such as without TLS. */
+  trust: Trust | undefined;
   isClosed = false;
   /** The connections of `node:http`. The first request that needs them creates the agent. */
   agent: { close(): void } | undefined;
   readonly #openPool: ConnectionOptions['openPool'];
+  readonly #getOwnTls: ConnectionOptions['getOwnTls'];
+  readonly #serverName: string;
+  /** The result of `#getOwnTls` from which `tls` was made. */
+  #ownTls: object | undefined;
   readonly #guess: ProtocolGuess;
   /** Whether the instance speaks only HTTP/2, if its URL says so or a request has shown it. */
   #isHttp2: boolean | undefined;
@@ -51,7 +64,7 @@ export class Connections {
 
   constructor(
     instance: Instance,
-    { namespace, getTls, openPool }: ConnectionOptions,
+    { namespace, getTls, getOwnTls, openPool }: ConnectionOptions,
     guess = { isHttp2: false },
   ) {
     this.url = instance.url as string;
@@ -62,10 +75,15 @@ export class Connections {
     this.origin = /^https?:/.test(protocol) ? origin : '';
     this.prefix = this.origin && pathname.replace(/\/+$/, '');
     this.serviceHeader = `${qualifyName(namespace, instance.service)}@${host}`;
+
     this.tls = protocol === 'https:' ? getTls?.(instance) : undefined;
+    this.trust = protocol === 'https:' && !this.tls && getOwnTls ? guessTrust(origin) : undefined;
+    this.#getOwnTls = getOwnTls;
+    this.#serverName = toServerName(namespace ?? DEFAULT_NAMESPACE, instance.service);
+    this.refreshTls();
 
     this.#openPool = openPool;
-    if (!this.tls && !openPool) {
+    if (!this.tls && !this.trust && !openPool) {
       this.#http1 = SHARED_POOLS.get(this.origin) ?? this.#http1;
       SHARED_POOLS.set(this.origin, this.#http1);
     }
@@ -88,7 +106,7 @@ export class Connections {
 
   #openHttp1Pool(): HttpPool {
     const dial = buildConnector({ ...this.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
-    // The certificate must have the name in the instance's URL, whereas undici would expect the request's.
+    // The certificate must have the name in `tls` or in the instance's URL, whereas undici would expect the request's.
     const connect: typeof dial = (to, done) => dial({ ...to, servername: '' }, done);
     const options = { keepAliveTimeout: INSTANCE_IDLE_MS, maxHeaderSize: RESPONSE_HEAD_BYTES_MAX, connect };
     return this.#openPool?.(this.origin) ?? new Pool(this.origin, options);
@@ -109,6 +127,31 @@ export class Connections {
     this.#isHttp2 = !wasHttp2;
     this.#guess.isHttp2 = !wasHttp2;
     return true;
+  }
+
+  /** Returns whether a connection that could not be made under `tried` may be made under the other check, which later requests then use. */
+  learnTrust(tried: Trust, error: unknown): boolean {
+    const chosen = chooseTrust(tried, error);
+    if (chosen === tried) return false;
+
+    this.trust = chosen;
+    this.refreshTls();
+    return true;
+  }
+
+  /** Gives later requests new connections if `trust` or the caller's files have changed. Requests in flight still complete. */
+  refreshTls(): void {
+    const ownTls = this.trust === 'service' ? this.#getOwnTls?.() : undefined;
+    if (ownTls === this.#ownTls || this.isClosed) return;
+
+    this.#ownTls = ownTls;
+    this.tls = ownTls && { ...ownTls, servername: this.#serverName };
+
+    this.renewPool();
+    void this.#http2?.close();
+    this.#http2 = undefined;
+    this.agent?.close();
+    this.agent = undefined;
   }
 
   /** Gives the next request a new connection. The whole pool is replaced, because undici cannot close only a pool's idle connections. */

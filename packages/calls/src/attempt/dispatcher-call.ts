@@ -8,6 +8,7 @@ import { copyHeaders, HOST_PARAMETER, parseGrpcTimeoutMs, readHeader } from './h
 import { dispatchWithNode, needsNode, type ProxyOptions } from './node-request.ts';
 import { ReplayableBody } from './replayable-body.ts';
 import { dispatchOverTcp } from './tcp-pool.ts';
+import { HTTPS_DOMAIN } from './trust.ts';
 
 export type CallOptions = ProxyOptions & {
   /** Requests with the same key go to the same instance while it is serving. */
@@ -18,8 +19,6 @@ export type CallOptions = ProxyOptions & {
   servername?: string | undefined;
 };
 
-/** The server of such an origin may serve many sites, and then refuses a `Host` that differs from the name in the TLS handshake. */
-const HTTPS_DOMAIN = /^https:.*\.[a-z]/;
 /** These methods are idempotent (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set([
   'GET',

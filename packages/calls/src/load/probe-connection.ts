@@ -26,8 +26,8 @@ const HEAD_CHARS_MAX = 8192;
 /** All sockets read into this, which spares a stream and a buffer for each answer. */
 const READ_BUFFER = Buffer.alloc(1024);
 
-export const openProbeConnection: OpenProbeConnection = ({ origin, tls }, onAnswer) => {
-  const { protocol, host, hostname, port } = new URL(origin);
+export const openProbeConnection: OpenProbeConnection = (to, onAnswer) => {
+  const { protocol, host, hostname, port } = new URL(to.origin);
   const address = { protocol, host, hostname: hostname.replace(/^\[|\]$/g, ''), port };
   const probe = Buffer.from(formatProbe(host));
   let socket: Socket | undefined;
@@ -54,8 +54,8 @@ export const openProbeConnection: OpenProbeConnection = ({ origin, tls }, onAnsw
     onAnswer(report);
   };
   const onread = { buffer: READ_BUFFER, callback: take };
-  const connect = buildConnector({ ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS, onread } as object);
   const open = () => {
+    const connect = buildConnector({ ...to.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS, onread } as object);
     // undici's types omit that a connector returns its socket.
     const opened = connect(address, () => {}) as unknown as Socket;
     const end = () => socket === opened && fail();

@@ -7,7 +7,7 @@ import { randomId } from '../core/random-id.ts';
 import type { Instance } from '../services/service-view.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { SOCKET_CONTEXTS, type SocketContext } from '../watch/socket-context.ts';
-import { type InstanceTls, parseInstanceTls } from './calls/instance-tls.ts';
+import { cacheOwnTls, type InstanceTls, parseInstanceTls } from './calls/instance-tls.ts';
 import { listServices } from './calls/service-names.ts';
 import { CallsByName } from './calls-by-name.ts';
 import type { Client } from './client-types.ts';
@@ -42,13 +42,13 @@ const INTEGRATIONS = [jestContext, next, bun, deno, mocks, tracing, agent];
 
 export type ConnectOptions = CommonOptions & {
   /**
-   * TLS settings for connections to the registry's members. They are not used for instances. Default: without `endpoints` the
-   * files in MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY, and otherwise Node's settings.
+   * TLS settings for connections to the registry's members, and to instances that have their service's certificate from the same
+   * authority. Default: without `endpoints` the files in MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY, and otherwise Node's settings.
    */
   readonly tls?: Tls;
   /**
    * TLS settings for calls to `https` instances. A function is called before the first connection to each instance, and may return
-   * `undefined` for Node's defaults.
+   * `undefined`. Default: `tls` for an instance that has its service's certificate, and Node's settings for any other.
    */
   readonly instanceTls?: InstanceTls | ((instance: Instance) => InstanceTls | undefined);
   /**
@@ -92,6 +92,8 @@ export type ClientWithCalls = {
   readonly muster: Client;
   /** The calls by name behind the client's `fetch`. They end when the client closes. */
   readonly calls: CallsByName;
+  /** Returns the registry's authority and the client's certificate, as their files have them now. */
+  readonly readTls: () => Tls;
 };
 
 /** Works like `connect`, for the proxy, which starts calls without the detour of a dispatcher. It is not published. */
@@ -120,7 +122,8 @@ export function connectWithCalls(given: ConnectOptions): ClientWithCalls {
   );
   const { restClient, prng } = core;
   const { connection } = SOCKET_CONTEXTS.get(core.client) as SocketContext;
-  return buildClient(core, self, lane, tls, { ...calls, restClient, connection, prng, logger });
+  const getOwnTls = cacheOwnTls(tls);
+  return buildClient(core, self, lane, tls, { ...calls, getOwnTls, restClient, connection, prng, logger });
 }
 
 /** Puts calls that have no lane in that of the client's registrations, from the moment when one begins and unless it fails. */
@@ -163,7 +166,8 @@ function buildClient(
   const adoptLane = createLaneAdopter(calls);
   const register = async (given: RegisterOptions) => {
     const what = prepare(lane === undefined || given?.lane !== undefined ? given : { ...given, lane });
-    return adoptLane(what.lane, registerInstance(what, { client: common, restClient, namespace, logger }));
+    const context = { client: common, restClient, namespace, logger, readTls };
+    return adoptLane(what.lane, registerInstance(what, context));
   };
   // Whatever a client keeps running refers to its `restClient`.
   const offEnd = closeAtEnd(restClient, () => client.close());
@@ -208,7 +212,7 @@ function buildClient(
     [Symbol.asyncDispose]: () => client.close(),
   };
   SOCKET_CONTEXTS.set(client, SOCKET_CONTEXTS.get(common) as SocketContext);
-  return { muster: client, calls };
+  return { muster: client, calls, readTls };
 }
 
 /** Returns a name by which a person can find this process from a drain report. */

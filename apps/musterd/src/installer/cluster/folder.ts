@@ -16,6 +16,7 @@ import { isIP } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Failure } from '@muster/cli/command-line';
+import { findServerName, isServerName } from '@muster/contract';
 import {
   createAuthority,
   issueCertificate,
@@ -139,6 +140,12 @@ export class ClusterFolder {
   /** Creates a host's folder with these variables, or gives the one that is there new certificates and this program. */
   async writeHost(host: string, variables: Readonly<Record<string, string>>): Promise<void> {
     const path = this.findHost(host);
+    if (isServerName(host) && !existsSync(path))
+      throw new Failure(
+        `${host} is a name for a service's certificate: give that host another name, or its address`,
+        2,
+      );
+
     const fill = async (into: string) => {
       for (const purpose of ['member', 'peer'] as const) await this.#issue(into, purpose, host);
       replaceFile(join(into, TOKEN_SECRET), read(join(this.path, ADMIN, TOKEN_SECRET)));
@@ -238,6 +245,13 @@ export class ClusterFolder {
   }
 
   async #issue(into: string, purpose: Purpose, name: string, key?: string): Promise<void> {
+    const serverName = purpose === 'client' ? findServerName(name) : undefined;
+    if (serverName && this.hosts.some((host) => host.toLowerCase() === serverName))
+      throw new Failure(
+        `the certificate of ${name} would pass as the member ${serverName}: rename the service`,
+        2,
+      );
+
     const signer = purpose === 'peer' ? 'peer-ca' : 'ca';
     const authority = readPair(join(this.path, ADMIN, signer));
     const { subject, validTo } = new X509Certificate(authority.cert);

@@ -8,6 +8,9 @@ export type InstanceTls = Tls & {
   readonly servername?: string;
 };
 
+/** Calls use renewed files after this time at the latest. */
+const FRESH_MS = 1000;
+
 type TlsOfInstance = (instance: Instance) => InstanceTls | undefined;
 
 /** Turns either form of the `instanceTls` option into a function. Unknown settings throw `BAD_REQUEST`. */
@@ -15,6 +18,21 @@ export function parseInstanceTls(option: InstanceTls | TlsOfInstance | undefined
   if (typeof option === 'function') return (instance) => checkTls(option(instance));
   checkTls(option);
   return () => option;
+}
+
+/** Returns a reader that is cheap enough for each call, or `undefined` if there is no authority that could have signed a service's certificate. */
+export function cacheOwnTls(readTls: () => Tls): (() => Tls) | undefined {
+  let tls = readTls();
+  if (tls.ca === undefined) return undefined;
+
+  let readAtMs = performance.now();
+  return () => {
+    if (performance.now() - readAtMs >= FRESH_MS) {
+      tls = readTls();
+      readAtMs = performance.now();
+    }
+    return tls;
+  };
 }
 
 function checkTls(tls: InstanceTls | undefined): InstanceTls | undefined {

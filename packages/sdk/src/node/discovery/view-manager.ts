@@ -40,7 +40,7 @@ import { SharedView } from './shared-view.ts';
 import { createTcpProbe } from './tcp-probe.ts';
 import { TrafficReporter } from './traffic-reporter.ts';
 
-export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' | 'getTls'> & {
+export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' | 'getTls' | 'getOwnTls'> & {
   readonly restClient: RestClient;
   /** The socket of the views. */
   readonly connection: Connection;

@@ -1,10 +1,13 @@
 /** Turns a check into a `health` function that probes the instance. `musterd run` uses this too. */
+import { once } from 'node:events';
+import { type ConnectionOptions, connect } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { parseUrlPort } from '@muster/contract';
 import { type Duration, durationMs } from '../../core/duration.ts';
 import { CHECK_TIMEOUT_MS } from '../../core/limits.ts';
+import type { Tls } from '../process/environment.ts';
 import { suppressed, unsampledHeaders } from '../process/trace-context.ts';
-import { probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
+import { hangUp, type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
 
 /**
  * A health check, with one of `http`, `grpc` and `tcp`. The client runs it against its own instance, and warns if it does
@@ -49,23 +52,37 @@ export type Check = (
   readonly passes?: number;
 };
 
+type CheckContext = {
+  /** Is called when the check fails in another way than before. */
+  readonly warn?: (text: string) => void;
+  /** Whether the server is known to speak only HTTP/2. */
+  readonly isHttp2?: boolean | undefined;
+  /** Returns the registry's authority and the service's own certificate. */
+  readonly readTls?: () => Tls;
+};
+
+/** Resolves with the TLS settings for one probe. It never rejects. */
+export type ProbeTlsChooser = (target: ProbeTarget) => Promise<ConnectionOptions>;
+
+/** A service probes itself, usually at an address that its certificate does not name. */
+const UNVERIFIED = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
 const TLS_SCHEMES = /^(https|grpcs|wss):$/;
 
 /**
- * Returns a function that probes the instance at `getUrl()` and resolves with its health and, unless that is passing, the reason. The check must be valid. `warn` is
- * called when it fails in another way than before.
+ * Returns a function that probes the instance at `getUrl()` and resolves with its health and, unless that is passing, the reason. The check must be valid.
  */
 export function createHealthCheck(
   check: Check,
   getUrl: () => Promise<string>,
-  { warn, isHttp2 }: { readonly warn?: (text: string) => void; readonly isHttp2?: boolean | undefined } = {},
+  { warn, isHttp2, readTls = () => ({}) }: CheckContext = {},
 ): () => Promise<{ readonly health: Verdict['health']; readonly reason?: string }> {
+  const chooseTls = createProbeTlsChooser(readTls);
   let last: Verdict | undefined;
   let shown: Verdict | undefined;
   let differing = 0;
   return async () => {
     const url = new URL(await getUrl());
-    const verdict = await suppressed(() => probe(check, url, last?.isHttp2 ?? isHttp2));
+    const verdict = await suppressed(() => probe(check, url, last?.isHttp2 ?? isHttp2, chooseTls));
     if (verdict.health !== 'passing' && verdict.reason !== last?.reason)
       warn?.(`fails its health check and is ${verdict.health}: ${verdict.reason}`);
     last = verdict;
@@ -80,14 +97,43 @@ export function createHealthCheck(
   };
 }
 
-function probe(check: Check, url: URL, isHttp2: boolean | undefined): Promise<Verdict> {
+/**
+ * Probes show the service's certificate to a server whose own is from the registry's authority, because such a server may demand one.
+ * Any other server might refuse that certificate. One handshake before the first probe tells which kind the server is.
+ */
+export function createProbeTlsChooser(readTls: () => Tls): ProbeTlsChooser {
+  let sharesAuthority: boolean | undefined;
+  return async (target) => {
+    const own = { ...readTls(), ...UNVERIFIED } as ConnectionOptions;
+    if (!own.ca || !own.cert) return UNVERIFIED;
+
+    sharesAuthority ??= await verifyAuthority(target, own).catch(() => undefined);
+    return sharesAuthority ? own : UNVERIFIED;
+  };
+}
+
+/** Resolves with whether `tls.ca` has signed the server's certificate, or with `undefined` if that certificate's dates leave this open. */
+async function verifyAuthority({ host, port, timeoutMs }: ProbeTarget, tls: ConnectionOptions) {
+  const socket = connect({ ...tls, host, port, ALPNProtocols: ['http/1.1', 'h2'] }).unref();
+  try {
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(timeoutMs) });
+    return /EXPIRED|NOT_YET_VALID/.test(String(socket.authorizationError)) ? undefined : socket.authorized;
+  } finally {
+    hangUp(socket, timeoutMs);
+  }
+}
+
+async function probe(
+  check: Check,
+  url: URL,
+  isHttp2: boolean | undefined,
+  chooseTls: ProbeTlsChooser,
+): Promise<Verdict> {
   const { hostname, auth } = urlToHttpOptions(url);
   const target = {
     host: hostname as string,
     port: check.port ?? (parseUrlPort(url.href) as number),
     timeoutMs: durationMs(check.timeout ?? CHECK_TIMEOUT_MS, 'timeout'),
-    // The process is calling itself, usually at an address that its certificate does not name.
-    tls: (check.tls ?? TLS_SCHEMES.test(url.protocol)) ? { rejectUnauthorized: false } : undefined,
     headers: {
       ...unsampledHeaders(),
       ...(auth && { authorization: `Basic ${Buffer.from(auth).toString('base64')}` }),
@@ -95,6 +141,9 @@ function probe(check: Check, url: URL, isHttp2: boolean | undefined): Promise<Ve
     },
   };
   const { http, grpc } = check as { http?: string; grpc?: true | string };
-  if (http !== undefined) return probeHttp(target, http, isHttp2);
-  return grpc === undefined ? probeTcp(target) : probeGrpc(target, grpc === true ? undefined : grpc);
+  if (http === undefined && grpc === undefined) return probeTcp(target);
+
+  const tls = (check.tls ?? TLS_SCHEMES.test(url.protocol)) ? await chooseTls(target) : undefined;
+  if (http !== undefined) return probeHttp({ ...target, tls }, http, isHttp2);
+  return probeGrpc({ ...target, tls }, grpc === true ? undefined : grpc);
 }

@@ -9,6 +9,7 @@ import type {
   InstanceDescription,
 } from '../../services/services.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
+import type { Tls } from '../process/environment.ts';
 import { AppServer, type BunServer, type DenoServer, type NodeServer } from './app-server.ts';
 import {
   type DrainOptions,
@@ -60,6 +61,7 @@ export type RegisterContext = {
   readonly restClient: RestClient;
   readonly namespace: string | undefined;
   readonly logger: Logger;
+  readonly readTls: () => Tls;
 };
 
 /** Adds what only Node can do to the common `register`: it derives the URL, runs the check and shuts down gracefully. */
@@ -79,7 +81,7 @@ export async function registerInstance(
   const say = (text: string) => logger.warn(`Muster: ${what.name} ${text}`);
   // A server that is being stopped is expected to fail its check.
   const warn = (text: string) => isLeaving || say(text);
-  const checked = toHealthOptions(what, own, warn);
+  const checked = toHealthOptions(what, own, warn, context.readTls);
   const loadProbes = what.loadProbes !== false && server && answerLoadProbes(server);
   // The server accepts calls for the name from now on, and for as long as the registration lasts.
   const port = what.port ?? parseUrlPort(what.url ?? '');
@@ -124,11 +126,13 @@ function toHealthOptions(
   { check, permanent, url, address = '', port }: RegisterOptions,
   own: AppServer | undefined,
   warn: (text: string) => void,
+  readTls: () => Tls,
 ): Pick<CommonOptions, 'check' | 'health' | 'healthInterval'> {
   if (!check || permanent) return check ? { check: toRestCheck(check) } : {};
   const given = url ?? `http://${address.includes(':') ? `[${address}]` : address}:${port ?? check.port}`;
   const health = createHealthCheck(check, async () => own?.ownUrl() ?? given, {
     warn,
+    readTls,
     isHttp2: own?.isHttp2,
   });
   return { health, ...(check.interval !== undefined && { healthInterval: check.interval }) };
