@@ -246,8 +246,8 @@ Managing users and roles:
     cause: The role has no permission with exactly this key and range end.
     remedy: Revoke it as `musterd ctl role get` shows it, with `--prefix` if it was granted so.
   INVALID_AUTH_MANAGEMENT:
-    cause: The change would remove root or its role while authentication is on, a name or password is too long, a hash is not bcrypt's, or a permission covers no key.
-    remedy: Keep root, or disable authentication first. Use a password of at most 72 bytes, and a range end above the key.
+    cause: The change would remove root or its role while authentication is on, a name or password is too long, a hash is not bcrypt's, a user who was created without a password is to get one, or a permission covers no key.
+    remedy: Keep root, or disable authentication first. Use a password of at most 72 bytes, and a range end above the key. Add such a user anew, with a password.
 
 Managing members:
   MEMBER_NOT_FOUND:

@@ -1,10 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { isLoopback, isRefusal, KvError } from '@muster/contract';
+import { isLoopback, KvError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
 import { createRuntime, openFrontend, type Runtime } from '@muster/daemon/frontend';
 import { openGatewayPort } from '@muster/daemon/gateway-port';
+import { failStart } from '@muster/daemon/lifecycle';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import { MUSTER_COMMIT, MUSTER_VERSION } from '@muster/daemon/version';
@@ -27,6 +28,17 @@ import { withClusterLimits } from './upstream-limits.ts';
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
 
+/** Unlike the refusal of an expired token, these refusals do not end with another login. */
+const LASTING_REFUSALS = [
+  'USER_EMPTY',
+  'USER_NOT_FOUND',
+  'PERMISSION_DENIED',
+  'AUTH_FAILED',
+  'AUTH_NO_PASSWORD_USER',
+];
+const NO_REVOCATIONS =
+  'this gateway admits certificates (--trusted-ca-file), but the cluster does not tell it which keys are revoked: give it a valid login with --token-cert or --token-user, which needs the role root in front of etcd, or a list of its own with --client-crl-file';
+
 /** Starts serving whether or not the cluster is reachable yet. If it throws, the caller must end the process. */
 export async function startGateway(values: FlagValues, log: Logger) {
   const urls = values['listen-urls'];
@@ -36,10 +48,10 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const { clock, metrics, budget } = runtime;
   const upstream = new Upstream(values, clock, log);
   await upstream.poll();
-  const { remote } = upstream;
   const { api, ownApi, concurrency, issuers, accounts, identities } = createApis(upstream, runtime);
   const tls = loadIdentity(values, log);
   accounts.onRevoked = (keys) => tls?.revokeKeys(keys);
+  accounts.onRefused = () => requireRevokedKeys(values, accounts);
   await loadUsers(values, accounts, log);
   const peerPort = await openPeerPort(values, (): Frontend => frontend);
   const frontend = await openFrontend(runtime, {
@@ -56,7 +68,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
     version: () => ({ ...upstream.version, muster: MUSTER_VERSION, commit: MUSTER_COMMIT }),
     probe: (clientUrl) => upstream.probe(clientUrl),
     inspect: async (clientUrls, call) => upstream.inspect(clientUrls, await toStoreCall(identities, call)),
-    memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),
+    memberUrls: () => upstream.memberUrls,
   });
   const { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = frontend;
   upstream.onConnection = () => {
@@ -154,9 +166,20 @@ async function loadUsers(values: FlagValues, accounts: EtcdAccounts, log: Logger
   await accounts.refresh().catch(async ({ code, detail }) => {
     if (code !== 'NOT_CAPABLE') return;
     if (takesCertificates(values)) log.warn({ error: detail }, 'certificates are no logins at this gateway');
-    if (await accounts.readRevokedKeys().catch(isRefusal))
-      log.warn({}, 'this gateway cannot learn of revoked keys: give it --token-cert or --token-user');
+    await requireRevokedKeys(values, accounts);
   });
+}
+
+/** Ends a gateway that would go on admitting a revoked certificate. A cluster that is only away is no reason for that. */
+async function requireRevokedKeys(values: FlagValues, accounts: EtcdAccounts): Promise<void> {
+  if (values['trusted-ca-file'] === '') return;
+
+  try {
+    await accounts.readRevokedKeys();
+  } catch (error) {
+    const isRefused = LASTING_REFUSALS.includes(KvError.from(error).code);
+    if (isRefused && values['client-crl-file'] === '') failStart(misused(NO_REVOCATIONS));
+  }
 }
 
 /** Returns the options for a call that passes none of the layers. */

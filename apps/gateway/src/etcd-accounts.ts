@@ -31,6 +31,8 @@ export class EtcdAccounts implements Accounts {
   access: Accounts['access'];
   /** Called with the fingerprints of all revoked keys, whenever they have been read. */
   onRevoked = (_: ReadonlySet<string>): void => {};
+  /** Called after each poll that the store has refused, because the gateway's own user is not root. It must not reject. */
+  onRefused = async (): Promise<void> => {};
   readonly #revoked = new Set<string>();
   readonly #issuers: EtcdIssuers;
   readonly #clock: Clock;
@@ -126,7 +128,7 @@ export class EtcdAccounts implements Accounts {
     this.#timer = this.#clock.schedule(pauseMs, () => {
       // The last known state stays while the cluster is away.
       void this.refresh()
-        .catch(() => {})
+        .catch(() => (this.#isRefused ? this.onRefused() : undefined))
         .then(() => this.#poll());
     });
   }

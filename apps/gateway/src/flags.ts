@@ -79,8 +79,16 @@ const UPSTREAM = {
     'PEM file of a certificate that takes the place of --token-user. Unlike --cert, it is never lent to clients.',
   ),
   'token-key': flag(parseText, '', 'PEM file of its key.'),
-  'allow-anonymous-admin': flag(parseBoolean, 'false', 'Lets --user or --cert have the role root.'),
-  'allow-cleartext-password': flag(parseBoolean, 'false', 'Sends passwords to other hosts even without TLS.'),
+  'allow-anonymous-admin': flag(
+    parseBoolean,
+    'false',
+    'Lets --user or --cert write, or even have the role root.',
+  ),
+  'allow-cleartext-password': flag(
+    parseBoolean,
+    'false',
+    'Sends passwords and tokens to other hosts even without TLS.',
+  ),
   cacert: flag(parseText, '', 'PEM file of the authorities that sign the members.'),
   cert: flag(parseText, '', 'PEM file of the certificate shown to the members.'),
   key: flag(parseText, '', 'PEM file of its key.'),

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '@muster/base';
 import { isAuthError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
+import { fetchPage } from '@muster/daemon/http-client';
 import type { Logger } from '@muster/daemon/logger';
 import { CLIENT_LIMITS, type ClientTls, connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { VersionInfo } from '@muster/gateway';
@@ -11,8 +12,8 @@ import { readPem, tlsReason } from '@muster/http-server';
 import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { CallOptions } from '@muster/kv';
-import { createAdminCheck } from './anonymous-admin.ts';
 import type { FlagValues } from './flags.ts';
+import { createLentLoginCheck } from './lent-login.ts';
 import { scrapeMember } from './member-metrics.ts';
 import { memberLimits } from './upstream-limits.ts';
 
@@ -75,8 +76,9 @@ export class Upstream {
     const tokenCredentials = readTokenCredentials(values);
     this.user = credentials?.name;
     const needsCheck = (values.user !== '' || values.cert !== '') && !values['allow-anonymous-admin'];
-    const adminCheck = needsCheck ? createAdminCheck(() => this.remote.api, clock) : undefined;
-    const connect = (credentials: Login | undefined, pems: Pems, checkOwnLogin?: typeof adminCheck) =>
+    const getLentLogin = () => ({ api: this.remote.api, user: this.user, cert: this.#pems.cert });
+    const lentLoginCheck = needsCheck ? createLentLoginCheck(getLentLogin, clock) : undefined;
+    const connect = (credentials: Login | undefined, pems: Pems, checkOwnLogin?: typeof lentLoginCheck) =>
       connectEtcd({
         endpoints: values.endpoints,
         balance: values.balance,
@@ -99,7 +101,7 @@ export class Upstream {
         watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
       });
     try {
-      this.remote = connect(credentials, {}, adminCheck);
+      this.remote = connect(credentials, {}, lentLoginCheck);
       this.tokenRemote =
         tokenCredentials || this.#tokenPems.cert ? connect(tokenCredentials, this.#tokenPems) : this.remote;
     } catch (error) {
@@ -110,6 +112,11 @@ export class Upstream {
   /** The version in the cluster's latest response. */
   get version(): VersionInfo {
     return this.#version;
+  }
+
+  /** The endpoints in use, each with a scheme. */
+  get memberUrls(): string[] {
+    return this.remote.endpoints.map((url) => (/^(https?|unixs?):/i.test(url) ? url : `http://${url}`));
   }
 
   /** Whether the latest status request reached the cluster. */
@@ -135,11 +142,9 @@ export class Upstream {
   async inspect(clientUrls: readonly string[], call: CallOptions) {
     const url = clientUrls.find((candidate) => this.remote.mayUse(candidate));
     if (url === undefined) throw new Error('the member has no client URL that may be used');
-    const { serverName, insecureSkipVerify, ...pems } = this.#tls;
-    const tls = { ...pems, servername: serverName, rejectUnauthorized: !insecureSkipVerify };
     const [status, metrics] = await Promise.all([
       (call.impersonate ? this.tokenRemote : this.remote).direct(url).status(call),
-      scrapeMember(url, { ...tls, signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).catch(() => undefined),
+      scrapeMember(url, this.#createRequestOptions(PROBE_TIMEOUT_MS)).catch(() => undefined),
     ]);
     return { status, metrics };
   }
@@ -156,6 +161,12 @@ export class Upstream {
     return { ...this.#pems, serverName: name || undefined, insecureSkipVerify };
   }
 
+  #createRequestOptions(timeoutMs: number) {
+    const { serverName, insecureSkipVerify, ...pems } = this.#tls;
+    const signal = AbortSignal.timeout(timeoutMs);
+    return { ...pems, servername: serverName, rejectUnauthorized: !insecureSkipVerify, signal };
+  }
+
   /** Reads the cluster's status, now and from then on. Resolves after the first attempt, even if that failed. */
   async poll(): Promise<void> {
     this.#renewTls();
@@ -163,15 +174,7 @@ export class Upstream {
     try {
       const { version, storageVersion, header } = await this.remote.api.status(call);
       this.isMuster = header.epoch !== undefined;
-      if (CHECKS_FEWER_PERMISSIONS.test(version) && !CHECKS_FEWER_PERMISSIONS.test(this.#version.server)) {
-        this.#log.warn(
-          { version },
-          'this etcd does not protect everything with its users and roles, and the gateway adds no checks: ' +
-            'upgrade etcd, or let only trusted clients reach the gateway',
-        );
-      }
-      const cluster = version.replace(/^(\d+\.\d+)\..*$/, '$1.0');
-      this.#version = { server: version, cluster, storage: storageVersion ?? cluster };
+      this.#setVersion(version, storageVersion);
       this.#reached({ version });
     } catch (error) {
       if (this.#closed) return;
@@ -179,6 +182,7 @@ export class Upstream {
         // A member answers this without a login.
         const status = await this.remote.api.authStatus(call).catch(() => undefined);
         this.isMuster = status?.header.epoch !== undefined;
+        await this.#fetchVersion().catch(() => {});
         this.#reached({});
       } else if (this.#reachable !== false)
         this.#log.warn({ error: (error as Error).message }, 'the cluster is unreachable');
@@ -187,6 +191,28 @@ export class Upstream {
     if (this.#closed) return;
     if (this.#reachable && this.#tokenPems.cert) void this.#checkTokenCertificate(call);
     this.#timer = this.#clock.schedule(LOOK_MS, () => void this.poll());
+  }
+
+  /** Unlike the status, `/version` needs no login. Rejects if no member tells its version. */
+  async #fetchVersion(): Promise<void> {
+    const ask = async (url: string) => {
+      const page = await fetchPage(new URL('/version', url), this.#createRequestOptions(LOOK_TIMEOUT_MS));
+      return JSON.parse(page) as { readonly etcdserver: string; readonly storage?: string };
+    };
+    const { etcdserver, storage } = await Promise.any(this.memberUrls.map(ask));
+    this.#setVersion(etcdserver, storage);
+  }
+
+  #setVersion(version: string, storageVersion: string | undefined): void {
+    if (CHECKS_FEWER_PERMISSIONS.test(version) && !CHECKS_FEWER_PERMISSIONS.test(this.#version.server)) {
+      this.#log.warn(
+        { version },
+        'this etcd does not protect everything with its users and roles, and the gateway adds no checks: ' +
+          'upgrade etcd, or let only trusted clients reach the gateway',
+      );
+    }
+    const cluster = version.replace(/^(\d+\.\d+)\..*$/, '$1.0');
+    this.#version = { server: version, cluster, storage: storageVersion ?? cluster };
   }
 
   /** A member closes the connections of a certificate that it refuses, so nothing else would name the cause. */

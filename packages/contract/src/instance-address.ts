@@ -104,6 +104,6 @@ export const isLocal = (location: string): boolean =>
 export const isCleartext = (url: string): boolean =>
   /^http:\/\/(?!(127\.[\d.]+|0\.0\.0\.0|\[::1?\]|(.+\.)?localhost)(:|$))/.test(new URL(url).origin);
 
-/** Words the refusal to send a password to `url`. `setting` is what would permit it. */
+/** Words the refusal to send a password or a token to `url`. `setting` is what would permit it. */
 export const describeCleartext = (url: string, setting = '--allow-cleartext-password'): string =>
-  `${url} would get a password without TLS: use https, or permit that with ${setting}`;
+  `${url} would get a password or token without TLS: use https, or permit that with ${setting}`;

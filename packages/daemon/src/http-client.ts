@@ -1,4 +1,4 @@
-/** Reads the metrics of other servers. */
+/** Reads the metrics and other pages of other servers. */
 import { once } from 'node:events';
 import { type IncomingMessage, get as plain } from 'node:http';
 import { type RequestOptions, get as secure } from 'node:https';
@@ -14,12 +14,18 @@ const PAGE_BYTES_MAX = 16 * 1024 * 1024;
 export async function fetchMetrics(clientUrl: string, options: RequestOptions): Promise<Map<string, number>> {
   // An empty list of namespaces spares a member the counting of its instances.
   const url = new URL('/metrics?ns=', clientUrl);
+  const page = await fetchPage(url, options);
+  const samples = [...page.matchAll(/^(\w+(?:\{.*\})?) (\S+)$/gm)];
+  return new Map(samples.map(([, name = '', value]) => [name, Number(value)]));
+}
+
+/** Resolves with the text of a page. `options` are as for `fetchMetrics`. Rejects unless the status is 200. */
+export async function fetchPage(url: URL, options: RequestOptions): Promise<string> {
   const request = (url.protocol === 'https:' ? secure : plain)(url, options);
   // A later error also ends the response.
   request.on('error', () => {});
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   const page = utf8Text(await readAtMost(response, PAGE_BYTES_MAX));
   if (response.statusCode !== 200) throw new Error(`${url} answers ${response.statusCode}`);
-  const samples = [...page.matchAll(/^(\w+(?:\{.*\})?) (\S+)$/gm)];
-  return new Map(samples.map(([, name = '', value]) => [name, Number(value)]));
+  return page;
 }

@@ -94,7 +94,8 @@ const LONG_RESPONSE_BYTES = 16 * 1024;
 export class EndpointChannel {
   readonly endpoint: Endpoint;
   readonly #client: Client;
-  readonly #passwordRefusal: string | undefined;
+  /** Why no password and no token may be sent to this endpoint, if that is so. */
+  readonly cleartextRefusal: string | undefined;
   readonly #clock: Clock;
   readonly #onChange: ChangeListener;
   readonly #onConnection: ChannelSettings['onConnection'];
@@ -119,9 +120,8 @@ export class EndpointChannel {
     this.endpoint = endpoint;
     const isExposed = !endpoint.secure && endpoint.host !== undefined && !isLocal(endpoint.host);
     if (isExposed && !settings.allowCleartextPassword)
-      this.#passwordRefusal = describeCleartext(endpoint.url);
-    if (this.#passwordRefusal && 'name' in (settings.credentials ?? {}))
-      throw new TypeError(this.#passwordRefusal);
+      this.cleartextRefusal = describeCleartext(endpoint.url);
+    if (this.cleartextRefusal && settings.credentials) throw new TypeError(this.cleartextRefusal);
     this.#clock = settings.clock;
     this.#onChange = onChange;
     this.#onConnection = settings.onConnection;
@@ -263,8 +263,8 @@ export class EndpointChannel {
 
   /** Rejects with a `CallFailure`. Once `isUnwanted` is true, the call is not sent, or is canceled soon. */
   unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
-    if (this.#passwordRefusal && (request as { password?: string }).password)
-      return Promise.reject(new CallFailure(GrpcCode.INVALID_ARGUMENT, this.#passwordRefusal, true));
+    if (this.cleartextRefusal && (request as { password?: string }).password)
+      return Promise.reject(new CallFailure(GrpcCode.INVALID_ARGUMENT, this.cleartextRefusal, true));
     return this.withPermit(method, request, sending, (left) => this.#send(method, request, left, isUnwanted));
   }
 

@@ -28,7 +28,7 @@ export type ConnectOptions = {
   readonly tls?: ClientTls;
   /** The identity for calls that have no token of their own. */
   readonly credentials?: ClientCredentials | undefined;
-  /** Permits passwords for other hosts without TLS. Otherwise one in `credentials` is a `TypeError`, and one in a call `BAD_REQUEST`. */
+  /** Permits passwords and tokens for other hosts without TLS. Otherwise one in `credentials` is a `TypeError`, and one in a call `BAD_REQUEST`. */
   readonly allowCleartextPassword?: boolean;
   /** Each call without a token of its own waits for this, and fails if it rejects with a `KvError`. */
   readonly checkOwnLogin?: ((options: CallOptions | undefined) => Promise<void>) | undefined;

@@ -1,5 +1,5 @@
 import type { Clock } from '@muster/base';
-import { ERRORS, type KvError } from '@muster/contract';
+import { ERRORS, GrpcCode, type KvError } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Balancer } from './balancer.ts';
@@ -60,7 +60,12 @@ export class TokenProvider {
 
   /** Returns the token to send, if any. Rejects with a `CallFailure`. */
   async get(options: CallOptions | undefined): Promise<string | undefined> {
-    if (options?.token !== undefined && options.token !== '') return sendable(options.token);
+    if (options?.token) {
+      const refusal = this.#balancer.channels.find((channel) => channel.cleartextRefusal)?.cleartextRefusal;
+      if (refusal) throw new CallFailure(GrpcCode.INVALID_ARGUMENT, refusal, true);
+      return sendable(options.token);
+    }
+
     await this.#checkOwnLogin?.(options).catch(({ row, message }: KvError) => {
       throw new CallFailure(row.grpc, message, true);
     });

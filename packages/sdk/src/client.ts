@@ -41,7 +41,7 @@ export type ConnectOptions = {
    */
   readonly auth?: Auth;
   /**
-   * Permits a password for `http` endpoints on other hosts, for which `connect` otherwise throws `BAD_REQUEST`. Default: false,
+   * Permits a password or a token for `http` endpoints on other hosts, for which `connect` otherwise throws `BAD_REQUEST`. Default: false,
    * or in Node MUSTER_ALLOW_CLEARTEXT_PASSWORD.
    */
   readonly allowCleartextPassword?: boolean;
@@ -204,7 +204,7 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const urls = platform.shuffle?.([...found()]) ?? found();
   const Chosen = (named === undefined && platform.dynamicEndpoints) || Endpoints;
   const endpoints: Endpoints = new Chosen(urls, clock, prng, found);
-  const exposed = auth && !('token' in auth) && endpoints.urls.find(isCleartext);
+  const exposed = auth && endpoints.urls.find(isCleartext);
   if (exposed && options.allowCleartextPassword !== true)
     throw new MusterError('BAD_REQUEST', describeCleartext(exposed, CLEARTEXT_SETTINGS));
   const restOptions = { endpoints, transport, clock, prng, headers };

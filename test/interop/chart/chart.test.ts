@@ -194,7 +194,8 @@ describe('the chart', { skip: !HELM }, () => {
     const env = parse(block(notes)).env as readonly Variable[];
     const value = (name: string) => env.find((one) => one.name === name);
     assert.equal(value('MUSTER_ENDPOINTS')?.value, 'http://my-muster.default.svc.cluster.local:2379');
-    assert.doesNotMatch(block(notes), /root|PASSWORD/);
+    assert.doesNotMatch(block(notes), /root|MUSTER_PASSWORD/);
+    assert.equal(value('MUSTER_ALLOW_CLEARTEXT_PASSWORD')?.value, 'true');
     assert.equal(value('MUSTER_TOKEN_FILE')?.value, '/var/run/secrets/muster/token');
     const guide = readFileSync(PROGRAMS, 'utf8');
     for (const field of ['env', 'volumeMounts', 'volumes'])
@@ -254,6 +255,7 @@ describe('the chart', { skip: !HELM }, () => {
     assert.match(print('Ingress'), /"service":\{"name":"my-muster-gateway"/);
     assert.match(print('Deployment'), /"MUSTER_ENDPOINTS","value":"http:..my-muster-gateway[^"]*:2390"/);
     assert.match(print('Deployment'), /HOST_WHITELIST","value":"[^"]*,a\.example"/);
+    assert.match(print('Deployment'), /"MUSTER_ALLOW_CLEARTEXT_PASSWORD","value":"true"/);
     assert.equal(print('Job'), '[]');
     assert.match(notes, /system:serviceaccount:default:my-muster-sync-kubernetes/);
   });

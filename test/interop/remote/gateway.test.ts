@@ -18,6 +18,7 @@ import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
+import { addUser } from '../../support/users.ts';
 
 const program = debianProgram('etcd');
 const options = {
@@ -27,16 +28,18 @@ const options = {
 
 test('with users: its own for who brings no token, the caller otherwise', options, async () => {
   const etcd = await startEtcd(program as string, ['--bcrypt-cost=4']);
-  const [portOwn, portOpen, portUnsafe] = await freePorts(3);
+  const [portOwn, portOpen, portUnsafe, portRoot] = await freePorts(4);
+  const lendsRoot = makeGateway(portRoot as number, [etcd.url], ['--user=root:r']);
   const own = makeGateway(portOwn as number, [etcd.url], ['--user=root:r', '--allow-anonymous-admin']);
-  const unsafe = makeGateway(portUnsafe as number, [etcd.url], ['--user=root:r']);
+  const unsafe = makeGateway(portUnsafe as number, [etcd.url], ['--user=writer:w']);
   const open = makeGateway(portOpen as number, [etcd.url]);
   const setup = connectEtcd({ endpoints: [etcd.url] });
   try {
-    await Promise.all([own.start(), open.start(), unsafe.start()]);
+    await Promise.all([own.start(), open.start(), unsafe.start(), lendsRoot.start()]);
     await setup.api.userAdd({ name: 'root', password: 'r' });
     await setup.api.roleAdd({ name: 'root' });
     await setup.api.userGrantRole({ user: 'root', role: 'root' });
+    await addUser(etcd.url, 'writer', 'w', { a: 'WRITE' });
     await setup.api.authEnable();
     const put = (url: string, headers: Record<string, string> = {}) =>
       fetch(`${url}/v3/kv/put`, { method: 'POST', headers, body: '{"key":"YQ==","value":"YQ=="}' });
@@ -52,11 +55,13 @@ test('with users: its own for who brings no token, the caller otherwise', option
     const { token } = (await authenticate.json()) as { token: string };
     assert.equal((await put(open.url, { authorization: token })).status, 200);
     assert.equal((await put(own.url, { authorization: 'nonsense' })).status, 401);
-    await until(() => assert.rejects(put(unsafe.url)));
-    await until(() => assert.match(unsafe.log(), /--allow-anonymous-admin/));
+    for (const { url, log } of [unsafe, lendsRoot]) {
+      await until(() => assert.rejects(put(url)));
+      await until(() => assert.match(log(), /--allow-anonymous-admin/));
+    }
   } finally {
     setup.close();
-    await Promise.all([own.stop(), open.stop(), unsafe.stop()]);
+    await Promise.all([own.stop(), open.stop(), unsafe.stop(), lendsRoot.stop()]);
     await etcd.stop();
   }
 });

@@ -109,20 +109,25 @@ test("a gateway logs in again when etcd's tokens end, follows revoked roles, and
   ];
   const { cert, key } = authority.issue({ name: 'orders' });
   const client = { ca: readFileSync(authority.cert), cert: readFileSync(cert), key: readFileSync(key) };
-  const start = async (tokenUser: string) => {
+  const start = async (tokenUser: string, ...flags: string[]) => {
     const [plain, port] = (await freePorts(2)) as [number, number];
     const url = `https://127.0.0.1:${port}`;
     const users = [`--user=shop:${PASSWORD}`, `--token-user=${tokenUser}:${PASSWORD}`];
     const gateway = makeGateway(
       plain,
       [etcd.url],
-      [`--listen-urls=http://127.0.0.1:${plain},${url}`, createTokenSecretFlag(), ...users, ...tls],
+      [`--listen-urls=http://127.0.0.1:${plain},${url}`, createTokenSecretFlag(), ...users, ...tls, ...flags],
     );
     t.after(() => gateway.stop('SIGKILL'));
     await gateway.start();
     return (path: string) => overHttp(url, `GET /v1/${path}`, {}, client);
   };
-  const [asRoot, withoutRoot] = await Promise.all([start('root'), start('shop')]);
+  const ownList = `--client-crl-file=${authority.revoke(authority.issue({ name: 'gone' }).cert)}`;
+  const [asRoot, withoutRoot] = await Promise.all([
+    start('root'),
+    start('shop', ownList),
+    assert.rejects(start('shop'), /which keys are revoked/),
+  ]);
   const PAYMENTS = 'services/payments/instances';
   assert.doesNotMatch(await asRoot(PAYMENTS), /^failed/);
   assert.match(await withoutRoot(PAYMENTS), /^failed 403/);

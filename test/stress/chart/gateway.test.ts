@@ -131,6 +131,11 @@ describe("the chart's gateways", { skip: !HELM || !etcd }, () => {
       const set = [
         `gateway.cluster.endpoints={${store.url}}`,
         `gateway.tls.enableAuthentication=${isStrict}`,
+        ...(isStrict
+          ? [
+              `gateway.extraEnvVars[0].name=MUSTER_GATEWAY_TOKEN_USER,gateway.extraEnvVars[0].value=root:${password}`,
+            ]
+          : []),
       ];
       const { resources, pod } = render(['-f', values], ...set);
       assert.deepEqual(resources.map(({ kind }) => kind).sort(), [

@@ -9,7 +9,7 @@ export const FORMATS = ['simple', 'fields', 'json', 'protobuf', 'table'] as cons
 export type Format = (typeof FORMATS)[number];
 
 const FLAGS = {
-  'allow-cleartext-password': bool('send a password to another host even without TLS'),
+  'allow-cleartext-password': bool('send a password or a token to another host even without TLS'),
   cacert: filePath('verify certificates of TLS-enabled secure servers using this CA bundle'),
   cert: filePath('identify secure client using this TLS certificate file'),
   'command-timeout': duration('timeout for short running command (excluding dial timeout)', '5s'),

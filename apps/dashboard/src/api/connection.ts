@@ -38,6 +38,7 @@ async function open(namespace: string): Promise<Client> {
   await learning;
   let given: string | undefined;
   const client = connect({
+    allowCleartextPassword: true,
     endpoints: endpoint.peek(),
     namespace,
     clientName: 'console',

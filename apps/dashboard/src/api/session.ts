@@ -37,7 +37,8 @@ export const wasRefusedWithoutLogin = signal(false);
 
 /** The clients for requests open no socket. A move does not close them, so that an action under way gets its answer. */
 const anonymousClient = computed(() => connect({ endpoints: endpoint.value }));
-const userClient = computed(() => connect({ endpoints: endpoint.value, auth }));
+/** The login dialog asks before a login goes anywhere without TLS. */
+const userClient = computed(() => connect({ endpoints: endpoint.value, auth, allowCleartextPassword: true }));
 const auth = {
   get token() {
     return session.peek()?.token as string;

@@ -57,7 +57,7 @@ auth:
 # services and pods, by localhost, by ingress.hostname, and by these names or addresses. "*" allows all.
 hostWhitelist: []
 
-# Not Bitnami's. Permits a LoadBalancer, a NodePort or an ingress without TLS, and passwords for gateway.cluster.endpoints without it.
+# Not Bitnami's. Permits a LoadBalancer, a NodePort or an ingress without TLS, and passwords and tokens for gateway.cluster.endpoints without it.
 allowCleartext: false
 
 autoCompactionMode: periodic
@@ -185,7 +185,7 @@ gateway:
   tls:
     # Has the certificate and its key, and turns TLS on.
     existingSecret: ""
-    # Clients have to show a certificate.
+    # Clients have to show a certificate. If the cluster has users, set MUSTER_GATEWAY_TOKEN_USER in extraEnvVars, to learn of revoked keys.
     enableAuthentication: false
     certFilename: tls.crt
     certKeyFilename: tls.key

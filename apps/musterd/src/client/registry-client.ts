@@ -19,7 +19,7 @@ export const REGISTRY_FLAGS = groupFlags(
       'The user. Its password is in MUSTER_PASSWORD. Without credentials, `musterd login` counts.',
     ),
     'password-file': string('The password is in this file instead.'),
-    'allow-cleartext-password': bool('Sends a password to another host even without TLS.'),
+    'allow-cleartext-password': bool('Sends a password or a token to another host even without TLS.'),
     cacert: string("The file of the authority that signed the registry's certificate.", '', FILE),
     cert: string('The file of the certificate that the registry asks for.', '', FILE),
     key: string("The file of that certificate's key.", '', FILE),
@@ -149,7 +149,7 @@ export async function describeRefusal(
 export async function describeTlsFailure(env = process.env): Promise<string | undefined> {
   const { MUSTER_ENDPOINTS: members = '', MUSTER_CERT: own } = env;
   if (!members.includes('https:')) return undefined;
-  await using client = connectIn(env, { auth: { token: 'none' } }).muster;
+  await using client = connectIn(env, { auth: { token: 'none' }, allowCleartextPassword: true }).muster;
   try {
     await client.kv.get('none', { timeout: PROBE_TIMEOUT_MS });
     return undefined;

@@ -105,10 +105,16 @@ function userCalls(calls: Calls, logins: Logins) {
 
     async userChangePassword(request, options = {}) {
       const endMs = logins.deadlineMs(options);
-      await calls.permit(options, checkRoot);
       const { name } = request;
+      const user = await calls.permitRead(options, false, checkRoot, () =>
+        calls.member.machine.auth.user(name),
+      );
       // As in etcd, an empty password locks the account: an unset variable in a script must not open it.
       const isLocked = request.password === '' && !request.hashedPassword;
+      // etcd reports success for such a user, and stores no password.
+      if (user?.noPassword && !isLocked)
+        throw new KvError('INVALID_AUTH_MANAGEMENT', { detail: 'this user cannot have a password' });
+
       const hashedPassword = isLocked ? '' : await logins.hashOf(request, endMs);
       const command = { type: 'userChangePassword', name, hashedPassword } as const;
       return change(calls, command, logins.until(endMs, options), 'a password was changed', { user: name });

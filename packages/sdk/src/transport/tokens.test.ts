@@ -33,7 +33,7 @@ function setup(supply: string | ((n: number) => unknown) | TokenAuth) {
       ? supply
       : ({ token: typeof supply === 'string' ? supply : () => supply(++calls) } as TokenAuth);
   const { client } = createClient(
-    { auth, logger: { info() {}, warn: (text) => warnings.push(text) } },
+    { auth, allowCleartextPassword: true, logger: { info() {}, warn: (text) => warnings.push(text) } },
     {
       clock,
       transport,

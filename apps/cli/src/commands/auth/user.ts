@@ -1,12 +1,16 @@
+import { unless } from '@muster/contract';
 import { parseLogin } from '../../client/connect.ts';
 import { bool, string } from '../../flags/flag.ts';
 import { type Call, verb } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
 import type { Text } from '../../print/printer.ts';
-import { badArgs, onlyArg } from '../../process/failure.ts';
+import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
 import type { Io } from '../../process/io.ts';
 import { firstLine, readPassword } from '../../process/password-prompt.ts';
 import { namesView, roleText, userView } from './views.ts';
+
+const NO_PASSWORD =
+  'was created without a password, and cannot get one. Let it log in with a certificate or a token. Or run `user delete` and `user add`, and give it its roles again, as `access apply` does.';
 
 export const USER_VERBS = [
   verb({
@@ -98,7 +102,10 @@ export const USER_VERBS = [
     async run(call) {
       const name = onlyArg(call.args, 'user passwd command requires user name as its argument');
       const password = await newPassword(name, call.flags.interactive, call.io);
-      const result = await call.send((api, options) => api.userChangePassword({ name, password }, options));
+      const result = await call.send((api, options) =>
+        unless('INVALID_AUTH_MANAGEMENT', api.userChangePassword({ name, password }, options)),
+      );
+      if (!result) throw new Failure(`${name} ${NO_PASSWORD}`);
       return doneView('Password updated\n', 'AuthUserChangePasswordResponse', result);
     },
   }),

@@ -73,6 +73,9 @@ spec:
               value: {{ empty $.Values.gateway.cluster.endpoints | ternary (include "muster.gateway.endpoints" $) $server.url | quote }}
             {{- if $.Values.auth.rbac.create }}
             - { name: MUSTER_TOKEN_FILE, value: /etc/muster/registry/token }
+            {{- if eq $server.scheme "http" }}
+            - { name: MUSTER_ALLOW_CLEARTEXT_PASSWORD, value: "true" }
+            {{- end }}
             {{- end }}
             {{- if eq $server.scheme "https" }}
             - { name: MUSTER_CACERT, value: /etc/muster/registry/ca.crt }
