@@ -128,6 +128,20 @@ groups:
         annotations:
           summary: "The store uses {{ $value | humanizePercentage }} of its quota, at which it refuses writes. Compact it, or raise --quota-backend-bytes."
 
+      # A member that is cut off may not know that an alarm was disarmed.
+      - alert: MusterAlarmIsRaised
+        expr: max by (job) (muster_alarms and on (job, instance) etcd_server_has_leader == 1) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The cluster has the alarm NOSPACE or CORRUPT, so nothing can register or change. `musterd doctor` prints the remedy."
+
+      # A disk that has room for a moment does not end the alert.
+      - alert: MusterDiskIsFull
+        expr: max_over_time(muster_disk_full[2m]) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full or failing, so that member stores no writes. Free some space, or read its log."
+
       # A member that has restarted does not know of the backups that clients have saved from it.
       - alert: MusterBackupIsOld
         expr: time() - max by (job) (max_over_time(muster_last_backup_timestamp_seconds[26h])) > 26 * 3600

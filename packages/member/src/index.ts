@@ -20,5 +20,5 @@ export {
 } from './host/ports.ts';
 export { Member } from './main-loop/member.ts';
 export { CorruptionMonitor, type CorruptionOptions } from './maintenance/corruption.ts';
-export { decodeRaftMeta, encodeRaftMeta, RAFT_META_KEY } from './replication/raft-meta.ts';
-export { awaitsFirstSnapshot } from './replication/recovery.ts';
+export { commitAt, decodeRaftMeta, encodeRaftMeta, RAFT_META_KEY } from './replication/raft-meta.ts';
+export { awaitsFirstSnapshot, replayLog } from './replication/recovery.ts';

@@ -26,6 +26,8 @@ const USUAL = {
   leader: ['etcd_server_has_leader', '', 1],
   used: ['etcd_mvcc_db_total_size_in_use_in_bytes', '', 10],
   quota: ['etcd_server_quota_backend_bytes', '', 100],
+  alarms: ['muster_alarms', '', 0],
+  full: ['muster_disk_full', '', 0],
   complete: ['muster_catalog_complete', '', 1],
   current: ['muster_catalog_current', 'ns="default"', 1],
   omitted: ['muster_catalog_omitted_services', 'ns="default"', 0],
@@ -135,6 +137,9 @@ const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: st
   ],
   'another importer takes over': [all({ stale: ['0x8', '500', '0x30'] })],
   'the store is nearly full': [all({ used: 90 }), 'alertname="MusterStoreIsNearlyFull"'],
+  'an alarm is raised': [all({ alarms: 1 }), 'alertname="MusterAlarmIsRaised"'],
+  'only a member that is cut off has an alarm': [[{ ...CUT_OFF, alarms: 1 }, {}, {}]],
+  'a disk is full': [[{}, { full: 1 }, {}], 'alertname="MusterDiskIsFull",instance="m1"'],
   'all backups are old': [all({ backup: ['-100000x35'] }), 'alertname="MusterBackupIsOld"'],
   "one member's backup is old": [[{ backup: ['-100000x35'] }, {}, {}]],
   "a member's certificate expires": [

@@ -138,6 +138,10 @@ const EXCEPTIONS = new Set([
   'packages/disk member:RAFT_META_KEY',
   'packages/disk member:decodeRaftMeta',
   'packages/disk member:encodeRaftMeta',
+  // Before a restore, copies of a backup and of a member's data are opened as a member would open them.
+  'packages/disk kv:StateMachine',
+  'packages/disk member:commitAt',
+  'packages/disk member:replayLog',
   // All locks and elections over `EtcdApi` use one queue.
   'apps/cli @muster/kv/wait-queue',
   'packages/registry @muster/kv/wait-queue',

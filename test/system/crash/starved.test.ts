@@ -103,6 +103,7 @@ test('a full disk with the log on it costs lines, not the member, which says wha
     // Whatever becomes of the test.
     stuck.catch(() => {});
     await health(/^503 .*"reason":"ALARM NOSPACE: the disk is full: .*make room/);
+    assert.match((await ask('/metrics'))[1], /^muster_disk_full 1$/m);
     const [ready, why] = await ask('/readyz');
     assert.equal(ready, 503);
     assert.match(why, /\[-\]disk failed: .*make room/);
@@ -121,6 +122,7 @@ test('a full disk with the log on it costs lines, not the member, which says wha
     assert.ok([200, 201].includes(await stuck));
     assert.equal((await put(member, 'after', 'x')).status, 201);
     assert.equal((await ask('/readyz'))[0], 200);
+    assert.match((await ask('/metrics'))[1], /^muster_disk_full 0$/m);
     // A log that failed is left alone for a second.
     await new Promise((resolve) => setTimeout(resolve, 1000));
     assert.equal(await member.stop(), 0);

@@ -226,6 +226,8 @@ test('what a snapshot holds is restored: history, leases and their keys, alarms,
 });
 
 test('equal states make equal files, and nothing is left of one that was abandoned', async (t) => {
+  // A file also says when it was saved.
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() });
   const from = site(t);
   populate(from, new Prng(12));
   const one = readFileSync(await save(from, 'one.db'));

@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { IS_STRESS } from '../../support/stress.ts';
-import { until } from '../../support/until.ts';
 import { skipWithoutHosts } from './hosts.ts';
 import {
   awaitOutput,
@@ -29,6 +28,9 @@ import {
 } from './operator.ts';
 
 const only = process.env.GUIDE_PAGE ?? (IS_STRESS ? undefined : 'backups');
+
+/** `test/stress/drills` runs these pages. */
+const DRILLS = ['lost-majority.md', 'new-authority.md'];
 
 /** A line counts as one command only if it has no list, pipe, loop or substitution. */
 function listCommands(isCounted: (step: Step) => boolean): string[] {
@@ -118,8 +120,14 @@ async function refuseRestores(): Promise<void> {
   const restore = 'ssh 10.0.0.12 sudo musterd cluster restore -';
   await refuse('admin', `head -c 20000 today.db | ${restore} --token a`, /backup is damaged/);
   await refuse('admin', `${restore} --token restore-1 <today.db`, /has the token restore-1 already/);
+  await refuse('admin', `${restore} --token a <today.db`, /min ago.*has newer data.*cluster recover/s);
+  await refuse('member2', 'sudo musterd cluster recover', /Nothing was changed/);
   assert.equal(await readPid('member2'), pid);
-  await refuse('admin', `${restore} --token a --hosts 10.0.0.11 <today.db`, /former data is back/);
+  await refuse(
+    'admin',
+    `${restore} --token a --discard-newer --hosts 10.0.0.11 <today.db`,
+    /former data is back/,
+  );
   await awaitOutput('admin', 'musterd ctl endpoint health 2>&1 | grep -c "is healthy"', '3');
 }
 
@@ -127,9 +135,7 @@ async function refuseRestores(): Promise<void> {
 async function changeMembers(args: string, ...expected: string[]): Promise<void> {
   const printed = await run('admin', `musterd cluster ${args}`, '...');
   for (const [command] of printed.matchAll(/^ {2}.*/gm)) {
-    // A change waits for the members to have been connected for a while.
-    if (command.includes('promote'))
-      await until(async () => (await hosts.run('admin', command)).status === 0);
+    if (command.includes('promote')) await run('admin', command, '...', 'The member at ... votes.');
     else await run('admin', command, ...(command.includes('install.sh') ? expected : []));
   }
   await run('admin', '. muster-cluster/admin/env');
@@ -183,7 +189,7 @@ const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
     run('member1', `sudo grep -c service-${COUNT} /var/backups/muster/latest.db; true`, '0'),
 };
 
-test('the guide needs 12 commands and one copy for each host, 6 for a restore, and 3 for a new member', () => {
+test('the guide needs 12 commands, 5 for a restore, each with one copy for each host, and 3 for a new member', () => {
   const install = listCommands(({ part }) => part === INSTALLATION);
   const copies = install.filter((command) => command.startsWith('scp '));
   const others = install.filter((command) => !copies.includes(command));
@@ -191,7 +197,9 @@ test('the guide needs 12 commands and one copy for each host, 6 for a restore, a
   // No other command names a service, so there are as many for the 40 services with which the stress tier runs them.
   assert.doesNotMatch(others.join('\n'), /orders|payments/);
   assert.ok(others.length <= 12);
-  assert.ok(listCommands(({ section }) => section === 'Restore').length <= 6);
+  const restore = listCommands(({ section }) => section === 'Restore');
+  assert.ok(restore.length <= 5 + MEMBERS.length);
+  assert.equal(restore.filter((command) => command.startsWith('scp ')).length, MEMBERS.length);
   assert.ok(listCommands(({ section }) => section === 'Replacing a member').length <= 3);
 });
 
@@ -250,6 +258,7 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
   const parts = Map.groupBy(pages.flatMap(readSteps), ({ part }) => part);
   for (const part of Object.keys(AFTER)) assert.ok(parts.has(part), `the guide has no commands in ${part}`);
   for (const [part, steps] of parts) {
+    if (DRILLS.includes(part)) continue;
     if (part !== INSTALLATION && !part.includes(only ?? '')) continue;
     step(part, async () => {
       // The page tells its reader to add this line.

@@ -36,9 +36,10 @@ const listVariables = (folder: string, endpoints = urls.slice(0, 1)) => ({
 const get = (url: string, path: string, tls: ReturnType<typeof readTls>) =>
   overHttp(url, `GET ${path}`, {}, { ...tls });
 
-async function musterd(line: string): Promise<void> {
-  const { status, stderr } = await runMusterd(line.split(' '), listVariables('admin'), cwd);
+async function musterd(line: string): Promise<string> {
+  const { status, stdout, stderr } = await runMusterd(line.split(' '), listVariables('admin'), cwd);
   assert.equal(status, 0, stderr);
+  return stdout;
 }
 
 async function findProblems(check: string, ...flags: string[]): Promise<string> {
@@ -230,7 +231,7 @@ stressTest("the administrator's own key can be revoked, and a gateway that has i
   const gateway = makeGateway(Number(await freePorts(1)), cluster.endpoints, flags);
   gateways.push(gateway);
   await gateway.start();
-  await musterd('cert revoke admin');
+  assert.match(await musterd('cert revoke admin'), /keys of admin.*\n {2}[\da-f]{64}\n.*cert rotate/s);
   await until(() => assert.match(gateway.log(), /does not answer to --token-cert/));
   await until(() => assert.rejects(get(urls[0], '/version', leaked)));
   await musterd('ctl user list');

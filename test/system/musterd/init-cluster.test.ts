@@ -123,7 +123,9 @@ test('a mistake is explained, and changes nothing', () => {
     'cert issue ../../up': /^2 .*expected a name such as orders/,
     'cert issue a --dir new': /^1 .*pass --dir/,
     'cert issue none.yaml': /^1 nothing was written: the access file/,
-    'cert revoke ordrs': /^2 nothing was revoked/,
+    'cert revoke ordrs': /^2 nothing was revoked.*has issued keys to admin, .*cert rotate/s,
+    'cert rotate now': /^2 .*expected trust, issue or retire/,
+    'cert rotate retire': /^2 nothing was changed.*rotate trust/,
     'cert renew admin ordrs': /^2 nothing was renewed: ordrs is none of/,
   }))
     assert.match(musterd(line), expected);
@@ -175,4 +177,21 @@ test('with --admin-user no client is served before users are on, also after they
   const { token } = await admin.api.createToken({ prefixes: ['a'], ttlSeconds: 600 });
   assert.equal((await client.api.range({ key: Buffer.from('a') }, { token })).kvs.length, 1);
   assert.throws(() => startOf(['--admin-user=admin'], {}), /needs --client-cert-auth/);
+});
+
+test('a new authority is only trusted until the members have it, also by a certificate that is issued meanwhile', () => {
+  const former = read('admin/ca.pem');
+  assert.match(musterd('cert rotate trust'), /^0 Step 1 of 3/);
+  const bundle = read('admin/ca.pem');
+  assert.ok(bundle.startsWith(former));
+  assert.match(new X509Certificate(bundle.slice(former.length)).subject, / ca 2$/);
+
+  assert.match(musterd('cert rotate trust'), /^0 Step 1 of 3/);
+  assert.match(musterd('cert issue late'), /^0/);
+  for (const path of globSync('**/ca.pem', { cwd: folder })) assert.equal(read(path), bundle);
+  assert.ok(new X509Certificate(read('clients/late/client.pem')).checkIssued(new X509Certificate(former)));
+  assert.match(
+    musterd('cert rotate retire'),
+    /^2 nothing was changed: first run `musterd cert rotate issue`/,
+  );
 });

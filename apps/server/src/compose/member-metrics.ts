@@ -42,6 +42,16 @@ export function addMemberMetrics({ config, runtime }: Startup, data: MemberData,
     'Whether this member compacts while it leads: 1 or 0.',
     () => Number(config.autoCompaction.mode !== 'off'),
   );
+  metrics.addGauge(
+    'muster_alarms',
+    "The cluster's alarms, each of which stops writes until it is disarmed.",
+    () => member.machine.alarms().length,
+  );
+  metrics.addGauge(
+    'muster_disk_full',
+    "Whether this member's disk is full, or refuses writes for another reason: 1 or 0.",
+    () => Number(member.diskTrouble !== undefined),
+  );
   metrics.identify({
     serverId: idText(member.id),
     serverVersion: ETCD_VERSION,

@@ -17,7 +17,11 @@ export interface ClusterAdmin {
 export function clusterAdmin(
   env: Readonly<Record<string, string | undefined>>,
   rootPassword: string | undefined,
-): ClusterAdmin & { addVoter: ClusterAdmin['addLearner']; revokeKeys(keys: string[]): Promise<void> } {
+): ClusterAdmin & {
+  addVoter: ClusterAdmin['addLearner'];
+  promote(id: bigint): Promise<void>;
+  revokeKeys(keys: string[]): Promise<void>;
+} {
   const asked = async <T>(call: (api: EtcdApi) => Promise<T>): Promise<T> => {
     const remote = connectEtcd({
       endpoints: (env.MUSTER_ENDPOINTS || 'http://127.0.0.1:2379').split(','),
@@ -37,6 +41,7 @@ export function clusterAdmin(
     members: () => asked(async (api) => (await api.memberList({}, options)).members),
     remove: (id) => asked(async (api) => void (await api.memberRemove({ id }, options))),
     revokeKeys: (keys) => asked((api) => storeRevokedKeys(api, keys, options)),
+    promote: (id) => asked(async (api) => void (await api.memberPromote({ id }, options))),
     addVoter: (peerUrls) => asked(async (api) => (await api.memberAdd({ peerUrls }, options)).members),
     addLearner: (peerUrls) =>
       asked(async (api) => (await api.memberAdd({ peerUrls, isLearner: true }, options)).members),

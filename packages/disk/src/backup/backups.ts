@@ -10,6 +10,7 @@ import type { LmdbEngine } from '../lmdb/engine.ts';
 import { ensureRoom } from '../lmdb/schema.ts';
 import { type BackendMeta, etcdBuckets } from './export-buckets.ts';
 import { type PacedChunks, withMinSpeed } from './min-download-speed.ts';
+import { writeSavedTime } from './saved-time.ts';
 
 /** The chunk size that etcd uses. */
 const CHUNK_BYTES = 32 * 1024;
@@ -137,6 +138,7 @@ async function writeBackend(
   file: FsFile,
   signal?: AbortSignal,
 ): Promise<number> {
+  const savedAt = new Date();
   const writer = new BoltWriter();
   let position = PAGES_START;
   const drain = async () => {
@@ -159,6 +161,7 @@ async function writeBackend(
     writer.endBucket();
   }
   const head = writer.finish();
+  writeSavedTime(head, savedAt);
   await drain();
   await called((done) => file.write(head, 0, done));
   return position;

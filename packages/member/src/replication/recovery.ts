@@ -117,6 +117,12 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
   return { machine, log, hardState, meta: alone, resetLog: true };
 }
 
+/** Applies the whole log to a stopped member's data. It includes entries that may be uncommitted, so pass only a copy. */
+export function replayLog(data: Pick<MemberOptions, 'engine' | 'walContents'>, machine: StateMachine): void {
+  const { log, meta } = openRaftState({ ...data, initialMembers: [] }, machine);
+  applyAll(data.engine, machine, meta, entriesAfter(log, meta.index));
+}
+
 /** Returns all entries after `index`. */
 export function entriesAfter(log: MemoryLog, index: number): readonly Entry[] {
   return log.lastIndex > index ? log.entries(index + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY) : [];

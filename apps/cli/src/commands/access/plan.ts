@@ -28,7 +28,22 @@ export type AuthState = {
   readonly roles: ReadonlyMap<string, readonly Permission[]>;
 };
 
-type Write = (api: EtcdApi, options: CallOptions) => Promise<unknown>;
+type Change =
+  | 'userAdd'
+  | 'userDelete'
+  | 'userGrantRole'
+  | 'userRevokeRole'
+  | 'roleAdd'
+  | 'roleDelete'
+  | 'roleGrantPermission'
+  | 'roleRevokePermission';
+
+/** The calls by which a plan changes a cluster, or a backup. */
+export type AuthWriter = {
+  readonly [Name in Change]: (...args: Parameters<EtcdApi[Name]>) => Promise<unknown>;
+};
+
+type Write = (api: AuthWriter, options: CallOptions) => Promise<unknown>;
 
 /** What happens to one entry of the file. */
 export type Step = {

@@ -78,7 +78,7 @@ function checkDates({ tls, call }: Survey, ports: readonly Shown[]): Remark[] {
       const remedy = flags
         ? `Replace the file of ${flags} by a new certificate. ${RENEW}`
         : 'Make a new authority, add it to --cacert and --trusted-ca-file (for peers, --peer-trusted-ca-file), and then ' +
-          'issue all its certificates again.';
+          'issue all its certificates again. On an installed cluster, `musterd cert rotate` does that.';
       return {
         problem: `${what} ${isCurrent(certificate) ? 'expires' : 'expired'} at ${to.toISOString()}.`,
         remedy,

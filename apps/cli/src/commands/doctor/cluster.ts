@@ -9,7 +9,9 @@ import {
   type Endpoint,
   findClient,
   isGateway,
+  isLeaderless,
   isOutage,
+  lacksMajority,
   type Member,
   type Remark,
   type Survey,
@@ -50,19 +52,20 @@ export const checkMembers: Check = (survey) => {
   const remarks = endpoints.flatMap((endpoint) => checkEndpoint(survey, endpoint));
   for (const { name, info } of members.filter((member) => member.advertised.length === 0)) {
     if (info?.name === '') {
-      const remedy = `Start it, or remove it: musterd ctl member remove ${name}`;
+      const remedy = lacksMajority(survey)
+        ? 'Start it.'
+        : `Start it, or remove it: musterd ctl member remove ${name}`;
       remarks.push({ problem: `The member ${name} was added, but has never started.`, remedy });
     } else if (info?.clientUrls.every(isLocal)) {
       const problem = `${name} advertises ${info.clientUrls.join(', ')}, which other machines cannot reach.`;
       remarks.push({ problem, remedy: 'Give its address on the network in --advertise-client-urls.' });
     } else if (info) remarks.push({ reason: `${name} advertises no URL with TLS, so it gets no login.` });
   }
-  const leaderless = members.filter(
-    (member) =>
-      (member.endpoint?.status?.leader ?? BigInt(readMetric(member, 'etcd_server_has_leader') ?? 1)) === 0n,
-  );
+  const leaderless = members.filter(isLeaderless);
   if (leaderless.length > 0) {
-    const remedy = "Start a majority of the members, and let them reach each other's peer ports.";
+    const remedy =
+      "Start a majority of the members, and let them reach each other's peer ports." +
+      (lacksMajority(survey) ? adviseRecovery(leaderless) : '');
     remarks.push({
       problem: `There is no leader at ${leaderless.map(({ name }) => name).join(', ')}.`,
       remedy,
@@ -76,6 +79,12 @@ export const checkMembers: Check = (survey) => {
   }
   return [...remarks, ...noteUnlisted(survey)];
 };
+
+function adviseRecovery(survivors: readonly Member[]): string {
+  const getIndex = ({ endpoint }: Member) => endpoint?.status?.raftIndex ?? 0;
+  const newest = survivors.reduce((best, member) => (getIndex(member) > getIndex(best) ? member : best));
+  return ` If most are gone for good, keep the data of ${newest.name}: run 'sudo musterd cluster recover' on its host, or start it once with --force-new-cluster.`;
+}
 
 function checkEndpoint(survey: Survey, endpoint: Endpoint): Remark[] {
   const { url, probe, status, metrics, error } = endpoint;
@@ -101,7 +110,9 @@ function checkEndpoint(survey: Survey, endpoint: Endpoint): Remark[] {
   const problem = `${name ? `${name} at ` : ''}${url} is unreachable: ${probe.detail || errorText(error)}.`;
   const remedy =
     "Start the member and read its log, or mend the firewall or the URL's scheme, host and port." +
-    (info ? ` If it is gone for good: musterd ctl member remove ${idText(info.id)}` : '');
+    (info && !lacksMajority(survey)
+      ? ` If it is gone for good: musterd ctl member remove ${idText(info.id)}`
+      : '');
   return [{ problem, remedy }];
 }
 
@@ -120,7 +131,9 @@ export const checkAlarms: Check = (survey) => {
         : 'Replace that member by one with an empty --data-dir.';
     return {
       problem: `${name} has the alarm ${alarm}.`,
-      remedy: `${remedy} Then run: musterd ctl alarm disarm`,
+      remedy: lacksMajority(survey)
+        ? 'Free its disk if that is full. All other remedies need a majority first.'
+        : `${remedy} Then run: musterd ctl alarm disarm`,
     };
   });
   return [

@@ -17,7 +17,7 @@ import {
 } from './cluster.ts';
 import type { DOCTOR_FLAGS } from './flags.ts';
 import { checkInstances } from './instances.ts';
-import { type Check, type Remark, type Survey, surveyCluster } from './survey.ts';
+import { type Check, lacksMajority, type Remark, type Survey, surveyCluster } from './survey.ts';
 
 const CHECKS: Readonly<Record<string, Check>> = {
   members: checkMembers,
@@ -31,6 +31,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
   instances: checkInstances,
 };
 const PRODUCTION_CHECKS = ['peer-ports', 'users', 'compaction', 'backups'];
+/** These checks and their remedies need a majority. */
+const MAJORITY_CHECKS = ['users', 'instances'];
 
 type Result = { readonly check: string; readonly remarks: readonly Remark[] };
 
@@ -39,10 +41,8 @@ export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
   const survey = await surveyCluster(call);
   const results = await Promise.all(
     Object.entries(CHECKS).map(async ([check, run]): Promise<Result> => {
-      const isLeftOut = call.flags.development && PRODUCTION_CHECKS.includes(check);
-      const remarks = isLeftOut
-        ? [{ reason: 'A registry for development does without.' }]
-        : await run(survey);
+      const reason = explainOmission(survey, check);
+      const remarks = reason ? [{ reason }] : await run(survey);
       return {
         check,
         remarks: [...new Map(remarks.map((remark) => [JSON.stringify(remark), remark])).values()],
@@ -59,6 +59,14 @@ export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
   if (isFound && isAnyUp) throw new Failure('', Exit.ERROR);
   if (survey.failure) throw new Failure(`the cluster could not be examined: ${survey.failure}`);
 };
+
+function explainOmission(survey: Survey, check: string): string | undefined {
+  if (survey.call.flags.development && PRODUCTION_CHECKS.includes(check))
+    return 'A registry for development does without.';
+  if (lacksMajority(survey) && MAJORITY_CHECKS.includes(check))
+    return 'This needs a majority of the members.';
+  return undefined;
+}
 
 function buildReport({ members }: Survey, results: readonly Result[]): View {
   const versions = members.flatMap(readBuild);

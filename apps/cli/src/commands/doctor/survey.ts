@@ -166,3 +166,12 @@ export function findClient({ endpoints }: Survey): EtcdClient | undefined {
   );
   return (answering.find(({ status }) => status?.leader && !status.isLearner) ?? answering[0])?.client;
 }
+
+export const isLeaderless = ({ endpoint }: Member): boolean =>
+  Number(endpoint?.status?.leader ?? endpoint?.metrics?.get('etcd_server_has_leader')) === 0;
+
+/** Whether no voter that answers has a leader. Then nothing can be written, and no member can be added or removed. */
+export function lacksMajority({ members }: Survey): boolean {
+  const voters = members.filter(({ endpoint, info }) => endpoint && !info?.isLearner);
+  return voters.length > 0 && voters.every(isLeaderless);
+}

@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { SnapshotChunk } from '@muster/kv';
-import { fileErrorText } from '../../client/connect.ts';
+import { type EtcdClient, fileErrorText } from '../../client/connect.ts';
 import { bool, filePath, int, string } from '../../flags/flag.ts';
 import { FORMATS } from '../../flags/globals.ts';
 import { verb } from '../../parser/command.ts';
@@ -14,6 +14,17 @@ import { bar, progressLine } from '../../process/progress.ts';
 const HASH_BYTES = 32;
 /** A database's size is a multiple of this, so the remainder is the hash. */
 const PAGE_UNIT = 512;
+
+/** A member without a leader first waits for one, and then saves what it has. */
+async function warnIfLeaderless({ api, options }: EtcdClient, signal: AbortSignal, io: Io): Promise<void> {
+  const { leader } = await api.status(options(signal));
+  if (leader !== 0n) return;
+
+  io.err(
+    'Warning: the member has no leader. It waits some seconds for one, and then saves what it has applied, which may lack the newest writes.\n' +
+      'If most members are lost, `musterd cluster recover` keeps every write that has reached this one.\n',
+  );
+}
 
 /** Writes the stream and checks it against the hash that ends it. */
 async function download(chunks: AsyncIterable<SnapshotChunk>, file: FileHandle, io: Io): Promise<void> {
@@ -136,14 +147,16 @@ export const SNAPSHOT_VERBS = [
           Exit.INTERRUPTED,
         );
       }
-      const { api } = await call.connect();
+      const client = await call.connect();
+      // The download reports a member that does not answer.
+      warnIfLeaderless(client, call.signal, call.io).catch(() => {});
       // Saves to the same FILE may overlap, so each needs a name of its own.
       const part = `${path}.${randomBytes(4).toString('hex')}.part`;
       const file = await open(part, 'wx', 0o600).catch((error: unknown) => {
         throw new Failure(`could not open ${part} (${fileErrorText('open', part, error)})`, Exit.INTERRUPTED);
       });
       try {
-        await download(api.snapshot({ signal: call.signal }), file, call.io);
+        await download(client.api.snapshot({ signal: call.signal }), file, call.io);
         await file.sync();
         await file.close();
         await rename(part, path);

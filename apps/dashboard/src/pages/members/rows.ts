@@ -64,7 +64,7 @@ export function describeTrouble(
     return [
       'bad',
       'No quorum.',
-      `This server reaches ${voters.length - away.length} of ${voters.length} voting members, and writes need ${needed}. Start ${names} again or mend the network. If a majority is lost for good, restore a backup.`,
+      `This server reaches ${voters.length - away.length} of ${voters.length} voting members, and writes need ${needed}. Start ${names} again or mend the network. If a majority is lost for good, keep the data of a member that is left: run “musterd cluster recover” on its host.`,
     ];
   if (!rows.some(({ leader }) => leader))
     return [

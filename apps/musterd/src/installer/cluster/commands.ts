@@ -4,7 +4,7 @@ import { isIPv6 } from 'node:net';
 import { join, resolve } from 'node:path';
 import { bool, Failure, type FlagValues, int, string } from '@muster/cli/command-line';
 import { defineCommand } from '../../process/command.ts';
-import { parseHosts } from './files.ts';
+import { parseHosts, UNKNOWN_KEYS } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
 import { TARBALL } from './templates.ts';
 
@@ -75,11 +75,55 @@ const REVOKE = defineCommand({
     const folder = await openFolder(flags);
     if (!flags.superseded && folder.findFolders(name).length > 0) await renew(folder, [name], true);
     await (await import('./members.ts')).revokeKeys(folder, name);
+    say(`This folder knows these former keys of ${name}, by their SHA-256:`);
+    for (const key of folder.listFormerKeys(name)) say(`  ${key}`);
+    say(UNKNOWN_KEYS);
     say(`Revoked: the former keys of ${name}.`);
     if (!folder.hasBeenHost(name)) return;
     folder.replaceTokenSecret();
     say('That host also had the secret of scoped tokens, so the folders of all hosts have a new one.');
     say('Install each folder, and then run `sudo systemctl restart muster` there, one host at a time.');
+  },
+});
+
+const ROTATION_STEPS = [
+  {
+    name: 'trust',
+    take: (folder: ClusterFolder) => folder.addAuthorities(),
+    result: 'all folders trust the new authorities too',
+    next: 'When every host and client has its folder: musterd cert rotate issue',
+  },
+  {
+    name: 'issue',
+    take: async (folder: ClusterFolder) => (await import('./rotation.ts')).issueFromNewAuthorities(folder),
+    result: 'all folders have new keys, which the new authorities have signed',
+    next: 'When every host and client has its folder: musterd cert rotate retire',
+  },
+  {
+    name: 'retire',
+    take: async (folder: ClusterFolder) => (await import('./rotation.ts')).retireFormerAuthorities(folder),
+    result: 'no folder trusts the former authorities',
+    next: 'A member admits former certificates until its script has run. The script restarts it, so take one host at a time.',
+  },
+];
+
+const ROTATE = defineCommand({
+  name: 'rotate',
+  summary: 'Replaces both authorities and all keys in three steps, while the cluster serves',
+  usage: 'trust|issue|retire',
+  description: 'Take the steps in this order. After each, copy all folders to where they are used.',
+  arity: [1, 1],
+  flags: FOLDER_FLAGS,
+  async run({ args: [name], flags }) {
+    const step = ROTATION_STEPS.find((candidate) => candidate.name === name);
+    if (!step) throw new Failure(`"${name}": expected trust, issue or retire, in this order`, 2);
+    const folder = await openFolder(flags);
+    const { hosts } = folder;
+
+    await step.take(folder);
+    say(`Step ${ROTATION_STEPS.indexOf(step) + 1} of 3: ${step.result}.`);
+    say(`Copy each folder in ${join(folder.path, 'clients')} to where it is used.`);
+    say(`${describeInstall(folder, hosts)}\n${step.next}`);
   },
 });
 
@@ -102,6 +146,27 @@ const ADD = defineCommand({
   run: ({ args: [host = ''], flags }) => changeMembers(flags, parseHost(host)),
 });
 
+const PROMOTE = defineCommand({
+  name: 'promote',
+  summary: 'Waits until the learner at HOST has the data, and makes it a voter',
+  usage: 'HOST',
+  arity: [1, 1],
+  flags: { dir: FOLDER_FLAGS.dir },
+  async run({ args: [host = ''], flags: { dir } }) {
+    await (await import('./members.ts')).promoteMember(await openFolder({ dir, days: 1 }), parseHost(host));
+    say(`The member at ${host} votes.`);
+  },
+});
+
+const RECOVER = defineCommand({
+  name: 'recover',
+  summary:
+    'As root on a surviving host, when most members are lost: goes on with this member alone, and keeps its data',
+  arity: [0, 0],
+  flags: {},
+  run: async () => (await import('./host.ts')).recover(),
+});
+
 const RESTORE = defineCommand({
   name: 'restore',
   summary:
@@ -111,8 +176,13 @@ const RESTORE = defineCommand({
   flags: {
     token: string('A new word, such as restore-1. All hosts need the same word and the same file.'),
     hosts: string('The members, with commas between them. The default is those in /etc/etcd.env.'),
+    'access-file': string(
+      'An access file, which is applied with --prune before the member starts. All hosts need the same one.',
+    ),
+    'discard-newer': bool("Replaces the member's data even if that is newer than the backup."),
   },
-  async run({ args: [file = ''], flags: { token, hosts } }) {
+  async run({ args: [file = ''], flags }) {
+    const { token, hosts } = flags;
     if (file === '-' && process.stdin.isTTY)
       throw new Failure('expected a backup on standard input, or its path', 2);
     if (!/^[\w.-]+$/.test(token))
@@ -120,7 +190,12 @@ const RESTORE = defineCommand({
         'expected --token with a new word that is the same on all hosts, such as restore-1',
         2,
       );
-    await (await import('./host.ts')).restore(file, token, hosts === '' ? undefined : parseHosts(hosts));
+    await (await import('./host.ts')).restore(file, {
+      token,
+      hosts: hosts === '' ? undefined : parseHosts(hosts),
+      accessFile: flags['access-file'],
+      discardsNewer: flags['discard-newer'],
+    });
   },
 });
 
@@ -136,12 +211,12 @@ const INSTALL = defineCommand({
 
 export const CERT = {
   examples: ['musterd cert issue access.yaml', 'musterd cert renew', 'musterd cert revoke orders'],
-  children: [ISSUE, RENEW, REVOKE],
+  children: [ISSUE, RENEW, REVOKE, ROTATE],
 };
 
 export const CLUSTER = {
   examples: ['musterd cluster replace 10.0.0.12 10.0.0.14'],
-  children: [REPLACE, ADD, RESTORE, INSTALL],
+  children: [REPLACE, ADD, PROMOTE, RECOVER, RESTORE, INSTALL],
 };
 
 async function openFolder({ dir, days }: FolderFlags): Promise<ClusterFolder> {
@@ -161,7 +236,7 @@ async function changeMembers(flags: FolderFlags, host: string, replaced?: string
   const folder = await openFolder(flags);
   const id = await (await import('./members.ts')).addMember(folder, host, replaced);
   say(`The member ${id} at ${host} was added.\n${describeInstall(folder, [host])}`);
-  if (replaced === undefined) say(`  musterd ctl member promote ${id}`);
+  if (replaced === undefined) say(`  musterd cluster promote ${host} --dir ${folder.path}`);
   if (replaced !== host)
     say(`Programs should now use MUSTER_ENDPOINTS=${folder.adminVariables.MUSTER_ENDPOINTS}`);
 }

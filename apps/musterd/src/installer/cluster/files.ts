@@ -1,4 +1,5 @@
 /** What the administrator's commands and those on a host share: addresses, and files that are never half written. */
+import { X509Certificate } from 'node:crypto';
 import { closeSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isIP, isIPv6 } from 'node:net';
 import { Failure } from '@muster/cli/command-line';
@@ -10,6 +11,10 @@ export const REMOVED_IDS = 'removed-members';
 
 /** The file of `--token-secret-file`, in `admin/` and in each host's folder. */
 export const TOKEN_SECRET = 'token-secret';
+
+/** What `musterd cert revoke` cannot do. */
+export const UNKNOWN_KEYS =
+  'Keys that were issued from a copy of the folder admin are unknown here. Only `musterd cert rotate` ends them.';
 
 const DNS_NAME = /^(?=.{1,253}$)([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*(?!\d+$)[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/;
 
@@ -37,6 +42,18 @@ export const readHost = (url: string): string => new URL(url).hostname.replace(/
 /** Returns the value of `--initial-cluster`. Each member is named after its host. */
 export const formatCluster = (hosts: readonly string[]): string =>
   hosts.map((host) => `${host}=${formatUrl(host, 2380)}`).join(',');
+
+/** Returns the certificates of a PEM bundle. While an authority is replaced, its bundle has the former one and then the new one. */
+export const parseBundle = (pem = ''): X509Certificate[] =>
+  (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).map(
+    (block) => new X509Certificate(block),
+  );
+
+/** An authority is named `CLUSTER ca` or `CLUSTER peer-ca`. Each that replaces it adds its generation, from 2 on. */
+export function parseAuthorityName(subject: string): { cluster: string; generation: number } {
+  const [, cluster = subject, generation = 1] = /^CN=(\S+) (?:peer-)?ca(?: (\d+))?$/.exec(subject) ?? [];
+  return { cluster, generation: Number(generation) };
+}
 
 /** Returns the text of an environment file with these variables set, and all else unchanged. */
 export function setVariables(text: string, values: Readonly<Record<string, string>>): string {

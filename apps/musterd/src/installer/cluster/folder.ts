@@ -1,6 +1,6 @@
 /** The cluster's folder on the administrator's machine: `admin/`, one folder for each host, and `clients/`. */
 import { execFileSync } from 'node:child_process';
-import { randomBytes, X509Certificate } from 'node:crypto';
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import {
   appendFileSync,
   copyFileSync,
@@ -28,11 +28,14 @@ import { fingerprintKey, REVOKED_KEYS, readRevokedKeys } from '@muster/server/re
 import {
   formatCluster,
   formatUrl,
+  parseAuthorityName,
+  parseBundle,
   REMOVED_IDS,
   readHost,
   replaceFile,
   setVariables,
   TOKEN_SECRET,
+  UNKNOWN_KEYS,
 } from './files.ts';
 import { readUnit, TARBALL } from './templates.ts';
 
@@ -45,6 +48,10 @@ const USER = /^\w[\w.@-]*(\/\w[\w.-]*)?$/;
 
 /** The files of a key pair are `PURPOSE.pem` and `PURPOSE-key.pem`. */
 const PURPOSES = ['client', 'member', 'peer'] as const;
+
+/** The first signs for the client port, and the second for the peer port. */
+const AUTHORITIES = ['ca', 'peer-ca'] as const;
+type AuthorityName = (typeof AUTHORITIES)[number];
 
 const read = (path: string | URL) => readFileSync(path, 'utf8');
 const readPair = (base: string): KeyPair => ({ cert: read(`${base}.pem`), key: read(`${base}-key.pem`) });
@@ -86,8 +93,7 @@ export class ClusterFolder {
       const token = `muster-${randomBytes(6).toString('hex')}`;
       const admin = join(path, ADMIN);
       mkdirSync(admin, { mode: 0o700 });
-      for (const name of ['ca', 'peer-ca'])
-        writePair(join(admin, name), await createAuthority(`${token} ${name}`));
+      for (const name of AUTHORITIES) writePair(join(admin, name), await createAuthority(`${token} ${name}`));
       await staged.#issue(admin, 'client', ADMIN);
       replaceFile(join(admin, 'env'), formatExports(listVariables(join(this.path, ADMIN), hosts)));
       staged.replaceTokenSecret();
@@ -185,16 +191,32 @@ export class ClusterFolder {
     return { path: `${path} for ${names.length} services`, variables: listVariables(path, this.hosts) };
   }
 
+  /** Returns the fingerprint of each key that this folder has issued to a host or user, but for those in use. */
+  listFormerKeys(name: string): string[] {
+    const files = this.findFolders(name).flatMap((path) => PURPOSES.map((file) => join(path, `${file}.pem`)));
+    const present = files.filter(existsSync).map(read).map(fingerprint);
+    const keys = this.#readIssued()
+      .filter(({ holder }) => holder === name)
+      .map(({ key }) => key);
+    return [...new Set(keys)].filter((key) => !present.includes(key));
+  }
+
+  #readIssued(): { key: string; holder: string }[] {
+    const lines = read(join(this.path, ADMIN, ISSUED_KEYS)).matchAll(/^(\w+) \w+ (.+)$/gm);
+    return [...lines].map(([, key = '', holder = '']) => ({ key, holder }));
+  }
+
   /** Records as revoked each key that a host or user has had, but for those in its folder. Returns all keys that were ever revoked. */
   revokeFormerKeys(name: string): string[] {
     const admin = join(this.path, ADMIN);
-    const files = this.findFolders(name).flatMap((path) => PURPOSES.map((file) => join(path, `${file}.pem`)));
-    const present = files.filter(existsSync).map(read).map(fingerprint);
-    const issued = [...read(join(admin, ISSUED_KEYS)).matchAll(/^(\w+) \w+ (.+)$/gm)];
-    const keys = issued.flatMap(([, key = '', whose]) =>
-      whose !== name || present.includes(key) ? [] : key,
-    );
-    if (keys.length === 0) throw new Failure(`nothing was revoked: no former key of ${name} is known`, 2);
+    const keys = this.listFormerKeys(name);
+    if (keys.length === 0) {
+      const holders = [...new Set(this.#readIssued().map(({ holder }) => holder))].join(', ');
+      throw new Failure(
+        `nothing was revoked: no former key of ${name} is known. This folder has issued keys to ${holders}.\n${UNKNOWN_KEYS}`,
+        2,
+      );
+    }
     const revoked = [...new Set([...readRevokedKeys(admin), ...keys])];
     for (const path of [ADMIN, ...this.hosts].flatMap((holder) => this.findFolders(holder)))
       replaceFile(join(path, REVOKED_KEYS), revoked.join('\n'));
@@ -220,9 +242,7 @@ export class ClusterFolder {
 
   /** Renews the certificates of these hosts and users, or of all. Resolves with the folders. */
   async renew(names: readonly string[], replacesKeys: boolean): Promise<string[]> {
-    const clients = join(this.path, CLIENTS);
-    const users = existsSync(clients) ? readdirSync(clients).map((name) => name.replace('+', '/')) : [];
-    const known = [...this.hosts, ADMIN, ...users.filter((user) => USER.test(user))];
+    const known = this.#listHolders();
     const unknown = names.find((name) => !known.includes(name));
     if (unknown !== undefined)
       throw new Failure(`nothing was renewed: ${unknown} is none of ${known.join(', ')}`, 2);
@@ -236,6 +256,86 @@ export class ClusterFolder {
       }
     }
     return paths;
+  }
+
+  /** Whether the folders trust a former authority and a new one. */
+  get isRotating(): boolean {
+    return AUTHORITIES.some((name) => this.#readBundle(name).length > 1);
+  }
+
+  /** Makes new authorities unless there are some, and lets all folders trust them too. They sign nothing yet. */
+  async addAuthorities(): Promise<void> {
+    for (const name of AUTHORITIES) {
+      const [former, next] = this.#readBundle(name);
+      let cert = next?.toString();
+      if (cert === undefined) {
+        const { cluster, generation } = parseAuthorityName(former?.subject ?? '');
+        const created = await createAuthority(`${cluster} ${name} ${generation + 1}`);
+        replaceFile(this.#findNextKey(name), created.key);
+        cert = created.cert;
+      }
+      this.#writeBundle(name, `${former}${cert}`);
+    }
+  }
+
+  /** Returns the newest authority of the client port, whether it signs already or not. */
+  readNewestAuthority(): KeyPair {
+    const next = this.#findNextKey('ca');
+    return this.#readAuthority('ca', existsSync(next) ? next : undefined);
+  }
+
+  /** Lets the new authorities sign, which deletes the keys of the former ones. Each holder gets a new key and certificate. */
+  async switchAuthorities(): Promise<void> {
+    for (const name of AUTHORITIES)
+      if (existsSync(this.#findNextKey(name)))
+        renameSync(this.#findNextKey(name), join(this.path, ADMIN, `${name}-key.pem`));
+
+    const holders = this.listFormerlySigned();
+    if (holders.length > 0) await this.renew(holders, true);
+  }
+
+  /** Returns the hosts and users whose folders have a certificate that the newest authorities have not signed. */
+  listFormerlySigned(): string[] {
+    const newest = AUTHORITIES.flatMap((name) => this.#readBundle(name).slice(-1));
+    const isFormer = (file: string) =>
+      existsSync(file) && !newest.some(({ publicKey }) => new X509Certificate(read(file)).verify(publicKey));
+    const hasFormer = (path: string) => PURPOSES.some((purpose) => isFormer(join(path, `${purpose}.pem`)));
+    return this.#listHolders().filter((holder) => this.findFolders(holder).some(hasFormer));
+  }
+
+  /** Lets all folders trust only the authorities that sign. */
+  dropFormerAuthorities(): void {
+    for (const name of AUTHORITIES) this.#writeBundle(name, this.#readAuthority(name).cert);
+  }
+
+  #findNextKey(name: AuthorityName): string {
+    return join(this.path, ADMIN, `next-${name}-key.pem`);
+  }
+
+  #readBundle(name: AuthorityName): X509Certificate[] {
+    return parseBundle(read(join(this.path, ADMIN, `${name}.pem`)));
+  }
+
+  /** The administrator's bundle records the step, so it comes last, and an interrupted step can be repeated. */
+  #writeBundle(name: AuthorityName, pem: string): void {
+    const others = this.#listHolders().filter((holder) => holder !== ADMIN);
+    for (const path of [...others, ADMIN].flatMap((holder) => this.findFolders(holder)))
+      if (existsSync(join(path, `${name}.pem`))) replaceFile(join(path, `${name}.pem`), pem, 0o644);
+  }
+
+  #readAuthority(name: AuthorityName, keyFile = join(this.path, ADMIN, `${name}-key.pem`)): KeyPair {
+    const key = read(keyFile);
+    const cert = this.#readBundle(name).find((authority) => authority.checkPrivateKey(createPrivateKey(key)));
+    if (!cert)
+      throw new Failure(`${keyFile} belongs to no certificate in ${name}.pem: put both back from your copy`);
+    return { cert: cert.toString(), key };
+  }
+
+  /** Returns the hosts and users that have certificates. */
+  #listHolders(): string[] {
+    const clients = join(this.path, CLIENTS);
+    const users = existsSync(clients) ? readdirSync(clients).map((name) => name.replace('+', '/')) : [];
+    return [...this.hosts, ADMIN, ...users.filter((user) => USER.test(user))];
   }
 
   #findClient(user: string): string {
@@ -253,14 +353,16 @@ export class ClusterFolder {
       );
 
     const signer = purpose === 'peer' ? 'peer-ca' : 'ca';
-    const authority = readPair(join(this.path, ADMIN, signer));
+    const authority = this.#readAuthority(signer);
     const { subject, validTo } = new X509Certificate(authority.cert);
     if (Date.parse(validTo) <= Date.now())
-      throw new Failure(`the authority ${subject} has expired, and can sign nothing more`);
+      throw new Failure(
+        `the authority ${subject} has expired, and can sign nothing more: replace it with \`musterd cert rotate\``,
+      );
     const pair = await issueCertificate(authority, purpose, name, this.#days, key);
     appendFileSync(join(this.path, ADMIN, ISSUED_KEYS), `${fingerprint(pair.cert)} ${purpose} ${name}\n`);
     writePair(join(into, purpose), pair);
-    replaceFile(join(into, `${signer}.pem`), authority.cert, 0o644);
+    replaceFile(join(into, `${signer}.pem`), read(join(this.path, ADMIN, `${signer}.pem`)), 0o644);
   }
 
   /** Packs this very program. A clone of the repository has no package, and then the folder gets none. */

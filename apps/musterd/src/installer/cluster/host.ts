@@ -1,9 +1,9 @@
-/** What root does on a member's host: it installs the member, or restores it from a backup. */
+/** What root does on a member's host: it installs the member, recovers the cluster from it, or restores it from a backup. */
 
 import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { createServer, isIP } from 'node:net';
+import { connect, createServer, isIP } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -12,7 +12,17 @@ import type { Environment } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { REVOKED_KEYS, readRevokedKeys } from '@muster/server/revoked-keys';
 import { readJson } from '../../client/project.ts';
-import { formatCluster, type Owner, REMOVED_IDS, replaceFile, setVariables, TOKEN_SECRET } from './files.ts';
+import {
+  formatCluster,
+  type Owner,
+  parseAuthorityName,
+  parseBundle,
+  REMOVED_IDS,
+  readHost,
+  replaceFile,
+  setVariables,
+  TOKEN_SECRET,
+} from './files.ts';
 
 const USER = 'muster';
 const ENV_FILE = '/etc/etcd.env';
@@ -22,6 +32,7 @@ const CERTIFICATES = '/etc/muster';
 const PEM_FILES = ['peer-ca', 'ca', 'peer-key', 'peer', 'member-key', 'member'].map((name) => `${name}.pem`);
 /** A restored store skips more revisions than the lost one can have reached since the backup. */
 const REVISION_BUMP = 1_000_000_000;
+const ANSWER_MS = 2000;
 const POLL_MS = 200;
 /** A member that has met no majority after this many polls is taken to be one of the first. */
 const POLLS_ALONE = 15;
@@ -65,6 +76,7 @@ export async function install(folder: string, start: boolean): Promise<void> {
   requireRoot();
   const given = readEnvironment(join(folder, 'etcd.env'));
   await checkHost(folder, given);
+  const { dropsAuthority } = compareAuthorities(folder);
   if (spawnSync('id', [USER]).status !== 0) {
     const shell = '/usr/sbin/nologin';
     run('useradd', ['--system', '--user-group', '--home-dir', '/var/lib/muster', '--shell', shell, USER]);
@@ -95,20 +107,46 @@ export async function install(folder: string, start: boolean): Promise<void> {
   if (env.MUSTER_BACKUP_DIR && !fs.existsSync(env.MUSTER_BACKUP_DIR))
     ensureDirectory(env.MUSTER_BACKUP_DIR, owner);
   run('systemctl', ['enable', 'muster']);
+  if (start && dropsAuthority && isActive()) {
+    say('The member restarts, which ends the connections and tokens of the former authority.');
+    run('systemctl', ['stop', 'muster']);
+  }
   if (start) await startMember(env);
   else say(`${env.ETCD_NAME} is installed.`);
+}
+
+/** Compares the peers' authorities in a folder with those that are installed. */
+function compareAuthorities(folder: string) {
+  const read = (directory: string) =>
+    parseBundle(readIfThere(join(directory, 'peer-ca.pem'))).map(({ subject }) =>
+      parseAuthorityName(subject),
+    );
+  const [installed] = read(CERTIFICATES);
+  const [given] = read(folder);
+  if (!installed || installed.cluster !== given?.cluster)
+    return { isSameCluster: false, isOutdated: false, dropsAuthority: false };
+
+  return {
+    isSameCluster: true,
+    isOutdated: given.generation < installed.generation,
+    dropsAuthority: given.generation > installed.generation,
+  };
 }
 
 async function checkHost(folder: string, given: Environment): Promise<void> {
   const refuse = (why: string) => new Failure(`The member was not installed, because ${why}`);
   const { ETCD_NAME: name = '' } = given;
   const authority = readIfThere(join(CERTIFICATES, 'peer-ca.pem'));
-  if (authority !== readIfThere(join(folder, 'peer-ca.pem'))) {
+  const { isSameCluster, isOutdated } = compareAuthorities(folder);
+  if (isOutdated)
+    throw refuse("this folder trusts an authority that was replaced. Copy the host's current folder here.");
+  if (!isSameCluster) {
     const data = listDataDirectories(given).filter((path) => listData(path).length > 0);
     const foreign = [...(authority ? [CERTIFICATES] : []), ...[ENV_FILE].filter(fs.existsSync), ...data];
     if (foreign.length > 0) {
       throw refuse(
         `this host has files of another cluster. Stop its member and move them away: ${foreign.join(' ')}\n` +
+          'If you only want a new authority, keep them, and run `musterd cert rotate` in the folder that installed them.\n' +
           'To go on with that cluster instead, use the unit from `musterd init systemd`.',
       );
     }
@@ -172,11 +210,76 @@ function moveDataAside(env: Environment): () => void {
   };
 }
 
+/** Makes this host's member the only one of its cluster, with everything that its data and its log have. */
+export async function recover(): Promise<void> {
+  requireRoot();
+  const env = fs.existsSync(ENV_FILE) ? readEnvironment(ENV_FILE) : {};
+  if (readMemberId(env) === undefined)
+    throw new Failure(
+      "this host has no member's data: run this on a host that has, or restore a backup if none has",
+    );
+  await refuseSplit(env);
+
+  run('systemctl', ['stop', 'muster']);
+  startAlone();
+  await startMember({ ...env, ETCD_INITIAL_CLUSTER: env.ETCD_NAME });
+  say('It is now the only member. Never start the others with their former data.');
+  say('Add each of them anew, from your workstation: musterd cluster add HOST');
+}
+
+/** Members that still run could go on as a second cluster. */
+async function refuseSplit(env: Environment): Promise<void> {
+  const remedy =
+    'While most members run, use `musterd cluster replace`. Otherwise stop all but the one with the newest data.';
+  if ((await askMember(env, '/readyz/linearizable_read'))?.ok)
+    throw new Failure(`Nothing was changed, because this member has a majority.\n${remedy}`);
+
+  for (const [, name, url = ''] of (env.ETCD_INITIAL_CLUSTER ?? '').matchAll(/([^,=]+)=([^,]+)/g))
+    if (name !== env.ETCD_NAME && (await isListening(url)))
+      throw new Failure(`Nothing was changed, because the member ${name} still runs.\n${remedy}`);
+}
+
+async function isListening(url: string): Promise<boolean> {
+  const socket = connect(Number(new URL(url).port), readHost(url));
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(ANSWER_MS) });
+    return true;
+  } catch {
+    return false;
+  } finally {
+    socket.destroy();
+  }
+}
+
+/** The flag must count for this one start, so a signal may not end the command while the flag is set. */
+function startAlone(): void {
+  const signals = ['SIGINT', 'SIGHUP', 'SIGTERM'];
+  const ignore = () => {};
+  for (const signal of signals) process.on(signal, ignore);
+  try {
+    run('systemctl', ['set-environment', 'ETCD_FORCE_NEW_CLUSTER=true']);
+    run('systemctl', ['start', 'muster']);
+  } finally {
+    run('systemctl', ['unset-environment', 'ETCD_FORCE_NEW_CLUSTER']);
+    for (const signal of signals) process.off(signal, ignore);
+  }
+}
+
+type RestoreOptions = {
+  /** The new cluster's token. */
+  readonly token: string;
+  /** The new cluster's members, if they are not those in the settings. */
+  readonly hosts: readonly string[] | undefined;
+  /** The path of the access file that is applied to the backup, or an empty text. */
+  readonly accessFile: string;
+  /** Whether data that is newer than the backup may be replaced. */
+  readonly discardsNewer: boolean;
+};
+
 /** Replaces this host's member by one from a backup, which `-` reads from standard input. The old data is kept. */
 export async function restore(
   file: string,
-  token: string,
-  hosts: readonly string[] | undefined,
+  { token, hosts, accessFile, discardsNewer }: RestoreOptions,
 ): Promise<void> {
   requireRoot();
   const text = readIfThere(ENV_FILE);
@@ -202,13 +305,35 @@ export async function restore(
   try {
     const backup = join(scratch, 'backup.db');
     await pipeline(file === '-' ? process.stdin : fs.createReadStream(file), fs.createWriteStream(backup));
-    fs.chownSync(scratch, owner.uid, owner.gid);
-    restoreData(backup, env, owner);
+    const { prepareBackup, refuseNewer, refuseNewerFiles } = await import('./backup.ts');
+    const { info, lines } = await prepareBackup(backup, scratch, accessFile);
+    for (const line of lines) say(line);
+
+    // A member that runs need not stop for the usual refusal. Only its files tell everything.
+    if (!discardsNewer)
+      refuseNewer(info, { revision: (await readMetric(env, 'etcd_debugging_mvcc_current_revision')) || 0 });
+    await runStopped(async () => {
+      if (!discardsNewer) await refuseNewerFiles(info, env, scratch);
+      fs.chownSync(scratch, owner.uid, owner.gid);
+      restoreData(backup, env, owner);
+    });
   } finally {
     fs.rmSync(scratch, { recursive: true, force: true });
   }
   replaceFile(ENV_FILE, setVariables(text, changed), fs.statSync(ENV_FILE).mode & 0o777);
   await startMember(env);
+}
+
+/** Stops the member for `action`. If that fails, a member that ran is started again. */
+async function runStopped(action: () => Promise<void>): Promise<void> {
+  const wasActive = isActive();
+  run('systemctl', ['stop', 'muster']);
+  try {
+    await action();
+  } catch (error) {
+    if (wasActive) run('systemctl', ['start', 'muster']);
+    throw error;
+  }
 }
 
 /** Restores as the member's user, who then owns the files. After a failure, everything is as it was. */
@@ -219,15 +344,6 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
       cwd: '/',
       env: {},
     });
-  try {
-    snapshot('status', backup);
-  } catch (error) {
-    throw new Failure(
-      `${(error as Error).message}\nNothing was changed, because the backup is damaged or incomplete.`,
-    );
-  }
-  const wasActive = isActive();
-  run('systemctl', ['stop', 'muster']);
   const revoked = readRevokedKeys(env.ETCD_DATA_DIR ?? '');
   const putBack = moveDataAside(env);
   const names = [
@@ -246,7 +362,6 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
     snapshot('restore', backup, ...flags, `--bump-revision=${REVISION_BUMP}`, '--mark-compacted');
   } catch (error) {
     putBack();
-    if (wasActive) run('systemctl', ['start', 'muster']);
     throw new Failure(
       `${(error as Error).message}\nNothing was restored, and the former data is back in its place.`,
     );
@@ -254,20 +369,32 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
   addRevokedKeys(env, revoked, owner);
 }
 
+const findMetricsUrl = ({ ETCD_LISTEN_METRICS_URLS: urls = '' }: Environment) =>
+  urls.split(',').find((url) => url.startsWith('http://'));
+
+/** Resolves with `undefined` if the member does not answer, or has no port for metrics without TLS. */
+async function askMember(env: Environment, path: string): Promise<Response | undefined> {
+  const url = findMetricsUrl(env);
+  if (url === undefined) return undefined;
+  return fetch(url + path, { signal: AbortSignal.timeout(ANSWER_MS) }).catch(() => undefined);
+}
+
+/** Resolves with `NaN` if the member does not tell the value. */
+async function readMetric(env: Environment, name: string): Promise<number> {
+  const metrics = await (await askMember(env, '/metrics'))?.text().catch(() => undefined);
+  return Number(new RegExp(`^${name} (\\S+)`, 'm').exec(metrics ?? '')?.[1]);
+}
+
 /** Starts the unit, and waits until the member serves, or plainly lacks a majority. Throws with its log if it fails. */
 async function startMember(env: Environment): Promise<void> {
-  const { ETCD_NAME: name, ETCD_INITIAL_CLUSTER: cluster = '', ETCD_LISTEN_METRICS_URLS: urls = '' } = env;
+  const { ETCD_NAME: name, ETCD_INITIAL_CLUSTER: cluster = '' } = env;
   run('systemctl', ['start', 'muster']);
-  const url = urls.split(',').find((candidate) => candidate.startsWith('http://'));
-  if (url === undefined) return void say(`${name} was started.`);
-  const get = (path: string) =>
-    fetch(url + path, { signal: AbortSignal.timeout(1000) }).catch(() => undefined);
+  if (findMetricsUrl(env) === undefined) return void say(`${name} was started.`);
   const size = new Set(cluster.split(',').map((pair) => pair.split('=')[0])).size;
   for (let polls = 0, alone = 0; polls < POLLS_MAX && isActive(); polls++) {
-    const metrics = await (await get('/metrics'))?.text().catch(() => undefined);
-    const peers = Number(/^etcd_network_active_peers (\d+)/m.exec(metrics ?? '')?.[1]);
+    const peers = await readMetric(env, 'etcd_network_active_peers');
     if (peers + 1 <= size / 2) alone++;
-    else if ((await get('/health'))?.ok) return void say(`${name} is serving.`);
+    else if ((await askMember(env, '/health'))?.ok) return void say(`${name} is serving.`);
     if (alone > POLLS_ALONE) return void say(`${name} is running, and serves once most members are up.`);
     await delay(POLL_MS);
   }

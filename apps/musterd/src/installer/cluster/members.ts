@@ -8,8 +8,8 @@ import { clusterAdmin } from '@muster/server/cluster-admin';
 import { formatUrl, readHost } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
 
-/** A change is refused until the members have been connected for five seconds, or while they elect a leader. */
-const PASSING = ['UNHEALTHY_CLUSTER', 'NO_LEADER'];
+/** A change is refused until the members have been connected for five seconds, while they elect a leader, or while a learner lags. */
+const PASSING = ['UNHEALTHY_CLUSTER', 'NO_LEADER', 'LEARNER_NOT_READY'];
 const ATTEMPTS = 15;
 
 /**
@@ -46,6 +46,17 @@ export async function addMember(folder: ClusterFolder, host: string, replaced?: 
   return idText(find(host)?.id ?? 0n);
 }
 
+export async function promoteMember(folder: ClusterFolder, host: string): Promise<void> {
+  const others = folder.hosts.filter((other) => other !== host);
+  const MUSTER_ENDPOINTS = others.map((other) => formatUrl(other, 2379)).join(',');
+  const admin = clusterAdmin({ ...folder.adminVariables, MUSTER_ENDPOINTS }, undefined);
+
+  const members = await retry('listed', () => admin.members());
+  const member = members.find(({ peerUrls }) => peerUrls.map(readHost).includes(host));
+  if (!member) throw new Failure(`${host} has no member: first run \`musterd cluster add ${host}\``, 2);
+  if (member.isLearner) await retry('promoted', () => admin.promote(member.id));
+}
+
 export function revokeKeys(folder: ClusterFolder, name: string): Promise<void> {
   const admin = clusterAdmin(folder.adminVariables, undefined);
   const keys = folder.revokeFormerKeys(name);
@@ -60,7 +71,9 @@ async function retry<T>(what: string, call: () => Promise<T>): Promise<T> {
       const { code, message } = KvError.from(error);
       if (attempt === ATTEMPTS || !PASSING.includes(code)) {
         const remedy =
-          'Bring the other members up, and repeat this command. If most are lost, restore a backup.';
+          code === 'LEARNER_NOT_READY'
+            ? 'Install its folder on its host, or let it catch up, and repeat this command.'
+            : 'Bring the other members up, and repeat this command. If most are lost, run `sudo musterd cluster recover` on a host that is left.';
         throw new Failure(`no member could be ${what}: ${message}\n${remedy}`);
       }
       if (attempt === 1) process.stderr.write(`Waiting for the other members: ${message}\n`);

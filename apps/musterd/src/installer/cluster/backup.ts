@@ -1,0 +1,80 @@
+/** What `musterd cluster restore` finds out and prepares before it replaces any data. */
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Environment } from '@muster/base';
+import { parseAccessFile } from '@muster/cli/access-file';
+import { Failure } from '@muster/cli/command-line';
+import {
+  applyAccessOffline,
+  type BackupInfo,
+  editBackup,
+  type Revisions,
+  readRevisions,
+} from '@muster/cli/offline';
+
+/** An installed cluster has these users before any access file is applied. */
+const FOUNDERS = ['root', 'admin'];
+
+/** Checks the backup at `path`, and applies the access file to it. Resolves with what the backup was, and the lines to print. */
+export async function prepareBackup(path: string, scratch: string, accessFile: string) {
+  if (accessFile !== '' && !existsSync(accessFile))
+    throw new Failure(`nothing was changed: the access file ${accessFile} does not exist on this host`);
+  const access =
+    accessFile && parseAccessFile(readFileSync(accessFile, 'utf8'), accessFile, dirname(accessFile));
+
+  let undeclared: string[] = [];
+  const info = await editBackup(path, scratch, async (machine) => {
+    if (access)
+      undeclared = (await applyAccessOffline(machine, access)).filter((name) => !FOUNDERS.includes(name));
+  }).catch((error: Error) => {
+    const isDamaged = /Damaged|BackupRefused/.test(error.name);
+    throw new Failure(
+      `${error.message}\nNothing was changed${isDamaged ? ', because the backup is damaged or incomplete' : ''}.`,
+    );
+  });
+
+  const lines = [describeBackup(info)];
+  if (!access)
+    lines.push(
+      'Warning: without --access-file, a restore brings back the users that were removed since then.',
+    );
+  if (undeclared.length > 0)
+    lines.push(
+      `Warning: these users were set up by hand, and stay: ${undeclared.join(', ')}. \`musterd ctl user delete\` removes one.`,
+    );
+  return { info, lines };
+}
+
+function describeBackup({ revision, savedAtMs }: BackupInfo): string {
+  if (savedAtMs === undefined)
+    return `The backup has the revision ${revision}, and does not say when it was saved.`;
+
+  const minutes = Math.max(0, Math.floor((Date.now() - savedAtMs) / 60_000));
+  const age = `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+  return `The backup has the revision ${revision}, and was saved ${age} ago, at ${new Date(savedAtMs).toISOString()}.`;
+}
+
+/** Throws `Failure` if the member has changes that the backup lacks. */
+export function refuseNewer(backup: Revisions, { revision = 0, authRevision = 0 }: Partial<Revisions>): void {
+  if (revision <= backup.revision && authRevision <= backup.authRevision) return;
+
+  const newer = revision > backup.revision ? `data, at the revision ${revision}` : 'users or roles';
+  throw new Failure(
+    `Nothing was restored, because this member has newer ${newer}.\n` +
+      'If the other members are lost, keep its data with: sudo musterd cluster recover\n' +
+      'To go back to the backup all the same, add --discard-newer.',
+  );
+}
+
+/** Rejects with `Failure` if the stopped member's files have changes that the backup lacks, or cannot be read. */
+export async function refuseNewerFiles(backup: Revisions, env: Environment, scratch: string): Promise<void> {
+  const { ETCD_DATA_DIR: data = '', ETCD_WAL_DIR: wal } = env;
+  if (!existsSync(join(data, 'kv'))) return;
+
+  const own = await readRevisions(data, wal || join(data, 'wal'), scratch).catch(({ message }: Error) => {
+    throw new Failure(
+      `${message}\nNothing was restored, because this member's data cannot be read and may be newer. To replace it, add --discard-newer.`,
+    );
+  });
+  refuseNewer(backup, own);
+}
