@@ -45,6 +45,8 @@ export type ReportRow = {
   readonly lane?: string;
   /** Why the client avoids the instance, and whether it has ejected it. */
   readonly avoided?: string;
+  /** So many of the calls with the status 200 were connections of plain TCP. */
+  readonly connections?: number;
   readonly ejected?: boolean;
   readonly operation?: string;
   /** The calls of this operation went to their version by chance alone, so that a rollout can compare them. */

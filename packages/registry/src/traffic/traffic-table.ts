@@ -179,7 +179,7 @@ export class TrafficTable {
     }
     const isFound = instance !== undefined;
     const noInstance = isFound || row.operation ? 0 : calls;
-    const counts = { calls, errors, noInstance, latency, statuses: row.statuses };
+    const counts = { calls, errors, noInstance, latency, statuses: readStatuses(row) };
     const count = (by: Kind, wanted: Label): void => {
       const table = cells[by];
       // A quarter of the room is reserved for versions and errors, which matter most, and another quarter for further services.
@@ -275,4 +275,13 @@ function hasValidBins({ calls, latency = [] }: ReportRow): boolean {
     sum += latency[at + 1] ?? Number.NaN;
   }
   return sum <= calls;
+}
+
+/** Gives the connections of plain TCP their own status. A report counts them under 200. */
+function readStatuses({ statuses, connections }: ReportRow): ReportRow['statuses'] {
+  if (!connections) return statuses;
+
+  const { 200: total = 0, ...others } = statuses ?? {};
+  if (total < connections) return statuses;
+  return { ...others, ...(total > connections && { 200: total - connections }), connected: connections };
 }
