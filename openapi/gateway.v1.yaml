@@ -1052,6 +1052,10 @@ paths:
           in: query
           description: Deregister only if the instance still has this lease. Otherwise the response is 409.
           schema: { $ref: "#/components/schemas/LeaseId" }
+        - name: force
+          in: query
+          description: Succeed even if the instance is not listed, and end the calls of callers that have kept it since it expired.
+          schema: { type: boolean, default: false }
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
@@ -2988,6 +2992,9 @@ components:
         load:
           type: number
           description: How busy it is, in a unit of its owner's choice.
+        loginId:
+          type: string
+          description: Stands for the login that registered the instance, while users are on. Calls end when that login is revoked.
         loadReportedAt:
           { type: string, format: date-time, description: When a heartbeat brought this `load`. }
         loadProbes: { type: boolean, description: The instance answers load probes. }
@@ -3181,6 +3188,9 @@ components:
               }
             avoided:
               { type: string, description: "Why callers have ejected or avoid this instance, while they do" }
+            unlistedUrl:
+              type: string
+              description: The URL of an instance that has expired, while callers still get answers from it
             problems:
               type: array
               description: With `by=service`, up to three parts of the service that fail or are avoided now, if any
@@ -3206,6 +3216,7 @@ components:
         failingSince: { type: string, format: date-time }
         failingShare: { type: number }
         avoided: { type: string }
+        unlistedUrl: { type: string }
     Traffic:
       type: object
       required: [from, to, rows, unknown]

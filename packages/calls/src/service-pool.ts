@@ -24,7 +24,7 @@ import { readLane } from './route/lane-headers.ts';
 import { Operations, type RequestKind } from './route/operation.ts';
 import type { Route, RoutedRequest, Subset } from './route/route.ts';
 import { Router } from './route/router.ts';
-import type { Change, Instance, Source } from './source/source.ts';
+import { type Change, type Instance, isRevoked, type Source } from './source/source.ts';
 
 /** An error message lists at most this many instances or names. */
 const LISTED_MAX = 20;
@@ -87,6 +87,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly #prng: Chance;
   #routing: Omit<Routing, 'service'> | undefined;
   router: Router | undefined;
+  #refusal: Error | undefined;
   #isClosed = false;
 
   constructor(name: string, source: Source, options: ServicePoolOptions = {}) {
@@ -171,7 +172,9 @@ export class ServicePool extends Dispatcher implements Upstream {
     const lanes = routing?.lanes ?? [];
     if (routing === before) return;
     this.#routing = routing;
-    this.router = routing && new Router(routing, this.#prng);
+    const hasRules = routing && (routing.affinity || routing.routes.length + lanes.length > 0);
+    this.router = hasRules ? new Router(routing, this.#prng) : undefined;
+    if (routing?.revoked || before?.revoked) this.#applyRevoked();
 
     const kept = new Set(lanes.map(instanceIdentity));
     const gone = before?.lanes.filter((instance) => !kept.has(instanceIdentity(instance))) ?? [];
@@ -181,8 +184,33 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#onChange({ added: [], changed: lanes.map((after) => ({ after })), removed });
   }
 
+  /** The error with which calls fail while the registry refuses this caller the service. */
+  get refusal(): Error | undefined {
+    return this.#refusal;
+  }
+
+  /** Begins or ends a refusal. Its beginning drops the expired instances, and drains the open connections. */
+  setRefusal(refusal: Error | undefined): void {
+    if (refusal === this.#refusal) return;
+    this.#refusal = refusal;
+    if (refusal) this.drains.drainPresent();
+    this.#applyRevoked();
+  }
+
+  #applyRevoked(): void {
+    const revoked = this.#refusal ? 'all' : this.#routing?.revoked;
+    for (const instance of revoked ? this.#source.all : []) {
+      // A registration may arrive before the news that its id or its login counts again.
+      const staysCallable = !instance.suspect && isServing(instance);
+      if (!staysCallable && isRevoked(instance, revoked)) this.drains.drain(instance);
+    }
+    this.#source.setRevoked?.(revoked);
+  }
+
   /** Routes a request and picks its first instance. It also gives the request its session. */
   #chooseFirst(request: RoutedRequest & Partial<Call>, nowMs?: number) {
+    if (this.#refusal) throw this.#refusal;
+
     const router = this.router;
     const { scheme, kind } = request;
     const session = router?.readSession?.(request);

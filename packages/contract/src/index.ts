@@ -217,6 +217,7 @@ export {
   RENEW_IDS_MAX,
   REPORT_BYTES_MAX,
   type ReportRow,
+  type Revoked,
   type Routing,
   type ServerFrame,
   type ServiceEvent,

@@ -189,6 +189,7 @@ const keepIf =
 /** Each member that only the registry or an importer writes needs a decoder here. */
 export const REGISTRY_MEMBERS: Record<Exclude<keyof StoredInstance, keyof InstancePut>, Decoder> = {
   registeredAt: keepIf(isTime),
+  loginId: keepIf(isLabel),
   loadReportedAt: keepIf(isTime),
   servingSince: keepIf(isTime),
   origin: keepIf(isOriginName),

@@ -163,7 +163,10 @@ export function describeConnections({ calls, errors }: TrafficRow): string {
 const SUBJECTS = { service: 'Service', version: 'Version', operation: 'Operation', instance: 'Instance' };
 
 /** Returns a sentence without its full stop, such as `Version 2.0 has failed 30 % of its calls`. */
-export function describeProblem({ by, label, failingShare, avoided }: TrafficProblem): string {
+export function describeProblem({ by, label, failingShare, avoided, unlistedUrl }: TrafficProblem): string {
+  if (unlistedUrl && !failingShare)
+    return `Instance ${label} has got calls at ${unlistedUrl} while it was not listed`;
+
   const failure = failingShare && `has failed ${Math.round(100 * failingShare)}\u00a0% of its calls`;
   return `${SUBJECTS[by]} ${label || '(none)'} ${failure || `is ${avoided}`}`;
 }

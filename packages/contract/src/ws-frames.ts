@@ -45,7 +45,9 @@ export type ReportRow = {
   readonly lane?: string;
   /** Why the client avoids the instance, and whether it has ejected it. */
   readonly avoided?: string;
-  /** So many of the calls with the status 200 were connections of plain TCP. */
+  /** The instance has expired, and the client has kept it at this URL. */
+  readonly unlistedUrl?: string;
+  /** The number of calls with the status 200 that were connections of plain TCP. */
   readonly connections?: number;
   readonly ejected?: boolean;
   readonly operation?: string;
@@ -175,6 +177,15 @@ export type Routing = {
   readonly affinity?: Rules['affinity'];
   /** The instances that are in a lane. No other frame and no list has them. */
   readonly lanes: readonly Instance[];
+  readonly revoked?: Revoked;
+};
+
+/** The expired instances of a service that no caller may keep, although they may still answer. */
+export type Revoked = {
+  /** The `loginId` of each login that has been revoked or removed. */
+  readonly logins: readonly string[];
+  /** The ids of the instances that an operator has deregistered by force. */
+  readonly instances: readonly string[];
 };
 
 export type GapReason = 'compacted' | 'overflow' | 'epoch';

@@ -3,6 +3,7 @@
 import { MemoryBudget, Refusals } from '@muster/admission';
 import {
   createGateway,
+  createRegistrants,
   createV1,
   findCurrentUser,
   type GatewayOptions,
@@ -25,6 +26,7 @@ import {
   Registry,
   type RegistryOptions,
   withAudit,
+  withLoginIds,
 } from '@muster/registry';
 import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.ts';
 import { formatExpiries, type TlsPorts } from './certificate-metrics.ts';
@@ -78,8 +80,13 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
   const { queryPeers: askMembers, entry, isLeader } = options;
   const compact: typeof options.api.compact = (...args) =>
     registry.events.guardCompaction(() => audited.compact(...args));
-  const identify: AuditOptions['identify'] = async (call) => (await findCurrentUser(options, call)).name;
-  const audited = withAudit(options.api, { ...runtime, identify });
+  const findUser = findCurrentUser.bind(undefined, options);
+  const registrants = options.identities && createRegistrants(options.role, options.identities, findUser);
+  const noteLogin: Registry['revocations']['noteLogin'] = (...args) =>
+    registry.revocations.noteLogin(...args);
+  const marked = registrants ? withLoginIds({ api: options.api, registrants, noteLogin }) : options.api;
+  const identify: AuditOptions['identify'] = async (call) => (await findUser(call)).name;
+  const audited = withAudit(marked, { ...runtime, identify });
   const api: typeof audited = Object.create(audited, { compact: { value: compact } });
   const gateways = new Gateways(
     { ...runtime, api: options.ownApi ?? api },
@@ -90,7 +97,8 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
     ...runtime,
     ...runtime.policy.history,
     ...options,
-    users: accounts && { api, accounts, identify: (call) => findCurrentUser(options, call) },
+    users: accounts && { api, accounts, identify: findUser },
+    registrants,
     api: entry ? gateways.serve(entry, api) : api,
     allowsLanes: runtime.policy.allowsLanes,
     isMember: isLeader !== undefined,
@@ -105,6 +113,7 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
   const left = new AbortController();
   registry.rollouts.drive(isLeader ?? gateways.claim, left.signal);
   registry.routing.follow(left.signal);
+  if (registrants) registry.revocations.run(registrants, isLeader ?? gateways.claim, left.signal);
   const help = "Callers' reports on their traffic, by what became of them.";
   runtime.metrics.addCounter('muster_traffic_reports_total', help, ['result'], () =>
     Object.entries(registry.traffic.reports).map(([result, total]) => [{ result }, total]),

@@ -7,6 +7,7 @@ export type { Accounts } from './identity/accounts.ts';
 export { Identities } from './identity/identities.ts';
 export { actAs, withIdentities } from './identity/identity-api.ts';
 export type { KeyOptions } from './identity/issuer-keys.ts';
+export { createRegistrants } from './identity/registrants.ts';
 export { defaultClientBytes } from './limits/default-memory-budget.ts';
 export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits/gateway-limits.ts';
 export type { HistogramName } from './ops/metric-names.ts';

@@ -14,6 +14,8 @@ export {
   type RegistryLimits,
   type RegistryOptions,
 } from './registry.ts';
+export { withLoginIds } from './revocation/login-ids.ts';
+export type { Registrants } from './revocation/revocations.ts';
 export { toRulesKey } from './routing/keys.ts';
 export { Origins } from './routing/origins.ts';
 export type { RoutingTable } from './routing/routing-table.ts';

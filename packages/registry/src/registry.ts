@@ -26,6 +26,7 @@ import { Session } from './election/session.ts';
 import { EVENT_LIMITS, type EventQuery, Events } from './events/events.ts';
 import type { EventLimits } from './events/recorder.ts';
 import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './feeds/service-feeds.ts';
+import { type Registrants, Revocations, toLoginId } from './revocation/revocations.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
 import { RoutingTable } from './routing/routing-table.ts';
 import { RulesStore } from './routing/rules.ts';
@@ -41,7 +42,7 @@ import { type TrafficQuery, TrafficReader } from './traffic/traffic.ts';
 import { TrafficTable } from './traffic/traffic-table.ts';
 import { noProberWarning } from './writer/checks.ts';
 import type { Change, Precondition } from './writer/compare-and-set.ts';
-import { deregister } from './writer/deregister.ts';
+import { deregister, deregisterIfListed } from './writer/deregister.ts';
 import { noSuchInstance } from './writer/errors.ts';
 import { loopbackWarning } from './writer/loopback-warning.ts';
 import { clearOverride, patchOverride, undrain } from './writer/overrides.ts';
@@ -64,6 +65,7 @@ export type RegistryOptions = StoreOptions &
   Partial<EventLimits> & {
     readonly limits?: RegistryLimits;
     readonly users?: Users | undefined;
+    readonly registrants?: Registrants | undefined;
     /** Calls with the server's own permissions, if `api` cannot do that with `internal`. */
     readonly ownApi?: EtcdApi;
     /** Whether the store is in this process, so that a serializable read costs no round trip. */
@@ -112,6 +114,9 @@ export class Registry {
   /** Reads and changes rules, and which namespaces allow lanes. */
   readonly rules: RulesStore;
   readonly rollouts: Rollouts;
+  /** Ends the calls to what a revoked login has registered, once a server has it `run`. */
+  readonly revocations: Revocations;
+  readonly #registrants: Registrants | undefined;
   readonly #events: Events;
   readonly #isMember: boolean;
   readonly #peerQueries: PeerQueries;
@@ -130,6 +135,8 @@ export class Registry {
     );
     const table = (this.routing = new RoutingTable(session, options.allowsLanes ?? false));
     this.rules = new RulesStore(context, session, table);
+    this.revocations = new Revocations(context, session, table);
+    this.#registrants = options.registrants;
     this.cache = new ServiceCache(context, this, options);
     this.observers = new Observers(context.clock, limits.observers, options.users);
     const { trafficRows, ...eventLimits } = { ...HISTORY_LIMITS, ...options };
@@ -165,8 +172,20 @@ export class Registry {
    * const name = { ns: 'default', service: 'orders', id: 'a' };
    * const { lease, ttlSeconds } = await registry.register(name, { url: 'http://10.0.0.7:8080' }, { token });
    */
-  register(name: InstanceId, fields: InstancePut, call: CallOptions, precondition?: Precondition) {
-    return register(this.#begin(name, call, precondition), fields, this.#isMember);
+  async register(name: InstanceId, fields: InstancePut, call: CallOptions, precondition?: Precondition) {
+    const hasLogin = async (loginId: string | undefined) => {
+      const own =
+        this.#registrants?.covers(call) && (await this.#registrants.identify(call, !fields.permanent));
+      return !own || toLoginId(own) === loginId;
+    };
+    const registered = await register(
+      this.#begin(name, call, precondition),
+      fields,
+      this.#isMember,
+      hasLogin,
+    );
+    await this.revocations.restoreInstance(name);
+    return registered;
   }
 
   /** Says why a registration may get no calls: nobody runs its check, or its address is local. It never rejects. */
@@ -190,6 +209,17 @@ export class Registry {
    */
   deregister(name: InstanceId, lease: bigint | undefined, call: CallOptions, precondition?: Precondition) {
     return deregister(this.#begin(name, call, precondition), lease);
+  }
+
+  /** Works like `deregister`, but also for an instance that is not listed. Callers that have kept it since it expired drop it. */
+  async forceDeregister(
+    name: InstanceId,
+    lease: bigint | undefined,
+    call: CallOptions,
+    precondition?: Precondition,
+  ) {
+    await deregisterIfListed(this.#begin(name, call, precondition), lease);
+    return this.revocations.revokeInstance(name);
   }
 
   /**

@@ -68,7 +68,7 @@ export class Copies {
       const name = instanceOfKey(key);
       const stored = decodeStored(toBytes(this.#entries.get(key)?.value ?? ''));
       if (!name || !stored) continue;
-      const { permanent, origin, cluster, registeredAt, override, ...fields } = stored;
+      const { permanent, origin, cluster, registeredAt, loginId, override, ...fields } = stored;
       yield { service: name.service, id: name.id.slice(0, -this.#suffix.length), ...fields };
     }
   }
@@ -85,6 +85,7 @@ export class Copies {
     const value = JSON.stringify({
       ...wanted,
       registeredAt: before?.registeredAt ?? new Date().toISOString(),
+      loginId: before?.loginId,
       override: override && decodeOverride(toBytes(override.value)),
     });
     if (entry?.value === value || (before && isDeepStrictEqual(before, decodeStored(utf8(value)))))

@@ -77,10 +77,20 @@ export class Drains {
     this.#drains.delete(identity);
   }
 
+  /** Drains the present connections to an instance, whatever the registry says of it. */
+  drain(instance: Instance): void {
+    this.#connections.get(instanceIdentity(instance))?.forEach(beginDrain);
+  }
+
+  /** Drains the present connections to all instances. */
+  drainPresent(): void {
+    for (const connections of this.#connections.values()) connections.forEach(beginDrain);
+  }
+
   /** Drains all present and future connections, whatever the registry says of their instances. */
   drainAll(): void {
     this.#isDrainingAll = true;
-    for (const connections of this.#connections.values()) connections.forEach(beginDrain);
+    this.drainPresent();
   }
 
   #noteDrain(identity: string, takesCalls: boolean): void {

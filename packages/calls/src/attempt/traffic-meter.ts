@@ -3,7 +3,7 @@ import type { Target } from '../pick/target.ts';
 
 const { relativeAccuracy, lastBin } = LATENCY_SKETCH;
 const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy));
-/** This many instances get a row each, or twice as many if they have errors. Further instances share a row for each version and zone. */
+/** This many instances get a row each, or twice as many if they have errors or have expired. Further instances share a row for each version and zone. */
 const ROWS_MAX = 250;
 
 function findBin(latencyMs: number): number {
@@ -145,7 +145,13 @@ export class TrafficMeter {
     const rows: ReportRow[] = taken.map(([key, row]) => {
       const avoided = typeof key === 'object' && this.explainAvoidance(key);
       if (avoided) this.#add(key, false);
-      return { ...row.toReport(this.#service), ...(avoided && { avoided, ejected: key.wasEjected }) };
+      const report = row.toReport(this.#service);
+      const unlistedUrl = typeof key === 'object' && report.calls > report.errors && findUnlistedUrl(key);
+      return {
+        ...report,
+        ...(unlistedUrl && { unlistedUrl }),
+        ...(avoided && { avoided, ejected: key.wasEjected }),
+      };
     });
     for (const [from, meter] of this.#callers) for (const row of meter.take()) rows.push({ ...row, from });
     return rows;
@@ -158,7 +164,7 @@ export class TrafficMeter {
 
   #add(target: Target | undefined, hasError: boolean): Row {
     const { size } = this.#rows;
-    const hasRoom = size < ROWS_MAX * (hasError ? 2 : 1);
+    const hasRoom = size < ROWS_MAX * (hasError || target?.instance.suspect ? 2 : 1);
     const { id = '', version, zone } = (size < 3 * ROWS_MAX && target?.instance) || {};
     const labels = target && {
       instance: hasRoom ? id : '',
@@ -172,6 +178,10 @@ export class TrafficMeter {
     return row;
   }
 }
+
+/** Returns the URL of an expired instance, in the characters and the length that a report takes. */
+const findUnlistedUrl = ({ instance }: Target) =>
+  instance.suspect && instance.url?.slice(0, 256).replace(/[^!-~]/g, '?');
 
 /** A direct write to the store may have given an instance longer labels than a report takes. */
 const cut = (label: string, length: number) => [...label].slice(0, length).join('');

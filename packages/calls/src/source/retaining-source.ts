@@ -1,8 +1,8 @@
 import type { Chance, Clock, Timer } from '@muster/base';
-import { instanceIdentity, isServing, REGISTRATION_TTL_MS } from '@muster/contract';
+import { instanceIdentity, isServing, REGISTRATION_TTL_MS, type Revoked } from '@muster/contract';
 import { Listeners, type Off } from '@muster/contract/client';
 import type { Probe, ProbeResult } from './probe.ts';
-import type { Change, Instance, Source } from './source.ts';
+import { type Change, type Instance, isRevoked, type Source } from './source.ts';
 
 /** A retained instance is probed about this often. */
 export const PROBE_INTERVAL_MS = 15_000;
@@ -56,6 +56,7 @@ export class RetainingSource implements Source {
   readonly #vacant = new Map<string, number>();
   /** The instances that the next emitted change includes, by identity. */
   readonly #touched = new Map<string, Instance>();
+  #revoked: Revoked | 'all' | undefined;
   readonly #off: Off;
   #unfiltered: Promise<Source | undefined> | undefined;
   #report: Timer | undefined;
@@ -87,6 +88,13 @@ export class RetainingSource implements Source {
   /** Records that the instance's process has ended. The instance is then not retained, even if another process accepts connections at its URL. */
   reportConnectionRefused(instance: Instance): void {
     this.#vacate(instance);
+    this.#publish();
+  }
+
+  /** Drops the suspects that are revoked, and retains no such instance from now on. */
+  setRevoked(revoked: Revoked | 'all' | undefined): void {
+    this.#revoked = revoked;
+    for (const [url, { instance }] of this.#retained) if (isRevoked(instance, revoked)) this.#dropAt(url);
     this.#publish();
   }
 
@@ -163,6 +171,7 @@ export class RetainingSource implements Source {
     const { probe } = this.#options;
     const identity = instanceIdentity(instance);
     if (!probe || url === undefined || !isServing(instance) || instance.cluster !== undefined) return;
+    if (isRevoked(instance, this.#revoked)) return;
 
     if (!this.#hasRetained) for (const registered of this.#source.all) this.#setRegistered(registered, true);
     this.#hasRetained = true;

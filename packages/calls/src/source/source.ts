@@ -1,4 +1,4 @@
-import type { Instance as RegisteredInstance } from '@muster/contract';
+import type { Instance as RegisteredInstance, Revoked } from '@muster/contract';
 import type { Off } from '@muster/contract/client';
 
 /**
@@ -25,5 +25,12 @@ export type Source = {
   on(event: 'change', listener: (change: Change) => void): Off;
   /** Tells the source that the instance's port is closed, or that another server has the port. */
   reportConnectionRefused?(instance: Instance): void;
+  /** Tells the source which expired instances it must not keep. */
+  setRevoked?(revoked: Revoked | 'all' | undefined): void;
   close(): Promise<void>;
 };
+
+export function isRevoked({ id, loginId = '' }: Instance, revoked: Revoked | 'all' | undefined): boolean {
+  if (revoked === undefined) return false;
+  return revoked === 'all' || revoked.logins.includes(loginId) || revoked.instances.includes(id);
+}

@@ -1347,6 +1347,8 @@ export interface components {
             healthReason?: string;
             /** @description How busy it is, in a unit of its owner's choice. */
             load?: number;
+            /** @description Stands for the login that registered the instance, while users are on. Calls end when that login is revoked. */
+            loginId?: string;
             /**
              * Format: date-time
              * @description When a heartbeat brought this `load`.
@@ -1521,6 +1523,8 @@ export interface components {
             failingShare?: number;
             /** @description Why callers have ejected or avoid this instance, while they do */
             avoided?: string;
+            /** @description The URL of an instance that has expired, while callers still get answers from it */
+            unlistedUrl?: string;
             /** @description With `by=service`, up to three parts of the service that fail or are avoided now, if any */
             problems?: components["schemas"]["TrafficProblem"][];
             /** @description The counts for each ten seconds that had calls, oldest first. The last may be incomplete. */
@@ -1538,6 +1542,7 @@ export interface components {
             failingSince?: string;
             failingShare?: number;
             avoided?: string;
+            unlistedUrl?: string;
         };
         Traffic: {
             /**
@@ -3524,6 +3529,8 @@ export interface operations {
                 lane?: components["parameters"]["lane"];
                 /** @description Deregister only if the instance still has this lease. Otherwise the response is 409. */
                 leaseId?: components["schemas"]["LeaseId"];
+                /** @description Succeed even if the instance is not listed, and end the calls of callers that have kept it since it expired. */
+                force?: boolean;
             };
             header?: {
                 /** @description ETags, or `*`. */

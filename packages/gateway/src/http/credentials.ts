@@ -91,6 +91,11 @@ function withoutScheme(token: string): string {
   return token.startsWith('Bearer ') ? token.slice('Bearer '.length) : token;
 }
 
+const certificates = new WeakMap<Socket, Uint8Array>();
+
+/** Returns, in DER, the certificate whose name `getCommonName` has read. It is still known when the connection has closed. */
+export const getCertificate = (socket: Socket | undefined) => socket && certificates.get(socket);
+
 const names = new WeakMap<Socket, string | null>();
 
 /**
@@ -103,6 +108,7 @@ export function getCommonName(socket: Socket | undefined): string | null {
   if (!names.has(tls)) {
     // Despite its types, Node returns null once the connection is closed, and an empty object without a certificate.
     const certificate = tls.getPeerCertificate();
+    if (certificate?.raw) certificates.set(tls, certificate.raw);
     // With several names the last wins, as in Go.
     names.set(tls, certificate && ([certificate.subject?.CN].flat().at(-1) ?? ''));
   }

@@ -156,14 +156,11 @@ export class Identities {
   }
 
   /** Resolves with when the login of a call expires, and with the ids of its key or rules. Rejects as `identify` does. */
-  async findLifetime(
-    call: CallOptions,
-  ): Promise<{ readonly endsAtMs: number; readonly ids: readonly string[] }> {
+  async findLifetime(call: CallOptions): Promise<Lifetime> {
     const { token, certificate } = call;
     if (token === undefined ? call.certificateName : token.startsWith(CERTIFICATE)) {
       if (certificate === undefined) throw new KvError('INVALID_AUTH_TOKEN');
-      const parsed = new X509Certificate(certificate);
-      return { endsAtMs: Date.parse(parsed.validTo), ids: [toKeyId(parsed)] };
+      return readLifetime(certificate);
     }
     const identity = this.covers(token)
       ? await this.identify(token as string, withoutCredentials(call))
@@ -341,6 +338,21 @@ export class Identities {
     // The oldest tokens come first, and usually end first.
     for (const [token, { proof }] of this.#known) if (proof && this.recall(token)) break;
   }
+}
+
+type Lifetime = { readonly endsAtMs: number; readonly ids: readonly string[] };
+
+/** The calls of a connection share one certificate, which is parsed once. */
+const lifetimes = new WeakMap<Uint8Array, Lifetime>();
+
+function readLifetime(certificate: Uint8Array): Lifetime {
+  const known = lifetimes.get(certificate);
+  if (known) return known;
+
+  const parsed = new X509Certificate(certificate);
+  const lifetime = { endsAtMs: Date.parse(parsed.validTo), ids: [toKeyId(parsed)] };
+  lifetimes.set(certificate, lifetime);
+  return lifetime;
 }
 
 /** Returns what a token claims, which is not to be trusted yet. */

@@ -145,7 +145,7 @@ export type CallOptions = {
   readonly login?: { user?: Exclude<Origin, string>; isProven: boolean; ended?: AbortSignal | undefined };
   /** The common name of the verified client certificate. As in etcd, it is the user of calls without a token. */
   readonly certificateName?: string;
-  /** That certificate in DER. Only `createToken` needs it. */
+  /** That certificate in DER. Scoped tokens and registrations end when its key is revoked. */
   readonly certificate?: Uint8Array | undefined;
   /**
    * The call runs as this user, provided that its own login has the role root. This is Muster's extension, by which a stand-alone

@@ -192,6 +192,8 @@ export class ExpiredInstances {
     const { clock, prng } = this.#session.context;
     const { snapshot } = await this.#session.call((call) => this.#catalog.read({ ns, service }, call));
     if (this.#closed.signal.aborted) throw new KvError('CANCELED');
+    const applyRevoked = () => retaining.setRevoked(this.#routing.get({ ns, service })?.revoked);
+    const unsubscribe = this.#routing.subscribe({ ns, service }, applyRevoked);
     let emit = (_: Change): void => {};
     const source = {
       all: snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value)),
@@ -199,7 +201,7 @@ export class ExpiredInstances {
         emit = listener;
         return () => {};
       },
-      async close() {},
+      close: async () => unsubscribe(),
     };
     const probe: Probe = (url, done) => {
       const check = () => void this.#dropIfTaken(followed, url);
@@ -215,6 +217,7 @@ export class ExpiredInstances {
       };
     };
     const retaining = new RetainingSource(source, { clock, prng, probe });
+    applyRevoked();
     const followed: Followed = { ns, service, retaining, emit, published: [] };
     retaining.suspectsChanged.add(() => void this.#announce(followed));
     this.#followed.set(ns, (this.#followed.get(ns) ?? new Map()).set(service, followed));

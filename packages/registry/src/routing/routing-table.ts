@@ -7,6 +7,7 @@ import type { Session } from '../election/session.ts';
 import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
 import { decodeRules, parseRoutingKey, ROUTING_PREFIX, type RulesDocument, type ServiceId } from './keys.ts';
 import { Origins } from './origins.ts';
+import { RevocationTable } from './revocation-table.ts';
 
 /** Limits a service's instances in lanes, because every caller gets them all at each change. The oldest instances are kept. */
 const LANES_MAX = { instances: 200, chars: 256 * 1024 };
@@ -34,6 +35,7 @@ export class RoutingTable {
   changedFrom = 0;
   /** The keys of imports' origins lie beside the keys of rules, so the same watch follows both. */
   readonly origins: Origins;
+  readonly revocations = new RevocationTable();
   readonly #session: Session;
   readonly #reflector: Reflector;
   readonly #allowsLanes: boolean;
@@ -101,7 +103,7 @@ export class RoutingTable {
     this.#reflector.restart();
   }
 
-  /** Returns `undefined` for a service that has neither rules nor lanes. */
+  /** Returns `undefined` for a service that has no rules, lanes or revocations. */
   get({ ns, service }: ServiceId): Routing | undefined {
     return this.#entries.get(`${ns}/${service}`)?.routing;
   }
@@ -167,6 +169,7 @@ export class RoutingTable {
       entry.lanes.clear();
     }
     this.#allowed.clear();
+    this.revocations.clear();
     this.#isLoaded = true;
     const puts = listed.kvs.map((kv) => ({ type: 'put', kv }));
     this.#apply(puts, listed.revision, true);
@@ -179,6 +182,9 @@ export class RoutingTable {
     const touched = new Set(isLoad ? this.#entries.values() : []);
     for (const { type, kv } of changes) {
       const key = utf8Text(kv.key);
+      const recorded = this.revocations.apply(key, type === 'put', kv);
+      if (recorded) touched.add(this.#ensure(recorded));
+
       const parsed = parseRoutingKey(key);
       if (parsed?.kind === 'lanes') {
         if (type === 'put') this.#allowed.set(parsed.ns, this.allowsLanes(kv.value));
@@ -236,9 +242,10 @@ export class RoutingTable {
         'the lanes of a service exceed their limits, so some get no calls',
       );
     const { routes = [], affinity } = rules ?? {};
-    const routing =
-      affinity || routes.length + lanes.length > 0 ? { service, routes, affinity, lanes } : undefined;
-    if (!rules && entry.lanes.size === 0) this.#entries.delete(`${ns}/${service}`);
+    const revoked = this.revocations.findRevoked({ ns, service });
+    const isNeeded = affinity || revoked || routes.length + lanes.length > 0;
+    const routing = isNeeded ? { service, routes, affinity, lanes, ...(revoked && { revoked }) } : undefined;
+    if (!rules && !revoked && entry.lanes.size === 0) this.#entries.delete(`${ns}/${service}`);
     if (JSON.stringify(routing) === JSON.stringify(entry.routing)) return;
     entry.routing = routing;
     for (const name of [service, '*'])

@@ -135,21 +135,21 @@ export function findAuthor(value: Uint8Array): Author | undefined {
 }
 
 /** Whether a registration names the address that is stored. */
-export function isAt(put: InstancePut, before: StoredInstance | undefined): boolean {
+export function isAt(
+  put: Pick<InstancePut, 'url' | 'address' | 'port'>,
+  before: StoredInstance | undefined,
+): boolean {
   return put.url === before?.url && put.address === before?.address && put.port === before?.port;
 }
 
-/** Whether storing `value` would change nothing. A verdict and a user's file may have put the members in another order. */
-export function isSameDocument(
-  kv: KeyValue,
-  value: Uint8Array,
-  { check, permanent }: StoredInstance,
-): boolean {
+/** Whether storing `value` would change nothing but the `loginId`. A verdict and a user's file may have put the members in another order. */
+export function isSameDocument(kv: KeyValue, value: Uint8Array, listed: StoredInstance | undefined): boolean {
   if (equalBytes(kv.value, value)) return true;
-  return (
-    Boolean(check ?? permanent ?? findAuthor(kv.value)) &&
-    isDeepStrictEqual(decodeStored(kv.value), decodeStored(value))
-  );
+  if (!listed) return false;
+
+  const { loginId, ...own } = listed;
+  const mayDifferInForm = Boolean(own.check ?? own.permanent ?? loginId ?? findAuthor(kv.value));
+  return mayDifferInForm && isDeepStrictEqual(own, decodeStored(value));
 }
 
 /** A changed load alone is written at most this often. A load differs at every heartbeat, and every write wakes every subscriber. */

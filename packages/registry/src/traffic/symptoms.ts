@@ -6,6 +6,8 @@ import { Counters } from './counters.ts';
 export const FAILING = { share: 0.05, excess: 2, errors: 5, slots: 7 };
 /** Among many callers some always avoid an instance by chance, so this share of the reports must say so. */
 const AVOIDED_SHARE = 0.25;
+/** An instance counts as called without being listed for so many slots, unless a later report says otherwise. */
+const UNLISTED_SLOTS = 3;
 const PROBLEMS_MAX = 3;
 
 export type Symptoms = Omit<TrafficProblem, 'by' | 'label'>;
@@ -17,6 +19,8 @@ export class Cell extends Counters {
   /** How many of the reports avoid the instance, and the latest reason. */
   avoidances = 0;
   avoided = '';
+  /** The URL at which the instance has answered although it had expired. */
+  unlistedUrl: string | undefined;
 }
 
 /** `cells` has a place for each slot, newest first. */
@@ -27,7 +31,12 @@ export function findSymptoms(cells: readonly (Cell | undefined)[]): Symptoms {
   const avoided = isAvoided && (cells[0]?.avoided || cells[1]?.avoided);
   const failingSince = cells.slice(0, FAILING.slots).find((cell) => cell?.failingSince)?.failingSince;
   const failingShare = failingSince && sum('errors') >= FAILING.errors && findErrorShare(cells);
-  return { ...(failingShare && { failingShare, failingSince }), ...(avoided && { avoided }) };
+  const unlistedUrl = cells.slice(0, UNLISTED_SLOTS).find((cell) => cell?.calls)?.unlistedUrl;
+  return {
+    ...(unlistedUrl && { unlistedUrl }),
+    ...(failingShare && { failingShare, failingSince }),
+    ...(avoided && { avoided }),
+  };
 }
 
 /**

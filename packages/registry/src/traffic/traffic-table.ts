@@ -144,7 +144,10 @@ export class TrafficTable {
       for (const { services } of this.#slots.slice(-FAILING.slots))
         for (const [label, cell] of services.get(name)?.[by] ?? [])
           if (label !== null || by === 'service')
-            isSuspect.set(label, isSuspect.get(label) || cell.failingSince || cell.avoided);
+            isSuspect.set(
+              label,
+              isSuspect.get(label) || cell.failingSince || cell.avoided || cell.unlistedUrl,
+            );
       const found = [...isSuspect.keys()]
         .filter((label) => isSuspect.get(label))
         .map((label) => ({
@@ -152,7 +155,7 @@ export class TrafficTable {
           label: label?.toWellFormed() ?? service,
           ...findSymptoms(this.#listCells(name, by, label)),
         }))
-        .filter(({ failingShare, avoided }) => failingShare || avoided);
+        .filter(({ failingShare, avoided, unlistedUrl }) => failingShare || avoided || unlistedUrl);
       // If all versions, operations or instances fail, none of them is the cause.
       if (problems.length === 0 || found.length < isSuspect.size) problems.push(...found);
     }
@@ -183,7 +186,8 @@ export class TrafficTable {
     const count = (by: Kind, wanted: Label): void => {
       const table = cells[by];
       // A quarter of the room is reserved for versions and errors, which matter most, and another quarter for further services.
-      const room = this.#cellsMax * (errors > 0 || row.avoided || by === 'version' ? 0.75 : 0.5);
+      const isUrgent = errors > 0 || row.avoided || row.unlistedUrl || by === 'version';
+      const room = this.#cellsMax * (isUrgent ? 0.75 : 0.5);
       const label = table.has(wanted) || (slot[used] < room && table.size < LABELS_MAX) ? wanted : null;
       let cell = table.get(label);
       if (!cell) {
@@ -191,6 +195,7 @@ export class TrafficTable {
         slot[used]++;
       }
       cell.add(counts).reports++;
+      if (by === 'instance' && label !== null && calls > 0) cell.unlistedUrl = row.unlistedUrl;
       if (row.avoided && by === 'instance') {
         cell.avoided = row.avoided;
         cell.avoidances++;

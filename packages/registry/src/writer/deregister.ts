@@ -3,11 +3,13 @@ import {
   computeEffectiveFields,
   decodeStored,
   hasAddress,
+  ifAbsent,
   ifLease,
   ifModRevision,
   KvError,
   NO_SPACE_REMEDY,
   type StoredInstance,
+  unless,
   wantsCalls,
   withMembers,
 } from '@muster/contract';
@@ -32,6 +34,16 @@ export async function deregister(change: Change, lease: bigint | undefined): Pro
     if (header !== 'conflict') return header;
   }
   throw conflict();
+}
+
+/** Works like `deregister`, but accepts an instance that is not listed, if the client would be permitted to delete it. */
+export async function deregisterIfListed(change: Change, lease: bigint | undefined): Promise<void> {
+  const { context, key, call } = change;
+  if (await unless('NOT_FOUND', deregister(change, lease))) return;
+
+  const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key } }];
+  const { succeeded } = await context.api.txn({ compare: [ifAbsent(key)], success, failure: [] }, call);
+  if (!succeeded) throw conflict();
 }
 
 /**

@@ -43,8 +43,13 @@ export type Registered = {
 
 const NO_LEASE: Lease = { lease: 0n, ttlSeconds: 0 };
 
-/** See `Registry.register`. */
-export async function register(change: Change, fields: InstancePut, isMember: boolean): Promise<Registered> {
+/** See `Registry.register`. `hasLogin` tells whether a `loginId` is that of the client, since another login takes the instance over. */
+export async function register(
+  change: Change,
+  fields: InstancePut,
+  isMember: boolean,
+  hasLogin: (loginId: string | undefined) => Promise<boolean>,
+): Promise<Registered> {
   const { context, name, key, call } = change;
   const { put, ttlSeconds, lease: wanted } = parseRegistration(fields);
   assert(
@@ -85,7 +90,8 @@ export async function register(change: Change, fields: InstancePut, isMember: bo
       );
       const index = await planCheckKeys(change, held.lease, stored, put.check?.headers);
       const isIndexed = index.operations.length === 0;
-      if (kept && kv?.lease === kept.lease && isIndexed && isSameDocument(kv, value, stored)) {
+      const isSame = kept && kv?.lease === kept.lease && isIndexed && isSameDocument(kv, value, listed);
+      if (isSame && (await hasLogin(listed?.loginId))) {
         return { header, created: false, ...kept, modRevision: kv.modRevision };
       }
       const transaction = { ...index, compares: [...index.compares, ...lasting.unchanged] };

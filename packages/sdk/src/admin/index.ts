@@ -159,6 +159,12 @@ export function deregisterInstance(instance: InstanceName, leaseId?: string): Ap
   return { method: 'DELETE', path, query: { ...query, leaseId } };
 }
 
+/** Deregisters an instance whether or not it is listed, so that callers which have kept it since it expired stop calling it. */
+export function forceDeregisterInstance(instance: InstanceName): ApiRequest<undefined> {
+  const { path, query } = locateInstance(instance);
+  return { method: 'DELETE', path, query: { ...query, force: true } };
+}
+
 /** Lists the members and the leader, as the answering server sees them. */
 export const listMembers = (): ApiRequest<ClusterState> => ({ path: '/v1/members' });
 

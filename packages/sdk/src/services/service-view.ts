@@ -47,7 +47,8 @@ export type DiscoverOptions = InstanceFilter & {
 
 /**
  * Why an instance left the view. The registry reports only the deletion, so an instance that was draining, down or
- * permanent counts as deregistered, and any other as expired.
+ * permanent counts as deregistered, and any other as expired. `filtered` says that it no longer passes the view's filter, or that
+ * this caller may no longer look the service up.
  */
 export type RemovalReason = 'deregistered' | 'expired' | 'filtered';
 
@@ -99,6 +100,8 @@ export interface ServiceView extends AsyncDisposable {
 /** A view that also tells the platform which store its `revision` belongs to, and how calls are routed. */
 export type InternalView = ServiceView & {
   readonly epoch: string;
+  /** The refusal that has made the view stale, if any. */
+  readonly error?: MusterError | undefined;
   /** By service. Only a view with `calls` has any. */
   readonly routing: ReadonlyMap<string, Routing>;
   readonly routingChanged: Listeners<void>;
@@ -185,7 +188,11 @@ export class LiveServiceView implements InternalView {
         onRouting: ({ services, replace }) => {
           if (replace) this.routing.clear();
           for (const serviceRouting of services) {
-            if (serviceRouting.affinity || serviceRouting.routes.length + serviceRouting.lanes.length > 0)
+            if (
+              serviceRouting.affinity ||
+              serviceRouting.revoked ||
+              serviceRouting.routes.length + serviceRouting.lanes.length > 0
+            )
               this.routing.set(serviceRouting.service, serviceRouting);
             else this.routing.delete(serviceRouting.service);
           }

@@ -8,12 +8,15 @@ export const SERVICE = 'orders';
 /** No more than this many instances start in a run, so that a call can try all within its timeout. */
 const INSTANCES_MAX = 9;
 const DRAIN_MS = 1_000;
+/** The time between the deletion of a revoked login's instances and the news for callers. */
+const GRACE_MS = 6_000;
 
 export type SimInstance = Server & {
   readonly url: string;
   readonly zone: string | undefined;
   state: 'starting' | 'up' | 'draining' | 'ended';
   declared: Declared;
+  loginId: string;
   endedAtMs?: number;
   /** Whether the instance can reach the registry. */
   isLinked: boolean;
@@ -66,6 +69,7 @@ export class Fleet {
       zone: prng.pick(zones),
       state: 'up',
       declared: { status: 'up', health: 'passing' },
+      loginId: `key of i${this.instances.length}`,
       isLinked: true,
       renewedAtMs: 0,
       changedAtMs: undefined,
@@ -150,6 +154,36 @@ export class Fleet {
     ])();
   }
 
+  /** Revokes the logins of some instances, or refuses the caller's own login for a while. */
+  disturbLogins(): void {
+    const { clock, prng, registry, note } = this.#parts;
+    if (prng.chance(0.5)) {
+      for (const instance of this.instances)
+        if (instance.state === 'up' && prng.chance(0.6)) this.#revoke(instance);
+      return;
+    }
+
+    const cause = prng.pick(['a withdrawn permission', 'an expired login', 'a wipe'] as const);
+    note(`the caller is refused because of ${cause}`);
+    if (cause === 'a wipe') registry.wipe();
+    registry.setRefusal(cause === 'an expired login' ? 'INVALID_AUTH_TOKEN' : 'PERMISSION_DENIED');
+    clock.schedule(prng.int(100, 30_000), () => registry.setRefusal(undefined));
+  }
+
+  /** The rightful owner registers again with a new key. Any other server keeps listening. */
+  #revoke(instance: SimInstance): void {
+    const { clock, prng, registry, note } = this.#parts;
+    const hasNewKey = instance.isLinked && prng.chance(0.4);
+    note(`the ${instance.loginId} is revoked${hasNewKey ? ' and replaced' : ''}`);
+    registry.delete(instance.id);
+    registry.revoke(SERVICE, instance.loginId, GRACE_MS);
+
+    if (hasNewKey) {
+      instance.loginId = `new ${instance.loginId}`;
+      clock.schedule(prng.int(0, GRACE_MS / 2), () => instance.state === 'up' && this.#put(instance));
+    } else instance.state = 'ended';
+  }
+
   #repeatBad(fault: Fault): void {
     const { clock, prng, note, sendBad } = this.#parts;
     const [count, everyMs] = [prng.int(5, 60), prng.pick([0, 5, 100, 500])];
@@ -183,8 +217,9 @@ export class Fleet {
     return instance.state !== 'ended' || registry.has(instance.id);
   }
 
-  #put({ id, url, zone, declared }: SimInstance, status = declared.status): void {
+  #put({ id, url, zone, declared, loginId }: SimInstance, status = declared.status): void {
     const rest = {
+      loginId,
       health: declared.health,
       weight: 1,
       metadata: {},

@@ -1,6 +1,13 @@
 /** A registry of one service with three members, and the sockets on which one caller follows it. */
 import type { Clock } from '@muster/base';
-import type { ClientFrame, Instance, ServerFrame, ServiceEvent } from '@muster/contract';
+import {
+  type ClientFrame,
+  type Instance,
+  KvError,
+  type ServerFrame,
+  type ServiceEvent,
+} from '@muster/contract';
+import { toProblem } from '../../../../packages/gateway/src/http/problem-details.ts';
 import type { Socket, SocketHandlers } from '../../../../packages/sdk/src/transport/transport.ts';
 
 export const MEMBERS = ['m0:2379', 'm1:2379', 'm2:2379'];
@@ -9,7 +16,8 @@ const LATENCY_MS = 2;
 const HEARTBEAT_MS = 1e8;
 
 /** `id` names the subscription to the service. */
-type Session = { readonly member: string; readonly handlers: SocketHandlers; id?: string };
+type Session = { readonly member: string; readonly handlers: SocketHandlers; id?: string | undefined };
+type Refusal = 'PERMISSION_DENIED' | 'INVALID_AUTH_TOKEN';
 
 export class SimRegistry {
   /** The time at which the caller last lost its socket or got the chance of a new one. */
@@ -17,6 +25,11 @@ export class SimRegistry {
   isReachable = true;
   /** The time at which a frozen member last resumed. */
   resumedAtMs = Number.NEGATIVE_INFINITY;
+  /** The code with which the caller's subscriptions are refused. */
+  refusal: Refusal | undefined;
+  /** Gets each frame of the socket or of the service's subscription, just before the caller does. */
+  onFrame = (_frame: ServerFrame): void => {};
+  #revoked: { readonly service: string; readonly loginId: string }[] = [];
   readonly #clock: Clock;
   readonly #instances = new Map<string, Instance>();
   readonly #writtenAtMs = new Map<string, number>();
@@ -59,8 +72,43 @@ export class SimRegistry {
   wipe(): void {
     this.#instances.clear();
     this.#history = [];
+    this.#revoked = [];
     this.#wipes++;
     this.#disconnect();
+  }
+
+  /** Tells the caller of a revoked login after `graceMs`, unless a wipe takes the login's record first. */
+  revoke(service: string, loginId: string, graceMs: number): void {
+    const revoked = this.#revoked;
+    this.#clock.schedule(graceMs, () => {
+      revoked.push({ service, loginId });
+      for (const session of this.#sessions) this.#sayRevoked(session);
+    });
+  }
+
+  /** Ends the caller's subscription and refuses new ones, or accepts them again. */
+  setRefusal(refusal: Refusal | undefined): void {
+    this.refusal = refusal;
+    this.interruptedAtMs = this.#clock.nowMs();
+    if (!refusal) return;
+
+    for (const session of this.#sessions) {
+      if (session.id !== undefined) this.#refuse(session, session.id, refusal);
+    }
+  }
+
+  #refuse(session: Session, id: string, refusal: Refusal): void {
+    this.#say(session, { t: 'end', id, problem: toProblem(new KvError(refusal)) });
+    session.id = undefined;
+  }
+
+  #sayRevoked(session: Session): void {
+    const [first] = this.#revoked;
+    if (!first || session.id === undefined) return;
+
+    const revoked = { logins: this.#revoked.map(({ loginId }) => loginId), instances: [] };
+    const services = [{ service: first.service, routes: [], lanes: [], revoked }];
+    this.#say(session, { t: 'routing', id: session.id, services });
   }
 
   /** Cuts the caller off, or lets it connect again. */
@@ -108,15 +156,19 @@ export class SimRegistry {
     const rev = this.#history.length;
     const isService = 'service' in sel;
     if (isService) session.id = id;
+    if (this.refusal) return this.#refuse(session, id, this.refusal);
+
     const [epoch, seen] = from?.split('.') ?? [];
     if (epoch === `e${this.#wipes}`) {
       this.#say(session, { t: 'subd', id, mode: 'resume', rev: Number(seen) });
+      this.#sayRevoked(session);
       for (const [i, event] of this.#history.entries())
         if (i >= Number(seen)) this.#say(session, { t: 'ev', id, rev: i + 1, events: [event] });
       this.#say(session, { t: 'bm', id, rev });
       return;
     }
     this.#say(session, { t: 'subd', id, mode: 'snapshot', rev });
+    if (isService) this.#sayRevoked(session);
     if (from) this.#say(session, { t: 'gap', id, reason: 'epoch', from, to: 0 });
     const items = isService ? [...this.#instances.values()] : [];
     this.#say(session, { t: 'snap', id, rev, items, more: false });
@@ -129,10 +181,12 @@ export class SimRegistry {
   }
 
   #say(session: Session, frame: ServerFrame): void {
-    this.#deliver(
-      session,
-      () => this.#sessions.has(session) && session.handlers.onMessage(JSON.stringify(frame)),
-    );
+    const { id } = session;
+    this.#deliver(session, () => {
+      if (!this.#sessions.has(session)) return;
+      if (!('id' in frame) || frame.id === id) this.onFrame(frame);
+      session.handlers.onMessage(JSON.stringify(frame));
+    });
   }
 
   #deliver({ member }: Session, act: () => void): void {

@@ -4,11 +4,17 @@ import { setImmediate } from 'node:timers/promises';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { RetainingSource, ServicePool } from '@muster/calls';
+import type { ServerFrame } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
 import { SILENT_LOGGER } from '../../../../packages/sdk/src/core/events.ts';
 import { BURST_PAUSE_MS } from '../../../../packages/sdk/src/core/limits.ts';
 import { MemberCheck } from '../../../../packages/sdk/src/node/discovery/member-check.ts';
+import {
+  createWithdrawalTest,
+  PermittedView,
+} from '../../../../packages/sdk/src/node/discovery/permitted-view.ts';
+import { followRouting } from '../../../../packages/sdk/src/node/discovery/view-manager.ts';
 import { type Diff, LiveServiceView } from '../../../../packages/sdk/src/services/service-view.ts';
 import { Connection } from '../../../../packages/sdk/src/transport/connection.ts';
 import { Endpoints } from '../../../../packages/sdk/src/transport/endpoints.ts';
@@ -28,6 +34,8 @@ import { runSceneSeed, type SceneInvariant } from './scenes.ts';
  * - `expired`: a call went to the forwarder of an instance that was dead and had expired.
  * - `crashes`: one request ended three instances.
  * - `blamed`: an instance that had always been healthy was ejected for requests that fail everywhere.
+ * - `revoked`: a call went to an instance after the caller was told that its login is revoked.
+ * - `refused`: a call went out after the store that had listed the instances refused the caller.
  * - `unfinished`: a call ended twice, or still counts as in flight.
  */
 export type Invariant =
@@ -41,6 +49,8 @@ export type Invariant =
   | 'expired'
   | 'crashes'
   | 'blamed'
+  | 'revoked'
+  | 'refused'
   | 'unfinished'
   | SceneInvariant;
 export type Result = {
@@ -51,6 +61,8 @@ export type Result = {
 
 /** A scene with queues takes as long as fifty outages, so only one seed in so many also has one. */
 export const SCENE_EVERY = 20;
+/** One seed in so many also has revoked and refused logins. */
+const LOGINS_EVERY = 3;
 const RUN_MS = 120_000;
 const STEP_MS = 250;
 /** This is shorter than the SDK's timeout for connecting. */
@@ -98,6 +110,13 @@ class Run {
   readonly #badCalls = new Map<string, number[]>();
   readonly #badOperations = new Set<string>();
   readonly #resetters = new Set<Server>();
+  /** The times at which the caller was told of revoked logins. */
+  readonly #revoked = new Map<string, number>();
+  /** When the caller was refused its list, and when it got a list again. */
+  #refused = { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.NEGATIVE_INFINITY };
+  /** The store of the caller's latest socket. */
+  #epoch = '';
+  readonly #view: PermittedView;
 
   constructor(seed: number) {
     const clock = this.#clock;
@@ -131,7 +150,8 @@ class Run {
       clientName: 'caller',
     });
     const check = new MemberCheck(connection, clock);
-    const view = new LiveServiceView(SERVICE, {}, { ...common, connection });
+    const live = new LiveServiceView(SERVICE, { calls: true }, { ...common, connection });
+    const view = new PermittedView(live, createWithdrawalTest(connection));
     const { openPool, openProbeConnection, probe } = network;
     this.#source = new RetainingSource(view, { clock, prng, probe });
     const refresh = (done: () => void) => !view.stale && check.run('key', done);
@@ -145,14 +165,19 @@ class Run {
       waits: true,
       zone: zones[0],
     });
+    this.#view = view;
+    followRouting(this.#service, SERVICE, view, {});
+    registry.onFrame = (frame) => this.#onFrame(frame);
     view.on('change', (diff) => this.#onChange(diff));
   }
 
-  async run(): Promise<void> {
+  async run(hasLoginFaults: boolean): Promise<void> {
     const clock = this.#clock;
     for (let i = this.#prng.int(1, 6); i > 0; i--) this.#fleet.start();
     for (let i = this.#prng.int(1, 8); i > 0; i--)
       clock.schedule(this.#prng.int(100, RUN_MS * 0.7), () => this.#fleet.disturb());
+    for (let i = hasLoginFaults ? this.#prng.int(1, 3) : 0; i > 0; i--)
+      clock.schedule(this.#prng.int(100, RUN_MS * 0.7), () => this.#fleet.disturbLogins());
     while (clock.nowMs() < RUN_MS && !this.violation) {
       // The registration of a slow starter runs on promises.
       for (let leftMs = this.#prng.exponential(1000 / this.#perSecond); leftMs > 0; leftMs -= STEP_MS) {
@@ -217,12 +242,12 @@ class Run {
   }
 
   #onFailure({ received, healthy, findable, beganMs }: SimCall, error: Error): void {
-    if (received > 0) return;
+    if (received > 0 || beganMs <= this.#refused.toMs) return;
     const isStillHealthy = (one: SimInstance) => isHealthy(one) && (one.changedAtMs ?? 0) <= beganMs;
     const missed = healthy.find(isStillHealthy);
     if (missed) this.#fail('unsent', `${error.message}, although ${missed.id} is healthy`);
-    const { isReachable, interruptedAtMs, resumedAtMs } = this.#registry;
-    if (!isReachable || interruptedAtMs > beganMs - NEWS.reconnectMs) return;
+    const { isReachable, refusal, interruptedAtMs, resumedAtMs } = this.#registry;
+    if (!isReachable || refusal || interruptedAtMs > beganMs - NEWS.reconnectMs) return;
     // What a member sends when it resumes is a burst, of which a view may take a part late.
     if (resumedAtMs > beganMs - 2 * BURST_PAUSE_MS) return;
     // Each host that is gone takes a tenth of the call's time, and so does the wait for their load.
@@ -259,6 +284,7 @@ class Run {
       call.received++;
       return this.#onForwarded(call, url);
     }
+    this.#checkLogins(call, server as SimInstance);
     if (server.behaviour === 'unready') this.#fail('unready', `${server.id} got ${path}`);
     if (server.service !== SERVICE) this.#fail('misdirected', `${server.service} got ${path}`);
     if (++call.received > 1 && call.method === 'POST')
@@ -282,6 +308,31 @@ class Run {
       this.#fail('unbounded', `${server.id} is ${behaviour}, and got ${times.length} calls`);
   }
 
+  #checkLogins({ beganMs, listed }: SimCall, { id, url, loginId }: SimInstance): void {
+    const { fromMs, toMs } = this.#refused;
+    if (fromMs < beganMs && this.#clock.nowMs() < toMs) this.#fail('refused', `${id} got a call`);
+
+    // The registration of a dead instance leads to whichever server has its port now.
+    const isHeir = this.#fleet.instances.find((instance) => instance.url === url)?.id !== id;
+    const isRevoked = (this.#revoked.get(loginId) ?? Number.POSITIVE_INFINITY) < beganMs;
+    if (isRevoked && !(isHeir && listed.includes(url))) this.#fail('revoked', `${id} got a call`);
+  }
+
+  #onFrame(frame: ServerFrame): void {
+    const nowMs = this.#clock.nowMs();
+    if (frame.t === 'welcome') this.#epoch = frame.epoch;
+    if (frame.t === 'subd') this.#refused.toMs = Math.min(this.#refused.toMs, nowMs);
+    if (frame.t === 'routing')
+      for (const loginId of frame.services[0]?.revoked?.logins ?? [])
+        this.#revoked.set(loginId, this.#revoked.get(loginId) ?? nowMs);
+
+    const isDenied = frame.t === 'end' && frame.problem?.status === 403;
+    if (isDenied && this.#epoch === this.#view.epoch && this.#refused.toMs <= nowMs) {
+      this.#refused = { fromMs: nowMs, toMs: Number.POSITIVE_INFINITY };
+      this.#known.clear();
+    }
+  }
+
   #onChange({ added, changed, removed }: Diff): void {
     // A new registration may be a new process, which gets a fresh start.
     for (const { id, status } of [...added, ...changed.map(({ after }) => after)]) {
@@ -290,7 +341,7 @@ class Run {
     }
     for (const { instance, reason } of removed)
       if (reason === 'deregistered') this.#deregistered.set(instance.id, this.#clock.nowMs());
-      else this.#expired.set(instance.url, this.#clock.nowMs());
+      else if (reason === 'expired') this.#expired.set(instance.url, this.#clock.nowMs());
   }
 
   #fail(invariant: Invariant, text: string): void {
@@ -308,7 +359,7 @@ const isHealthy = ({ state, behaviour }: SimInstance) => state === 'up' && behav
 
 export async function runCallsSeed(seed: number): Promise<Result> {
   const run = new Run(seed);
-  await run.run();
+  await run.run(seed % LOGINS_EVERY === 0);
   if (!run.violation && seed % SCENE_EVERY === 0) return runSceneSeed(seed);
   return { calls: run.calls.length, violation: run.violation, timeline: run.timeline };
 }

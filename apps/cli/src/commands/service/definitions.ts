@@ -1,6 +1,7 @@
 import { type Group, verb } from '../../parser/command.ts';
 import {
   APPLY_FLAGS,
+  DEREGISTER_FLAGS,
   DRAIN_FLAGS,
   END_FLAGS,
   EVENTS_FLAGS,
@@ -109,7 +110,7 @@ export const SERVICE: Group = {
       name: 'deregister',
       summary: 'Removes an instance, no matter who registered it',
       usage: 'SERVICE INSTANCE',
-      flags: INSTANCE_FLAGS,
+      flags: DEREGISTER_FLAGS,
       run: async (call) => (await import('./register.ts')).serviceDeregister(call),
     }),
     verb({

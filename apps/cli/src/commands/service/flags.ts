@@ -15,6 +15,10 @@ export const INSTANCE_FLAGS = {
     lane: { ...LANE_FIELD, help: 'Looks in this lane, and not at the ordinary instances.' },
   }),
 };
+export const DEREGISTER_FLAGS = {
+  ...INSTANCE_FLAGS,
+  force: bool('Ends the calls to an instance that is not listed, even if no caller reports any'),
+};
 export const DRAIN_FLAGS = {
   ...INSTANCE_FLAGS,
   reason: string('Why, for the event'),

@@ -10,7 +10,14 @@ import {
   REGISTRATION_FIELDS,
   readVariables,
 } from '@muster/contract';
-import { type ApiRequest, clearOverride, deregisterInstance, overrideInstance } from '@muster/sdk/admin';
+import {
+  type ApiRequest,
+  clearOverride,
+  deregisterInstance,
+  forceDeregisterInstance,
+  getTraffic,
+  overrideInstance,
+} from '@muster/sdk/admin';
 import {
   computeLingerMs,
   type DrainReport,
@@ -23,7 +30,7 @@ import type { Flags } from '../../flags/flag.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import { aborted, pause } from '../../process/pause.ts';
-import type { DRAIN_FLAGS } from './flags.ts';
+import type { DEREGISTER_FLAGS, DRAIN_FLAGS } from './flags.ts';
 import { describeNamespace, openRegistry, readLane, readServiceName } from './service.ts';
 
 type InstanceName = { readonly service: string; readonly id: string; readonly lane: string | undefined };
@@ -76,11 +83,26 @@ function readRegistration(call: Call): RegisterOptions {
   return { ...put, name, id, lane: readLane(call), ttl: `${ttlSeconds}s`, warmup } as RegisterOptions;
 }
 
-export const serviceDeregister: Run<Flags> = async (call) => {
+export const serviceDeregister: Run<typeof DEREGISTER_FLAGS> = async (call) => {
   const name = readInstanceName(call, 'deregister');
-  await changeInstance(call, await openRegistry(call), name, deregisterInstance(name));
+  const registry = await openRegistry(call);
+  const forced = forceDeregisterInstance(name);
+  await registry.send(call.flags.force ? forced : deregisterInstance(name)).catch(async (error) => {
+    if (!isRefusedWith(error, 'NOT_FOUND')) throw error;
+    if (!(await wasCalled(registry, name))) throw describeMissing(call, name);
+    await registry.send(forced);
+  });
   call.io.out(`Instance ${name.id} of ${name.service} is deregistered\n`);
 };
+
+/** Whether callers have reported calls to an instance in the last minutes, and so may have kept it. Callers never keep an instance in a lane. */
+async function wasCalled(registry: RegistryClient, { service, id, lane }: InstanceName): Promise<boolean> {
+  if (lane) return false;
+
+  // The permission for one instance does not cover the traffic of its service.
+  const traffic = await registry.send(getTraffic({ service, by: 'instance' })).catch(() => undefined);
+  return traffic?.body.rows.some((row) => row.instance === id) ?? false;
+}
 
 /** Sets an override that survives the instance's own writes, and waits until the callers have seen it. */
 export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
@@ -165,11 +187,14 @@ function readInstanceName(call: Call, verb: string): InstanceName {
 async function changeInstance(
   call: Call,
   registry: RegistryClient,
-  { service, id, lane }: InstanceName,
+  name: InstanceName,
   request: ApiRequest,
 ): Promise<void> {
   await registry.send(request).catch((error) => {
     if (!isRefusedWith(error, 'NOT_FOUND')) throw error;
-    throw new Failure(`no instance ${id} of service ${service} in ${describeNamespace(call, lane)}`);
+    throw describeMissing(call, name);
   });
 }
+
+const describeMissing = (call: Call, { service, id, lane }: InstanceName) =>
+  new Failure(`no instance ${id} of service ${service} in ${describeNamespace(call, lane)}`);

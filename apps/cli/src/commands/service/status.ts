@@ -14,7 +14,7 @@ import {
   type Traffic,
   type TrafficRow,
 } from '@muster/contract';
-import { getTraffic, listEvents, listServices } from '@muster/sdk/admin';
+import { getTraffic, listEvents, listInstances, listServices } from '@muster/sdk/admin';
 import type { RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
@@ -35,10 +35,32 @@ export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
   for (const text of traffic.unknown) call.io.err(`Warning: this lacks ${text}\n`);
 
   const states = selection
-    ? assessInstances(await requireInstances(call, registry, selection), traffic)
+    ? await assessService(call, registry, selection, traffic)
     : await assessServices(call, registry, traffic);
   return listView([by.toUpperCase(), 'STATE', 'WHY'], states.map(Object.values), () => states);
 };
+
+/** Lists a service's instances, and then those that still get calls although they have expired. */
+async function assessService(
+  call: Call,
+  registry: RegistryClient,
+  selection: { readonly service: string },
+  traffic: Traffic,
+): Promise<StatusRow[]> {
+  const kept = traffic.rows.filter(({ unlistedUrl }) => unlistedUrl);
+  if (kept.length === 0) return assessInstances(await requireInstances(call, registry, selection), traffic);
+
+  const { instances } = (await registry.send(listInstances(selection))).body;
+  const listed = new Set(instances.map(({ id }) => id));
+  const unlisted = kept
+    .filter(({ instance }) => !listed.has(instance ?? ''))
+    .map(({ service, instance, unlistedUrl }) => ({
+      name: instance ?? '',
+      state: 'unlisted',
+      why: `It still gets calls at ${unlistedUrl}. To end them: musterd ctl service deregister ${service} ${instance}`,
+    }));
+  return [...assessInstances(instances, traffic), ...unlisted];
+}
 
 function assessInstances(instances: readonly Instance[], { rows, unknown }: Traffic): StatusRow[] {
   const traffics = new Map(rows.map((row) => [row.instance, row]));
@@ -68,9 +90,11 @@ async function assessServices(
   const histories = await readEvents(call, registry, services);
   const summaries = new Map(services.map((summary) => [summary.name, summary]));
   const traffics = new Map(rows.map((row) => [row.service, row]));
-  const withErrors = rows.filter(({ errors }) => errors > 0).map(({ service }) => service);
+  const troubled = rows
+    .filter(({ errors, problems }) => errors > 0 || problems)
+    .map(({ service }) => service);
 
-  return [...new Set([...withErrors, ...summaries.keys()])].map((name) => {
+  return [...new Set([...troubled, ...summaries.keys()])].map((name) => {
     const traffic = traffics.get(name);
     const events = histories.get(name) ?? [];
     const crash = findCrash(events);

@@ -1,4 +1,3 @@
-import type { TLSSocket } from 'node:tls';
 import {
   type CurrentUser,
   type IssuerList,
@@ -11,7 +10,6 @@ import {
   unless,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { nodeEnv } from '../../http/node-bindings.ts';
 import { headerMap, type Reply } from '../../http/reply.ts';
 import { withoutCredentials } from '../../tokens/token-checker.ts';
 import { type Claims, readClaims, TOKEN_LIMITS } from '../../tokens/token-format.ts';
@@ -33,10 +31,9 @@ export async function createToken(context: V1Context, request: V1Request<'create
   const { services = [], prefixes = [], ttl = TOKEN_LIMITS.ttlDefaultSeconds } = asked;
   const ofServices = services.map((name) => context.registry.getPrefix(request.ns, name));
   const ttlSeconds = parseSeconds(ttl) as number;
-  const socket = nodeEnv(request.hono).incoming?.socket as Partial<TLSSocket> | undefined;
   const { token, expiresAtSeconds } = await context.api.createToken(
     { prefixes: [...ofServices, ...prefixes], ttlSeconds },
-    { ...request.call, certificate: socket?.getPeerCertificate?.()?.raw },
+    request.call,
   );
   const { iat, exp } = readClaims(token) as Claims;
   const body: ScopedToken = {

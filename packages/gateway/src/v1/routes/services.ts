@@ -81,12 +81,10 @@ export const SERVICE_HANDLERS = {
     const { leaseId } = request.query;
     const lease = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
     const precondition = readPrecondition(context, request);
-    const header = await context.registry.deregister(
-      parseInstanceId(request),
-      lease,
-      request.call,
-      precondition,
-    );
+    const name = parseInstanceId(request);
+    const header = request.query.force
+      ? await context.registry.forceDeregister(name, lease, request.call, precondition)
+      : await context.registry.deregister(name, lease, request.call, precondition);
     return emptyReply(204, storeHeaders(context, header));
   },
 

@@ -10,7 +10,7 @@ import {
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES, withAdvice } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { type Context, Hono } from 'hono';
-import { readBearerToken, withSchemeAdvice } from '../../http/credentials.ts';
+import { getCertificate, readBearerToken, withSchemeAdvice } from '../../http/credentials.ts';
 import { HttpCaller } from '../../http/http-caller.ts';
 import { type NodeEnv, nodeEnv } from '../../http/node-bindings.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
@@ -88,6 +88,8 @@ export class V1Request<Op extends OperationId> {
       incoming?.socket.remoteAddress,
       this.#caller,
     );
+    if (call.token !== undefined && call.token === getEnv(hono).certificate)
+      Object.assign(call, { certificate: getCertificate(incoming?.socket) });
     this.serializable = (this.query as { readonly consistency?: string }).consistency === 'serializable';
     this.call = this.serializable ? context.leaderlessCall(call) : call;
   }

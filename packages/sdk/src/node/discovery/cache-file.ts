@@ -181,8 +181,10 @@ function isEntry([key, entry]: [string, CacheRecord]): boolean {
 }
 
 /** It throws for routes that are not valid. */
-const isRouting = ({ routes, affinity, lanes }: Routing): boolean =>
-  parseRules({ routes, affinity }) && lanes.every(isInstance);
+const isRouting = ({ routes, affinity, lanes, revoked }: Routing): boolean =>
+  parseRules({ routes, affinity }) &&
+  lanes.every(isInstance) &&
+  (!revoked || areAll('string', ...revoked.logins, ...revoked.instances));
 
 function isInstance({ service, id, status, health, url = '', weight, tags, metadata }: Instance): boolean {
   const hasLists = Array.isArray(tags) && metadata instanceof Object;

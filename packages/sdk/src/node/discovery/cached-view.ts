@@ -1,22 +1,20 @@
 import { onAbort, sleep } from '@muster/base';
 import { instanceIdentity } from '@muster/contract';
-import { toMusterError } from '../../core/errors.ts';
+import { type MusterError, toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
 import {
   type Diff,
   type DiscoverOptions,
   type Instance,
-  type InternalView,
   listToCall,
   type Stale,
 } from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import type { CacheFile, Origin, Saved } from './cache-file.ts';
+import type { View, WithdrawalTest } from './permitted-view.ts';
 
-/** The application never gets such a view itself, but one that passes on to it. */
-export type View = Omit<InternalView, typeof Symbol.asyncDispose>;
 export type Discover = (name: string, options: DiscoverOptions) => Promise<View>;
 
 /** Returns a `discover` that starts from the file if the registry does not list the instances soon. */
@@ -24,6 +22,7 @@ export function withCache(
   discover: Discover,
   cache: CacheFile,
   endpoints: Endpoints,
+  isWithdrawn: WithdrawalTest,
   logger: Logger,
 ): Discover {
   /** While a view waits for the registry, further ones need not find that out again. */
@@ -31,7 +30,17 @@ export function withCache(
   return async (name, { signal, ...filter }) => {
     const closed = new AbortController();
     const off = onAbort(signal, () => closed.abort(signal?.reason));
-    const open = () => discover(name, { ...filter, signal: closed.signal });
+    let view: CachedView | undefined;
+    const dropIfWithdrawn = async (thrown: unknown): Promise<never> => {
+      const error = toMusterError(thrown);
+      const saved = error.status === 403 && (await cache.load(name, filter));
+      if (saved && isWithdrawn(error, saved.epoch)) {
+        cache.save(name, filter, () => ({ ...saved, instances: [] }));
+        view?.dropAll(error);
+      }
+      throw thrown;
+    };
+    const open = () => discover(name, { ...filter, signal: closed.signal }).catch(dropIfWithdrawn);
     const live = open();
     const settled = new AbortController();
     const cached = sleep(nodeClock, waiting > 0 ? 0 : CACHE_FALLBACK_MS, settled.signal).then(() =>
@@ -45,7 +54,7 @@ export function withCache(
     );
     if (!('savedAt' in first)) return first;
     const shown = toViewState(first, filter, cache.path);
-    const view = new CachedView(first, shown, isSameCluster(endpoints, first), closed);
+    view = new CachedView(first, shown, isSameCluster(endpoints, first), closed);
     const saved = new Date(first.savedAt).toISOString();
     logger.warn(
       `Muster: the registry has not listed ${name} yet, so the instances saved at ${saved} in ${cache.path} are used`,
@@ -88,7 +97,7 @@ class CachedView implements View {
   readonly #staleness = new Listeners<Stale>();
   #shown: ViewState;
   #live: View | undefined;
-  readonly #saved: Saved;
+  #saved: Saved;
   readonly #isOwnCluster: boolean;
 
   constructor(saved: Saved, shown: ViewState, isOwnCluster: boolean, closed: AbortController) {
@@ -118,6 +127,10 @@ class CachedView implements View {
     return this.#shown.routing;
   }
 
+  get refusal(): View['refusal'] {
+    return this.#shown.refusal;
+  }
+
   get epoch(): string {
     return this.#shown.epoch;
   }
@@ -131,6 +144,15 @@ class CachedView implements View {
     await this.#live?.close();
   }
 
+  dropAll(refusal: MusterError): void {
+    const removed = this.all.map((instance) => ({ instance, reason: 'filtered' as const }));
+    this.#shown = { ...this.#shown, all: [], instances: [], routing: new Map(), refusal };
+    this.#saved = { ...this.#saved, instances: [] };
+
+    this.routingChanged.emit();
+    this.#changes.emit({ added: [], changed: [], removed, revision: this.revision });
+  }
+
   /** Resolves when the live view has taken over, or either was closed. A refusal may be mended, so it is retried. */
   async follow(first: Promise<View>, open: () => Promise<View>, logger: Logger): Promise<void> {
     const { signal } = this.#closed;
@@ -141,7 +163,7 @@ class CachedView implements View {
       } catch (thrown) {
         const { code, message } = toMusterError(thrown);
         if (signal.aborted || code === 'CLOSED') return;
-        if (opening === first)
+        if (opening === first && !this.refusal)
           logger.warn(`Muster: the saved instances stay in use, because the registry refuses: ${message}`);
         await new Promise((resolve) => setTimeout(resolve, CONFIG_RETRY_MS).unref());
       }

@@ -18,6 +18,8 @@ export class CalledServices {
   readonly #timeoutMs: number;
   readonly #describeTrouble: () => string;
   readonly #services = new Map<string, CalledService>();
+  /** The pools that get their instances from the view of all services. */
+  readonly #sharing = new WeakSet<ServicePool>();
   #calls = 0;
   /** This becomes false if the user lacks permission to watch all services. */
   #maySeeAll = true;
@@ -34,6 +36,10 @@ export class CalledServices {
 
   /** Starts a call as soon as the instances of the service are known. */
   start(name: string, call: Call): void {
+    // A caller that may no longer see all services may still see this one.
+    const known = this.#services.get(name)?.pool;
+    if (known?.refusal && this.#sharing.has(known)) this.forget(name);
+
     const service = this.#services.get(name) ?? this.#open(name);
     service.lastCall = ++this.#calls;
     if (service.pool) service.pool.start(call);
@@ -95,7 +101,9 @@ export class CalledServices {
     const open = async () => (await this.#views.open(service, { ...filter, signal, calls: true })).pool;
     if (this.#maySeeAll && this.#services.size >= NAMES_ALONE_MAX) {
       try {
-        return await this.#views.openShared(service, filter, signal);
+        const pool = await this.#views.openShared(service, filter, signal);
+        this.#sharing.add(pool);
+        return pool;
       } catch (error) {
         if ((error as MusterError).code !== 'PERMISSION_DENIED') throw error;
         this.#maySeeAll = false;

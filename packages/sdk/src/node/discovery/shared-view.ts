@@ -2,9 +2,9 @@ import { sleep } from '@muster/base';
 import { ListSource } from '@muster/calls';
 import type { InstanceList } from '@muster/contract';
 import { NAME_CHECK_MS } from '../../core/limits.ts';
-import type { InternalView } from '../../services/service-view.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';
+import type { View } from './permitted-view.ts';
 
 /**
  * Splits the view of all services into one view per service, for clients that call more services than they can
@@ -12,7 +12,7 @@ import { nodeClock } from '../process/node-clock.ts';
  */
 export class SharedView {
   readonly #services = new Map<string, ListSource>();
-  readonly view: Pick<InternalView, 'all' | 'on' | 'stale' | 'routing' | 'routingChanged'>;
+  readonly view: Pick<View, 'all' | 'on' | 'stale' | 'routing' | 'refusal' | 'routingChanged'>;
 
   constructor(view: SharedView['view']) {
     this.view = view;

@@ -2,7 +2,7 @@ import { TrafficMeter } from '@muster/calls';
 import { REPORT_BYTES_MAX, type ReportRow } from '@muster/contract';
 import type { Connection } from '../../transport/connection.ts';
 import { detached } from '../process/trace-context.ts';
-import type { View } from './cached-view.ts';
+import type { View } from './permitted-view.ts';
 
 /** The pause between attempts while no server has said how often it wants reports. */
 const RETRY_MS = 1000;

@@ -27,15 +27,9 @@ import { suppressed } from '../process/trace-context.ts';
 import { validate } from '../registration/validation.ts';
 import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
-import {
-  type Discover,
-  findMissing,
-  isSameCluster,
-  isSameStore,
-  type View,
-  withCache,
-} from './cached-view.ts';
+import { type Discover, findMissing, isSameCluster, isSameStore, withCache } from './cached-view.ts';
 import { MemberCheck } from './member-check.ts';
+import { createWithdrawalTest, PermittedView, type View } from './permitted-view.ts';
 import { SharedView } from './shared-view.ts';
 import { createTcpProbe } from './tcp-probe.ts';
 import { TrafficReporter } from './traffic-reporter.ts';
@@ -72,7 +66,15 @@ export class ViewManager {
     this.#memberCheck = new MemberCheck(options.connection, nodeClock);
     if (options.reportTraffic) this.reporter = new TrafficReporter(options.connection, options.namespace);
     this.#discoverLive = discover;
-    this.#discover = cache ? withCache(discover, cache, restClient.endpoints, logger) : discover;
+
+    const isWithdrawn = createWithdrawalTest(options.connection);
+    const permitted: Discover = async (name, how) => {
+      const live = await discover(name, how);
+      return how.calls ? new PermittedView(live, isWithdrawn) : live;
+    };
+    this.#discover = cache
+      ? withCache(permitted, cache, restClient.endpoints, isWithdrawn, logger)
+      : permitted;
   }
 
   /** Resolves when the instances are known. Closing the pool closes the view. */
@@ -114,6 +116,7 @@ export class ViewManager {
       if (this.#shared === opened) this.#shared = undefined;
       throw error;
     });
+    if (shared.view.refusal) throw shared.view.refusal;
     await shared.catchUp(name, this.#options.restClient);
     const { pool } = this.#createPool(name, selectCluster(shared.getSource(name), filter), shared.view, true);
     followRouting(pool, name, shared.view, filter);
@@ -196,8 +199,8 @@ function selectCluster(source: Source, filter: Pick<InstanceFilter, 'cluster'>):
   };
 }
 
-/** The registry does not apply a view's filter to the instances in lanes. */
-function followRouting(
+/** Passes a view's routing and refusal on to its pool. The registry does not apply a view's filter to the instances in lanes. */
+export function followRouting(
   pool: ServicePool,
   name: string,
   view: SharedView['view'],
@@ -205,6 +208,7 @@ function followRouting(
 ): void {
   let last: Routing | undefined;
   const apply = () => {
+    pool.setRefusal(view.refusal);
     const routing = view.routing.get(name);
     if (routing !== last)
       pool.setRouting(routing && { ...routing, lanes: routing.lanes.filter(instanceMatcher(filter)) });

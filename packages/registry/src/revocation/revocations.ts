@@ -1,0 +1,167 @@
+/** Ends the calls to what a revoked login has registered (docs/internals/decisions/0070-revocation-ends-calls.md). */
+import { createHash } from 'node:crypto';
+import { EMPTY_BYTES, setRecent, sleep, utf8, utf8Text } from '@muster/base';
+import { decodeStored, ifModRevision, KvError, withMembers } from '@muster/contract';
+import type { StoreContext } from '@muster/etcd';
+import type { CallOptions, KeyValue, RequestOp } from '@muster/kv';
+import type { Session } from '../election/session.ts';
+import { listKeys } from '../reflector/reflector.ts';
+import type { ServiceId } from '../routing/keys.ts';
+import { type Registrant, type RevocationRecord, toRecordKey } from '../routing/revocation-table.ts';
+import type { RoutingTable } from '../routing/routing-table.ts';
+import { type InstanceId, serviceSpan } from '../store/instances.ts';
+
+/** What a server knows of logins. */
+export type Registrants = {
+  /** Whether this server is the one to name the login of a call. Every write asks, so it must be quick. */
+  covers(call: CallOptions): boolean;
+  /** Resolves with the login of a call, or with `undefined` if it has none. `isLeased` is false for a permanent instance. */
+  identify(call: CallOptions, isLeased: boolean): Promise<Registrant | undefined>;
+  /** Whether the login is known to have the permission to write a key. */
+  mayWrite(registrant: Registrant, key: Uint8Array): boolean;
+  /** Whether the user, the key or a rule is gone, as far as this server knows. */
+  hasEnded(registrant: Registrant): boolean;
+  /** Resolves when `hasEnded` covers all changes so far. */
+  refresh(call: CallOptions): Promise<unknown>;
+};
+
+const REVIEW_MS = 500;
+/** An owner with a new key has this long to register again before callers drop it. By default it renews every 5 s. */
+const GRACE_MS = 6000;
+const WRITES_AT_A_TIME = 32;
+const UNSAVED_MAX = 10_000;
+const DOWN = {
+  status: 'down',
+  healthReason: 'The login that registered it was revoked or removed. Register it again, or deregister it',
+  override: undefined,
+} as const;
+
+export const toLoginId = ({ user, ids }: Registrant): string =>
+  createHash('sha256')
+    .update(JSON.stringify([user, ids]))
+    .digest('hex')
+    .slice(0, 16);
+
+export class Revocations {
+  readonly #context: StoreContext;
+  readonly #session: Session;
+  readonly #table: RoutingTable;
+  /** The records of logins that the store does not have yet, by their keys. */
+  readonly #unsaved = new Map<string, RevocationRecord>();
+
+  constructor(context: StoreContext, session: Session, table: RoutingTable) {
+    this.#context = context;
+    this.#session = session;
+    this.#table = table;
+  }
+
+  /** Records that a login has registered in a service. It never rejects, because `run` repeats a write that has failed. */
+  async noteLogin({ ns, service }: ServiceId, registrant: Registrant): Promise<void> {
+    const record = { kind: 'logins', ns, service, id: toLoginId(registrant), registrant } as const;
+    if (this.#table.revocations.get(record)?.registrant) return;
+
+    const key = utf8Text(toRecordKey(record));
+    if (this.#unsaved.has(key)) return;
+    setRecent(this.#unsaved, key, record, UNSAVED_MAX);
+    await this.#saveLogin(key, record).catch(() => {});
+  }
+
+  /** Tells callers not to keep the expired instance of this name. The client's permission must have been checked. */
+  revokeInstance(name: InstanceId) {
+    return this.#save({ ...name, kind: 'deregistered' });
+  }
+
+  /** Undoes `revokeInstance` for an instance that has registered again. It never rejects. */
+  async restoreInstance(name: InstanceId): Promise<void> {
+    const record = this.#table.revocations.get({ ...name, kind: 'deregistered' });
+    if (!record) return;
+
+    await this.#session
+      .txn({ compare: [], success: [toDelete(toRecordKey(record))], failure: [] })
+      .catch((error) => this.#session.failed('callers will not keep an instance if it expires', error));
+  }
+
+  /** Looks for ended logins while `isElected`, until the signal fires. */
+  run(registrants: Registrants, isElected: () => boolean, signal: AbortSignal): void {
+    void this.#session.repeat('cannot end the calls to instances of revoked logins', signal, async () => {
+      await sleep(this.#context.clock, REVIEW_MS, signal);
+      if (signal.aborted) return;
+
+      await this.#review(registrants, isElected, signal);
+      for (const [key, record] of this.#unsaved) await this.#saveLogin(key, record);
+    });
+  }
+
+  async #review(registrants: Registrants, isElected: () => boolean, signal: AbortSignal): Promise<void> {
+    const hasEnded = ({ registrant }: RevocationRecord) => registrant && registrants.hasEnded(registrant);
+    const candidates = this.#table.revocations.list().filter(hasEnded);
+    if (candidates.length === 0 || !isElected()) return;
+
+    await this.#session.call((call) => registrants.refresh(call));
+    const ended = candidates.filter(hasEnded);
+    if (ended.length === 0) return;
+
+    // To callers this is an expiry, so an owner that has a new key registers again without losing a call.
+    for (const record of ended) await this.#withdrawAll(record, ({ lease }) => lease !== 0n);
+    await sleep(this.#context.clock, GRACE_MS, signal);
+    if (signal.aborted) return;
+
+    for (const { registrant, ...record } of ended.filter(hasEnded)) {
+      await this.#withdrawAll(record, () => true);
+      await this.#save(record);
+      const fields = { ns: record.ns, service: record.service, user: registrant?.user };
+      this.#context.log.warn(fields, 'a login has ended, so what it has registered gets no more calls');
+    }
+  }
+
+  async #withdrawAll({ ns, service, id }: RevocationRecord, isDue: (kv: KeyValue) => boolean): Promise<void> {
+    const { kvs } = await listKeys(this.#session, { span: serviceSpan(ns, service) });
+    const due: KeyValue[] = [];
+    for (const kv of kvs.filter(isDue)) {
+      await this.#context.scheduler.yield({ connection: this });
+      if (decodeStored(kv.value)?.loginId === id) due.push(kv);
+    }
+
+    while (due.length > 0) await Promise.all(due.splice(0, WRITES_AT_A_TIME).map((kv) => this.#withdraw(kv)));
+  }
+
+  /** Deletes a leased instance. Nobody would bring a permanent instance back, so that stays listed as `down`. */
+  async #withdraw(kv: KeyValue): Promise<void> {
+    const { key } = kv;
+    if (kv.lease !== 0n) return this.#writeIfUnchanged(kv, toDelete(key));
+
+    try {
+      const put = { key, value: withMembers(kv.value, DOWN), ignoreLease: true };
+      await this.#writeIfUnchanged(kv, { type: 'put', put });
+    } catch (error) {
+      // An instance must not keep its calls because its document or the store has no room.
+      if (!['CONFLICT', 'REQUEST_TOO_LARGE', 'NO_SPACE'].includes(KvError.from(error).code)) throw error;
+      await this.#writeIfUnchanged(kv, toDelete(key));
+    }
+  }
+
+  async #writeIfUnchanged({ key, modRevision }: KeyValue, operation: RequestOp): Promise<void> {
+    const compare = [ifModRevision(key, modRevision)];
+    const { succeeded } = await this.#session.txn({ compare, success: [operation], failure: [] });
+    if (!succeeded) throw new KvError('UNAVAILABLE', { detail: `${utf8Text(key)} has changed meanwhile` });
+  }
+
+  async #saveLogin(key: string, record: RevocationRecord): Promise<void> {
+    // A gateway that may not read the records may not write them either.
+    if (!this.#table.isLoaded) return;
+    await this.#save(record);
+    this.#unsaved.delete(key);
+  }
+
+  async #save(record: RevocationRecord) {
+    const value = record.registrant ? utf8(JSON.stringify(record.registrant)) : EMPTY_BYTES;
+    const surplus = this.#table.revocations.listSurplus(record).filter(({ id }) => id !== record.id);
+    const success: RequestOp[] = [
+      { type: 'put', put: { key: toRecordKey(record), value } },
+      ...surplus.slice(-WRITES_AT_A_TIME).map(toRecordKey).map(toDelete),
+    ];
+    return (await this.#session.txn({ compare: [], success, failure: [] })).header;
+  }
+}
+
+const toDelete = (key: Uint8Array): RequestOp => ({ type: 'deleteRange', deleteRange: { key } });
