@@ -561,8 +561,15 @@ test('names with counts; a service does not see another whose name begins alike'
   await put('b', { status: 'draining' }, 'user');
   await put('c', { health: 'passing' }, 'user-admin');
   assert.deepEqual(await names(), [
-    { name: 'user', instances: 2, serving: 0, status: { up: 1, draining: 1 }, health: { unknown: 2 } },
-    { name: 'user-admin', instances: 1, serving: 0, status: { up: 1 }, health: { passing: 1 } },
+    {
+      name: 'user',
+      instances: 2,
+      serving: 0,
+      running: 1,
+      status: { up: 1, draining: 1 },
+      health: { unknown: 2 },
+    },
+    { name: 'user-admin', instances: 1, serving: 0, running: 1, status: { up: 1 }, health: { passing: 1 } },
   ]);
   assert.deepEqual(
     (await list('', 'user')).map((i) => i.id),
