@@ -14,7 +14,7 @@ import {
   createWithdrawalTest,
   PermittedView,
 } from '../../../../packages/sdk/src/node/discovery/permitted-view.ts';
-import { followRouting } from '../../../../packages/sdk/src/node/discovery/view-manager.ts';
+import { followRouting, isCatchingUp } from '../../../../packages/sdk/src/node/discovery/view-manager.ts';
 import { type Diff, LiveServiceView } from '../../../../packages/sdk/src/services/service-view.ts';
 import { Connection } from '../../../../packages/sdk/src/transport/connection.ts';
 import { Endpoints } from '../../../../packages/sdk/src/transport/endpoints.ts';
@@ -154,7 +154,7 @@ class Run {
     const view = new PermittedView(live, createWithdrawalTest(connection));
     const { openPool, openProbeConnection, probe } = network;
     this.#source = new RetainingSource(view, { clock, prng, probe });
-    const refresh = (done: () => void) => !view.stale && check.run('key', done);
+    const refresh = (done: () => void) => !isCatchingUp(view) && check.run('key', done);
     this.#service = new ServicePool(SERVICE, this.#source, {
       clock,
       prng,

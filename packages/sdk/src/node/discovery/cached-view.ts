@@ -119,6 +119,10 @@ class CachedView implements View {
     return this.#shown.stale;
   }
 
+  get error(): View['error'] {
+    return this.#shown.error;
+  }
+
   get revision(): number {
     return this.#shown.revision;
   }

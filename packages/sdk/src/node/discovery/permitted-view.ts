@@ -60,6 +60,10 @@ export class PermittedView implements View {
     return this.#live.stale;
   }
 
+  get error(): View['error'] {
+    return this.#live.error;
+  }
+
   get revision(): number {
     return this.#live.revision;
   }

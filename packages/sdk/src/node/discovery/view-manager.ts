@@ -140,9 +140,9 @@ export class ViewManager {
     const { prng, restClient, logger, namespace = DEFAULT_NAMESPACE } = this.#options;
     const probe = retains ? this.#probe : undefined;
     const retaining = new RetainingSource(source, { clock: nodeClock, prng, probe, unfiltered });
-    // The permission for the service covers this key. A stale view is being brought up to date already.
+    // The permission for the service covers this key.
     const key = servicesPrefix(namespace, name);
-    const refresh = (done: () => void) => !view.stale && this.#memberCheck.run(key, done);
+    const refresh = (done: () => void) => !isCatchingUp(view) && this.#memberCheck.run(key, done);
     const meter = retains ? this.reporter?.createMeter(name, view) : undefined;
     const pool = new ServicePool(name, retaining, { ...this.#options, refresh, meter, waits: true });
     if (meter) pool.closed.add(() => this.reporter?.flush([meter]));
@@ -224,3 +224,8 @@ const openUntraced: OpenProbeConnection = (...how) => {
   const { ask, close } = openProbeConnection(...how);
   return { ask: () => suppressed(ask), close };
 };
+
+/** A stale view is being brought up to date already, unless it was refused: its next attempt may then wait at a member that hangs. */
+export function isCatchingUp({ stale, error }: Pick<View, 'stale' | 'error'>): boolean {
+  return Boolean(stale) && !error;
+}
