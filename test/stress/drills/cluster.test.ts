@@ -23,6 +23,9 @@ const COUNT_ADMITTING =
 async function replaceAuthority(): Promise<void> {
   await run('admin', 'cp -r muster-cluster copy && musterd cert renew admin --new-key --dir copy', '...');
   await run('admin', COUNT_ADMITTING, '3');
+  const asLeaver = 'MUSTER_CERT=copy/admin/client.pem MUSTER_KEY=copy/admin/client-key.pem';
+  const key = '/muster/default/services/payments/planted';
+  await run('admin', `${asLeaver} musterd ctl put ${key} '{"url":"http://10.0.0.21:8002"}'`, 'OK');
 
   for (const step of readSteps('new-authority.md')) {
     await follow(step);
@@ -33,6 +36,8 @@ async function replaceAuthority(): Promise<void> {
   }
 
   await awaitOutput('admin', COUNT_ADMITTING, '0');
+  await awaitOutput('admin', `musterd ctl get ${key} | grep -c '"status":"down"'`, '1');
+  await run('admin', `musterd ctl del ${key}`, '1');
   await run('member1', 'sudo journalctl -u muster | grep -c "member started"', '2');
   await run('admin', 'scp -r copy/10.0.0.11 10.0.0.11:outdated');
   await refuse('member1', 'sudo sh outdated/install.sh', /an authority that was replaced/);

@@ -296,3 +296,22 @@ describe('with users on', { concurrency: true }, () => {
     });
   });
 });
+
+test('`revoke --others` ends what a key from a copy of the folder has registered, and spares the present keys', async () => {
+  cpSync(toPath(''), join(cwd, 'copy'), { recursive: true });
+  await musterd('cert renew admin --new-key --dir copy');
+  const readCopy = (file: string) => readFileSync(join(cwd, 'copy/admin', file));
+  await using leaver = logIn('admin', {
+    tls: { ca: readCopy('ca.pem'), cert: readCopy('client.pem'), key: readCopy('client-key.pem') },
+  });
+  await register(admin, 'copied', 'good');
+  await register(leaver, 'copied', 'planted');
+
+  assert.match(await musterd('cert revoke --others'), /^Revoked: 1 keys/);
+  await until(async () =>
+    assert.deepEqual(
+      (await list('copied')).map(({ id }) => id),
+      ['good'],
+    ),
+  );
+});

@@ -1,5 +1,6 @@
 /** Changes the membership through the running members, as root if authentication is enabled. */
 import { readFileSync } from 'node:fs';
+import { prefixEnd, utf8, utf8Text } from '@muster/base';
 import { connectEtcd } from '@muster/etcd-client';
 import type { EtcdApi, MemberInfo } from '@muster/kv';
 import { storeRevokedKeys } from '../auth/revoked-keys.ts';
@@ -21,6 +22,8 @@ export function clusterAdmin(
   addVoter: ClusterAdmin['addLearner'];
   promote(id: bigint): Promise<void>;
   revokeKeys(keys: string[]): Promise<void>;
+  /** Resolves with the values of all keys that have a prefix. */
+  readValues(prefix: string): Promise<string[]>;
 } {
   const asked = async <T>(call: (api: EtcdApi) => Promise<T>): Promise<T> => {
     const remote = connectEtcd({
@@ -41,6 +44,11 @@ export function clusterAdmin(
     members: () => asked(async (api) => (await api.memberList({}, options)).members),
     remove: (id) => asked(async (api) => void (await api.memberRemove({ id }, options))),
     revokeKeys: (keys) => asked((api) => storeRevokedKeys(api, keys, options)),
+    async readValues(prefix) {
+      const key = utf8(prefix);
+      const { kvs } = await asked((api) => api.range({ key, rangeEnd: prefixEnd(key) }, options));
+      return kvs.map(({ value }) => utf8Text(value));
+    },
     promote: (id) => asked(async (api) => void (await api.memberPromote({ id }, options))),
     addVoter: (peerUrls) => asked(async (api) => (await api.memberAdd({ peerUrls }, options)).members),
     addLearner: (peerUrls) =>

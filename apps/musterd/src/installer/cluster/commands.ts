@@ -68,11 +68,21 @@ const RENEW = defineCommand({
 const REVOKE = defineCommand({
   name: 'revoke',
   summary: 'Revokes all certificates of a user or a host, and gives its folder a new key',
-  usage: 'NAME|HOST',
-  arity: [1, 1],
-  flags: { ...FOLDER_FLAGS, superseded: bool('Revokes only the keys that `renew --new-key` has replaced.') },
+  usage: 'NAME|HOST|--others',
+  arity: [0, 1],
+  flags: {
+    ...FOLDER_FLAGS,
+    superseded: bool('Revokes only the keys that `renew --new-key` has replaced.'),
+    others: bool(
+      'Revokes every key that has registered an instance and is not in this folder now, as after a new authority.',
+    ),
+  },
   async run({ args: [name = ''], flags }) {
+    if (flags.others === (name !== ''))
+      throw new Failure('expected either the name of a user or a host, or --others', 2);
     const folder = await openFolder(flags);
+    if (flags.others) return revokeOthers(folder);
+
     if (!flags.superseded && folder.findFolders(name).length > 0) await renew(folder, [name], true);
     await (await import('./members.ts')).revokeKeys(folder, name);
     say(`This folder knows these former keys of ${name}, by their SHA-256:`);
@@ -85,6 +95,18 @@ const REVOKE = defineCommand({
     say('Install each folder, and then run `sudo systemctl restart muster` there, one host at a time.');
   },
 });
+
+async function revokeOthers(folder: ClusterFolder): Promise<void> {
+  if (folder.isRotating)
+    throw new Failure(
+      'nothing was revoked, because clients may still use their former keys: first complete `musterd cert rotate`',
+      2,
+    );
+  const count = await (await import('./members.ts')).revokeOtherKeys(folder);
+  say(
+    `Revoked: ${count} keys that this folder does not have. What they have registered loses its calls within seconds.`,
+  );
+}
 
 const ROTATION_STEPS = [
   {
@@ -103,7 +125,7 @@ const ROTATION_STEPS = [
     name: 'retire',
     take: async (folder: ClusterFolder) => (await import('./rotation.ts')).retireFormerAuthorities(folder),
     result: 'no folder trusts the former authorities',
-    next: 'A member admits former certificates until its script has run. The script restarts it, so take one host at a time.',
+    next: 'A member admits former certificates until its script has run. The script restarts it, so take one host at a time.\nThen end the calls to what former keys have registered: musterd cert revoke --others',
   },
 ];
 

@@ -193,12 +193,22 @@ export class ClusterFolder {
 
   /** Returns the fingerprint of each key that this folder has issued to a host or user, but for those in use. */
   listFormerKeys(name: string): string[] {
-    const files = this.findFolders(name).flatMap((path) => PURPOSES.map((file) => join(path, `${file}.pem`)));
-    const present = files.filter(existsSync).map(read).map(fingerprint);
+    const present = this.#listPresentKeys(name);
     const keys = this.#readIssued()
       .filter(({ holder }) => holder === name)
       .map(({ key }) => key);
     return [...new Set(keys)].filter((key) => !present.includes(key));
+  }
+
+  #listPresentKeys(name: string): string[] {
+    const files = this.findFolders(name).flatMap((path) => PURPOSES.map((file) => join(path, `${file}.pem`)));
+    return files.filter(existsSync).map(read).map(fingerprint);
+  }
+
+  /** Returns those of the keys that no host and no user has in its folder now. */
+  omitPresentKeys(keys: readonly string[]): string[] {
+    const present = new Set(this.#listHolders().flatMap((holder) => this.#listPresentKeys(holder)));
+    return keys.filter((key) => !present.has(key));
   }
 
   #readIssued(): { key: string; holder: string }[] {
@@ -208,7 +218,6 @@ export class ClusterFolder {
 
   /** Records as revoked each key that a host or user has had, but for those in its folder. Returns all keys that were ever revoked. */
   revokeFormerKeys(name: string): string[] {
-    const admin = join(this.path, ADMIN);
     const keys = this.listFormerKeys(name);
     if (keys.length === 0) {
       const holders = [...new Set(this.#readIssued().map(({ holder }) => holder))].join(', ');
@@ -217,7 +226,12 @@ export class ClusterFolder {
         2,
       );
     }
-    const revoked = [...new Set([...readRevokedKeys(admin), ...keys])];
+    return this.recordRevoked(keys);
+  }
+
+  /** Records keys as revoked, and returns all keys that were ever revoked. */
+  recordRevoked(keys: readonly string[]): string[] {
+    const revoked = [...new Set([...readRevokedKeys(join(this.path, ADMIN)), ...keys])];
     for (const path of [ADMIN, ...this.hosts].flatMap((holder) => this.findFolders(holder)))
       replaceFile(join(path, REVOKED_KEYS), revoked.join('\n'));
     return revoked;

@@ -11,6 +11,9 @@ import type { ClusterFolder } from './folder.ts';
 /** A change is refused until the members have been connected for five seconds, while they elect a leader, or while a learner lags. */
 const PASSING = ['UNHEALTHY_CLUSTER', 'NO_LEADER', 'LEARNER_NOT_READY'];
 const ATTEMPTS = 15;
+/** The registry keeps a record here of each login that has registered, with the SHA-256 of its key (decision 0070). */
+const LOGIN_RECORDS = '/muster/~logins/';
+const KEY_IN_RECORD = /(?<="ids":\[")[\da-f]{64}(?=")/;
 
 /**
  * A replacement joins as a voter, because the majority is then no larger than before the removal. An additional member
@@ -61,6 +64,19 @@ export function revokeKeys(folder: ClusterFolder, name: string): Promise<void> {
   const admin = clusterAdmin(folder.adminVariables, undefined);
   const keys = folder.revokeFormerKeys(name);
   return retry('told of the revocation', () => admin.revokeKeys(keys));
+}
+
+/** Revokes each key that has registered an instance and is not in the folder, whoever has issued it. Resolves with their number. */
+export async function revokeOtherKeys(folder: ClusterFolder): Promise<number> {
+  const admin = clusterAdmin(folder.adminVariables, undefined);
+  const records = await retry('asked for its logins', () => admin.readValues(LOGIN_RECORDS));
+  const used = new Set(records.flatMap((record) => KEY_IN_RECORD.exec(record)?.[0] ?? []));
+  const others = folder.omitPresentKeys([...used]);
+  if (others.length === 0) return 0;
+
+  const revoked = folder.recordRevoked(others);
+  await retry('told of the revocation', () => admin.revokeKeys(revoked));
+  return others.length;
 }
 
 async function retry<T>(what: string, call: () => Promise<T>): Promise<T> {
