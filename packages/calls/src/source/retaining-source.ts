@@ -1,4 +1,4 @@
-import type { Chance, Clock, Timer } from '@muster/base';
+import { type Chance, type Clock, setRecent, type Timer } from '@muster/base';
 import { instanceIdentity, isServing, REGISTRATION_TTL_MS, type Revoked } from '@muster/contract';
 import { Listeners, type Off } from '@muster/contract/client';
 import type { Probe, ProbeResult } from './probe.ts';
@@ -56,6 +56,8 @@ export class RetainingSource implements Source {
   readonly #vacant = new Map<string, number>();
   /** The instances that the next emitted change includes, by identity. */
   readonly #touched = new Map<string, Instance>();
+  /** By URL, the latest instance that expired while another was registered there too, as a dead one is whose port it had inherited. */
+  readonly #sharers = new Map<string, Instance>();
   #revoked: Revoked | 'all' | undefined;
   readonly #off: Off;
   #unfiltered: Promise<Source | undefined> | undefined;
@@ -94,7 +96,7 @@ export class RetainingSource implements Source {
   /** Drops the suspects that are revoked, and retains no such instance from now on. */
   setRevoked(revoked: Revoked | 'all' | undefined): void {
     this.#revoked = revoked;
-    for (const [url, { instance }] of this.#retained) if (isRevoked(instance, revoked)) this.#dropAt(url);
+    for (const [url, { instance }] of this.#retained) if (this.#isRevoked(instance)) this.#dropAt(url);
     this.#publish();
   }
 
@@ -171,10 +173,11 @@ export class RetainingSource implements Source {
     const { probe } = this.#options;
     const identity = instanceIdentity(instance);
     if (!probe || url === undefined || !isServing(instance) || instance.cluster !== undefined) return;
-    if (isRevoked(instance, this.#revoked)) return;
 
     if (!this.#hasRetained) for (const registered of this.#source.all) this.#setRegistered(registered, true);
     this.#hasRetained = true;
+    if (this.#registeredAt.has(url)) this.#noteSharer(url, instance);
+    if (this.#isRevoked(instance)) return;
     if (this.#registered.has(identity) || this.#registeredAt.has(url)) return;
     if ((this.#vacant.get(url) ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs()) return;
 
@@ -185,6 +188,20 @@ export class RetainingSource implements Source {
     this.#urls.set(identity, url);
     this.#touched.set(identity, instance);
     this.#probe(probe, url, retained);
+  }
+
+  #noteSharer(url: string, instance: Instance): void {
+    if (this.#findOwner(instance) === instance) setRecent(this.#sharers, url, instance, VACANT_URLS_MAX);
+  }
+
+  /** Returns the instance whose server answers at this instance's URL, which is the one that was last written. */
+  #findOwner(instance: Instance): Instance {
+    const sharer = this.#sharers.get(instance.url ?? '');
+    return sharer && sharer.modRevision > instance.modRevision ? sharer : instance;
+  }
+
+  #isRevoked(instance: Instance): boolean {
+    return isRevoked(instance, this.#revoked) || isRevoked(this.#findOwner(instance), this.#revoked);
   }
 
   #follow(whole: Source): Source {

@@ -315,7 +315,11 @@ class Run {
     // The registration of a dead instance leads to whichever server has its port now.
     const isHeir = this.#fleet.instances.find((instance) => instance.url === url)?.id !== id;
     const isRevoked = (this.#revoked.get(loginId) ?? Number.POSITIVE_INFINITY) < beganMs;
-    if (isRevoked && !(isHeir && listed.includes(url))) this.#fail('revoked', `${id} got a call`);
+    // A caller that has never seen the heir's registration cannot know that the port has changed hands.
+    const isMistaken = isHeir && (listed.includes(url) || !this.#known.has(id));
+    // What a member sends when it resumes is a burst, of which a view may take the deletion late.
+    const isInBurst = this.#registry.resumedAtMs > beganMs - 2 * BURST_PAUSE_MS;
+    if (isRevoked && !isMistaken && !isInBurst) this.#fail('revoked', `${id} got a call`);
   }
 
   #onFrame(frame: ServerFrame): void {
