@@ -47,7 +47,12 @@ export class CallsByName {
     const { restClient, namespace, logger } = options;
     this.#integrations = integrations;
     this.namespace = namespace ?? DEFAULT_NAMESPACE;
-    this.#views = new ViewManager((...what) => detached(() => client.services.discover(...what)), options);
+    // A bound function adds no frame, and an error's ten frames must reach the application's own line.
+    const { services } = client;
+    this.#views = new ViewManager(
+      (name, how) => detached(services.discover.bind(services, name, how)),
+      options,
+    );
     const describeTrouble = () => {
       const status = client.status();
       const advice = integrations.map((integration) => integration.advise?.() ?? '').join('');
