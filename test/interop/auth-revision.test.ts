@@ -17,7 +17,7 @@ const CHANGES: readonly Step[] = [
   ['user/add', { name: 'ann', password: 'one' }],
   ['user/add', { name: 'bob', options: { no_password: true } }],
   ['user/changepw', { name: 'ann', password: 'two' }],
-  ['user/changepw', { name: 'bob', password: 'two' }],
+  // A new password for bob is left out. etcd counts it and stores nothing, and Muster refuses it.
   ['user/grant', { user: 'ann', role: 'r' }],
   ['role/add', { name: 'r' }],
   ['user/grant', { user: 'ann', role: 'r' }],

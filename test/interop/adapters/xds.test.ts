@@ -337,6 +337,7 @@ describe('xDS', { concurrency: 3 }, () => {
       [
         `--listen-xds-urls=https://127.0.0.1:${port}`,
         '--xds-user=ann:ann',
+        '--token-user=root:root',
         ...[`--cert-file=${server.cert}`, `--key-file=${server.key}`, `--trusted-ca-file=${authority.cert}`],
       ],
     );

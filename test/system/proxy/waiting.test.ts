@@ -12,7 +12,6 @@ import { Child } from '../../support/child.ts';
 import { awaitOutput, register } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
-import { awaitCallers } from '../../support/routing.ts';
 import { until } from '../../support/until.ts';
 import { createInstance, openSocket, setUpStage, VERSIONS } from './stage.ts';
 
@@ -61,8 +60,10 @@ describe('a request waits', { concurrency: true }, () => {
     const { url, open, registration } = await registerClosed('watched');
     await open(createServer(measure));
     await postInAllWays('watched');
+    await using view = await stage.muster.services.discover('watched');
     await registration.close();
-    await awaitCallers(stage.muster, 'watched');
+    // Calls wait only within 5 s of a deregistration, which one long poll of the observers can use up.
+    await until(() => view.all.length === 0);
     const returned = pause(OUTAGE_MS).then(() => register(stage.muster, 'watched', url));
     await Promise.all([postInAllWays('watched'), returned]);
   });
