@@ -374,7 +374,7 @@ describe('xDS', { concurrency: 3 }, () => {
       timeout: '10m',
       stop,
     });
-    assert.deepEqual({ seen, waiting, allSeen }, { seen: 2, waiting: 0, allSeen: false });
+    assert.deepEqual({ seen, waiting, allSeen }, { seen: 2, waiting: 0, allSeen: true });
     await untilAllSee(callers, ['b']);
     await store.stop();
     await until(async () => (await metricOf(gateway.url, 'muster_gateway_cluster_reachable')) === 0);
