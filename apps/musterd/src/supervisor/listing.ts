@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { deferred } from '@muster/base';
 import { type InstancePut, parseSeconds, REGISTRATION_TTL_MS } from '@muster/contract';
 import type { Lease, Registration } from '@muster/sdk';
-import { deregisterInstance, putInstance, send } from '@muster/sdk/admin';
+import { deregisterInstance, getInstance, putInstance, send } from '@muster/sdk/admin';
 import type { InternalRegistration } from '@muster/sdk/core-client';
 import { DEADLINES, type Drain, type Listing, type ListingState, type ServiceSpec } from '@muster/supervisor';
 import { describeRefusal } from '../client/registry-client.ts';
@@ -158,11 +158,20 @@ class SharedListing implements Listing {
       leaseId: this.#lease.id,
     };
     const request = putInstance(this.#name, fields as InstancePut);
+    if (status === 'down') await this.#amend(fields as InstancePut).catch(() => {});
+
     // A quick program may have registered already, so `starting` replaces only an entry of the supervisor.
     if (status === 'starting' && previous)
       await send(muster, deregisterInstance(this.#name, previous.id)).catch(() => {});
     const headers = status === 'starting' ? { 'if-none-match': '*' } : {};
     await send(muster, { ...request, headers }).finally(() => this.#revoke(previous));
+  }
+
+  /** Writes under the entry's present lease. The events then show a change of its status, and not only a new registration. */
+  async #amend(fields: InstancePut): Promise<void> {
+    const { muster } = this.#agent.registry;
+    const { leaseId, ttl } = (await send(muster, getInstance(this.#name))).body;
+    if (leaseId && ttl) await send(muster, putInstance(this.#name, { ...fields, leaseId, ttl }));
   }
 
   #revoke(lease: Lease | undefined): void {
