@@ -53,7 +53,9 @@ export async function runSupervisorSeed(seed: number): Promise<Result> {
     }
   };
 
-  for (const event of events) world.clock.schedule(event.atMs, () => void perform(event));
+  // No two events have the same time, so that the oracle sees the refusal of one command before the next command.
+  for (const [index, event] of events.entries())
+    world.clock.schedule(event.atMs + index / 16, () => void perform(event));
   supervisor.start(services).then(
     () => (takesCommands = true),
     (error) => world.log(error.message),
