@@ -142,7 +142,9 @@ async function startWithoutPermission(): Promise<void> {
       `${gateway.url}/v1/services/stock/observers`,
       root,
     );
-    assert.deepEqual([allSeen, unknown.length], [false, 1]);
+    // The store has the records of logins, so a gateway that has just started also expects former callers.
+    const lasting = unknown.filter((sentence) => !sentence.includes('may still be reconnecting'));
+    assert.deepEqual([allSeen, lasting.length], [false, 1]);
     await until(() => /cannot find this gateway: start this gateway with --token-user/.test(gateway.log()));
   } finally {
     await gateway.stop('SIGKILL');
