@@ -7,7 +7,7 @@ import { SupervisorError } from './supervisor-error.ts';
 export type RestartOptions = {
   /** A new instance has this long to become ready, or a job to end. `DEADLINES.restart` has the default. */
   readonly timeoutMs?: number | undefined;
-  /** The user has asked for a canary, so the restart fails unless the new version has a rollout. Any restart joins one that runs. */
+  /** The user has asked for a canary, so the restart fails unless the new version has a rollout. A plain restart joins a running rollout too, unless it must stop first. */
   readonly isCanary?: boolean;
 };
 
