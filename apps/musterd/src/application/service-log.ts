@@ -7,19 +7,27 @@ type Reader = (lines: string) => void;
 /** The latest output of one service, across its instances, for `musterd logs`. */
 export class ServiceLog {
   readonly #followers = new Set<Reader>();
-  #text = '';
+  /** A ring buffer. Strings would survive minor collections, and a flood of output would then make V8 grow its heap. */
+  readonly #ring = Buffer.allocUnsafeSlow(KEPT_BYTES_MAX);
+  #writtenBytes = 0;
 
   /** Takes whole lines, each with its line feed. */
   append(lines: string): void {
-    this.#text += lines;
-    // Trimming copies the text, so it is done rarely.
-    if (this.#text.length > 2 * KEPT_BYTES_MAX) this.#text = this.read();
+    for (let rest = lines; rest !== ''; ) {
+      const written = this.#ring.write(rest, this.#writtenBytes % KEPT_BYTES_MAX, 'latin1');
+      this.#writtenBytes += written;
+      rest = rest.slice(written);
+    }
     for (const follower of this.#followers) follower(lines);
   }
 
   read(): string {
-    const excess = this.#text.length - KEPT_BYTES_MAX;
-    return excess > 0 ? this.#text.slice(this.#text.indexOf('\n', excess) + 1) : this.#text;
+    if (this.#writtenBytes <= KEPT_BYTES_MAX) return this.#ring.toString('latin1', 0, this.#writtenBytes);
+
+    const oldest = this.#writtenBytes % KEPT_BYTES_MAX;
+    const text = this.#ring.toString('latin1', oldest) + this.#ring.toString('latin1', 0, oldest);
+    // The first line may have lost its beginning.
+    return text.slice(text.indexOf('\n') + 1);
   }
 
   /** Passes on all later lines until `ended` resolves. */
