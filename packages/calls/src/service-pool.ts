@@ -17,7 +17,7 @@ import { WaitQueue } from './attempt/wait-queue.ts';
 import { ProbeBudget } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
-import { Balancer, type Choice, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
+import { Balancer, type Choice, type ChoiceOptions, type Explanation, type Scheme } from './pick/balancer.ts';
 import type { Result } from './pick/outlier-detection.ts';
 import type { Target } from './pick/target.ts';
 import { readLane } from './route/lane-headers.ts';
@@ -173,7 +173,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     if (routing === before) return;
     this.#routing = routing;
     const hasRules = routing && (routing.affinity || routing.routes.length + lanes.length > 0);
-    this.router = hasRules ? new Router(routing, this.#prng) : undefined;
+    this.router = hasRules ? new Router({ ...routing, service: this.#name }, this.#prng) : undefined;
     if (routing?.revoked || before?.revoked) this.#applyRevoked();
 
     const kept = new Set(lanes.map(instanceIdentity));
@@ -207,7 +207,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#source.setRevoked?.(revoked);
   }
 
-  /** Routes a request and picks its first instance. It also gives the request its session. */
+  /** Routes a request and picks its first instance. It also gives the request its session and its visit. */
   #chooseFirst(request: RoutedRequest & Partial<Call>, nowMs?: number) {
     if (this.#refusal) throw this.#refusal;
 
@@ -216,10 +216,13 @@ export class ServicePool extends Dispatcher implements Upstream {
     const session = router?.readSession?.(request);
     request.session = session;
     request.affinity ??= session?.key;
+    request.visit = router?.readVisit?.(request);
 
     const { affinity } = request;
     const issuer = session?.issuer;
     const subset = (this.#options.route ?? router?.route)?.(request, this.#isServing);
+    if (isDeliberate(subset)) request.visit = undefined;
+
     const own = issuer && this.#balancer.chooseIssuer(issuer, (at) => !!router?.allows(at, subset), kind);
     return {
       subset,
@@ -322,6 +325,15 @@ export class ServicePool extends Dispatcher implements Upstream {
     return this.#balancer.choose(options);
   }
 
+  chooseOtherVersion(scheme: Scheme, own: Subset | undefined, tried: readonly Target[]): Target | undefined {
+    if (!this.router?.readVisit || isDeliberate(own)) return undefined;
+
+    const subset = this.router.selectOtherVersions(tried.map(({ instance }) => instance));
+    const target = this.#balancer.choose({ scheme, subset, not: tried });
+    if (!target || target.isRemote || !isServing(target.instance)) return undefined;
+    return target.isStalled(this.clock.nowMs()) ? undefined : target;
+  }
+
   recordHead(target: Target, kind: RequestKind, nowMs: number): void {
     this.#balancer.recordHead(target, kind, nowMs);
   }
@@ -413,6 +425,9 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#connections.delete(identity);
   }
 }
+
+/** Whether a lane or a route for testers has chosen the version, so that shares play no part. */
+const isDeliberate = (subset: Subset | undefined) => subset?.isPinned || subset?.tolerates === 'anything';
 
 /** Whether an instance is at most a last resort, so that its connections are not worth keeping. */
 const isIdle = ({ status, suspect, trusted }: Instance) => status !== 'up' || (suspect && !trusted);

@@ -24,6 +24,7 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
     hasBodyFailed: false,
     isBodyWhole: true,
     connected: () => true,
+    declines: () => false,
     tryNext: () => false,
     settled() {},
   };

@@ -15,6 +15,7 @@ import {
   type Symptoms,
 } from './failure.ts';
 import { parseGrpcTimeoutMs, type RawHeaders, rewriteHeader } from './headers.ts';
+import { isHtml, setPrivateCookie } from './pages.ts';
 import { removePrefix } from './redirects.ts';
 import { ResponseProgress } from './response-progress.ts';
 import { followWebSocket } from './websockets.ts';
@@ -39,6 +40,7 @@ type ParentCall = Pick<
   | 'hasBodyFailed'
   | 'isBodyWhole'
   | 'connected'
+  | 'declines'
   | 'tryNext'
   | 'settled'
 >;
@@ -60,7 +62,7 @@ export class Attempt {
   needsOtherTrust = false;
   readonly #trust: Connections['trust'];
   readonly #service: Service;
-  readonly #call: ParentCall & Pick<Call, 'session'>;
+  readonly #call: ParentCall & Pick<Call, 'session' | 'visit'>;
   #state: AttemptState = 'connecting';
   #response: ResponseProgress | undefined;
   #isOver = false;
@@ -100,6 +102,18 @@ export class Attempt {
     this.#state = 'sent';
   }
 
+  /** Throws if the call declines a response, in order to ask another version. */
+  checkAsset(status: number, headers: RawHeaders): void {
+    if (this.#call.isBodyWhole && this.#call.declines(status, headers)) throw this.decline();
+  }
+
+  /** Drops a response that the call declines. Returns the error with which the attempt must then fail. */
+  decline(): Error {
+    this.#state = 'declined';
+    this.target.responded();
+    return new Error(`${this.target.identity} does not have the file`);
+  }
+
   /** Throws if the response is not fit to be passed on. The pool then fails the request. */
   answered(status: number, headers: RawHeaders): void {
     // An informational response is skipped, because the final response follows it.
@@ -128,16 +142,17 @@ export class Attempt {
     this.#call.settled();
   }
 
-  /** Adapts a response's redirect and session to the caller, in each form in which the client has the headers. */
+  /** Adapts a response's redirect, session and visit to the caller, in each form in which the client has the headers. */
   rewriteHeaders(status: number, ...forms: unknown[]): void {
     const { prefix } = this.connections;
-    const { session } = this.#call;
+    const { session, visit } = this.#call;
     const { instance } = this.target;
-    for (const headers of forms) {
+    for (const headers of forms as RawHeaders[]) {
       if (prefix && status >= 300 && status < 400)
         rewriteHeader(headers, 'location', (to) => removePrefix(to, prefix, this.virtualHost));
       if (session)
         rewriteHeader(headers, session.responseHeader, (line) => session.addPrefix(line, instance));
+      if (visit?.formatCookie && isHtml(headers)) setPrivateCookie(headers, visit.formatCookie(instance));
     }
   }
 

@@ -8,6 +8,7 @@ import { buildLaneHeaders, readLane } from '../route/lane-headers.ts';
 import type { Operation } from '../route/operation.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
 import type { Session } from '../route/session.ts';
+import type { Visit } from '../route/visit.ts';
 import { Attempt } from './attempt.ts';
 import { joinBasePath } from './base-path.ts';
 import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
@@ -15,6 +16,8 @@ import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
 import type { DrainListener, Drains } from './drains.ts';
 import { getErrorCode, mayBeIdleClose, type Retry } from './failure.ts';
+import type { RawHeaders } from './headers.ts';
+import { isAssetMissing, isFingerprinted } from './pages.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
 import type { InstanceWait, WaitQueue } from './wait-queue.ts';
@@ -27,6 +30,8 @@ const CRASHES_MAX = 2;
 const RETRY_PAUSE_MS = 25;
 /** A request tries at most this many ejected instances. */
 const EJECTED_TRIED_MAX = 10;
+/** At most this many instances, each of another version, are asked for a missing asset. */
+const VERSIONS_ASKED_MAX = 4;
 /** A server that restarts fails unsent requests with these codes. */
 const REFUSALS: readonly unknown[] = ['ECONNREFUSED', 'ECONNRESET', 'REFUSED_STREAM'];
 
@@ -39,6 +44,8 @@ export type Upstream = Pick<Balancer, 'record' | 'recordHead'> & {
   readonly waitQueue: WaitQueue;
   readonly drains: Drains;
   choose(options: ChoiceOptions): Target | undefined;
+  /** Chooses a local instance whose version has not been tried, if the rules name versions. `own` is the subset of the call's route. */
+  chooseOtherVersion(scheme: Scheme, own: Subset | undefined, tried: readonly Target[]): Target | undefined;
   getConnections(target: Target): Connections;
   /** See `ServicePool.refresh`. */
   refresh(resume?: () => void): boolean;
@@ -78,8 +85,9 @@ export abstract class Call implements RoutedRequest {
   readonly method: string;
   readonly path: string;
   affinity: string | undefined;
-  /** The pool sets the session if the service's rules have `affinity`. A subclass sends the session's headers. */
+  /** The pool sets the session if the service's rules have `affinity`. */
   session?: Session | undefined;
+  visit?: Visit | undefined;
   /** The pool sets this before the call starts. */
   kind!: { readonly operation: Operation; readonly path: string };
   /** Whether the call is at its first instance, and chance alone has chosen that instance's version. */
@@ -107,6 +115,10 @@ export abstract class Call implements RoutedRequest {
   #crashes = 0;
   #ejectedTried = 0;
   #onlyRemote = false;
+  /** How far the search of other versions for a missing asset has got. */
+  #search: 'running' | 'over' | undefined;
+  /** The value of `isRandom` at the first attempt. */
+  #wasRandom = false;
   /** An instance that closed an idle connection under this request. It may get the request again, over a new connection. */
   #hungUp: Target | undefined;
   /** The instances that were last tried again, for another protocol and for another check of their certificate. */
@@ -151,6 +163,12 @@ export abstract class Call implements RoutedRequest {
     return { ...added, ...buildLaneHeaders((name) => added?.[name] ?? this.readHeader(name), lane) };
   }
 
+  /** The headers that the session and the visit replace, in the form of `addedHeaders`. They are known once the call starts. */
+  protected get routedHeaders(): Readonly<Record<string, string>> | undefined {
+    const { session, visit } = this;
+    return visit?.headers ? { ...session?.headers, ...visit.headers } : session?.headers;
+  }
+
   #findLane(): string | undefined {
     this.#namedLane = readLane((name) => this.readHeader(name)) ?? this.#namedLane;
     return this.#namedLane ?? (this.span && readLane((name) => this.span?.headers[name])) ?? this.lane;
@@ -167,6 +185,7 @@ export abstract class Call implements RoutedRequest {
     const isRouted =
       !subset?.fallback || subset.includes(target.instance) || this.session?.issuer === target.hash;
     this.isRandom = isRouted && !target.isRemote && !subset?.isPinned;
+    this.#wasRandom = this.isRandom;
     this.#send(target, nowMs);
     this.isRandom = false;
   }
@@ -242,6 +261,11 @@ export abstract class Call implements RoutedRequest {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
 
+    if (retry === 'missing' || (this.#search === 'running' && (retry === 'sent' || retry === 'unsent'))) {
+      this.#searchNextVersion(error);
+      return true;
+    }
+
     if (retry === 'sent' && this.#mayRepeat(failed)) {
       this.#repeatAfterPause(failed, error);
       return true;
@@ -259,6 +283,35 @@ export abstract class Call implements RoutedRequest {
     if ((retry === 'unsent' || retry === 'unread') && this.#goOn(false, error)) return true;
     this.settled();
     return false;
+  }
+
+  /**
+   * Whether a response is to be dropped, because it lacks an asset that another version may have. No cookie can tell the version of a
+   * page that is older than the rollout, comes from a cache or is open in a second tab.
+   */
+  declines(status: number, headers: RawHeaders): boolean {
+    if (this.#subset === undefined || this.#search === 'over') return false;
+    if (this.#search === 'running') return status >= 400 || isAssetMissing(status, headers);
+    return (
+      isFingerprinted(this) && isAssetMissing(status, headers) && this.#chooseOtherVersion() !== undefined
+    );
+  }
+
+  /** If no version has the asset, the call begins again, so that its own version gives the answer, which a rollout compares. */
+  #searchNextVersion(error: Error): void {
+    const other = this.#chooseOtherVersion();
+    this.#search = other ? 'running' : 'over';
+    if (other) return this.#send(other);
+
+    this.#tried = NONE;
+    this.isRandom = this.#wasRandom;
+    if (!this.#goOn(false, error)) this.#giveUp(error);
+    this.isRandom = false;
+  }
+
+  #chooseOtherVersion(): Target | undefined {
+    if (this.#tried.length >= VERSIONS_ASKED_MAX) return undefined;
+    return this.#service.chooseOtherVersion(this.scheme, this.#subset, this.#tried);
   }
 
   /** Returns false if the instance has been tried again for the same reason already. */

@@ -89,7 +89,8 @@ export class DispatcherCall extends Call {
       this.fail(error as Error);
       return;
     }
-    if (this.session?.headers) this.#copied = copyHeaders(this.#headers, this.session.headers);
+    const { routedHeaders } = this;
+    if (routedHeaders) this.#copied = copyHeaders(this.#headers, routedHeaders);
     super.start(...how);
   }
 

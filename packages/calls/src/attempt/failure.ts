@@ -23,9 +23,9 @@ const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDO
 
 /**
  * How far an attempt has got. It is `overtaken` if another attempt of its call has connected sooner, and `misdirected` if a server of
- * another service has refused the request unread.
+ * another service has refused the request unread. It is `declined` if its instance lacks an asset that another version may have.
  */
-export type AttemptState = 'connecting' | 'overtaken' | 'sent' | 'misdirected';
+export type AttemptState = 'connecting' | 'overtaken' | 'sent' | 'misdirected' | 'declined';
 
 /** What is known about an attempt at the moment of its failure. */
 export type Symptoms = {
@@ -43,9 +43,9 @@ export type Symptoms = {
 
 /**
  * Tells `Call.tryNext` how a request may go on. An `unread` request goes to the same instance once more. An `unsent` request goes to
- * another instance, and a `sent` request does so only if it is idempotent.
+ * another instance, and a `sent` request does so only if it is idempotent. A request for a `missing` asset goes to another version.
  */
-export type Retry = 'unread' | 'unsent' | 'sent' | 'never';
+export type Retry = 'unread' | 'unsent' | 'sent' | 'missing' | 'never';
 
 type Consequences = {
   /** The status that the balancer and the meter record for the instance. Without a status, the failure does not count against it. */
@@ -71,6 +71,8 @@ const TABLE = {
   timeout: { status: 'timeout', cutsOff: true, isTraced: true, retry: 'sent' },
   /** The instance wants the other version of HTTP, or a new connection. */
   unread: { retry: 'unread' },
+  /** The instance lacks an asset, which may belong to a page of another version. */
+  declined: { retry: 'missing' },
   /** Another attempt of the call has connected sooner. */
   overtaken: { boundsLatency: true, retry: 'unsent' },
 
@@ -103,6 +105,7 @@ export function classifyFailure(
   { isLate, isUnread }: { readonly isLate: boolean; readonly isUnread: boolean },
 ): Failure {
   if (isCausedByCaller(symptoms)) return classifyCallersFailure(symptoms, isLate);
+  if (symptoms.state === 'declined') return 'declined';
   if (isUnread) return 'unread';
   if (symptoms.state === 'overtaken') return 'overtaken';
   if (isRefused(symptoms)) return 'refused';

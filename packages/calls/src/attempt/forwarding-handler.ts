@@ -62,6 +62,7 @@ class ForwardingHandler implements Handler {
 
   onResponseStart(controller: Controller, status: number, headers: Headers, text?: string): void {
     checkHead(status, headers);
+    this.#attempt.checkAsset(status, headers);
     this.#attempt.answered(status, headers);
     this.#attempt.rewriteHeaders(status, controller.rawHeaders, headers);
     this.#to.onResponseStart?.(controller, status, headers, text);
@@ -131,6 +132,7 @@ class LegacyForwardingHandler implements LegacyHandler {
 
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
     checkHead(status, headers);
+    this.#attempt.checkAsset(status, headers);
     const mayWait = this.#to.waitsForBody && status >= 200 && status !== MISDIRECTED;
     if (!mayWait || !readHeader(headers, 'content-length'))
       return this.#passHead(status, headers, resume, text);

@@ -80,6 +80,19 @@ export function rewriteHeader(headers: unknown, name: string, change: (value: st
   } else if (Object.hasOwn(fields, name)) fields[name] = fields[name].map?.(rewrite) ?? rewrite(fields[name]);
 }
 
+/** Adds a value to the headers of a response in place. `name` is in lowercase. */
+export function appendHeader(headers: unknown, name: string, value: string): void {
+  const fields = Object(headers);
+  if (Array.isArray(fields)) {
+    const field = [name, value];
+    fields.push(...(typeof fields[0] === 'string' ? field : toBuffers(field)));
+    return;
+  }
+
+  const values = [fields[name] ?? [], value].flat();
+  fields[name] = name === 'set-cookie' ? values : values.join(', ');
+}
+
 /** Comparing the lengths first spares decoding most names. */
 const isNamed = (header: string | Buffer, name: string): boolean =>
   header.length === name.length && String(header).toLowerCase() === name;

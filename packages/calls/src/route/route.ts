@@ -1,10 +1,13 @@
 import type { RequestHead } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
+import type { Visit } from './visit.ts';
 
 /** The parts of a request by which it is routed. */
 export type RoutedRequest = RequestHead & {
   /** Requests with the same affinity key go to the same instance while that instance is serving. */
   affinity: string | undefined;
+  /** The pool sets this for a browser's request, if the rules name versions. */
+  visit?: Visit | undefined;
 };
 
 /**

@@ -248,3 +248,25 @@ test("a newer server's filter selects nothing, and its kind of affinity is ignor
   pool.setRouting({ routes, lanes: [], affinity: { query: 'session' } as never });
   assert.equal(pool.router?.readSession, undefined);
 });
+
+test('visitors follow the share from page to page, without drifting and without going back', () => {
+  const { pool, findTarget } = createPool('12', split(5));
+  const page = { accept: 'text/html', 'sec-fetch-dest': 'document' };
+  const toRequest = (cookie: string) => ({ method: 'GET', path: '/', ...withHeaders({ ...page, cookie }) });
+  const { instance } = findTarget('1');
+  const cookies = Array.from(
+    { length: 2000 },
+    () => pool.router?.readVisit?.(toRequest(''))?.formatCookie?.(instance) ?? '',
+  );
+  const listAtCanary = () => cookies.filter((cookie) => pool.pick(toRequest(cookie)).version === '2');
+
+  let before: string[] = [];
+  for (const share of [5, 25, 50]) {
+    pool.setRouting({ routes: split(share), lanes: [] });
+    const atCanary = listAtCanary();
+    assert.ok(Math.abs(atCanary.length / 20 - share) < 3, `${atCanary.length} at ${share} %`);
+    assert.deepEqual(listAtCanary(), atCanary);
+    assert.ok(before.every((cookie) => atCanary.includes(cookie)));
+    before = atCanary;
+  }
+});

@@ -1,25 +1,36 @@
-import type { Chance } from '@muster/base';
+import { type Chance, setRecent } from '@muster/base';
 import { isServing as isInstanceServing, type Routing } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
 import { hashText } from './hash.ts';
 import { readLane } from './lane-headers.ts';
-import { ORDINARY, type Route, type Subset } from './route.ts';
+import { ORDINARY, type Route, type RoutedRequest, type Subset } from './route.ts';
 import { type CompiledRoute, type CompiledTarget, compileRoutes, findCatchAll } from './rules.ts';
 import { compileAffinity } from './session.ts';
+import { compileVisits } from './visit.ts';
+
+const SUBSETS_KEPT = 16;
 
 /** Routes the requests of one service by the lane that each request names, and then by the service's rules. */
 export class Router {
   readonly readSession: ReturnType<typeof compileAffinity> | undefined;
+  /** Only a service whose catch-all route names versions has visits. */
+  readonly readVisit: ReturnType<typeof compileVisits> | undefined;
   readonly #prng: Chance;
   readonly #routes: readonly CompiledRoute[];
   readonly #lanes = new Map<string, Subset>();
+  readonly #otherVersions = new Map<string, Subset>();
 
-  constructor({ routes, affinity, lanes }: Omit<Routing, 'service'>, prng: Chance) {
+  constructor({ service, routes, affinity, lanes }: Routing, prng: Chance) {
     // A newer server may name a kind of affinity that this client does not know.
     this.readSession = affinity?.cookie || affinity?.header ? compileAffinity(affinity) : undefined;
     this.#prng = prng;
     this.#routes = compileRoutes(routes);
-    const fallback = findCatchAll(this.#routes)?.all ?? ORDINARY;
+
+    const catchAll = findCatchAll(this.#routes);
+    const namesVersions = catchAll?.rule.to.some(({ version }) => version);
+    this.readVisit = catchAll && namesVersions ? compileVisits(service, catchAll, prng) : undefined;
+
+    const fallback = catchAll?.all ?? ORDINARY;
     for (const { lane = '' } of lanes)
       this.#lanes.set(lane, {
         name: `lane ${lane}`,
@@ -36,10 +47,22 @@ export class Router {
 
     const route = this.#routes.find(({ matches }) => matches(request));
     if (!route) return undefined;
-    const draw = (to?: readonly CompiledTarget[]) => this.#draw(to?.filter(isServing), request.affinity);
+    const draw = (to?: readonly CompiledTarget[]) => this.#chooseTarget(to?.filter(isServing), request);
     const target = draw(route.targets) ?? draw(route.fallback?.targets);
     return draw(target?.targets) ?? target;
   };
+
+  /** Returns the ordinary instances that have none of these instances' versions, whatever their shares. */
+  selectOtherVersions(instances: readonly Instance[]): Subset {
+    const versions = new Set(instances.map(({ version }) => version));
+    const name = `versions other than ${[...versions].sort().join(', ')}`;
+    const subset = this.#otherVersions.get(name) ?? {
+      name,
+      includes: (instance: Instance) => ORDINARY.includes(instance) && !versions.has(instance.version),
+    };
+    setRecent(this.#otherVersions, name, subset, SUBSETS_KEPT);
+    return subset;
+  }
 
   /** Whether a session may stay at `issuer` if its request was routed to `subset`. Lanes, conditions and the weight 0 bind it, but shares do not. */
   allows(issuer: Instance, subset = ORDINARY): boolean {
@@ -89,6 +112,11 @@ export class Router {
         .map(({ name, weight }) => `${name}, with ${Number(((100 * weight) / total).toFixed(2))} %`);
     });
     return last || ways.length > 0 ? ways : undefined;
+  }
+
+  #chooseTarget(targets: readonly CompiledTarget[] | undefined, { affinity, visit }: RoutedRequest) {
+    const pinned = visit && targets?.find(({ key }) => key === visit.pin);
+    return pinned ?? this.#draw(targets, affinity ?? visit?.id.toString());
   }
 
   /**

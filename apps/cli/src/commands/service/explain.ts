@@ -19,7 +19,7 @@ export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeo
     zone: zone === '' ? undefined : zone,
   });
   for (const document of documents) balancer.set(document);
-  const router = new Router({ routes: await readRoutes(call, registry, service), lanes: [] }, prng);
+  const router = new Router({ service, routes: await readRoutes(call, registry, service), lanes: [] }, prng);
   const serving = documents.filter(isServing);
   const served = new Map<object, boolean>();
   const instances = router.explain(balancer.explain().instances, (subset) => {

@@ -17,7 +17,7 @@ const TIMED_OUT = { name: 'TimeoutError' };
 /**
  * A call that a user of `node:http` has made. A `ClientRequest` can be written only once, so it goes on to another
  * instance only while it has no connection. The exception is one without a body that may have met an idle connection's end,
- * or the death of all local instances.
+ * the death of all local instances, or a version that lacks an asset.
  */
 export class AgentCall extends Call {
   readonly hasBodyFailed = false;
@@ -68,7 +68,7 @@ export class AgentCall extends Call {
     const connected = () => {
       try {
         attempt.connected();
-        const added = { ...this.addedHeaders, ...this.session?.headers };
+        const added = { ...this.addedHeaders, ...this.routedHeaders };
         addressTo(this.#request, path, connections.serviceHeader, added);
       } catch (error) {
         failed(error as Error);
@@ -76,7 +76,10 @@ export class AgentCall extends Call {
       }
       this.#stopWaiting();
       attempt.sent();
-      report(this.#request, attempt, (error) => this.#retry(attempt, error));
+      report(this.#request, attempt, {
+        afterError: (error) => this.#retry(attempt, error),
+        afterResponse: (response) => this.#askOtherVersion(attempt, response),
+      });
       return true;
     };
     try {
@@ -101,11 +104,27 @@ export class AgentCall extends Call {
       isIdempotent(this) &&
       replaceRequest(this.#request, this.#options);
     if (!copy) return false;
+
+    this.#goOnWith(copy, attempt, error);
+    return true;
+  }
+
+  /** Returns whether the response is dropped, and a copy has taken the request's place. */
+  #askOtherVersion(attempt: Attempt, response: IncomingMessage): boolean {
+    const isDeclined = this.declines(response.statusCode as number, response.rawHeaders);
+    const copy = isDeclined && replaceRequest(this.#request, this.#options);
+    if (!copy) return false;
+
+    response.destroy();
+    this.#goOnWith(copy, attempt, attempt.decline());
+    return true;
+  }
+
+  #goOnWith(copy: ClientRequest, attempt: Attempt, error: Error): void {
     this.#request = copy;
     this.#isWaiting = this.isIdempotent = true;
     if (attempt.failed(error, false, false)) this.waitIfUnconnected();
     else this.fail(error);
-    return true;
   }
 
   /** Without an error, the request reports the one with which it was destroyed. */
@@ -136,11 +155,14 @@ export class AgentCall extends Call {
   }
 }
 
+/** Each function returns whether the request is sent again, in which case its caller must not get the event. */
+type Retries = { afterError(error: Error): boolean; afterResponse(response: IncomingMessage): boolean };
+
 /**
  * Reports to an attempt what becomes of its request. Listeners would not do, because Node treats a request differently
  * if it has some for `response`, `upgrade` or `error`.
  */
-function report(request: ClientRequest, attempt: Attempt, retry: (error: Error) => boolean): void {
+function report(request: ClientRequest, attempt: Attempt, retry: Retries): void {
   const emit = request.emit as (...values: unknown[]) => boolean;
   const onData = () => attempt.received();
   let response: IncomingMessage | undefined;
@@ -149,7 +171,8 @@ function report(request: ClientRequest, attempt: Attempt, retry: (error: Error) 
   let isOver = false;
   request.emit = (event: string | symbol, ...values: unknown[]) => {
     if (isOver) return emit.call(request, event, ...values);
-    if (event === 'error' && !response && retry(values[0] as Error)) return (isOver = true);
+    if (event === 'error' && !response && retry.afterError(values[0] as Error)) return (isOver = true);
+    if (event === 'response' && retry.afterResponse(values[0] as IncomingMessage)) return (isOver = true);
     if (event === 'response') {
       response = values[0] as IncomingMessage;
       const status = response.statusCode as number;
