@@ -1,12 +1,12 @@
 /** Deploys under `musterd up`: to several hosts, and behind a link to the newest release. */
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { servicesPrefix } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import { patchRollout, send } from '@muster/sdk/admin';
-import { Project } from '../../support/application.ts';
+import { COMMAND, Project } from '../../support/application.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
@@ -58,6 +58,46 @@ describe('a deploy', { concurrency: 2 }, () => {
     }
     assert.deepEqual(await listPids(), good);
     assert.equal((await second.get('web')).version, '2');
+  });
+
+  test('repairs a version that crashes at every start, and no rollback stops the only instance that works', async (t) => {
+    const cluster = await startMuster(1);
+    t.after(() => cluster.close());
+    await using muster = connect({ endpoints: cluster.endpoints });
+    using project = await Project.create({ MUSTER_ENDPOINTS: `${cluster.endpoints}` });
+    const writeVersion = (version: string) => {
+      const command = `test ! -e broken-${version} && exec ${COMMAND}`;
+      project.write({ web: { version, command, restart: 'always' } });
+    };
+    const breakVersion = async (version: string) => {
+      writeFileSync(join(project.cwd, `broken-${version}`), '');
+      for (const pid of await project.listPids('web')) process.kill(pid, 'SIGKILL');
+    };
+    writeVersion('1');
+    await project.up();
+
+    await breakVersion('1');
+    writeVersion('2');
+    const repair = await project.command(
+      'restart',
+      'web',
+      '--canary',
+      '--steps=50',
+      '--every=1s',
+      '--deadline=1m',
+    );
+    assert.match(repair.output, /^2, promoted, 100 %, 2 is better, because no instance of another version/m);
+    assert.equal(repair.status, 0);
+    assert.equal((await project.get('web')).version, '2');
+
+    await breakVersion('2');
+    writeVersion('3');
+    const canary = project.spawn('restart', 'web', '--canary');
+    await awaitOutput(canary, /^3, running/m);
+    await send(muster, patchRollout({ service: 'web' }, { state: 'rolled-back' }));
+    assert.equal(await canary.exited, 'exit code 6');
+    assert.equal((await project.get('web')).version, '3');
+    await awaitOutput(canary, /keeps running, because no old instance of web serves/);
   });
 
   test('follows the link `current`, also after the first release has been deleted', async (t) => {

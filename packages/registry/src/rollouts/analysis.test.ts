@@ -16,8 +16,8 @@ const ROLLOUT = {
 } as Rollout;
 type Statuses = Record<string, number>;
 
-/** Begins with a step in which a busy caller has found nothing wrong. */
-function createRig(step = ROLLOUT) {
+/** Begins with a step in which a busy caller has found nothing wrong, unless the service `isIdle`. */
+function createRig(step = ROLLOUT, { isIdle = false } = {}) {
   const clock = new ManualClock();
   const analysis = new Analysis(step, clock);
   const report = (caller: string, operation: string, old: Statuses, fresh: Statuses, bins = [400, 400]) => {
@@ -45,11 +45,12 @@ function createRig(step = ROLLOUT) {
       warming: 0,
       percent: 50,
       uptimeSeconds: 60,
+      baselineUptimeSeconds: 60,
       ...capacity,
     });
     return `${action}: ${reason}`;
   };
-  browse();
+  if (!isIdle) browse();
   return { analysis, report, browse, judge };
 }
 
@@ -143,3 +144,58 @@ test('a version whose instances keep restarting does not advance, although no ca
   assert.match(judge(0, lasting), /^advance/);
   assert.match(judge(600, young), /^roll back: the deadline .* without a restart/);
 });
+
+const ABSENT = { percent: 100, baselineUptimeSeconds: undefined };
+
+test('without any calls, the version that stays up wins, and the old one if both do', () => {
+  const { judge } = createRig(ROLLOUT, { isIdle: true });
+  assert.match(judge(5, ABSENT), /^wait/);
+  assert.match(judge(5, ABSENT), /^advance: 2 is better, because no instance of another version is serving/);
+  assert.match(judge(0, { baselineUptimeSeconds: 2 }), /^wait/);
+  assert.match(judge(600, { baselineUptimeSeconds: 2 }), /^advance: .*without a restart/);
+  assert.match(judge(0, { ...ABSENT, warm: 0 }), /^roll back: .*no instance of 2 is serving/);
+  assert.match(judge(0), /^roll back: .*too few calls/);
+});
+
+test('a version that fails every call is not promoted for being the only one', () => {
+  const { report, judge } = createRig(ROLLOUT, { isIdle: true });
+  report('web', 'GET /', {}, { 500: 100 });
+  assert.match(judge(610, ABSENT), /^roll back: .*2 does no better/);
+});
+
+test('a faulty version is kept while the old one is away, and is promoted only if that lasts', () => {
+  const { report, judge } = createRig();
+  judge(30);
+  report('web', 'GET /', { 200: 100 }, { 200: 70, 500: 30 });
+  assert.match(judge(1, ABSENT), /^wait/);
+  assert.match(judge(1), /^roll back: 2 fails more often/);
+  assert.match(judge(10, ABSENT), /^advance/);
+});
+
+test('too few calls to the old version are no reason for a rollback', () => {
+  const { report, judge } = createRig(ROLLOUT, { isIdle: true });
+  report('web', 'GET /', { 200: 3 }, { 200: 500 });
+  assert.match(judge(), /^wait: .*too few calls/);
+  assert.match(judge(600), /^advance/);
+});
+
+test('of two versions that fail in different ways, the one that fails less wins', () => {
+  const judgeFailures = (percent: number) => {
+    const { report, judge } = createRig(ROLLOUT, { isIdle: true });
+    report('web', 'GET /', { 200: 60, 500: 40 }, { 200: 100 - percent, timeout: percent });
+    return judge(610);
+  };
+  assert.match(judgeFailures(20), /^advance: 2 is better/);
+  assert.match(judgeFailures(60), /^roll back/);
+});
+
+for (const status of ['404', '500'])
+  test(`an operation is not slower than the old version's quick ${status}`, () => {
+    const { report, browse, judge } = createRig();
+    for (let second = 1; second <= 6; second++) {
+      judge(1);
+      browse();
+      report('shop', 'GET /a', { [status]: 100 }, { 200: 90, 400: 10 }, [400, 600]);
+    }
+    assert.match(judge(), /^advance: 2 is no worse/);
+  });

@@ -2,6 +2,7 @@
 import type { Clock } from '@muster/base';
 import { classifyStatus, type Outcome, type ReportRow, type Rollout } from '@muster/contract';
 import { Counters, type Counts } from '../traffic/counters.ts';
+import { FailureRates, type Interval } from './failure-rates.ts';
 
 /** A step has at most this many samples, and each login at most half of them. A login's further calls share one sample. */
 const SAMPLES_MAX = 1000;
@@ -33,6 +34,8 @@ export type Findings = Sides<Counts> & {
   readonly samples: readonly Sample[];
   readonly ejections: Partial<Sides<string>>;
   readonly elapsedMs: number;
+  /** The latest failure rates, also of earlier steps. An older server sends none. */
+  readonly intervals?: readonly Interval[];
 };
 
 const createResults = (): Results => ({ calls: 0, outcomes: {}, latency: [], peaks: [], second: 0 });
@@ -50,6 +53,7 @@ export class Analysis {
   step: Rollout;
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #ejections = new Map<string, { readonly text: string; readonly atMs: number }>();
+  readonly #failureRates = new FailureRates();
   #earlier: Sample[][] = [];
   #present;
 
@@ -92,7 +96,10 @@ export class Analysis {
       const results = this.#findSample(user, caller, operation)[side];
       addStatuses(results, row);
       addLatencies(results, latency, Math.floor(atMs / 1000));
+      for (const [status, count] of listStatuses(row))
+        this.#failureRates.add(side, count, classifyStatus(status) !== 'success');
     }
+    this.#failureRates.closeInterval(atMs);
   }
 
   report(): Findings {
@@ -105,6 +112,7 @@ export class Analysis {
       samples: [...this.#earlier.flat(), ...samples.values()],
       ejections: Object.fromEntries(recent.map(([side, { text }]) => [side, text])),
       elapsedMs: nowMs - sinceMs,
+      intervals: this.#failureRates.list(nowMs),
     };
   }
 
@@ -140,10 +148,12 @@ export class Analysis {
   }
 }
 
+function listStatuses({ calls, errors, statuses }: ReportRow): [status: string, count: number][] {
+  return Object.entries(statuses ?? { OK: Math.max(0, calls - errors), UNKNOWN: errors });
+}
+
 function addStatuses(results: Results, row: ReportRow): void {
-  const { calls, errors } = row;
-  const { statuses = { OK: Math.max(0, calls - errors), UNKNOWN: errors } } = row;
-  for (const [status, count] of Object.entries(statuses)) {
+  for (const [status, count] of listStatuses(row)) {
     const outcome = classifyStatus(status);
     results.outcomes[outcome] = { count: count + (results.outcomes[outcome]?.count ?? 0), status };
     results.calls += count;

@@ -2,6 +2,7 @@
 import { groupBy } from '@muster/base';
 import type { Rollout } from '@muster/contract';
 import type { Findings, Sample } from './analysis.ts';
+import { type BaselineFault, findBaselineFault, omitRepairedOperations } from './baseline.ts';
 import type { Capacity } from './capacity.ts';
 import { type Comparison, compare, countCalls, sum } from './comparison.ts';
 import { boundExcess } from './sequential-test.ts';
@@ -43,6 +44,8 @@ export type Assessment = Required<Pick<Rollout, 'version' | 'share' | 'every' | 
   /** The calls of a new instance in the next step, as a multiple of what an old instance would get without the rollout. */
   readonly nextLoad: number;
 
+  /** What is wrong with the old version, if anything. */
+  readonly baselineFault: BaselineFault | undefined;
   /** A comparison that proves that the new version fails more often. */
   readonly failing: Comparison | undefined;
   /** A comparison that proves that the new version is slower. */
@@ -53,7 +56,7 @@ export type Assessment = Required<Pick<Rollout, 'version' | 'share' | 'every' | 
   readonly ejection: string | undefined;
   /** Whether any caller has reported calls in this step. */
   readonly hasReports: boolean;
-  /** Whether each side has had `CALLS.step` calls in this step. */
+  /** Whether each side has had `CALLS.step` calls in this step. At the deadline, that many successes of the new version will do. */
   readonly hasEnoughCalls: boolean;
   /** In the last step, an operation that must still succeed on the new version. */
   readonly untried: string | undefined;
@@ -76,10 +79,13 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
 
   const samples = findings.flatMap((finding) => finding.samples);
   const present = samples.filter((sample) => sample.changedAt === changedAt);
-  const comparisons = compareAll(samples, changedAt);
+  const comparisons = compareAll(omitRepairedOperations(samples), changedAt);
   const worse = comparisons.filter((comparison) =>
     isWorse(comparison, comparisons.length * steps.length, isLate),
   );
+
+  const calls = { canary: countSide(present, 'canary'), baseline: countSide(present, 'baseline') };
+  const successes = countSide(present, 'canary', 'success');
 
   return {
     version,
@@ -93,12 +99,14 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
     percentBefore: rollout.capacity ?? 100,
     load: (oldPerNew * share) / (100 - share),
     nextLoad: (oldPerNew * nextShare) / 100,
+    baselineFault: findBaselineFault(rollout, findings, present, capacity),
     failing: worse.find(({ isAboutSpeed }) => !isAboutSpeed),
     slow: worse.find(({ isAboutSpeed }) => isAboutSpeed),
     inconclusive: comparisons.find((comparison) => isInconclusive(comparison, mayProlong, isLastStep)),
     ejection: findEjection(findings),
     hasReports: present.length > 0,
-    hasEnoughCalls: Math.min(countSide(present, 'canary'), countSide(present, 'baseline')) >= CALLS.step,
+    hasEnoughCalls:
+      Math.min(calls.canary, calls.baseline) >= CALLS.step || (isLate && successes >= CALLS.step),
     untried: isLastStep ? findUntried(samples) : undefined,
   };
 }

@@ -9,6 +9,8 @@ export type Capacity = {
   readonly warming: number;
   /** The time since the oldest warm instance began to serve. */
   readonly uptimeSeconds: number;
+  /** The same for the serving instances of the other versions, or `undefined` if there is none. */
+  readonly baselineUptimeSeconds: number | undefined;
   /** The warm instances' part of the weight, beside the instances of the other versions. */
   readonly percent: number;
 };
@@ -21,12 +23,14 @@ export function measureCapacity(version: string, instances: readonly Instance[],
 
   const findStartMs = ({ servingSince, registeredAt }: Instance) =>
     Date.parse(servingSince ?? registeredAt ?? '') || 0;
-  const firstMs = warm.reduce((ms, instance) => Math.min(ms, findStartMs(instance)), wallMs);
+  const measureUptime = (some: readonly Instance[]) =>
+    some.reduce((ms, instance) => Math.max(ms, wallMs - findStartMs(instance)), 0) / 1000;
   const weigh = (some: readonly Instance[]) => sum(some, ({ weight }) => weight);
   return {
     warm: warm.length,
     warming: fresh.length - warm.length,
-    uptimeSeconds: (wallMs - firstMs) / 1000,
+    uptimeSeconds: measureUptime(warm),
+    baselineUptimeSeconds: old.length > 0 ? measureUptime(old) : undefined,
     percent: (100 * weigh(warm)) / (weigh([...warm, ...old]) || 1),
   };
 }

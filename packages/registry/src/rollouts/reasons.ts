@@ -8,6 +8,9 @@ const NO_REPORTS =
 
 /** The wording for each rule of `verdict.ts`. */
 export const REASONS = {
+  repairs: (step) => `${step.version} is better, because ${describeBaseline(step)}`,
+  baselineIsBroken: (step) =>
+    `${describeBaseline(step)}, and ${step.version} ${step.baselineFault?.isCanaryBetter ? 'may be the repair' : 'does no better'}`,
   failsMoreOften: ({ version, failing }) => `${version} fails more often: ${failing?.describe()}`,
   warmingUp: ({ version }) => `instances of ${version} are warming up`,
   noInstance: ({ version }) => `no instance of ${version} is serving`,
@@ -15,7 +18,6 @@ export const REASONS = {
     `the step begins again, because instances of ${version} have become ready`,
   overloaded: (step) => `${askForInstances(step, step.load, step.share)}: ${step.slow?.describe()}`,
   slower: ({ version, slow }) => `${version} is slower: ${slow?.describe()}`,
-  noBaseline: () => 'no instance of another version is serving',
   ejected: ({ ejection = '' }) => ejection,
   tooFewCalls: ({ hasReports }) => {
     const lack = `there are too few calls to compare (${CALLS.step} on each side are needed)`;
@@ -39,6 +41,12 @@ export function appendFigures(
   { canary, baseline }: Sides<TrafficCounts>,
 ): string {
   return `${reason}: at ${share} %, ${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;
+}
+
+function describeBaseline({ baselineFault, every }: Assessment): string {
+  if (baselineFault?.kind === 'absent') return 'no instance of another version is serving';
+  if (baselineFault?.kind === 'failing') return 'calls to the other versions fail';
+  return `no instance of another version has run for ${every} s without a restart`;
 }
 
 function askForInstances({ version, capacity }: Assessment, load: number, share: number): string {

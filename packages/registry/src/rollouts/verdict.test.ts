@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Assessment } from './assessment.ts';
 import { applyRules } from './verdict.ts';
 
-const capacity = { warm: 2, warming: 0, uptimeSeconds: 60, percent: 50 };
+const capacity = { warm: 2, warming: 0, uptimeSeconds: 60, baselineUptimeSeconds: 60, percent: 50 };
 const GOOD: Assessment = {
   version: 'v2',
   share: 25,
@@ -16,6 +16,7 @@ const GOOD: Assessment = {
   percentBefore: 50,
   load: 1,
   nextLoad: 1,
+  baselineFault: undefined,
   failing: undefined,
   slow: undefined,
   inconclusive: undefined,
@@ -29,6 +30,7 @@ const comparison = {
   evidence: 1,
   describe: () => 'details',
 } as Assessment['inconclusive'];
+const absent = { kind: 'absent', isCanaryBetter: true, isProven: true } as const;
 
 /** The rules from last to first. Each row adds to the facts of the rows before it, so the table also checks the order. */
 const ROWS: [added: Partial<Assessment>, verdict: RegExp, atDeadline: string][] = [
@@ -41,13 +43,15 @@ const ROWS: [added: Partial<Assessment>, verdict: RegExp, atDeadline: string][] 
   [{ hasEnoughCalls: false }, /^wait: .*too few calls.*needed.$/, 'roll back'],
   [{ hasReports: false }, /^wait: .*no caller has reported/, 'roll back'],
   [{ ejection: 'b is ejected' }, /^wait: waiting, because b is ejected/, 'roll back'],
-  [{ capacity: { ...capacity, percent: 100 } }, /^wait: .*no instance of another version/, 'roll back'],
   [{ slow: comparison, percentBefore: 100 }, /^roll back: v2 is slower: details/, 'roll back'],
   [{ load: 2 }, /^wait: .*needs 4 instances for 25 %.*: details/, 'roll back'],
   [{ percentBefore: 10 }, /^repeat: the step begins again/, 'repeat'],
   [{ capacity: { ...capacity, warm: 0 } }, /^wait: .*no instance of v2 is serving/, 'roll back'],
   [{ capacity: { ...capacity, warm: 0, warming: 1 } }, /^wait: .*warming up/, 'roll back'],
   [{ failing: comparison }, /^roll back: v2 fails more often: details/, 'roll back'],
+  [{ baselineFault: { ...absent, isCanaryBetter: false } }, /^wait: .*v2 does no better/, 'roll back'],
+  [{ baselineFault: absent }, /^wait: .*no instance of another version.*may be the repair/, 'advance'],
+  [{ capacity, every: 10, overtimeSeconds: 0 }, /^advance: v2 is better/, 'advance'],
 ];
 
 for (const [index, [, verdict, atDeadline]] of ROWS.entries())

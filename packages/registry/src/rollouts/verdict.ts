@@ -27,7 +27,16 @@ type Rule = {
 
 /** The first rule that applies gives the verdict. */
 const RULES: readonly Rule[] = [
-  // Nothing excuses failures.
+  // A rollback needs an old version that is worth going back to.
+  { name: 'repairs', action: 'advance', applies: isRepairDue },
+  {
+    name: 'baselineIsBroken',
+    action: 'hold',
+    applies: ({ baselineFault, failing, slow, capacity, hasEnoughCalls }) =>
+      Boolean(baselineFault) && (Boolean(failing ?? slow) || (capacity.warm > 0 && !hasEnoughCalls)),
+  },
+
+  // Nothing else excuses failures.
   { name: 'failsMoreOften', action: 'roll back', applies: ({ failing }) => Boolean(failing) },
 
   // Slowness counts only if the new version has had enough warm instances throughout the step.
@@ -47,12 +56,6 @@ const RULES: readonly Rule[] = [
   { name: 'slower', action: 'roll back', applies: ({ slow }) => Boolean(slow) },
 
   // A step needs calls on both sides, and its time.
-  {
-    name: 'noBaseline',
-    action: 'hold',
-    applies: ({ capacity, ejection, hasEnoughCalls }) =>
-      capacity.percent === 100 && (Boolean(ejection) || !hasEnoughCalls),
-  },
   { name: 'ejected', action: 'hold', applies: ({ ejection }) => Boolean(ejection) },
   { name: 'tooFewCalls', action: 'hold', applies: ({ hasEnoughCalls }) => !hasEnoughCalls },
   { name: 'tooEarly', action: 'wait', applies: ({ overtimeSeconds }) => overtimeSeconds < 0 },
@@ -69,6 +72,13 @@ const RULES: readonly Rule[] = [
 
   { name: 'noWorse', action: 'advance', applies: () => true },
 ];
+
+/** The better version goes on at the deadline, whatever it lacks. During a plain outage it only has to stay up for the step's time. */
+function isRepairDue({ baselineFault, isLate, overtimeSeconds, capacity, every }: Assessment): boolean {
+  if (!baselineFault?.isCanaryBetter) return false;
+  if (isLate) return true;
+  return baselineFault.isProven && overtimeSeconds >= 0 && capacity.uptimeSeconds >= every;
+}
 
 export function decide(rollout: Rollout, findings: readonly Findings[], capacity: Capacity): Verdict {
   const step = assess(rollout, findings, capacity);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServiceSpec } from '../core/service-spec.ts';
 import type { Replica } from './replica.ts';
-import { planRestart } from './restart-plan.ts';
+import { findCanaryMistake, planRestart } from './restart-plan.ts';
 
 const WEB = { kind: 'server', scheme: 'http', replicas: 1 };
 const DATABASE = { ...WEB, scheme: 'tcp' };
@@ -27,3 +27,8 @@ for (const [what, spec, oldCount, expected] of CASES)
     );
     assert.equal(batches.join(', '), expected);
   });
+
+test('a worker is refused as a canary before it is asked for a version', () => {
+  const worker = { key: 'mailer', kind: 'worker', replicas: 1, fields: {} } as ServiceSpec;
+  assert.match(findCanaryMistake(worker, []) ?? '', /mailer takes none: restart it without --canary/);
+});

@@ -52,10 +52,10 @@ export function sharesId(spec: ServiceSpec, old: readonly Replica[]): boolean {
 /** Returns why `spec` cannot be tried as a canary beside the `old` replicas. */
 export function findCanaryMistake(spec: ServiceSpec, old: readonly Replica[]): string | undefined {
   const { version } = spec.fields;
-  if (!version || old.some((replica) => replica.spec.fields.version === version))
-    return `a canary needs a version that the old instances lack: give ${spec.key} a new version in the file`;
   if (!takesCalls(spec) || spec.replicas === 0)
     return `a canary needs calls to compare, and ${spec.key} takes none: restart it without --canary`;
+  if (!version || old.some((replica) => replica.spec.fields.version === version))
+    return `a canary needs a version that the old instances lack: give ${spec.key} a new version in the file`;
   if (mustStopFirst(spec, old))
     return 'a canary needs HTTP or gRPC, and a port and an id of its own, and cannot have update_order: stop-first';
   return undefined;

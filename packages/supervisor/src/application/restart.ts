@@ -315,6 +315,7 @@ export class Restart {
       this.#rollback = this.#loop.track(this.#host.registry.rollBack(this.#spec, reason));
     }
     if (this.#isCancelled) return;
+    if (this.#joinsRollout) this.#keepLastWorking();
 
     for (const [replica, instance] of this.#accepted) {
       // A replica of an earlier batch is discarded too, or else it stands in for one of the old replicas.
@@ -325,6 +326,17 @@ export class Restart {
     // A job that has failed stays, so that `ps` shows it and the services that depend on it do not start.
     const discarded = this.#added.filter(({ spec, status }) => spec.kind !== 'job' || status !== 'failed');
     for (const replica of discarded) replica.stop({ cause: 'command', hasSuccessor: this.#mustRestore });
+  }
+
+  /** Spares the canaries that serve if no old replica does. Callers use a version that was rolled back while they have no other. */
+  #keepLastWorking(): void {
+    const { minReadyMs } = DEADLINES.restart;
+    if (this.#batch.old.some(({ instance }) => instance.hasBeenReadyFor(minReadyMs))) return;
+
+    const working = this.#added.filter(({ isUp }) => isUp);
+    for (const { instance } of working)
+      this.#say(`${instance.id} keeps running, because no old instance of ${this.#spec.key} serves here`);
+    this.#added = this.#added.filter((replica) => !working.includes(replica));
   }
 
   get #mustRestore(): boolean {

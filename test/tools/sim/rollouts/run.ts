@@ -20,6 +20,8 @@ const SPREAD = 0.7;
 const OPERATOR_MS = 5_000;
 /** A request holds up the queue of its instance for at most this long on average. */
 const WORK_MAX_MS = 50;
+/** A version in a crash loop serves for `upMs` in each `periodMs`. */
+const CRASH_LOOP = { upMs: 1_500, periodMs: 7_000 };
 
 const createError = (fields: object) => Object.assign(new Error('failed'), fields);
 const ERRORS = {
@@ -55,6 +57,9 @@ class Simulation {
     this.#rules = planStart([], { version: NEW, every, steps }, this.#source.all, this.#now());
     this.#analyses = Array.from({ length: SERVERS }, () => new Analysis(this.rollout, this.clock));
     this.#pools = callers.map((caller, i) => this.#startCaller(caller, i));
+
+    const { fault, fromMs = 0 } = world.oldDefect ?? {};
+    if (fault === 'absent' || fault === 'crash loop') this.clock.schedule(fromMs, () => this.#crashOld());
   }
 
   get rollout(): Rollout {
@@ -81,11 +86,22 @@ class Simulation {
     return new Date(this.clock.wallMs()).toISOString();
   }
 
-  #scale(version: string, count: number): void {
+  #crashOld(): void {
+    const old = this.#source.all.filter(({ version }) => version === OLD);
+    this.#source.apply({ removed: old.map((instance) => ({ instance, reason: 'deregistered' })) });
+    if (this.#world.oldDefect?.fault === 'absent') return;
+
+    const { upMs, periodMs } = CRASH_LOOP;
+    this.clock.schedule(periodMs - upMs, () => this.#scale(OLD, old.length, { servingSince: this.#now() }));
+    this.clock.schedule(periodMs, () => this.#crashOld());
+  }
+
+  #scale(version: string, count: number, fields = {}): void {
     const wanted = Array.from({ length: count }, (_, i) => ({
       id: `${version}-${i}`,
       url: `http://v${version}-i${i}`,
       version,
+      ...fields,
     }));
     const running = this.#source.all.filter((instance) => instance.version === version).length;
     this.#source.apply({ added: createFixedSource('orders', wanted.slice(running)).all });
@@ -142,7 +158,17 @@ class Simulation {
       this.counts.failed++;
       return defect.fault;
     }
+    const oldFault = origin.includes(OLD) && this.#drawOldFault();
+    if (oldFault) return oldFault;
     return prng.chance(operation.background.part) ? operation.background.fault : undefined;
+  }
+
+  #drawOldFault(): Fault | undefined {
+    const { oldDefect } = this.#world;
+    if (!oldDefect || oldDefect.fault === 'absent' || oldDefect.fault === 'crash loop') return undefined;
+    return this.clock.nowMs() >= oldDefect.fromMs && this.#prng.chance(oldDefect.part)
+      ? oldDefect.fault
+      : undefined;
   }
 
   #serve(origin: string, operation: Operation, handler: Handler): void {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulateRollout } from './run.ts';
-import { drawWorld } from './world.ts';
+import { drawFailedRepair, drawRepair, drawWorld } from './world.ts';
 
 /** A defect in an operation with fewer calls, to all versions together, may pass. */
 const CALLS_MIN = 200;
@@ -23,6 +23,23 @@ export function testRollouts(count: number): void {
     t.diagnostic(
       `${rare.length} further versions were promoted before their operation had ${CALLS_MIN} calls`,
     );
+    assert.deepEqual(
+      runs.filter(({ state }) => state === 'promoted'),
+      [],
+    );
+  });
+
+  test('no repair of a broken version is rolled back', (t) => {
+    const runs = Array.from({ length: count }, (_, i) => simulateRollout(drawRepair(i + 1), i + 1));
+    t.diagnostic(`the median repair took ${findMedian(runs.map(({ seconds }) => seconds))} s`);
+    assert.deepEqual(
+      runs.filter(({ state }) => state === 'rolled-back'),
+      [],
+    );
+  });
+
+  test('no version is promoted that fails more than a broken one', () => {
+    const runs = Array.from({ length: count }, (_, i) => simulateRollout(drawFailedRepair(i + 1), i + 1));
     assert.deepEqual(
       runs.filter(({ state }) => state === 'promoted'),
       [],

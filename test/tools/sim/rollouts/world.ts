@@ -34,6 +34,12 @@ export type World = {
   readonly defect:
     | { readonly fault: Fault; readonly part: number; readonly operation?: Operation | undefined }
     | undefined;
+  /** From `fromMs` on, the old version fails this part of all calls, has no instance, or has instances that keep crashing. */
+  readonly oldDefect?: {
+    readonly fault: Fault | 'absent' | 'crash loop';
+    readonly part: number;
+    readonly fromMs: number;
+  };
   readonly every: number;
   readonly steps: number[];
 };
@@ -76,5 +82,33 @@ export function drawWorld(seed: number, isBroken: boolean): World {
       [5, 25, 50],
       [25, 50],
     ]),
+  };
+}
+
+const FAILURES = FAULTS.filter((fault) => fault !== 'slow');
+
+/** Draws a world whose old version is broken, or breaks during the first step. A third of the new versions have a lesser defect. */
+export function drawRepair(seed: number): World {
+  const prng = new Prng(`repair ${seed}`);
+  const world = drawWorld(seed, false);
+  const fault = prng.pick([...FAILURES, 'refuse', 'absent', 'absent', 'crash loop'] as const);
+  const kind = prng.pick(['from the start', 'later', 'both broken']);
+  const { old, fresh } = world.instances;
+  return {
+    ...world,
+    // A version that collapses under all the calls is no repair.
+    instances: { old, fresh: world.utilization ? old : fresh },
+    oldDefect: { fault, part: 1, fromMs: kind === 'later' ? prng.float() * 1000 * world.every : 0 },
+    defect: kind === 'both broken' ? { fault: prng.pick(FAULTS), part: prng.pick([0.1, 0.3]) } : undefined,
+  };
+}
+
+/** Draws a world whose old version is broken, and whose new version is worse still. */
+export function drawFailedRepair(seed: number): World {
+  const prng = new Prng(`failed repair ${seed}`);
+  return {
+    ...drawWorld(seed, false),
+    oldDefect: { fault: prng.pick(FAILURES), part: prng.pick([0.1, 0.3]), fromMs: 0 },
+    defect: { fault: prng.pick(FAILURES), part: prng.pick([0.7, 1]) },
   };
 }

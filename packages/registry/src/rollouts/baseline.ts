@@ -1,0 +1,93 @@
+/** Finds out whether the old version works, because a rollback sends all calls to it. */
+import { groupBy } from '@muster/base';
+import type { Rollout } from '@muster/contract';
+import type { Findings, Sample, Sides } from './analysis.ts';
+import type { Capacity } from './capacity.ts';
+import { countCalls, sum } from './comparison.ts';
+import type { Interval } from './failure-rates.ts';
+
+/** The part of all calls by which the old version's failures must exceed the new version's. */
+const EXCESS = { worse: 0.1, down: 0.5 };
+/** A version that fails this part of its calls is of no use. */
+const USELESS_RATE = 0.9;
+/** The `latest` intervals show that a version has just broken, and the `lasting` ones that it stays so. */
+const INTERVALS = { latest: 3, lasting: 10 };
+/** Quick failures of this part of an operation's calls make every real answer look slow. */
+const BROKEN_OPERATION_RATE = 0.3;
+
+/** What is wrong with the old version. */
+export type BaselineFault = {
+  /** No instance serves, no instance stays up, or calls fail. */
+  readonly kind: 'absent' | 'restarting' | 'failing';
+  /** Whether users fare better with the new version, as far as is known. */
+  readonly isCanaryBetter: boolean;
+  /** Whether the fault is so grave, and has lasted so long, that further comparing would only prolong the outage. */
+  readonly isProven: boolean;
+};
+
+/** `present` has the samples of the rollout's present step. */
+export function findBaselineFault(
+  { every, share }: Rollout,
+  findings: readonly Findings[],
+  present: readonly Sample[],
+  { warm, warming, uptimeSeconds, baselineUptimeSeconds }: Capacity,
+): BaselineFault | undefined {
+  const mayCanaryWork = warm + warming > 0 && computeFailureRate(present, 'canary') !== 1;
+  const intervals = findings.flatMap((finding) => finding.intervals ?? []).sort((a, b) => a.ageMs - b.ageMs);
+  const recent = intervals.filter(({ ageMs }) => ageMs < every * 1000);
+  if (baselineUptimeSeconds === undefined) {
+    const isProven = recent.length === 0 || hasMissedMostCalls(present, share);
+    return { kind: 'absent', isCanaryBetter: mayCanaryWork, isProven };
+  }
+
+  const latest = intervals.slice(0, INTERVALS.latest);
+  if (averageExcess(latest) >= EXCESS.down) {
+    const lasting = intervals.slice(0, Math.max(INTERVALS.lasting, recent.length));
+    const isProven = lasting.length >= INTERVALS.lasting && averageExcess(lasting) >= EXCESS.down;
+    return { kind: 'failing', isCanaryBetter: mayCanaryWork, isProven };
+  }
+
+  const excess = averageExcess(intervals);
+  if (excess >= EXCESS.worse) return { kind: 'failing', isCanaryBetter: mayCanaryWork, isProven: false };
+  if (average(latest, 'baseline') >= USELESS_RATE)
+    return { kind: 'failing', isCanaryBetter: false, isProven: false };
+
+  const isRestarting = baselineUptimeSeconds < Math.min(every, uptimeSeconds);
+  if (isRestarting && excess > -EXCESS.down)
+    return { kind: 'restarting', isCanaryBetter: mayCanaryWork, isProven: false };
+  return undefined;
+}
+
+/** While the old version has no instance, the new version gets its calls too. */
+function hasMissedMostCalls(present: readonly Sample[], share: number): boolean {
+  const old = sum(present, ({ baseline }) => countCalls(baseline));
+  const all = old + sum(present, ({ canary }) => countCalls(canary));
+  const due = (all * (100 - share)) / 100;
+  return old < due / 2;
+}
+
+const average = (intervals: readonly Interval[], side: keyof Sides<unknown>) =>
+  sum(intervals, (interval) => interval[side]) / (intervals.length || 1);
+
+const averageExcess = (intervals: readonly Interval[]) =>
+  average(intervals, 'baseline') - average(intervals, 'canary');
+
+/** Leaves out the operations that the new version adds or repairs, because the old version's failures are no standard for them. */
+export function omitRepairedOperations(samples: readonly Sample[]): Sample[] {
+  const operations = [...groupBy(samples, ({ operation }) => operation).values()];
+  return operations.filter((operation) => !isRepaired(operation)).flat();
+}
+
+/** Every step must show the repair, because a common outage may strike the two sides of one step unequally. */
+function isRepaired(operation: readonly Sample[]): boolean {
+  const steps = [...groupBy(operation, ({ changedAt }) => changedAt).values()]
+    .map((step) => ({ fresh: computeFailureRate(step, 'canary'), old: computeFailureRate(step, 'baseline') }))
+    .filter(({ fresh, old }) => !Number.isNaN(fresh + old));
+  return steps.length > 0 && steps.every(({ fresh, old }) => old - fresh >= BROKEN_OPERATION_RATE);
+}
+
+/** Returns NaN if the side has had no calls. */
+function computeFailureRate(samples: readonly Sample[], side: keyof Sides<unknown>): number {
+  const successes = sum(samples, (sample) => countCalls(sample[side], 'success'));
+  return 1 - successes / sum(samples, (sample) => countCalls(sample[side]));
+}
