@@ -3,8 +3,9 @@ import { CONDITIONS } from '../apps/musterd/src/application/dependencies.ts';
 import { SERVICE_FIELDS } from '../apps/musterd/src/application/fields.ts';
 import { HEALTHCHECK_MEMBERS } from '../apps/musterd/src/application/healthcheck.ts';
 import { ENV_FILE_MEMBERS } from '../apps/musterd/src/application/variables.ts';
+import { ORIGIN_FIELDS } from '../apps/musterd/src/proxy/options.ts';
 import { CHECK_MEMBERS } from '../packages/contract/src/gen/names.ts';
-import type { Field } from '../packages/contract/src/instance-schema.ts';
+import type { Field, Fields } from '../packages/contract/src/instance-schema.ts';
 
 const SCALAR = ['string', 'number', 'boolean'];
 const LIST = { type: ['array', 'string'], items: { type: SCALAR } };
@@ -53,18 +54,23 @@ const closeObject = (required: string, properties: object) => ({
   additionalProperties: false,
 });
 
-export function formatApplicationSchema(): string {
-  const fields = Object.entries(SERVICE_FIELDS).map(([name, { type, help, expected }]) => [
+function describeFields(fields: Fields): object {
+  const entries = Object.entries(fields).map(([name, { type, help, expected }]) => [
     name,
     { description: `${help} It takes ${expected}.`, ...(NESTED_SHAPES[name] ?? SHAPES[type]) },
   ]);
+  return Object.fromEntries(entries);
+}
+
+export function formatApplicationSchema(): string {
   const services = {
     type: 'object',
-    additionalProperties: closeObject('command', Object.fromEntries(fields)),
+    additionalProperties: closeObject('command', describeFields(SERVICE_FIELDS)),
   };
   const head = {
     $schema: 'http://json-schema.org/draft-07/schema#',
     title: 'The services that musterd up runs',
   };
-  return `${JSON.stringify({ ...head, ...closeObject('services', { services }) }, null, 1)}\n`;
+  const sections = { services, ...describeFields(ORIGIN_FIELDS) };
+  return `${JSON.stringify({ ...head, ...closeObject('services', sections) }, null, 1)}\n`;
 }

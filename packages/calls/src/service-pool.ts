@@ -24,6 +24,7 @@ import { readLane } from './route/lane-headers.ts';
 import { Operations, type RequestKind } from './route/operation.ts';
 import type { Route, RoutedRequest, Subset } from './route/route.ts';
 import { Router } from './route/router.ts';
+import { RegisteredProtocols } from './source/registered-protocols.ts';
 import { type Change, type Instance, isRevoked, type Source } from './source/source.ts';
 
 /** An error message lists at most this many instances or names. */
@@ -70,6 +71,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly waitQueue: WaitQueue;
   readonly drains: Drains;
   readonly meter: TrafficMeter | undefined;
+  readonly protocols = new RegisteredProtocols();
   readonly closed = new Listeners<void>();
   readonly #name: string;
   readonly #source: Source;
@@ -219,11 +221,12 @@ export class ServicePool extends Dispatcher implements Upstream {
     request.visit = router?.readVisit?.(request);
 
     const { affinity } = request;
-    const issuer = session?.issuer;
     const subset = (this.#options.route ?? router?.route)?.(request, this.#isServing);
     if (isDeliberate(subset)) request.visit = undefined;
 
-    const own = issuer && this.#balancer.chooseIssuer(issuer, (at) => !!router?.allows(at, subset), kind);
+    const issuer = findLoggedIn(request, subset)?.hash ?? session?.issuer;
+    const own =
+      issuer && this.#balancer.chooseIssuer(issuer, (at) => router?.allows(at, subset) ?? true, kind);
     return {
       subset,
       target: own || this.#balancer.choose({ scheme, affinity, kind, subset }, nowMs),
@@ -398,6 +401,7 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   #setInstance(instance: Instance): void {
     const before = this.#balancer.get(instanceIdentity(instance))?.instance;
+    this.protocols.update(before, instance);
     this.#balancer.set(instance);
     this.waitQueue.setInstance(instance, before);
     this.drains.set(instance, before);
@@ -405,6 +409,7 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   #removeInstance(removal: Change['removed'][number]): void {
     const identity = instanceIdentity(removal.instance);
+    this.protocols.update(this.#balancer.get(identity)?.instance, undefined);
     this.#balancer.delete(identity);
     this.waitQueue.removeInstance(removal);
     this.drains.delete(identity);
@@ -428,6 +433,14 @@ export class ServicePool extends Dispatcher implements Upstream {
 
 /** Whether a lane or a route for testers has chosen the version, so that shares play no part. */
 const isDeliberate = (subset: Subset | undefined) => subset?.isPinned || subset?.tolerates === 'anything';
+
+/** Returns the instance of a call's dedicated connection, unless the call belongs to a page of another version. */
+function findLoggedIn({ dedicated, visit }: Partial<Call>, subset: Subset | undefined): Target | undefined {
+  const target = dedicated?.target;
+  if (!target || visit?.pin === undefined) return target;
+
+  return subset?.includes(target.instance) === false ? undefined : target;
+}
 
 /** Whether an instance is at most a last resort, so that its connections are not worth keeping. */
 const isIdle = ({ status, suspect, trusted }: Instance) => status !== 'up' || (suspect && !trusted);

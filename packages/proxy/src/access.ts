@@ -5,6 +5,8 @@
  * 2. `checkHost`: "… is not a name of this proxy". A site can point its own name at the proxy, which is called DNS rebinding.
  * 3. `checkRelay`: "… is no service". A proxy that other machines reach must not be an open relay.
  *
+ * A connection of plain TCP gets `checkPlainRequest` instead, if it begins like a request.
+ *
  * A 403 with any other text comes from the instance, from the other host, or from an earlier proxy.
  */
 import { isIP } from 'node:net';
@@ -12,10 +14,12 @@ import { SERVICE_HEADER } from '@muster/calls';
 import { isLoopback, isWildcard, parseUrl } from '@muster/contract';
 import { isGrpc, type ParsedHeaders, Refusal, type RequestHead } from './exchange.ts';
 import type { Listener, ProxyIdentity } from './listener.ts';
-import type { RequestTarget } from './request-target.ts';
+import { parseTarget, type RequestTarget } from './request-target.ts';
 
 /** Without TLS, browsers send `Sec-Fetch-Site` only to these hosts, which they call potentially trustworthy. */
 const TRUSTWORTHY_HOST = /^(?:127(?:\.\d+){3}|::1|(?:.+\.)?localhost)$/;
+/** A browser sends this origin for a page that it does not name, such as one with `Referrer-Policy: no-referrer`. */
+const HIDDEN_ORIGIN = 'null';
 const PAGE_REMEDY =
   'Enter the address in the browser yourself, with localhost for this machine. A server that passes on such requests must add X-Forwarded-For';
 
@@ -30,11 +34,33 @@ export function checkPage(
   const page = headers.origin ?? headers.referer;
 
   if (!mayBeCrossSite(headers, target, listener, proxy)) return;
-  if (isTopLevelNavigation(request)) return;
+  if (request.method === 'GET' && isTopLevelNavigation(headers)) return;
   if (isPassedOnByServer(headers)) return;
   if (isOwnPage(page, headers.host)) return;
 
-  throw forbid(`a page of ${page ?? 'another site'} may not use this proxy. ${PAGE_REMEDY}`);
+  const origin = findAllowableOrigin(headers);
+  if (origin !== undefined && proxy.origins.has(origin)) return;
+
+  const setting = origin === undefined ? '' : ` ${describeSetting(origin)}`;
+  throw forbid(`a page of ${page ?? 'another site'} may not use this proxy.${setting} ${PAGE_REMEDY}`);
+}
+
+/** Returns the entry of `--allowed-origins` that lets a request pass. Any page can hide its origin, so that counts only for a visible form. */
+function findAllowableOrigin(headers: ParsedHeaders): string | undefined {
+  const { origin = HIDDEN_ORIGIN, referer = '' } = headers;
+  // A redirect to another host hides `Origin`, but keeps `Referer`.
+  const page = origin === HIDDEN_ORIGIN ? referer : origin;
+  if (/^https?:/.test(page)) return parseUrl(page)?.origin;
+
+  return isTopLevelNavigation(headers) ? HIDDEN_ORIGIN : undefined;
+}
+
+function describeSetting(origin: string): string {
+  const condition =
+    origin === HIDDEN_ORIGIN
+      ? 'The browser has hidden the origin of this form. To accept such forms from any site'
+      : 'If you trust that site';
+  return `${condition}, start the proxy with --allowed-origins ${origin}, or add '${origin}' to allowedOrigins in muster.yaml.`;
 }
 
 /** Refuses a `Host` that a foreign site may own. `isImported` says that the request names its service as other clusters do. */
@@ -64,6 +90,18 @@ export function checkRelay(url: URL, listener: Listener): void {
   if (listener.isLoopback) return;
 
   throw forbid(`${url.host} is no service, and this proxy relays other hosts only on loopback`);
+}
+
+/** Refuses a browser at a service of plain TCP, whatever its page, because the connection's later requests would pass unchecked. */
+export function checkPlainRequest(request: RequestHead, listener: Listener, proxy: ProxyIdentity): void {
+  const headers = request.parsedHeaders;
+  if (isFromBrowser(headers) || headers.origin !== undefined || headers['sec-fetch-site'] !== undefined)
+    throw forbid(
+      'a browser may not call a service of plain TCP: if it speaks HTTP, register it with the scheme http',
+    );
+
+  // A page that calls its own host may have none of those marks.
+  if (headers.host) checkHost(request, parseTarget(request), listener, proxy, false);
 }
 
 function forbid(detail: string): Refusal {
@@ -110,9 +148,9 @@ function namesThisMachine(
   return namesListener && listener.isLoopback && !proxy.hosts.has(name);
 }
 
-/** Whether a whole window loads the URL with a GET, as for a link. A frame or a prefetch does not count. */
-function isTopLevelNavigation({ method, parsedHeaders: headers }: RequestHead): boolean {
-  const isNavigation = method === 'GET' && headers['sec-fetch-mode'] === 'navigate';
+/** Whether a whole window loads the URL, as for a link or a form. A frame or a prefetch does not count. */
+function isTopLevelNavigation(headers: ParsedHeaders): boolean {
+  const isNavigation = headers['sec-fetch-mode'] === 'navigate';
   // The destination is `empty` behind the site's own service worker.
   const isWindow = headers['sec-fetch-dest'] === 'document' || headers['sec-fetch-dest'] === 'empty';
   const isPrefetch = headers['sec-purpose'] !== undefined;

@@ -1,5 +1,6 @@
 /** Describes a client's request to undici, which sends it on to an instance or to another host. */
 import type { CallOptions } from '@muster/calls';
+import { chooseConnection } from './connection-logins.ts';
 import { type Exchange, filterTrailers, isGrpc } from './exchange.ts';
 import type { RequestTarget } from './request-target.ts';
 
@@ -7,6 +8,7 @@ import type { RequestTarget } from './request-target.ts';
 export function buildCallOptions(
   exchange: Exchange,
   target: RequestTarget,
+  destination: string,
 ): CallOptions & { headers: string[] } {
   const { method, headers, parsedHeaders, body } = exchange;
   const isStreamed = body !== null && !Buffer.isBuffer(body);
@@ -23,6 +25,7 @@ export function buildCallOptions(
     headers,
     body: body as never,
     getTrailers: isStreamed && !isGrpcCall ? () => filterTrailers(exchange.trailers) : undefined,
+    dedicated: chooseConnection(exchange, destination),
     upgrade: upgrade || null,
     scheme: isGrpcCall ? 'grpc' : undefined,
     // The host reaches an instance unchanged, because web applications compare `Origin` with `Host` and build redirects from `Host`.

@@ -9,6 +9,7 @@ import { parseTarget } from './request-target.ts';
 const PROXY: ProxyIdentity = {
   namespace: 'default',
   hosts: new Set(['edge.example']),
+  origins: new Set(),
   pseudonym: 'muster-self',
   hasPort: (port) => port === 7878 || port === 7901,
 };
@@ -17,7 +18,7 @@ const PUBLIC: Listener = { port: 7878, isLoopback: false, allowsLanes: false };
 const UPSTREAM: Listener = { ...LOOPBACK, port: 7901, service: 'orders' };
 
 /** By default, a request is `GET /` over HTTP/1.1 with the host `orders.localhost:7878`, and arrives at `LOOPBACK`. */
-type Request = ParsedHeaders & { line?: string; isHttp2?: boolean; at?: Listener };
+type Request = ParsedHeaders & { line?: string; isHttp2?: boolean; at?: Listener; allowed?: string };
 /** A pattern stands for a refusal, as its status and its text. */
 type Row = [name: string, request: Request, expected: Destination | RegExp];
 
@@ -37,6 +38,8 @@ const FOREIGN = { origin: 'https://other.example' };
 const CROSS_SITE = { 'sec-fetch-site': 'cross-site' };
 const SAME_SITE = { 'sec-fetch-site': 'same-site', origin: 'null' };
 const LINK = { ...CROSS_SITE, 'sec-fetch-mode': 'navigate', 'sec-fetch-dest': 'document' };
+const FORM = { ...LINK, line: 'POST /', origin: 'null' };
+const ALLOWED = { allowed: FOREIGN.origin };
 
 const TABLES: Record<string, Row[]> = {
   'names of services': [
@@ -113,6 +116,18 @@ const TABLES: Record<string, Row[]> = {
     ['an unmarked browser beyond loopback', { ...BROWSER, at: PUBLIC, host: 'laptop:7878' }, LIST],
     ["a program at the machine's name", { host: 'laptop:7878' }, LIST],
   ],
+  'allowed origins': [
+    ['a refusal names the setting', FOREIGN, /--allowed-origins https:\/\/other.example, .* allowedOrigins/],
+    ['a form', { ...FORM, ...FOREIGN, ...ALLOWED }, ORDERS],
+    ['a redirected form', { ...FORM, ...ALLOWED, referer: 'https://other.example/saml' }, ORDERS],
+    ['another scheme', { ...ALLOWED, origin: 'http://other.example' }, FOREIGN_PAGE],
+    ['another port', { ...ALLOWED, origin: 'https://other.example:8443' }, FOREIGN_PAGE],
+    ['a foreign host', { ...FOREIGN, ...ALLOWED, host: 'other.example:7878' }, FOREIGN_HOST],
+    ['a form with a hidden origin', { ...FORM, ...ALLOWED }, /^403 .* --allowed-origins null/],
+    ['such a form under null', { ...FORM, allowed: 'null' }, ORDERS],
+    ['a frame under null', { ...FORM, allowed: 'null', 'sec-fetch-dest': 'iframe' }, FOREIGN_PAGE],
+    ['a script under null', { ...CROSS_SITE, origin: 'null', allowed: 'null' }, FOREIGN_PAGE],
+  ],
   'names of the proxy': [
     ['a foreign name', { host: 'other.example:7878' }, FOREIGN_HOST],
     ['a foreign name with another port', { host: 'other.example' }, FOREIGN_HOST],
@@ -130,6 +145,7 @@ function decide({
   line = 'GET /',
   isHttp2 = false,
   at = LOOPBACK,
+  allowed,
   ...headers
 }: Request): Destination | string {
   const [method = '', target = ''] = line.split(' ');
@@ -137,7 +153,10 @@ function decide({
   const request = { ...head, method, target, isHttp2 };
 
   try {
-    return findDestination(request, parseTarget(request), at, PROXY);
+    return findDestination(request, parseTarget(request), at, {
+      ...PROXY,
+      origins: new Set(allowed?.split(',')),
+    });
   } catch (error) {
     if (error instanceof Refusal) return `${error.status} ${error.message}`;
     throw error;

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 
 /** The proxy reads these headers, and also passes them on. */
 const END_TO_END = [
+  'authorization',
   'baggage',
   'content-disposition',
   'content-length',
@@ -114,8 +115,18 @@ export function isGrpc({ isHttp2, parsedHeaders }: RequestHead): boolean {
   return isHttp2 && /^application\/grpc($|[+;])/.test(parsedHeaders['content-type'] ?? '');
 }
 
+/** A client's connection of HTTP/1.1. */
+export type ClientConnection = {
+  /** Ends the connection after the running response, which announces that if it still can. */
+  endWhenIdle(): void;
+  /** Calls `listener`, perhaps twice, when no further response can be sent. */
+  onEnd(listener: () => void): void;
+};
+
 /** A request with its body, and the means to respond to it. */
 export type Exchange = RequestHead & {
+  /** The connection on which the request has come. Only requests of HTTP/1.1 have it. */
+  readonly client?: ClientConnection | undefined;
   /** A small body of known length is a `Buffer`, which a retry can send again. Any other body is streamed. */
   readonly body: Buffer | AsyncIterable<Buffer> | null;
   /** The trailers of the request, as alternating names and values. They are there once a streamed body has ended. */

@@ -18,6 +18,7 @@ export function formatHead(firstLine: string, headers: readonly string[]): strin
 }
 
 export class Http1Exchange implements Exchange {
+  readonly client: Exchange['client'];
   readonly method: string;
   readonly target: string;
   readonly headers: string[];
@@ -33,8 +34,9 @@ export class Http1Exchange implements Exchange {
   readonly #response: ServerResponse;
   #upload: PassThrough | undefined;
 
-  constructor(request: IncomingMessage, response: ServerResponse) {
+  constructor(request: IncomingMessage, response: ServerResponse, client?: Exchange['client']) {
     const { headers, parsedHeaders } = splitHeaders(request.rawHeaders);
+    this.client = client;
     this.method = request.method as string;
     this.target = request.url as string;
     this.headers = headers;
@@ -59,6 +61,11 @@ export class Http1Exchange implements Exchange {
 
     // A call records the start of an iterable for a retry, but not the start of a stream.
     this.body = countChunks(this.#upload);
+  }
+
+  /** Makes the response the last of its connection, unless its head has been written. */
+  announceClose(): void {
+    this.#response.shouldKeepAlive = false;
   }
 
   cancel(): void {

@@ -3,13 +3,19 @@ import { createServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { REPLAY_BYTES_MAX } from '@muster/calls';
-import { type Exchange, type ParsedHeaders, Refusal, removeHeader } from './exchange.ts';
+import {
+  type ClientConnection,
+  type Exchange,
+  type ParsedHeaders,
+  Refusal,
+  removeHeader,
+} from './exchange.ts';
 import { formatHead, formatStatus, Http1Exchange } from './http1-exchange.ts';
 import { sendRefusal } from './responses.ts';
 
 const HEAD_BYTES_MAX = 65_536;
 /** A client has this long to finish a head or a small body that it has begun, and to hang up after the last response. */
-const PATIENCE_MS = 60_000;
+export const PATIENCE_MS = 60_000;
 /** A client that has closed its side after its last request may still read, so its response may be silent for this long. */
 const HALF_CLOSED_MS = 2_000;
 /** While more pipelined requests than this wait for their turn, their connection is not read. */
@@ -64,7 +70,7 @@ function startParser(socket: Socket): void {
 }
 
 /** Serves a connection's requests one after another. Node itself would start all pipelined requests at once. */
-class Http1Connection {
+class Http1Connection implements ClientConnection {
   readonly #socket: Socket;
   readonly #handle: (exchange: Exchange) => void;
   /** The request whose turn it is, or was last. */
@@ -103,6 +109,18 @@ class Http1Connection {
       socket.resume();
       socket.end();
     };
+  }
+
+  endWhenIdle(): void {
+    // An upgrade or a tunnel is the last request anyway, and ends by its own rules.
+    if (this.#exchange?.hijack) return;
+
+    this.#exchange?.announceClose();
+    this.#afterResponses(() => this.#socket.destroySoon());
+  }
+
+  onEnd(listener: () => void): void {
+    this.#socket.once('finish', listener).once('close', listener);
   }
 
   receive(request: IncomingMessage, response: ServerResponse): void {
@@ -148,7 +166,7 @@ class Http1Connection {
     const socket = this.#socket;
     this.#restoreRequestLine(request);
     const response = this.#createLastResponse(request);
-    const exchange = new Http1Exchange(request, response);
+    const exchange = new Http1Exchange(request, response, this);
 
     exchange.hijack = (status, fields) => {
       exchange.hasResponded = true;
@@ -238,7 +256,7 @@ class Http1Connection {
     // Node frees a parser that has failed only with its connection.
     if (this.#replaced) response.shouldKeepAlive = false;
     this.#restoreRequestLine(request);
-    const exchange = new Http1Exchange(request, response);
+    const exchange = new Http1Exchange(request, response, this);
 
     const framingError = findFramingError(request, exchange.parsedHeaders);
     if (framingError) return refuse(response, framingError);

@@ -22,6 +22,8 @@ export type ProxyIdentity = {
   readonly namespace: string;
   /** The DNS names of `--allow-host`, in lowercase. */
   readonly hosts: ReadonlySet<string>;
+  /** The origins of `--allowed-origins`, as browsers spell them. */
+  readonly origins: ReadonlySet<string>;
   /** The name of the proxy in the `Via` header, by which it recognises a request that has come back. */
   readonly pseudonym: string;
   /** Whether the proxy listens on a port. */

@@ -1,8 +1,8 @@
 /** The proxy's ports and connections. `#accept` takes each connection, and `#route` lists the steps of each request. */
 import { randomBytes } from 'node:crypto';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { closeWebSockets, DispatcherCall } from '@muster/calls';
-import { isLoopback } from '@muster/contract';
+import { closeWebSockets, DispatcherCall, type RegisteredProtocol } from '@muster/calls';
+import { isLoopback, parseUrl } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import type { CallsByName } from '@muster/sdk/calls';
 import { buildCallOptions } from './call-options.ts';
@@ -15,18 +15,20 @@ import { applyLane } from './lanes.ts';
 import type { Listener, ProxyIdentity } from './listener.ts';
 import { checkAndAddVia, isOwnUrl } from './loops.ts';
 import { openPort } from './port.ts';
-import { awaitProtocol } from './protocol-detection.ts';
+import { awaitProtocol, detectAfterFirstLine, detectProtocol, type Protocol } from './protocol-detection.ts';
 import { Relay } from './relay.ts';
 import { parseTarget, type RequestTarget } from './request-target.ts';
 import { explainFailure, Forwarder, sendRefusal, sendText } from './responses.ts';
 import { formatServiceList, listCallableServices } from './service-list.ts';
-import { TcpForwarder } from './tcp.ts';
+import { SILENT_CLIENT_MS, TcpForwarder } from './tcp.ts';
 
 /**
  * A client that is silent for this long may be waiting for the server's greeting, as MySQL's clients do. The time depends on
  * which side spoke first on the listener's previous connection.
  */
 const SILENCE_MS = { unknown: 100, server: 0, client: 1_000 } as const;
+/** A connection waits this long for the first list of its service's instances. After that, its first bytes tell its protocol. */
+const REGISTRY_WAIT_MS = 5_000;
 const FOLLOW_AGAIN_MS = 5_000;
 const WARN_EVERY_MS = 10_000;
 
@@ -48,6 +50,8 @@ export type ProxyOptions = {
   readonly allowsLanes?: boolean | undefined;
   /** The DNS names by which the proxy may be called, as `--allow-host` gives them. */
   readonly hosts?: readonly string[] | undefined;
+  /** The foreign origins whose pages may use the proxy, as `--allowed-origins` gives them. */
+  readonly origins?: readonly string[] | undefined;
 };
 
 /** Gives programs in any language the SDK's calls by name. docs/reference/proxy.md has its rules. */
@@ -66,7 +70,7 @@ export class ServiceProxy {
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
   /** Reads the proxy variables of the environment, and opens no port yet. */
-  constructor({ muster, calls, warn, allowsLanes = false, hosts = [] }: ProxyOptions) {
+  constructor({ muster, calls, warn, allowsLanes = false, hosts = [], origins = [] }: ProxyOptions) {
     this.#muster = muster;
     this.#calls = calls;
     this.#warn = warn;
@@ -74,6 +78,7 @@ export class ServiceProxy {
     this.#identity = {
       namespace: calls.namespace,
       hosts: new Set(hosts.map((host) => host.toLowerCase())),
+      origins: new Set(origins.map((origin) => parseUrl(origin)?.origin ?? origin)),
       pseudonym: `muster-${randomBytes(4).toString('hex')}`,
       hasPort: (port) => this.#ports.has(port),
     };
@@ -150,40 +155,81 @@ export class ServiceProxy {
     this.#warn(text);
   }
 
-  /** Serves a new connection, or the inside of a tunnel, in the protocol of the side that speaks first. */
+  /** Serves a new connection, or the inside of a tunnel. */
   #accept(socket: Socket, listener: OpenListener): void {
     this.usedAtMs = performance.now();
-    const handle = (exchange: Exchange) => this.#handle(exchange, listener);
-    const tcp = this.#createTcpForwarder(socket, listener);
 
-    const stopAwaitingClient = awaitProtocol(socket, (protocol) => {
-      stopAwaitingInstance?.();
-      listener.firstSpeaker = 'client';
+    // Only HTTP can name a service.
+    if (listener.service) void this.#serveAsRegistered(socket, listener, listener.service);
+    else
+      awaitProtocol(socket, detectAfterFirstLine, (protocol) => this.#serveHttp(socket, listener, protocol));
+  }
 
-      if (protocol === 'http2') serveHttp2(socket, handle);
-      else if (protocol === 'tcp' && tcp) tcp.forward();
-      else serveHttp1(socket, handle);
+  async #serveAsRegistered(socket: Socket, listener: OpenListener, service: string): Promise<void> {
+    const registered = await this.#findRegisteredProtocol(service);
+    if (socket.destroyed) return;
+
+    const warn = (text: string) => this.#warnRarely(text);
+    const tcp = new TcpForwarder(socket, {
+      service,
+      listener,
+      calls: this.#calls,
+      proxy: this.#identity,
+      warn,
     });
 
-    const stopAwaitingInstance = tcp?.awaitGreeting(SILENCE_MS[listener.firstSpeaker], () => {
+    if (registered === 'tcp') tcp.forward();
+    else if (registered === 'http') this.#expectHttp(socket, listener);
+    else this.#serveFirstSpeaker(socket, listener, tcp);
+  }
+
+  #findRegisteredProtocol(service: string): Promise<RegisteredProtocol | undefined> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => resolve(undefined), REGISTRY_WAIT_MS).unref();
+      void this.#calls
+        .follow(service)
+        .then((pool) => resolve(pool.protocols.common))
+        // The connection's call reports the error.
+        .catch(() => resolve(undefined))
+        .finally(() => clearTimeout(timer));
+    });
+  }
+
+  /** Serves HTTP, whatever the client sends. A client that is silent or speaks another protocol hints at a wrong registration. */
+  #expectHttp(socket: Socket, listener: OpenListener): void {
+    const remedy = 'if it speaks another protocol, register it with a scheme such as tcp';
+    const warn = () => this.#warnRarely(`${listener.service} gets only HTTP requests: ${remedy}`);
+    const timer = setTimeout(warn, SILENT_CLIENT_MS).unref();
+    socket.once('close', () => clearTimeout(timer));
+
+    awaitProtocol(socket, detectAfterFirstLine, (protocol) => {
+      clearTimeout(timer);
+      if (protocol === 'tcp') warn();
+      this.#serveHttp(socket, listener, protocol);
+    });
+  }
+
+  /** Where the registrations leave the protocol open, the side that speaks first tells it. */
+  #serveFirstSpeaker(socket: Socket, listener: OpenListener, tcp: TcpForwarder): void {
+    const stopAwaitingClient = awaitProtocol(socket, detectProtocol, (protocol) => {
+      stopAwaitingInstance();
+      listener.firstSpeaker = 'client';
+
+      if (protocol === 'tcp') tcp.forward();
+      else this.#serveHttp(socket, listener, protocol);
+    });
+
+    const stopAwaitingInstance = tcp.awaitGreeting(SILENCE_MS[listener.firstSpeaker], () => {
       stopAwaitingClient();
       listener.firstSpeaker = 'server';
     });
   }
 
-  /** Returns undefined on the port for all services, because only HTTP can name a service. */
-  #createTcpForwarder(socket: Socket, { service, lane, caller }: Listener): TcpForwarder | undefined {
-    if (!service) return undefined;
+  #serveHttp(socket: Socket, listener: OpenListener, protocol: Protocol): void {
+    const handle = (exchange: Exchange) => this.#handle(exchange, listener);
 
-    const warn = (text: string) => this.#warnRarely(text);
-    return new TcpForwarder(socket, {
-      service,
-      lane,
-      caller,
-      calls: this.#calls,
-      proxy: this.#identity,
-      warn,
-    });
+    if (protocol === 'http2') serveHttp2(socket, handle);
+    else serveHttp1(socket, handle);
   }
 
   #handle(exchange: Exchange, listener: OpenListener): void {
@@ -224,7 +270,7 @@ export class ServiceProxy {
 
     applyLane(exchange, lane, listener.allowsLanes);
     checkAndAddVia(exchange, service, this.#identity);
-    const options = buildCallOptions(exchange, target);
+    const options = buildCallOptions(exchange, target, service);
 
     const forwarder = new Forwarder(exchange, service);
     const call = new DispatcherCall(options, forwarder as never);
@@ -257,7 +303,7 @@ export class ServiceProxy {
 
   #relayToHost(exchange: Exchange, target: RequestTarget, url: URL): void {
     checkAndAddVia(exchange, url.host, this.#identity);
-    const options = buildCallOptions(exchange, target);
+    const options = buildCallOptions(exchange, target, url.origin);
 
     this.#relay.dispatch(url, options, new Forwarder(exchange, url.host));
   }

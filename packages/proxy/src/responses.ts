@@ -16,6 +16,7 @@ const GRPC_CODES: Readonly<Record<number, number>> = {
 };
 /** `grpc-message` must have `%`, and all that is not printable ASCII, percent-encoded. */
 const UNSAFE_IN_GRPC_MESSAGE = /[^ -$&-~]+/g;
+export const PROBLEM_TYPE = 'application/problem+json';
 
 export function sendText(exchange: Exchange, status: number, type: string, text: string): void {
   const body = Buffer.from(text);
@@ -26,14 +27,14 @@ export function sendText(exchange: Exchange, status: number, type: string, text:
 
 export function sendRefusal(exchange: Exchange, refusal: Refusal): void {
   if (isGrpc(exchange)) sendGrpcStatus(exchange, refusal);
-  else sendProblem(exchange, refusal);
+  else sendText(exchange, refusal.status, PROBLEM_TYPE, formatProblem(refusal));
 }
 
-function sendProblem(exchange: Exchange, { status, code, message }: Refusal): void {
+export function formatProblem({ status, code, message }: Refusal): string {
   const type = `urn:muster:problem:${code.toLowerCase().replaceAll('_', '-')}`;
   const problem = { type, title: STATUS_CODES[status], status, code, detail: message };
 
-  sendText(exchange, status, 'application/problem+json', `${JSON.stringify(problem)}\n`);
+  return `${JSON.stringify(problem)}\n`;
 }
 
 function sendGrpcStatus(exchange: Exchange, { status, message }: Refusal): void {

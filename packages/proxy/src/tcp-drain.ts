@@ -67,7 +67,8 @@ export class TcpDrain {
   readonly #client: Socket;
   readonly #instance: Socket;
   #state: TcpState = 'open';
-  #isAnswered = false;
+  /** A client that has not spoken yet awaits no answer. */
+  #isAnswered = true;
   #isPostgres = false;
   #heardAtMs = performance.now();
   /** When the drain began, while there is one. */

@@ -3,15 +3,26 @@ import type { Socket } from 'node:net';
 import { type Call, closeAfterGrace, DispatcherCall } from '@muster/calls';
 import { isLoopback } from '@muster/contract';
 import type { CallsByName } from '@muster/sdk/calls';
-import type { Refusal } from './exchange.ts';
+import { checkPlainRequest } from './access.ts';
+import { Refusal, type RequestHead, splitHeaders } from './exchange.ts';
+import { formatHead, formatStatus } from './http1-exchange.ts';
 import type { Listener, ProxyIdentity } from './listener.ts';
-import { explainFailure, join } from './responses.ts';
+import { explainFailure, formatProblem, join, PROBLEM_TYPE } from './responses.ts';
 import { TcpDrain } from './tcp-drain.ts';
 
 /** A client that has sent nothing for this long probably waits for a greeting. */
-const SILENT_CLIENT_MS = 2000;
+export const SILENT_CLIENT_MS = 2000;
+/** On any network, at least this much fits into a packet. */
+const PACKET_BYTES_MIN = 500;
+const METHOD = /^[!#$%&'*+.^`|~\w-]+/;
+/** What follows the method in a browser's request line. */
+const REST_OF_LINE = /^ ((?:\/|https?:\/\/)[^ \r\n]*) HTTP\/1\.1\r\n/;
+/** The beginnings of `REST_OF_LINE`. */
+const UNFINISHED_LINE = /^ (?:[/h][^ \r\n]*(?: [HTP/1.]{0,8}\r?)?)?$/;
 
-type TcpOptions = Pick<Listener, 'lane' | 'caller'> & {
+type TcpOptions = {
+  /** The port or the tunnel at which the client has arrived. */
+  readonly listener: Listener;
   /** The service to which the client has connected. */
   readonly service: string;
   /** The calls that pick an instance and connect to it. */
@@ -32,7 +43,7 @@ export class TcpForwarder {
     this.#options = options;
   }
 
-  /** Joins a client that has spoken first with an instance. */
+  /** Joins the client with an instance, whichever of them speaks first. */
   forward(): void {
     this.#connect(
       () => !this.#client.destroyed,
@@ -88,11 +99,27 @@ export class TcpForwarder {
   }
 
   #join(instance: Socket, call: Call): void {
+    const { listener, proxy } = this.#options;
+    screenClient(this.#client, listener, proxy, (refusal) => this.#refuse(instance, refusal));
     join(this.#client, instance);
 
     const drain = new TcpDrain(this.#client, instance);
     const offDrain = call.onDrain(() => drain.begin());
     instance.once('close', offDrain);
+  }
+
+  /** Cuts the instance off before it gets the client's request, and answers in its place. */
+  #refuse(instance: Socket, refusal: Refusal): void {
+    instance.destroy();
+    this.#options.warn(`${this.#options.service}: ${refusal.message}`);
+
+    const head = formatHead(formatStatus(refusal.status), [
+      'content-type',
+      PROBLEM_TYPE,
+      'connection',
+      'close',
+    ]);
+    this.#client.end(head + formatProblem(refusal));
   }
 
   /** Starts the call. Neither callback runs unless `isWanted` still holds when the call ends. */
@@ -101,7 +128,7 @@ export class TcpForwarder {
     onConnected: (instance: Socket, call: Call) => void,
     onFailure: (failure: Refusal) => void,
   ): void {
-    const { service, lane, caller, calls, proxy } = this.#options;
+    const { service, listener, calls, proxy } = this.#options;
 
     const onError = (error: Error) => {
       if (isWanted()) onFailure(explainFailure(error, service));
@@ -116,8 +143,8 @@ export class TcpForwarder {
 
     const handler = { onConnect() {}, onUpgrade, onError, isAbandoned: () => !isWanted() };
     const call = new DispatcherCall({ method: 'CONNECT', path: '', scheme: 'tcp' }, handler as never);
-    call.lane = lane;
-    call.caller = caller;
+    call.lane = listener.lane;
+    call.caller = listener.caller;
     calls.start(service, call);
   }
 
@@ -131,4 +158,59 @@ function leadsToProxy(instance: Socket, proxy: ProxyIdentity): boolean {
   if (!proxy.hasPort(instance.remotePort as number)) return false;
 
   return isLoopback(instance.remoteAddress ?? '') || instance.remoteAddress === instance.localAddress;
+}
+
+/**
+ * Keeps web pages away from services of plain TCP, which might take the lines of a request's body for commands. No byte is held back
+ * for that: a browser writes a request's head at once, so its first packet has either the whole head or as much as fits.
+ * `refuse` is called before any other listener gets the bytes that may come from a browser.
+ */
+function screenClient(
+  client: Socket,
+  listener: Listener,
+  proxy: ProxyIdentity,
+  refuse: (refusal: Refusal) => void,
+): void {
+  let earlier = '';
+
+  const screen = (chunk: Buffer) => {
+    const text = earlier + chunk.toString('latin1');
+
+    // One long word is harmless, but it may turn out to be a method.
+    if (text.length >= PACKET_BYTES_MIN && METHOD.exec(text)?.[0] === text) {
+      earlier = text.slice(0, PACKET_BYTES_MIN);
+      return;
+    }
+
+    client.off('data', screen);
+    try {
+      const request = readRequest(text);
+      if (request) checkPlainRequest(request, listener, proxy);
+    } catch (error) {
+      refuse(error as Refusal);
+    }
+  };
+  client.prependListener('data', screen);
+}
+
+/** Returns undefined for bytes that no browser sends. Throws a `Refusal` if only a later packet could tell. */
+function readRequest(text: string): RequestHead | undefined {
+  const [method] = METHOD.exec(text) ?? [];
+  if (!method) return undefined;
+
+  const rest = text.slice(method.length);
+  const [, target = ''] = REST_OF_LINE.exec(rest) ?? [];
+  if (!target && !UNFINISHED_LINE.test(rest)) return undefined;
+
+  const [head = '', body] = rest.split('\r\n\r\n', 2);
+  if (body === undefined && text.length >= PACKET_BYTES_MIN)
+    throw new Refusal(
+      431,
+      'BAD_REQUEST',
+      "a service of plain TCP takes a request's long head only in one piece: if it speaks HTTP, register it with the scheme http",
+    );
+
+  const lines = head.split('\r\n').slice(1);
+  const fields = lines.flatMap((line) => /^([^:]+): ?(.*)/s.exec(line)?.slice(1) ?? []);
+  return { ...splitHeaders(fields), method, target, isHttp2: false };
 }

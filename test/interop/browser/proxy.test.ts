@@ -1,8 +1,9 @@
 /** The `.localhost` addresses of a project's proxy in Chromium: for its developer, and for a foreign site. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { renameSync, writeFileSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { createServer, type RequestListener, type Server } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -11,10 +12,11 @@ import { type Client, connect } from '@muster/sdk';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { WebSocketServer } from 'ws';
 import { temporaryDirectory } from '../../support/at-exit.ts';
+import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
 import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
-import { register, startProxy } from '../../support/musterd-proxy.ts';
+import { addInstance, listen, register, startProxy } from '../../support/musterd-proxy.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { IS_STRESS, stressTest } from '../../support/stress.ts';
@@ -147,6 +149,51 @@ describe("a project's proxy in a browser", { skip: skipWithout('chromium') }, ()
       await page.getByRole('button').click();
       assert.match(`${await page.locator('h1, pre').textContent()}`, text);
     }
+  });
+
+  test("takes an allowed login provider's form through its redirects, but keeps pages from plain TCP", async (t) => {
+    const { cert, key } = new CertificateAuthority().issue({ name: FOREIGN });
+    const showForm: RequestListener = (_, response) =>
+      response
+        .setHeader('content-type', 'text/html')
+        .end(
+          `<form method="post" action="http://app.localhost:${proxy.port}/acs"><button>go</button></form>`,
+        );
+    const plain = await listen(createServer(showForm));
+    const secure = await listen(
+      createTlsServer({ cert: readFileSync(cert), key: readFileSync(key) }, showForm),
+    );
+    const providers = [`http://${FOREIGN}:${plain.port}`, `https://${FOREIGN}:${secure.port}`];
+
+    const app = createServer(({ url }, response) => {
+      if (url === '/acs') response.writeHead(307, { location: `http://a.app.localhost:${proxy.port}/login` });
+      else if (url === '/login') response.writeHead(302, { location: '/home' });
+      response.end(url);
+    });
+    const { registration } = await addInstance(muster, 'app', app);
+    t.after(() => registration.close());
+    const store = await register(
+      muster,
+      'store',
+      `tcp://127.0.0.1:${(orders.address() as AddressInfo).port}`,
+    );
+    t.after(() => store.close());
+    const proxy = await startProxy(`http://127.0.0.1:${port}`, [
+      `--allowed-origins=${providers},null`,
+      '--upstream=store',
+    ]);
+    t.after(() => proxy.child.stop('SIGKILL'));
+
+    for (const provider of providers) {
+      await using page = await browser.newPage({ ignoreHTTPSErrors: true });
+      await page.goto(provider);
+      await page.getByRole('button').click();
+      assert.equal(await page.locator('pre').textContent(), '/home');
+    }
+
+    const storeUrl = `http://127.0.0.1:${proxy.findUpstream('store')}/`;
+    assert.equal((await fetch(storeUrl)).status, 200);
+    assert.deepEqual(await tryAllWays(await openPageOf(FOREIGN), storeUrl), []);
   });
 
   stressTest('refuses a foreign page at other spellings of a local address', async () => {

@@ -1,5 +1,6 @@
 /** Other protocols than HTTP, which an upstream's port balances by connection. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
@@ -104,7 +105,7 @@ test('an instance that is registered as HTTP gets no other bytes, also beside on
     const service = `only-${scheme.toLowerCase()}`;
     for (const name of [service, 'mixed'])
       await addInstance(stage.muster, name, createReverser(scheme), scheme);
-    assert.equal(await sendThroughTunnel(service, 'hello\n'), '', scheme);
+    assert.match(await sendThroughTunnel(service, 'hello\n'), /^HTTP\/1.1 400 .*Parse Error/s, scheme);
   }
   await addInstance(stage.muster, 'mixed', createReverser('tcp'), 'tcp');
   for (let i = 0; i < 20; i++) assert.equal(await sendThroughTunnel('mixed', 'hello\n'), 'tcp:\nolleh');
@@ -114,11 +115,10 @@ stressTest(
   "a client that waits in vain for an HTTP instance's greeting makes the proxy name the remedy",
   async () => {
     await addInstance(stage.muster, 'mistaken', createReverser('a', '220'), 'http');
-    const { url } = (await stage.muster.services.discover('mistaken')).instances[0] ?? {};
     // The proxy drops a warning that comes soon after another.
     await until(() => {
       openSocket(stage.proxy.port).socket.write('CONNECT mistaken.muster:25 HTTP/1.1\r\n\r\n');
-      return stage.proxy.child.output.includes(`${url} gets only HTTP requests`);
+      return stage.proxy.child.output.includes('mistaken gets only HTTP requests');
     });
   },
 );
@@ -128,24 +128,62 @@ test('an instance with TLS gets connections, because its clients may bring their
   assert.equal(await sendThroughTunnel('secure', '\x16\x03'), 'a:\x03\x16');
 });
 
-test('a request with a method of any length is not taken for another protocol', async () => {
-  await addInstance(stage.muster, 'store', createReverser('a'), 'redis');
-  for (const length of [63, 64, 499, 511, 512, 5000])
-    assert.match(
-      await sendThroughTunnel('store', `${'x'.repeat(length)} / HTTP/1.1\r\n\r\n`),
-      /^HTTP\/1.1 400/,
-    );
-  assert.match(await sendThroughTunnel('store', `${'x'.repeat(100)} 1\n`), /^a:/);
+test("no line of a browser's request reaches a service of plain TCP, also after a greeting", {
+  timeout: 60_000,
+}, async () => {
+  const server = createServer((socket) => socket.write('220'));
+  await addInstance(stage.muster, 'store', server, 'redis');
+  const check = async (status: number, request: string, earlier = '') => {
+    const { socket, receive } = openSocket(stage.proxy.port);
+    socket.write(`CONNECT store.muster:1 HTTP/1.1\r\n\r\n${earlier}`);
+    const [peer] = await once(server, 'connection');
+    const closed = new Promise((resolve) => peer.resume().on('close', resolve));
+    await receive(/220$/);
+    await until(() => peer.bytesRead === earlier.length);
+
+    socket.write(request);
+    await receive(new RegExp(`220HTTP/1.1 ${status}`));
+    await closed;
+    assert.equal(peer.bytesRead, earlier.length);
+  };
+  const rest = ' / HTTP/1.1\r\nOrigin: null\r\n\r\n';
+  const marks = [
+    'Referer: http://a/',
+    'Sec-Fetch-Site: none',
+    'User-Agent: Mozilla/5.0',
+    `Host: other.example:${stage.proxy.port}`,
+  ];
+
+  for (const mark of marks) await check(403, `GET / HTTP/1.1\r\n${mark}\r\n\r\n`);
+  for (const length of [4, 63, 64, 499, 511, 512, 5000]) await check(403, 'x'.repeat(length) + rest);
+  await check(403, rest, 'x'.repeat(600));
+  for (const end of ['', ' HT', ' HTTP/1.1\r\nAccept: a\r\n'])
+    await check(431, `POST /${'x'.repeat(600)}${end}`);
+});
+
+test('a connection gets the protocol that is registered when it begins', async () => {
+  const send = () => sendThroughTunnel('changing', 'KEYS *\n');
+  assert.match(await send(), /^HTTP\/1.1 400/);
+
+  const { port, registration } = await addInstance(stage.muster, 'changing', createReverser('a'), 'tcp');
+  await until(async () => assert.equal(await send(), 'a:\n* SYEK'));
+
+  await registration.update({ url: `http://127.0.0.1:${port}` });
+  await until(async () => assert.match(await send(), /^HTTP\/1.1 400/));
+
+  await registration.close();
+  await addInstance(stage.muster, 'changing', createReverser('b'), 'tcp');
+  await until(async () => assert.equal(await send(), 'b:\n* SYEK'));
 });
 
 test('a request is checked after silence, and with unusual spacing', async () => {
   await addInstance(stage.muster, 'web', createHttpServer(echo));
-  await addInstance(stage.muster, 'greeter', createReverser('a', '220'), 'smtp');
+  await addInstance(stage.muster, 'greeter', createReverser('a', '220'), 'https');
   const clients = ['GET /', 'GET  /', '\nGET /'].map((line) => ({
     line,
     ...openSocket(stage.proxy.findUpstream('web')),
   }));
-  // A tunnel waits longer for a greeting than these clients' port does.
+  // The scheme https leaves the protocol open, so this greeting comes only after a silence.
   const later = openSocket(stage.proxy.port);
   later.socket.write('CONNECT greeter.muster:25 HTTP/1.1\r\n\r\n');
   await later.receive(/220$/);

@@ -12,12 +12,14 @@ const CLIENT_VARIABLE = new RegExp(
 export class Agents {
   readonly #env: Environment;
   readonly #print: Say;
+  readonly #origins: readonly string[];
   readonly #agents = new Map<string, Promise<Agent>>();
 
-  /** `env` is the environment that all programs inherit. */
-  constructor(env: Environment, print: Say) {
+  /** `env` is the environment that all programs inherit. The pages of `origins` may use the agents' proxies. */
+  constructor(env: Environment, print: Say, origins: readonly string[]) {
     this.#env = env;
     this.#print = print;
+    this.#origins = origins;
   }
 
   /** Returns the agent for what `env` names. Rejects with a `Failure` if that is wrong. */
@@ -46,6 +48,9 @@ export class Agents {
     const logger = { info() {}, warn: (text: string) => this.#print(text) };
     const options = { clientName: formatClientName('musterd up'), logger, ...(cacheFile && { cacheFile }) };
     const registry = await openRegistry({}, options, { ...Object.fromEntries(inherited), ...own });
-    return new Agent(registry, (text) => this.#print(`musterd: ${text}`), true);
+    return new Agent(registry, (text) => this.#print(`musterd: ${text}`), {
+      isShared: true,
+      origins: this.#origins,
+    });
   }
 }

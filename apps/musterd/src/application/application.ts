@@ -68,12 +68,12 @@ export class Application {
   readonly #handedOver = new Set<string>();
   readonly #stopped = deferred<void>();
 
-  /** `keys` are the only services of the file that this application may run. An empty list allows all. */
-  constructor(source: Source, keys: readonly string[], output: Output) {
+  /** `keys` are the only services of the file that this application may run. An empty list allows all. `origins` may use its proxy. */
+  constructor(source: Source, keys: readonly string[], output: Output, origins: readonly string[] = []) {
     this.#source = { ...source, warn: output.say };
     this.#keys = keys;
     this.#output = output;
-    this.agents = new Agents(source.env, output.say);
+    this.agents = new Agents(source.env, output.say, origins);
     const host = createHost({
       say: (text) => output.say(`musterd: ${text}`),
       openAccess: (spec) => this.agents.openAccess(spec),

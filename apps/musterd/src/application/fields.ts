@@ -72,6 +72,7 @@ const ADVICE = new Map([
   ['deploy', 'did you mean replicas, or update_order?'],
   ['ports', 'did you mean port? Other services need none, because they use a reference to this one'],
   ['image', '`up` runs no containers, so give the command that starts the program'],
+  ['allowedOrigins', 'it holds for the whole proxy, so put it at the top of the file, beside services'],
   ['env', 'did you mean environment?'],
 ]);
 

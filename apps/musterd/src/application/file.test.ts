@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { ServiceSpec } from '@muster/supervisor';
 import { planLaunch } from '../supervisor/launch.ts';
-import { readApplication } from './file.ts';
+import { readApplication, readFileOrigins } from './file.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'application-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -142,4 +142,24 @@ test("a healthcheck, a signal and a grace period are read in Compose's forms", (
   );
   for (const off of ['{test: [NONE]}', '{disable: true}'])
     assert.equal(readCart(`healthcheck: ${off}`).health.readiness, 'answer');
+});
+
+test('allowedOrigins takes origins and variables, and nothing else', () => {
+  const readOrigins = (value: string) => {
+    read(`services: {cart: {command: serve}}\nallowedOrigins: ${value}`);
+    return readFileOrigins({ file: join(folder, 'muster.yaml'), env: { LOGIN: 'https://b.example' } });
+  };
+  assert.deepEqual(readOrigins('[http://a.example:81, null]'), ['http://a.example:81', 'null']);
+  assert.deepEqual(readOrigins('%LOGIN'), ['https://b.example']);
+
+  for (const bad of [
+    'a.example',
+    'https://a.example/saml',
+    'https://*.example',
+    '"*"',
+    '{a: b}',
+    'http://a:b',
+  ])
+    assert.throws(() => readOrigins(bad), /yaml:2: allowedOrigins: expected origins such as https:/);
+  assert.throws(() => readCart('allowedOrigins: https://a.example'), /put it at the top of the file/);
 });

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
-import { FieldError, isMap } from '@muster/contract';
+import { checkValues, FieldError, isMap } from '@muster/contract';
 import type { Dependency, ServiceSpec } from '@muster/supervisor';
 import {
   type Document,
@@ -13,10 +13,12 @@ import {
   type Scalar,
   visit,
 } from 'yaml';
+import { ORIGIN_FIELDS } from '../proxy/options.ts';
+import { createScope, expand } from '../supervisor/references.ts';
 import { addDependencies, checkNoCycle, type DependencyGraph, readDependencies } from './dependencies.ts';
 import { refuse, suggest } from './mistakes.ts';
 import { type DeclaredService, readService, type Source } from './service.ts';
-import { readDotEnv, refuseVariable, type Variables } from './variables.ts';
+import { listTexts, readDotEnv, refuseVariable, type Variables } from './variables.ts';
 
 /** Returns the services with these keys, or else all. Throws a `Failure` that has a line for each service with a mistake. */
 export function readApplication(
@@ -37,7 +39,7 @@ export function readApplication(
 
   const declared: DeclaredService[] = [];
   for (const key of file.selectKeys(withDependencies ? addDependencies(graph, keys) : keys)) {
-    file.noteMistakeOf(key, () => {
+    file.noteMistakeAt(['services', key], () => {
       const service = readService(key, services[key], collecting, graph, dotEnv);
       checkExclusiveFields(service, declared);
       checkReferences(service, names, dotEnv);
@@ -58,11 +60,27 @@ export function readDependencyGraph(path: string): DependencyGraph {
   return graph;
 }
 
+/** Reads only a file's `allowedOrigins`. Throws a `Failure` for a mistake in them. */
+export function readFileOrigins(source: Source): string[] {
+  const file = new ApplicationFile(source.file);
+  const scope = createScope(source.env, listTexts(readDotEnv(source)));
+  const convert = (item: unknown) =>
+    typeof item === 'string' ? expand('allowedOrigins', item, scope).split(',').filter(Boolean) : item;
+
+  let allowedOrigins: unknown[] = [];
+  file.noteMistakeAt([], () => {
+    allowedOrigins = [file.allowedOrigins ?? []].flat().flatMap(convert);
+    checkValues(ORIGIN_FIELDS, { allowedOrigins });
+  });
+  file.throwMistakes();
+  return allowedOrigins as string[];
+}
+
 function readGraph(file: ApplicationFile): DependencyGraph {
   const keys = Object.keys(file.services);
   const graph = new Map<string, Dependency[]>();
   for (const [key, fields] of Object.entries(file.services)) {
-    file.noteMistakeOf(key, () => {
+    file.noteMistakeAt(['services', key], () => {
       graph.set(key, readDependencies(Object(fields).depends_on, keys));
       checkNoCycle(graph, key);
     });
@@ -74,6 +92,8 @@ function readGraph(file: ApplicationFile): DependencyGraph {
 class ApplicationFile {
   /** The fields of each service, as they are written. */
   readonly services: Readonly<Record<string, unknown>>;
+  /** The section of that name, as it is written. */
+  readonly allowedOrigins: unknown;
   readonly #path: string;
   readonly #lines = new LineCounter();
   readonly #document: Document;
@@ -84,10 +104,11 @@ class ApplicationFile {
     this.#path = path;
     this.#document = this.#parse();
 
-    const { services, ...others } = this.#readSections();
+    const { services, allowedOrigins, ...others } = this.#readSections();
+    this.allowedOrigins = allowedOrigins;
     this.services = isMap(services) ? services : {};
     for (const word of Object.keys(others).filter((word) => !word.startsWith('x-')))
-      this.#note([word], `there is no such section: ${suggest(word, ['services'])}`);
+      this.#note([word], `there is no such section: ${suggest(word, ['services', 'allowedOrigins'])}`);
     if (Object.keys(this.services).length === 0)
       this.#note(['services'], 'expected a name and a command for each service');
   }
@@ -102,14 +123,14 @@ class ApplicationFile {
     return all.filter((key) => wanted.includes(key));
   }
 
-  /** Calls `read`, and notes a `FieldError` that it throws as a mistake in the service `key`. */
-  noteMistakeOf(key: string, read: () => void): void {
+  /** Calls `read`, and notes a `FieldError` that it throws as a mistake in a field under `path`. */
+  noteMistakeAt(path: readonly string[], read: () => void): void {
     try {
       read();
     } catch (error) {
       if (!(error instanceof FieldError)) throw error;
       const { field, message } = error;
-      this.#note(['services', key, ...field.split('.').filter(Boolean)], message.slice(`${field}: `.length));
+      this.#note([...path, ...field.split('.').filter(Boolean)], message.slice(`${field}: `.length));
     }
   }
 

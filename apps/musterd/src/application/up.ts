@@ -13,11 +13,12 @@ import { type Systemd, takeOverNotification } from '../process/systemd.ts';
 import { PROJECT_FLAGS } from '../project/project-flags.ts';
 import { type LoadProxy, openProjectProxy } from '../project/project-proxy.ts';
 import { startRegistry } from '../project/serve.ts';
+import { ORIGIN_FIELDS, readAllowedOrigins } from '../proxy/options.ts';
 import { convertToFailure } from '../supervisor/failure.ts';
 import { setVariables } from '../supervisor/run-options.ts';
 import { Application } from './application.ts';
 import { listRunning, serveControl } from './control.ts';
-import { readApplication } from './file.ts';
+import { readApplication, readFileOrigins } from './file.ts';
 import { Output } from './output.ts';
 import { findLogicalFolder } from './release-link.ts';
 import { formatTable } from './rows.ts';
@@ -48,6 +49,7 @@ A service takes Compose's depends_on and healthcheck, and the flags of \`musterd
     file: string('The file with the services.', 'muster.yaml', { file: true, short: 'f' }),
     'no-deps': bool('Runs the named services without those that they depend on. --lane implies it.'),
     ...createFieldFlags({ lane: LANE_FIELD }),
+    ...createFieldFlags(ORIGIN_FIELDS, { hasVariables: false }),
     ...PROJECT_FLAGS,
   },
   run: ({ args, dashAt, flags }: Invocation) => {
@@ -62,6 +64,7 @@ A service takes Compose's depends_on and healthcheck, and the flags of \`musterd
       keys: args.slice(0, dashAt),
       withDependencies,
       lane,
+      origins: readAllowedOrigins(flags),
       registryFlags,
     });
   },
@@ -75,6 +78,8 @@ type UpOptions = {
   readonly withDependencies?: boolean;
   /** A lane that replaces those in the file. */
   readonly lane?: string | undefined;
+  /** The origins whose pages may use the proxy, beside those in the file. */
+  readonly origins?: readonly string[];
   /** The flags of plain `musterd`, for a registry that has to be started. */
   readonly registryFlags: readonly string[];
   /** Returns more text for the end of the startup message. */
@@ -93,7 +98,8 @@ export async function up(options: UpOptions): Promise<void> {
 
   const output = new Output();
   const keys = options.keys?.length ? specs.map(({ key }) => key) : [];
-  const application = new Application(source, keys, output);
+  const origins = [...readFileOrigins(source), ...(options.origins ?? [])];
+  const application = new Application(source, keys, output, origins);
   const outcome = deferred<Outcome>();
   listenToSignals(application, output.say, outcome.resolve);
 

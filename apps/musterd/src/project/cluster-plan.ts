@@ -31,6 +31,8 @@ export type ServeOptions = {
   /** The first member's client port. The default is the previous port, else 2379, else the next free one. */
   readonly port: number | undefined;
   readonly ephemeral: boolean;
+  /** The entries of `--allowed-origins` that only the proxy takes. */
+  readonly proxyOrigins: readonly string[];
   /** Passed on to the members. */
   readonly flags: readonly string[];
 };
@@ -64,10 +66,15 @@ const PORT_MAX = 65_534;
 /** Separates musterd's own flags from those for the members. All have Go's syntax. */
 export function parseServeOptions(argv: readonly string[]): ServeOptions {
   const flags: string[] = [];
+  const proxyOrigins: string[] = [];
   const own: Partial<Record<string, string>> = {};
   for (const [name, text] of scanFlags(argv, OWN_FLAGS)) {
     if (Object.hasOwn(OWN_FLAGS, name)) own[name] = text;
-    else flags.push(`--${name}=${text}`);
+    else if (name === 'allowed-origins') {
+      const origins = text.split(',');
+      proxyOrigins.push(...origins.filter((origin) => origin === 'null'));
+      flags.push(`--${name}=${origins.filter((origin) => origin !== 'null').join()}`);
+    } else flags.push(`--${name}=${text}`);
   }
   const { members, port, ephemeral = 'false' } = own;
   if (!/^(true|false)$/.test(ephemeral))
@@ -82,7 +89,13 @@ export function parseServeOptions(argv: readonly string[]): ServeOptions {
     throw new Failure(`--port: expected a number from 1 to ${PORT_MAX}, such as 2400, got "${port}"`, 2);
   }
   const toNumber = (text: string | undefined) => (text === undefined ? undefined : Number(text));
-  return { members: toNumber(members), port: toNumber(port), ephemeral: ephemeral === 'true', flags };
+  return {
+    members: toNumber(members),
+    port: toNumber(port),
+    ephemeral: ephemeral === 'true',
+    proxyOrigins,
+    flags,
+  };
 }
 
 /**

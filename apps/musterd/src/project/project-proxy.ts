@@ -13,7 +13,11 @@ export type ProjectProxy = { readonly port: number; close(): Promise<void> };
 /** Loads a proxy. Its `close` ends what it has opened itself. */
 export type LoadProxy = () => Promise<{ serve(server: Server): unknown; close?(): Promise<void> }>;
 
-async function loadOwnProxy(plans: readonly MemberPlan[]): ReturnType<LoadProxy> {
+/** Loads a proxy with a client of its own. The pages of `origins` may use it. */
+export async function loadOwnProxy(
+  plans: readonly MemberPlan[],
+  origins: readonly string[],
+): ReturnType<LoadProxy> {
   const [{ ServiceProxy }, { formatClientName, openRegistry }] = await Promise.all([
     import('@muster/proxy'),
     import('../client/registry-client.ts'),
@@ -24,7 +28,7 @@ async function loadOwnProxy(plans: readonly MemberPlan[]): ReturnType<LoadProxy>
     {},
     { namespace: DEFAULT_NAMESPACE, clientName: formatClientName('proxy') },
   );
-  const proxy = new ServiceProxy({ muster, calls, warn });
+  const proxy = new ServiceProxy({ muster, calls, warn, origins });
   return { serve: (server) => proxy.serve(server), close: () => proxy.close().then(() => muster.close()) };
 }
 
@@ -32,7 +36,7 @@ async function loadOwnProxy(plans: readonly MemberPlan[]): ReturnType<LoadProxy>
 export async function openProjectProxy(
   plans: readonly MemberPlan[],
   wanted: number,
-  loadProxy: LoadProxy = () => loadOwnProxy(plans),
+  loadProxy: LoadProxy,
 ): Promise<ProjectProxy> {
   const server = await takePort(plans, wanted);
   const early = new Set<Socket>();

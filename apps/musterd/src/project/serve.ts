@@ -25,7 +25,7 @@ import {
   USUAL_PORT,
 } from './cluster-plan.ts';
 import { Member } from './member-process.ts';
-import { type LoadProxy, openProjectProxy, type ProjectProxy } from './project-proxy.ts';
+import { type LoadProxy, loadOwnProxy, openProjectProxy, type ProjectProxy } from './project-proxy.ts';
 
 const SLOW_START_MS = 10_000;
 
@@ -93,7 +93,9 @@ async function startProject(options: ServeOptions, { say, loadProxy }: Host) {
   };
   try {
     const plans = await planCluster(options, line, directory, lastPort);
-    if (wanted !== 0) proxy = await openProjectProxy(plans, wanted, loadProxy);
+    const origins = [...line.values['allowed-origins'], ...options.proxyOrigins];
+    const load = loadProxy ?? (() => loadOwnProxy(plans, origins));
+    if (wanted !== 0) proxy = await openProjectProxy(plans, wanted, load);
     const proxyPort = proxy?.port;
     const running = { pid: process.pid, urls: plans.map(({ url }) => url), proxyPort };
     // Write the note early, so that programs starting now wait for this registry instead of trying port 2379.

@@ -16,7 +16,7 @@ import { PROXY_PORT } from '@muster/proxy/port';
 import { formatClientName, openRegistry, REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { onStop } from '../process/stop-signals.ts';
-import { PROXY_FIELDS, parseUpstreams } from './options.ts';
+import { ORIGIN_FIELDS, PROXY_FIELDS, parseUpstreams } from './options.ts';
 
 /** After SIGTERM the proxy serves until it has been unused for `quietMs`, which outlasts a drain. Docker kills it after ten seconds. */
 const OUTLIVE = { quietMs: 3_500, mostMs: 9_000 } as const;
@@ -51,6 +51,7 @@ const FIELDS = {
     accepts: (names) => (names as string[]).every((name) => /^[\w.-]+$/.test(name)),
     help: 'A DNS name by which it is called, as an edge proxy is by other clusters. Repeat the flag for more.',
   },
+  ...ORIGIN_FIELDS,
 } satisfies Fields;
 
 export const PROXY: CommandBody = {
@@ -58,7 +59,7 @@ export const PROXY: CommandBody = {
 service a port of its own with --upstream NAME=PORT.`,
   examples: ['musterd proxy', 'musterd proxy --name billing --upstream orders=7901'],
   flags: groupFlags({ ...createFieldFlags(FIELDS, { hasVariables: false }), ...REGISTRY_FLAGS } as Flags, {
-    Listening: ['listen', 'upstream', 'allow-host', 'allow-lanes'],
+    Listening: ['listen', 'upstream', 'allow-host', 'allowed-origins', 'allow-lanes'],
     Calling: ['name', 'namespace', 'zone', 'lane', 'cache-file'],
   }),
   run: runProxy,
@@ -75,6 +76,7 @@ type Values = {
   lane?: string;
   readonly allowLanes?: boolean;
   readonly allowHosts?: string[];
+  readonly allowedOrigins?: string[];
 };
 
 type Address = { readonly host: string; readonly port: number };
@@ -99,10 +101,17 @@ async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
   const values = readFieldFlags(FIELDS, flags) as Values;
   const lane = resolveLane(values.lane ?? process.env.MUSTER_LANE);
   if (lane) values.lane = lane;
-  const { listen, upstream, name = 'proxy', allowLanes, allowHosts, ...options } = values;
+  const { listen, upstream, name = 'proxy', allowLanes, allowHosts, allowedOrigins, ...options } = values;
 
   const { muster, calls } = await openRegistry(flags, { ...options, clientName: formatClientName(name) });
-  const proxy = new ServiceProxy({ muster, calls, warn: say, allowsLanes: allowLanes, hosts: allowHosts });
+  const proxy = new ServiceProxy({
+    muster,
+    calls,
+    warn: say,
+    allowsLanes: allowLanes,
+    hosts: allowHosts,
+    origins: allowedOrigins,
+  });
   const stopped = new Promise<string>((resolve) => onStop(resolve, () => process.exit(0)));
 
   try {

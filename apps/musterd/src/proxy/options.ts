@@ -1,5 +1,6 @@
 /** The flags that `musterd run` and `musterd proxy` share, and the variables by which a program finds its upstreams. */
-import { type Fields, isServiceName } from '@muster/contract';
+import { readFieldFlags } from '@muster/cli/command-line';
+import { type Fields, isServiceName, parseUrl } from '@muster/contract';
 
 export type Upstream = { readonly service: string; readonly port: number };
 
@@ -29,6 +30,29 @@ export const PROXY_FIELDS = {
     help: 'Keeps the instances of the called services here, for a start while the registry is down.',
   },
 } satisfies Fields;
+
+/** Whether a text is an origin of the web, or the `null` with which a browser hides one. */
+function isOrigin(text: unknown): boolean {
+  if (typeof text !== 'string') return false;
+
+  return text === 'null' || (/^https?:\/\/[^\s/\\?#@*,]+\/?$/i.test(text) && parseUrl(text) !== undefined);
+}
+
+/** This setting belongs to a whole proxy, so `muster.yaml` has it beside the services. */
+export const ORIGIN_FIELDS = {
+  allowedOrigins: {
+    type: 'words',
+    flag: 'allowed-origins',
+    expected: 'origins such as https://login.example.com, without a path or a pattern',
+    accepts: (texts) => Array.isArray(texts) && texts.every(isOrigin),
+    help: "Lets the pages of these origins use this command's proxy, as the form of a login provider must.",
+  },
+} satisfies Fields;
+
+/** Throws a `FieldError` for a bad value. */
+export function readAllowedOrigins(flags: Parameters<typeof readFieldFlags>[1]): string[] {
+  return (readFieldFlags(ORIGIN_FIELDS, flags).allowedOrigins ?? []) as string[];
+}
 
 export const parseUpstreams = (texts: readonly string[] = []): Upstream[] =>
   texts.map((text) => parseUpstream(text) as Upstream);

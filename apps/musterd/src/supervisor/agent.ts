@@ -21,26 +21,34 @@ export type Access = {
   readonly mayRegister: boolean;
 };
 
+type AgentOptions = {
+  /** Whether several services share the agent, which then reports which of them has made a call. */
+  readonly isShared?: boolean;
+  /** The foreign origins whose pages may use the proxy. */
+  readonly origins?: readonly string[];
+};
+
 /** The client and the proxy that the programs with one login share. */
 export class Agent {
   readonly registry: OpenRegistry;
   readonly #say: Say;
   readonly #isShared: boolean;
+  readonly #origins: readonly string[];
   /** A port stays open, so that the instances of a service share it across restarts. */
   readonly #ports = new Map<string, Promise<number>>();
   #proxy: Promise<ServiceProxy> | undefined;
 
-  /** If the agent `isShared` by several services, it reports which of them has made a call. */
-  constructor(registry: OpenRegistry, say: Say, isShared = false) {
+  constructor(registry: OpenRegistry, say: Say, { isShared = false, origins = [] }: AgentOptions = {}) {
     this.registry = registry;
     this.#say = say;
     this.#isShared = isShared;
+    this.#origins = origins;
   }
 
   loadProxy(): Promise<ServiceProxy> {
     const { muster, calls } = this.registry;
     this.#proxy ??= import('@muster/proxy').then(
-      ({ ServiceProxy }) => new ServiceProxy({ muster, calls, warn: this.#say }),
+      ({ ServiceProxy }) => new ServiceProxy({ muster, calls, warn: this.#say, origins: this.#origins }),
     );
     return this.#proxy;
   }

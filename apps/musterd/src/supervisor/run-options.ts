@@ -39,7 +39,7 @@ import {
 import { endpoints } from '../client/project.ts';
 import { REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { Invocation } from '../process/command.ts';
-import { PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
+import { ORIGIN_FIELDS, PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
 import { ALL_SERVICES, checkLaunch } from './launch.ts';
 
 const DAY_MS = 86_400_000;
@@ -128,12 +128,12 @@ The program gets the signal when its requests in flight have finished.`,
   flags: groupFlags(
     {
       ...createFieldFlags(RUN_FIELDS),
-      ...createFieldFlags({ env: ENV }, { hasVariables: false }),
+      ...createFieldFlags({ env: ENV, ...ORIGIN_FIELDS }, { hasVariables: false }),
       ...REGISTRY_FLAGS,
     } as Flags,
     {
       'Usual flags': ['port', 'health', 'version', 'zone', 'namespace'],
-      'Calling other services': ['upstream', 'env', 'proxy', 'cache-file'],
+      'Calling other services': ['upstream', 'env', 'proxy', 'allowed-origins', 'cache-file'],
       'Where callers reach the program': ['address', 'url', 'listen-port', 'scheme'],
       'Which calls it gets': ['tag', 'meta', 'weight', 'warmup', 'lane'],
       'Health and shutdown': ['check', 'ttl', 'linger', 'finish', 'stop-signal', 'stop-grace-period'],

@@ -6,6 +6,7 @@ import { checkPortFree, describeRollback, Instance, MainLoop, type ServiceSpec }
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { takeOverNotification } from '../process/systemd.ts';
+import { readAllowedOrigins } from '../proxy/options.ts';
 import { Agent } from './agent.ts';
 import { convertToFailure } from './failure.ts';
 import { awaitEnding, exitLike, passSignals, say } from './foreground.ts';
@@ -18,9 +19,12 @@ export const RUN: CommandBody = { ...RUN_DEFINITION, run };
 async function run(invocation: Invocation): Promise<void> {
   const systemd = takeOverNotification();
   const spec = parseRunOptions(invocation);
+  const origins = readAllowedOrigins(invocation.flags);
+  if (origins.length > 0) checkHasProxy(spec);
+
   const { name, cacheFile } = spec;
   const client = { clientName: formatClientName(name), ...(cacheFile && { cacheFile }) };
-  const agent = new Agent(await openRegistry(invocation.flags, client), say);
+  const agent = new Agent(await openRegistry(invocation.flags, client), say, { origins });
   const host = createHost({
     say,
     openAccess: () => agent.prepare(spec),
@@ -44,6 +48,13 @@ async function run(invocation: Invocation): Promise<void> {
     .waitUntil(() => instance.isReady)
     .then(() => systemd?.reportReady(`${instance.id} serves at ${instance.url}`));
   exitLike(await awaitEnding(loop, instance, agent));
+}
+
+function checkHasProxy({ name, upstreams, setsProxy }: ServiceSpec): void {
+  if (upstreams.length > 0 || setsProxy) return;
+
+  const remedy = `for http://${name}.localhost, give it to the musterd that serves that address`;
+  throw new Failure(`--allowed-origins is for the ports of --upstream and --proxy: ${remedy}`, 2);
 }
 
 /** Such a version would get no calls, so its unit must not count as started: a pipeline would go on to stop the good version. */

@@ -3,6 +3,7 @@ import { type CallStatus, classifyStatus, type Instance, isError } from '@muster
 import { MusterError } from '@muster/contract/client';
 import { isConnectFailure } from '../pick/outlier-detection.ts';
 import type { Target } from '../pick/target.ts';
+import { removePrefix } from './base-path.ts';
 import type { Call, Upstream } from './call.ts';
 import type { Connections } from './connections.ts';
 import {
@@ -16,7 +17,6 @@ import {
 } from './failure.ts';
 import { parseGrpcTimeoutMs, type RawHeaders, rewriteHeader } from './headers.ts';
 import { isHtml, setPrivateCookie } from './pages.ts';
-import { removePrefix } from './redirects.ts';
 import { ResponseProgress } from './response-progress.ts';
 import { followWebSocket } from './websockets.ts';
 

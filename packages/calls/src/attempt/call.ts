@@ -14,6 +14,7 @@ import { joinBasePath } from './base-path.ts';
 import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
+import type { DedicatedConnection } from './dedicated-connection.ts';
 import type { DrainListener, Drains } from './drains.ts';
 import { getErrorCode, mayBeIdleClose, type Retry } from './failure.ts';
 import type { RawHeaders } from './headers.ts';
@@ -98,6 +99,8 @@ export abstract class Call implements RoutedRequest {
   lane: string | undefined;
   /** The service on whose behalf a shared proxy makes the call, or '' for the proxy's own. Set it before the call starts. */
   caller?: string | undefined;
+  /** The connection of the proxy's client, if that client has its own. The call prefers the instance at its other end. */
+  dedicated: DedicatedConnection | undefined;
   /** Tells whether the caller could decompress the response, if the client can find that out. */
   decoding: Decoding | undefined;
   /** The lane in the caller's own headers, which may have been rewritten since. */
@@ -235,6 +238,7 @@ export abstract class Call implements RoutedRequest {
     this.#endWait();
     this.#service.waitQueue.endOutage();
     this.span?.goesTo(attempt.target.instance);
+    if (!attempt.isHttp2) this.dedicated?.pin(attempt.target, this.#service.drains);
     const lane = this.#findLane();
     if (lane) this.#service.meter?.forCaller(this.caller).recordLane(attempt.target, lane);
     if (this.#attempts.length === 1) return true;

@@ -48,6 +48,7 @@ export class DispatcherCall extends Call {
     const { origin, method, path, affinity, scheme } = options;
     super(scheme ?? (/^https:/i.test(String(origin)) ? 'https' : 'http'), method, path, affinity);
     this.decoding = handler[DECODING];
+    this.dedicated = options.dedicated;
     this.#options = options;
     this.#handler = handler;
   }

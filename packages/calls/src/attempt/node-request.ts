@@ -1,12 +1,14 @@
 /**
  * Sends those requests of a proxy over HTTP/1.1 that undici cannot pass on as they are. It sends no trailers, no `Expect` and no
- * `OPTIONS *`, and it holds a request's head until the body begins.
+ * `OPTIONS *`, and it holds a request's head until the body begins. All requests on a dedicated connection go this way too.
  */
 import http, { type ClientRequest, type IncomingMessage } from 'node:http';
 import https from 'node:https';
+import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { type Dispatcher, errors } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
+import type { DedicatedConnection } from './dedicated-connection.ts';
 import type { LegacyHandler } from './forwarding-handler.ts';
 import { createGuard } from './guard.ts';
 import { pairHeaders, readHeader, toBuffers } from './headers.ts';
@@ -18,6 +20,8 @@ import { pairHeaders, readHeader, toBuffers } from './headers.ts';
 export const INSTANCE_IDLE_MS = 750;
 /** Chromium accepts this much. Node's default of 16 KiB is too little for the cookies of some logins. */
 export const RESPONSE_HEAD_BYTES_MAX = 256 * 1024;
+/** Node sends a request with one of these methods without a header that frames a body, unless it is given one. */
+const USUALLY_WITHOUT_BODY = /^(?:GET|HEAD|DELETE|OPTIONS|TRACE)$/;
 /** There is an agent for `http:`, and one for `https:`. */
 const agents: Record<string, http.Agent> = {};
 
@@ -26,11 +30,15 @@ export type ProxyOptions = Dispatcher.DispatchOptions & {
   readonly scheme?: 'grpc' | 'tcp' | undefined;
   /** A proxy sets this for a streamed body. It is called at the body's end, and returns alternating names and values. */
   readonly getTrailers?: (() => readonly string[]) | undefined;
+  /** A proxy sets this for a request of HTTP/1.1 that must not use the shared connections. */
+  readonly dedicated?: DedicatedConnection | undefined;
 };
 
 /** Whether a request must go through `dispatchWithNode`. Only the options of a proxy have the key `getTrailers`. */
 export const needsNode = (options: ProxyOptions): boolean =>
-  options.getTrailers !== undefined || (options.path === '*' && 'getTrailers' in options);
+  options.dedicated !== undefined ||
+  options.getTrailers !== undefined ||
+  (options.path === '*' && 'getTrailers' in options);
 
 /**
  * The request's headers must be a list of alternating names and values, and its body an iterable. The handler must be of undici's
@@ -41,7 +49,7 @@ export function dispatchWithNode(
   given: Dispatcher.DispatchHandler,
   tls?: object,
 ): void {
-  const { body, getTrailers } = options;
+  const { body, getTrailers, dedicated } = options;
   const handler = given as LegacyHandler;
   let request: ClientRequest | undefined;
   let source: Readable | undefined;
@@ -57,6 +65,7 @@ export function dispatchWithNode(
 
   const upload = (to: ClientRequest) => {
     handler.onConnect((reason) => end(reason ?? new errors.RequestAbortedError()));
+    dedicated?.follow(to);
     if (isOver) return;
     to.write('');
     source = Readable.from((body ?? []) as never, { objectMode: false }).on('error', end);
@@ -77,27 +86,36 @@ export function dispatchWithNode(
     response.on('data', guard(passOn)).on('end', guard(complete));
   };
 
+  const upgrade = ({ rawHeaders }: IncomingMessage, socket: Socket, unread: Buffer) => {
+    if (!options.upgrade) return end(new errors.SocketError('bad upgrade'));
+
+    socket.unshift(unread);
+    handler.onUpgrade(101, toBuffers(rawHeaders), socket);
+    isOver = true;
+  };
+
   const open = guard(() => {
     request = openRequest(options, tls, guard(upload), end).on('response', guard(download));
   });
   open();
-  request?.on('information', guard(inform)).on('upgrade', () => end(new errors.SocketError('bad upgrade')));
+  request?.on('information', guard(inform)).on('upgrade', guard(upgrade));
 }
 
 /** Begins a request. Nothing is sent before `onConnect` is called. */
 function openRequest(
-  { origin, method, path, body, headers: given }: ProxyOptions,
+  { origin, method, path, body, headers: given, upgrade, dedicated }: ProxyOptions,
   tls: object | undefined,
   onConnect: (request: ClientRequest) => void,
   onError: (error: Error) => void,
 ): ClientRequest {
   const url = new URL(origin as string);
   const isSecure = url.protocol === 'https:';
-  const headers = completeHeaders(given as string[], url.host, Boolean(body));
+  const headers = completeHeaders(given as string[], url.host, method, Boolean(body));
+  if (upgrade) headers.push('connection', 'upgrade', 'upgrade', String(upgrade));
 
   const client = isSecure ? https : http;
   agents[url.protocol] ??= new client.Agent({ keepAlive: true, timeout: INSTANCE_IDLE_MS });
-  const agent = agents[url.protocol];
+  const agent = dedicated?.getAgent(url.protocol) ?? agents[url.protocol];
   const limits = { timeout: INSTANCE_CONNECT_TIMEOUT_MS, maxHeaderSize: RESPONSE_HEAD_BYTES_MAX };
   // Node does not look for `Host` in a list of headers, so it expects the name of the URL in the certificate.
   const request = client.request(url, { ...tls, ...limits, method, path, headers, agent });
@@ -105,7 +123,8 @@ function openRequest(
 
   request.on('socket', (socket) => {
     const begin = () => onConnect(request.setTimeout(0));
-    if (request.reusedSocket) return begin();
+    // `reusedSocket` would be false for a request that has waited for the socket.
+    if (socket.bytesRead > 0) return begin();
     // Node writes a head without a body in the socket's default encoding.
     socket.setDefaultEncoding('latin1').once(isSecure ? 'secureConnect' : 'connect', begin);
     // A server may respond and close during the upload. A failed write would destroy the socket before that response is read.
@@ -123,9 +142,15 @@ function openRequest(
 }
 
 /** Adds `Host` if it is missing, and puts the header that frames the body last. */
-function completeHeaders(fields: readonly string[], host: string, hasBody: boolean): string[] {
+function completeHeaders(
+  fields: readonly string[],
+  host: string,
+  method: string,
+  hasBody: boolean,
+): string[] {
   const headers = pairHeaders(fields).flatMap((field) => (/^content-length$/i.test(field[0]) ? [] : field));
   if (!readHeader(fields, 'host')) headers.unshift('host', host);
+  if (!hasBody && USUALLY_WITHOUT_BODY.test(method)) return headers;
 
   // Only a chunked body can have trailers. Node would re-encode a `Content-Disposition` that follows the length.
   const length =

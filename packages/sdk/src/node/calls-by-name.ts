@@ -92,7 +92,7 @@ export class CallsByName {
     else this.#called.start(service, call);
   };
 
-  follow(service: string): Promise<void> {
+  follow(service: string): Promise<ServicePool> {
     return this.#called.follow(service);
   }
 

@@ -53,8 +53,8 @@ export class CalledServices {
   }
 
   /** Follows a service ahead of its first call. It rejects as that call would if the instances stay unknown. */
-  async follow(name: string): Promise<void> {
-    await (this.#services.get(name) ?? this.#open(name)).opened;
+  follow(name: string): Promise<ServicePool> {
+    return (this.#services.get(name) ?? this.#open(name)).opened;
   }
 
   end(): void {

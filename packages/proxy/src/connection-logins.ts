@@ -1,0 +1,48 @@
+/**
+ * NTLM and Negotiate log in a connection and not a request (RFC 4559, 6). So from its first such request on, a client's connection has
+ * its own connection to that destination, and the two end together.
+ */
+import { DedicatedConnection } from '@muster/calls';
+import type { ClientConnection, Exchange } from './exchange.ts';
+
+const CONNECTION_LOGIN = /(?:^|,)\s*(?:NTLM|Negotiate|Nego2|Kerberos)\b/i;
+/** A client's connection is ended once it has logged in at this many destinations. */
+const DESTINATIONS_MAX = 16;
+
+const logins = new WeakMap<ClientConnection, Map<string, DedicatedConnection>>();
+
+/** Returns the connection over which a request must go to a service or an origin, or undefined if it may use the shared pool. */
+export function chooseConnection(exchange: Exchange, destination: string): DedicatedConnection | undefined {
+  const { client, method, parsedHeaders } = exchange;
+  if (method === 'CONNECT') return undefined;
+
+  const logsIn = CONNECTION_LOGIN.test(parsedHeaders.authorization ?? '');
+  // HTTP/2 has no such logins, but the server may still take its connection for logged in.
+  if (!client) return logsIn ? new DedicatedConnection() : undefined;
+
+  const known = logins.get(client)?.get(destination);
+  if (!known) return logsIn ? dedicateConnection(client, destination) : undefined;
+
+  // A login that is under way needs its connection for another request.
+  if (known.isDraining && !logsIn) client.endWhenIdle();
+  return known;
+}
+
+function dedicateConnection(client: ClientConnection, destination: string): DedicatedConnection {
+  const connections = logins.get(client) ?? trackClient(client);
+  const connection = new DedicatedConnection(() => client.endWhenIdle());
+  connections.set(destination, connection);
+
+  if (connections.size >= DESTINATIONS_MAX) client.endWhenIdle();
+  return connection;
+}
+
+function trackClient(client: ClientConnection): Map<string, DedicatedConnection> {
+  const connections = new Map<string, DedicatedConnection>();
+  logins.set(client, connections);
+
+  client.onEnd(() => {
+    for (const connection of connections.values()) connection.close();
+  });
+  return connections;
+}
