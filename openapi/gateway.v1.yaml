@@ -3145,7 +3145,7 @@ components:
             Calls with the status 429, one from 500 on or such a status of gRPC, a failed or broken connection, a timeout, or no instance.
         p50Ms:
           type: [number, "null"]
-          description: The median time until the response's headers, within 1 %. It is null if no call was sent.
+          description: The median time until the end of a response or the headers of a stream, within 1 %. It is null if no call was sent.
         p99Ms: { type: [number, "null"], description: The 99th percentile of that time }
     TrafficRow:
       description: |
@@ -3356,6 +3356,13 @@ components:
           description: |
             How long a step may wait beyond `every` before the version is rolled back, in seconds or as text. The default is
             `10m`.
+        accept:
+          type: array
+          maxItems: 50
+          items: { type: string, minLength: 1, maxLength: 128 }
+          description: |
+            The operations that are meant to answer differently or more slowly, such as `GET /orders/{id}`. Only their
+            server errors, timeouts and connection errors are compared. By default there are none.
     RolloutPatch:
       type: object
       additionalProperties: false
@@ -3384,6 +3391,8 @@ components:
         deadline:
           type: integer
           description: The seconds beyond `every` after which a step that cannot progress is rolled back. The default is 600.
+        accept:
+          { type: array, items: { type: string }, description: The operations that are meant to change }
         capacity:
           type: number
           description: The version's part of the weight of the serving instances when this step began, in per cent. Instances in their warm-up do not count.

@@ -155,6 +155,7 @@ export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
 export {
+  acceptsMore,
   compileConditions,
   describeRoutes,
   describeTarget,

@@ -10,7 +10,7 @@ import {
   isMap,
 } from './instance-schema.ts';
 import { passedBound } from './json/json-bounds.ts';
-import type { RouteRule, RouteTarget, Rules } from './resources.ts';
+import type { Rollout, RolloutStart, RouteRule, RouteTarget, Rules } from './resources.ts';
 import { LOCAL_CLUSTER } from './service-keys.ts';
 
 /** Every caller of a service gets its rules, and tries each route for each call. */
@@ -243,4 +243,9 @@ export function describeRoutes(routes: readonly RouteRule[], affinity: Rules['af
   };
   const sessions = Object.entries(affinity).map(([kind, name]) => `affinity by the ${kind} ${name}`);
   return [...routes.map(describe), ...sessions].join('; ');
+}
+
+/** Whether `start` accepts the change of an operation that `rollout` does not, so that joining `rollout` would ignore the operator. */
+export function acceptsMore({ accept = [] }: RolloutStart, rollout: Rollout): boolean {
+  return accept.some((operation) => !rollout.accept?.includes(operation));
 }

@@ -57,6 +57,8 @@ export type ReportRow = {
   readonly errors: number;
   /** The number of calls with each `CallStatus`. */
   readonly statuses?: Readonly<Record<string, number>>;
+  /** In a row with `random`, the number of responses with the status 200 whose body was HTML, or empty. */
+  readonly bodies?: { readonly html?: number; readonly empty?: number };
   /** Pairs of a bin's index and its count. The sketch's unit is the microsecond. */
   readonly latency?: readonly number[];
 };

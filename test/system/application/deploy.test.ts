@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { servicesPrefix } from '@muster/contract';
 import { connect } from '@muster/sdk';
-import { patchRollout, send } from '@muster/sdk/admin';
+import { getRollout, patchRollout, send } from '@muster/sdk/admin';
 import { COMMAND, Project } from '../../support/application.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { startMuster } from '../../support/muster.ts';
@@ -58,6 +58,11 @@ describe('a deploy', { concurrency: 2 }, () => {
     }
     assert.deepEqual(await listPids(), good);
     assert.equal((await second.get('web')).version, '2');
+
+    const accepting = first.spawn('restart', 'web', '--canary', '--accept', 'GET /');
+    await awaitOutput(accepting, /^3, running/m);
+    const { body } = await send(root, getRollout({ service: 'web' }));
+    assert.deepEqual(body.accept, ['GET /']);
   });
 
   test('repairs a version that crashes at every start, and no rollback stops the only instance that works', async (t) => {

@@ -216,6 +216,13 @@ const CASES: Record<string, (shop: ReturnType<typeof createService>) => Promise<
     await deploy({ version: '2', defect: 'hangs after its first message' });
     await expect('rolled-back', /Shop\/pay .* got (timeout|DEADLINE_EXCEEDED)/);
   },
+  async 'is slow after its headers is rolled back'({ deploy, keepCalling, start, expect }) {
+    await deploy({ version: '1', beginsEarly: true });
+    await keepCalling('/Shop/pay', { workers: 5 });
+    await start();
+    await deploy({ version: '2', beginsEarly: true, slowForMs: 600_000 });
+    await expect('rolled-back', /^2 is slower: .*Shop\/pay/);
+  },
 };
 
 describe('rollouts', () => {

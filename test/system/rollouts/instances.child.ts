@@ -15,6 +15,8 @@ export type Behaviour = {
   readonly defect?: 'hangs' | 'hangs after its first message' | 'is missing' | 'fails';
   /** The server is slow for this long after its start. */
   readonly slowForMs?: number;
+  /** The server sends its headers at once, and the rest after its work. */
+  readonly beginsEarly?: boolean;
   /** The server works on one call at a time. */
   readonly queues?: boolean;
 };
@@ -28,7 +30,14 @@ async function listen(listener: RequestListener): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-function startServer({ protocol, version, defect, slowForMs = 0, queues }: Behaviour): Promise<number> {
+function startServer({
+  protocol,
+  version,
+  defect,
+  slowForMs = 0,
+  queues,
+  beginsEarly,
+}: Behaviour): Promise<number> {
   const paths = defect === 'is missing' ? ['/Shop/find'] : ['/Shop/find', '/Shop/pay'];
   const fastFromMs = performance.now() + slowForMs;
   let queue = Promise.resolve();
@@ -42,11 +51,18 @@ function startServer({ protocol, version, defect, slowForMs = 0, queues }: Behav
   if (protocol === 'http')
     return listen(async ({ url = '' }, response) => {
       if (isHangingLate(url)) return void response.write(version);
+      if (beginsEarly) {
+        response.write(version);
+        await work(url);
+        return void response.end('\n');
+      }
       response.writeHead(paths.includes(url) ? ((await work(url)) ? 200 : 500) : 404).end(version);
     });
   const server = new grpc.Server();
-  const answer: grpc.handleUnaryCall<string, string> = async (call, done) =>
+  const answer: grpc.handleUnaryCall<string, string> = async (call, done) => {
+    if (beginsEarly) call.sendMetadata(new grpc.Metadata());
     done((await work(call.getPath())) ? null : { code: grpc.status.INTERNAL }, version);
+  };
   const begin: grpc.handleServerStreamingCall<string, string> = (call) => void call.write(version);
   for (const path of paths) {
     const [handler, type] = isHangingLate(path) ? [begin, 'serverStream'] : [answer, 'unary'];

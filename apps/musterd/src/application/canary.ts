@@ -1,6 +1,6 @@
 /** The part of `musterd restart --canary` that runs in the user's own process, because only that has the user's login. */
 import { Failure } from '@muster/cli/command-line';
-import type { RolloutStart } from '@muster/contract';
+import { acceptsMore, type RolloutStart } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import { send, startRollout } from '@muster/sdk/admin';
 import type { RestartOptions } from '@muster/supervisor';
@@ -48,9 +48,17 @@ async function connectAsUser(path: string, { location, namespace }: CanaryContex
   return muster;
 }
 
-/** A rollout of the version is joined in any state, so that no later host starts again what has been rolled back. */
+/**
+ * A rollout of the version is joined in any state, so that no later host starts again what has been rolled back. Only a further
+ * accepted change gives the version another try.
+ */
 async function startOrJoin(muster: Client, service: string, start: RolloutStart): Promise<void> {
-  const hasBegun = async () => (await readRollout(muster, service))?.version === start.version;
+  const hasBegun = async () => {
+    const rollout = await readRollout(muster, service);
+    return (
+      rollout?.version === start.version && (rollout.state === 'promoted' || !acceptsMore(start, rollout))
+    );
+  };
   if (await hasBegun()) return;
 
   try {

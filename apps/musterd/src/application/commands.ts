@@ -53,6 +53,7 @@ const RESTART_FLAGS = {
   steps: START_FLAGS.steps,
   every: START_FLAGS.every,
   deadline: START_FLAGS.deadline,
+  accept: START_FLAGS.accept,
 };
 
 export const RESTART: CommandBody = {
@@ -64,14 +65,21 @@ A job runs again, and the command exits with the job's status. A stopped service
   examples: ['musterd restart cart', 'musterd restart cart --canary --steps 25,50 --every 30s'],
   flags: RESTART_FLAGS,
   async run({ args, flags }) {
-    const { timeout, lane, canary, steps, every, deadline } = flags as FlagValues<typeof RESTART_FLAGS>;
+    const { timeout, lane, canary, steps, every, deadline, accept } = flags as FlagValues<
+      typeof RESTART_FLAGS
+    >;
     const options = { timeoutMs: timeout.ms || undefined };
     const keys = await ask(await findUp(args[0] as string, lane), 'orderRestarts', args);
     for (const key of keys) {
       const path = await findUp(key, lane);
       if (canary) {
         const { restartAsCanary } = await import('./canary.ts');
-        await restartAsCanary(path, key, options, { steps: steps.map(Number), every, deadline });
+        await restartAsCanary(path, key, options, {
+          steps: steps.map(Number),
+          every,
+          deadline,
+          ...(accept.length > 0 && { accept: [...accept] }),
+        });
       } else {
         await ask(path, 'restart', { key, from: process.cwd(), options });
       }

@@ -24,6 +24,8 @@ import { followWebSocket } from './websockets.ts';
 const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
 /** An attempt that lasts this long is reported before its end. */
 export const LONG_MS = 2_000;
+/** A body that has lasted this long may be a stream without a label, so it is reported with the time until then. */
+const BODY_MAX_MS = 10_000;
 /** A client's deadline began before its request arrived here, so this part of it counts as all. */
 const DEADLINE_PART = 0.8;
 
@@ -156,15 +158,16 @@ export class Attempt {
     }
   }
 
-  /** Records that a part of the body has arrived. */
-  received(): void {
-    this.#response?.received(this.#service.clock.nowMs());
+  /** Records that a part of the body has arrived. Only gRPC needs the `chunk`. */
+  received(chunk?: Uint8Array): void {
+    this.#response?.received(this.#service.clock.nowMs(), chunk);
     if (this.#response?.isFlowing) this.target.responded();
   }
 
   /** Records that the response is complete. */
   finished(trailers: RawHeaders = null): void {
     this.#end(true);
+    this.#response?.completed(this.#service.clock.nowMs());
     this.target.responded();
 
     const status = this.isHttp2 ? this.#response?.readStatus(trailers) : undefined;
@@ -174,13 +177,15 @@ export class Attempt {
   /** Counts a stream without waiting for its end, and a request that hangs without a deadline. Returns whether it has. */
   #reportIfLong(): boolean {
     const response = this.#response;
-    const waitedMs = this.#service.clock.nowMs() - this.sinceMs;
+    const nowMs = this.#service.clock.nowMs();
+    const waitedMs = nowMs - this.sinceMs;
     if (waitedMs < LONG_MS) return false;
 
     const isLong = response ? this.#hasBegun : this.#call.kind.operation.isOverdue(waitedMs);
     if (!isLong) return false;
+    if (response?.hasData && !response.isLabelledStream && waitedMs < BODY_MAX_MS) return false;
 
-    if (response?.hasData) this.#count(String(response.status), response.latencyMs);
+    if (response?.hasData) this.#count(String(response.status), response.measureDurationMs(nowMs));
     else this.#count('pending');
     return true;
   }
@@ -303,7 +308,10 @@ export class Attempt {
 
     const result = { status, sinceMs, latencyMs, kind: this.#call.kind, hasBegun: this.#hasBegun };
     this.#service.record(this.target, result, nowMs);
-    this.#count(status, isConnectFailure(status) ? undefined : tookMs);
+
+    // The balancer has got the time until the headers, because a large body or a slow reader says nothing about an instance's load.
+    const durationMs = this.#response?.measureDurationMs(nowMs) ?? tookMs;
+    this.#count(status, isConnectFailure(status) ? undefined : durationMs);
   }
 
   /** A stream that fails after it was counted as a success counts again. */
@@ -314,9 +322,10 @@ export class Attempt {
     const { name } = this.#call.kind.operation;
     // Plain TCP has no status. The one that opens its tunnel is no answer of the instance.
     const isConnection = this.#call.scheme === 'tcp' && classifyStatus(status) === 'success';
+    const body = this.#isRandom && status === '200' && !isConnection ? this.#response?.bodyKind : undefined;
     this.#service.meter
       ?.forCaller(this.#call.caller)
-      .record(this.target, name, isConnection ? 'connected' : status, latencyMs, this.#isRandom);
+      .record(this.target, name, isConnection ? 'connected' : status, latencyMs, this.#isRandom, body);
   }
 
   /** Records the end of a response. Without a status of its own, it has that of its headers. */

@@ -69,7 +69,7 @@ class ForwardingHandler implements Handler {
   }
 
   onResponseData(controller: Controller, chunk: Buffer): void {
-    this.#attempt.received();
+    this.#attempt.received(chunk);
     this.#to.onResponseData?.(controller, chunk);
   }
 
@@ -160,7 +160,7 @@ class LegacyForwardingHandler implements LegacyHandler {
 
   onData(chunk: Buffer): boolean {
     if (this.#held) this.#passHead(...this.#held);
-    this.#attempt.received();
+    this.#attempt.received(chunk);
     this.#isPaused = this.#to.onData(chunk) === false;
     return !this.#isPaused;
   }

@@ -47,3 +47,21 @@ test('a gRPC response has the status of its trailers or headers, and fails witho
     ['OK', 'UNIMPLEMENTED', 'UNKNOWN'],
   );
 });
+
+const MESSAGE = [0, 0, 0, 0, 2, 7, 7];
+const DURATIONS: [what: string, type: string, chunks: number[][], ms: number][] = [
+  ['a page', 'text/html', [[1], [2]], 900],
+  ['an event stream', 'text/event-stream', [[1], [2]], 10],
+  ['a unary call', 'application/grpc', [MESSAGE], 900],
+  ['a unary call in pieces', 'application/grpc', MESSAGE.map((byte) => [byte]), 900],
+  ['a stream of gRPC', 'application/grpc', [[...MESSAGE, ...MESSAGE]], 10],
+];
+
+for (const [what, type, chunks, ms] of DURATIONS)
+  test(`${what} with headers at 10 ms and its end at 900 ms takes ${ms} ms`, () => {
+    const progress = new ResponseProgress(200, ['content-type', type], 0, 10);
+    for (const chunk of chunks) progress.received(500, Uint8Array.from(chunk));
+    progress.completed(900);
+    assert.equal(progress.measureDurationMs(1000), ms);
+    assert.equal(progress.latencyMs, 10);
+  });

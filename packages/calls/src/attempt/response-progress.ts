@@ -1,4 +1,4 @@
-import { type CallStatus, GrpcCode } from '@muster/contract';
+import { type CallStatus, GrpcCode, type ReportRow } from '@muster/contract';
 import { MISDIRECTED, type RawHeaders, readHeader, SERVICE_HEADER } from './headers.ts';
 
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
@@ -12,6 +12,12 @@ export type Ending = 'cancelled' | 'timeout' | 'cut';
 /** Responses of these types may be silent for any length of time. */
 const STREAM_TYPES =
   /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace|application\/grpc/i;
+
+/** A message of gRPC begins with a flag, and its length in four bytes. */
+const GRPC_PREFIX_BYTES = 5;
+
+/** The kinds of body that a rollout tells from all others. */
+export type BodyKind = keyof NonNullable<ReportRow['bodies']>;
 
 /** The names of gRPC's statuses, by number. */
 export const GRPC_STATUSES = Object.keys(GrpcCode);
@@ -29,7 +35,7 @@ export function checkHead(status: number, headers: RawHeaders): void {
     );
 }
 
-/** Follows a response from its headers on, to tell whose fault it is if the response does not complete. */
+/** Follows a response from its headers on, to tell how long it takes, and whose fault it is if the response does not complete. */
 export class ResponseProgress {
   readonly status: number;
   /** The time from the request to the headers. */
@@ -39,25 +45,69 @@ export class ResponseProgress {
   /** The time at which the last part arrived. */
   heardMs: number;
   hasData = false;
+  readonly #contentType: string;
+  readonly #isGrpc: boolean;
+  /** The bytes of a gRPC response so far, and the length that its first message announces. */
+  #bytes = 0;
+  #messageBytes = 0;
+  #completedMs: number | undefined;
 
   constructor(status: number, headers: RawHeaders, sinceMs: number, nowMs: number) {
     this.status = status;
     this.latencyMs = nowMs - sinceMs;
     this.#headers = headers;
+    this.#contentType = this.#header('content-type') ?? '';
+    this.#isGrpc = /^application\/grpc(?!-)/.test(this.#contentType);
     this.#beganMs = nowMs;
     this.heardMs = nowMs;
   }
 
-  received(nowMs: number): void {
+  received(nowMs: number, chunk?: Uint8Array): void {
     this.heardMs = nowMs;
     this.hasData = true;
+    if (chunk && this.#isGrpc) this.#countGrpcBytes(chunk);
+  }
+
+  /** The prefix of the first message may arrive in several chunks. */
+  #countGrpcBytes(chunk: Uint8Array): void {
+    const before = this.#bytes;
+    this.#bytes += chunk.length;
+    for (let at = Math.max(1, before); at < Math.min(GRPC_PREFIX_BYTES, this.#bytes); at++)
+      this.#messageBytes = 256 * this.#messageBytes + (chunk[at - before] as number);
+  }
+
+  completed(nowMs: number): void {
+    this.#completedMs = nowMs;
+  }
+
+  /** Returns the time from the request to the end of the response, or to `nowMs` if it has not completed. A stream is timed to its headers. */
+  measureDurationMs(nowMs: number): number {
+    if (this.#isStream) return this.latencyMs;
+
+    // A gRPC call that stays open after one message may be a quiet stream.
+    const mayBeStream = this.#isGrpc && this.hasData;
+    const endMs = this.#completedMs ?? (mayBeStream ? this.heardMs : nowMs);
+    return this.latencyMs + endMs - this.#beganMs;
+  }
+
+  /** Only a second message tells a stream of gRPC from a unary call. */
+  get #isStream(): boolean {
+    if (this.#isGrpc) return this.#bytes > GRPC_PREFIX_BYTES + this.#messageBytes;
+    return (
+      this.status === 101 ||
+      (STREAM_TYPES.test(this.#contentType) && this.#header('content-length') === undefined)
+    );
+  }
+
+  get bodyKind(): BodyKind | undefined {
+    if (this.#completedMs !== undefined && !this.hasData) return 'empty';
+    return /^text\/html/i.test(this.#contentType) ? 'html' : undefined;
   }
 
   /** Returns the status of a response that has ended well. gRPC sends its failures with the HTTP status 200, and without `grpc-status` it has failed. */
   readStatus(trailers: RawHeaders): CallStatus {
     const code = readHeader(trailers, 'grpc-status') ?? this.#header('grpc-status');
-    if (code === undefined && !/^application\/grpc(?!-)/.test(this.#header('content-type') ?? ''))
-      return String(this.status);
+    if (code === undefined && !this.#isGrpc) return String(this.status);
     return GRPC_STATUSES[Number(code)] ?? 'UNKNOWN';
   }
 
@@ -75,7 +125,7 @@ export class ResponseProgress {
   }
 
   get isLabelledStream(): boolean {
-    return this.isWebSocket || STREAM_TYPES.test(this.#header('content-type') ?? '');
+    return this.isWebSocket || STREAM_TYPES.test(this.#contentType);
   }
 
   /** Whether a part of the body has arrived noticeably later than the headers. */

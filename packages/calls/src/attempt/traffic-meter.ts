@@ -1,5 +1,6 @@
 import { type CallStatus, classifyStatus, isError, LATENCY_SKETCH, type ReportRow } from '@muster/contract';
 import type { Target } from '../pick/target.ts';
+import type { BodyKind } from './response-progress.ts';
 
 const { relativeAccuracy, lastBin } = LATENCY_SKETCH;
 const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy));
@@ -17,14 +18,19 @@ class Row {
   readonly #labels: Labels;
   readonly #statuses = new Map<CallStatus, number>();
   readonly #bins = new Map<number, number>();
+  #bodies: Partial<Record<BodyKind, number>> | undefined;
 
   constructor(labels: Labels) {
     this.#labels = labels;
   }
 
-  add(status: CallStatus, bin?: number): void {
+  add(status: CallStatus, bin?: number, body?: BodyKind): void {
     this.#statuses.set(status, (this.#statuses.get(status) ?? 0) + 1);
     if (bin !== undefined) this.#bins.set(bin, (this.#bins.get(bin) ?? 0) + 1);
+    if (!body) return;
+
+    this.#bodies ??= {};
+    this.#bodies[body] = (this.#bodies[body] ?? 0) + 1;
   }
 
   toReport(service: string): ReportRow {
@@ -48,6 +54,7 @@ class Row {
       errors,
       statuses,
       latency,
+      ...(this.#bodies && { bodies: this.#bodies }),
       ...(connections && { connections }),
     };
   }
@@ -107,6 +114,7 @@ export class TrafficMeter {
     status: CallStatus,
     latencyMs?: number,
     random = false,
+    body?: BodyKind,
   ): void {
     // Calls to a lane are not reported, because a developer's broken copy of a service is no incident.
     if (target?.instance.lane !== undefined) return;
@@ -117,7 +125,7 @@ export class TrafficMeter {
     row.add(status, bin);
 
     const version = random ? (target?.instance.version ?? '') : undefined;
-    this.#findOperationRow(operation, version)?.add(status, bin);
+    this.#findOperationRow(operation, version)?.add(status, bin, body);
   }
 
   /** Finds the row of an operation, or adds it if there is room. `version` is given for a call whose version chance has chosen. */

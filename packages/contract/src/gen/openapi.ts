@@ -1484,7 +1484,7 @@ export interface components {
             calls: number;
             /** @description Calls with the status 429, one from 500 on or such a status of gRPC, a failed or broken connection, a timeout, or no instance. */
             errors: number;
-            /** @description The median time until the response's headers, within 1 %. It is null if no call was sent. */
+            /** @description The median time until the end of a response or the headers of a stream, within 1 %. It is null if no call was sent. */
             p50Ms: number | null;
             /** @description The 99th percentile of that time */
             p99Ms: number | null;
@@ -1623,6 +1623,11 @@ export interface components {
              *     `10m`.
              */
             deadline?: components["schemas"]["Seconds"];
+            /**
+             * @description The operations that are meant to answer differently or more slowly, such as `GET /orders/{id}`. Only their
+             *     server errors, timeouts and connection errors are compared. By default there are none.
+             */
+            accept?: string[];
         };
         RolloutPatch: {
             /**
@@ -1642,6 +1647,8 @@ export interface components {
             every: number;
             /** @description The seconds beyond `every` after which a step that cannot progress is rolled back. The default is 600. */
             deadline?: number;
+            /** @description The operations that are meant to change */
+            accept?: string[];
             /** @description The version's part of the weight of the serving instances when this step began, in per cent. Instances in their warm-up do not count. */
             capacity?: number;
             /** @enum {string} */

@@ -199,3 +199,40 @@ for (const status of ['404', '500'])
     }
     assert.match(judge(), /^advance: 2 is no worse/);
   });
+
+for (const [old, fresh] of [
+  [200, 302],
+  [200, 204],
+  [200, 401],
+  [201, 200],
+  [302, 301],
+] as const)
+  test(`an operation that answers ${fresh} in place of ${old} is rolled back, unless that is accepted`, () => {
+    const judgeWith = (accept: string[]) => {
+      const { report, judge } = createRig({ ...ROLLOUT, accept });
+      report('shop', 'GET /a', { [old]: 20 }, { [fresh]: 20 });
+      return judge();
+    };
+    assert.match(
+      judgeWith(['GET /b']),
+      new RegExp(`^roll back: .* got ${fresh} .* again with --accept 'GET /b' --accept 'GET /a'$`),
+    );
+    assert.match(judgeWith(['GET /a']), /^advance/);
+  });
+
+test('the errors of an accepted operation still count', () => {
+  const { report, judge } = createRig({ ...ROLLOUT, accept: ['GET /a'] });
+  report('shop', 'GET /a', { 200: 20 }, { 500: 20 });
+  assert.match(judge(), /^roll back: 2 fails more often(?!.*--accept)/);
+});
+
+test('cold caches, another mix of answers and a new operation are no change', () => {
+  const { report, judge } = createRig();
+  for (let second = 1; second <= 6; second++) {
+    judge(1);
+    report('web', 'GET /assets/{id}', { 304: 200 }, { 200: 150, 206: 50 });
+    report('web', 'GET /account', { 200: 150, 302: 50 }, { 200: 100, 302: 100 });
+    report('web', 'POST /beacon', {}, { 204: 5000 }, [400, 600]);
+  }
+  assert.match(judge(), /^advance/);
+});

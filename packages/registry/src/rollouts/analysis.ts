@@ -2,6 +2,7 @@
 import type { Clock } from '@muster/base';
 import { classifyStatus, type Outcome, type ReportRow, type Rollout } from '@muster/contract';
 import { Counters, type Counts } from '../traffic/counters.ts';
+import { acceptChanges, addAnswers } from './answers.ts';
 import { FailureRates, type Interval } from './failure-rates.ts';
 
 /** A step has at most this many samples, and each login at most half of them. A login's further calls share one sample. */
@@ -19,6 +20,8 @@ export type Results = {
   calls: number;
   /** The number of calls with each outcome, and the status of the latest of them. */
   outcomes: Partial<Record<Outcome, { count: number; status: string }>>;
+  /** The number of successes with each status, and with each kind of body. An older server sends none. */
+  answers?: Record<string, number>;
   /** For each bin of latency, the number of calls in it or above it. */
   latency: number[];
   /** The highest bins of the slowest seconds, and last that of the latest `second`. */
@@ -82,7 +85,9 @@ export class Analysis {
   /** Adds the rows of one service from one report. */
   add(caller: string, rows: readonly ReportRow[], user = ''): void {
     const atMs = this.#clock.nowMs();
-    for (const row of rows) {
+    for (const reported of rows) {
+      const isAccepted = this.step.accept?.includes(reported.operation ?? '');
+      const row = isAccepted ? acceptChanges(reported) : reported;
       const { instance, operation = 'other', calls, errors, latency = [] } = row;
       const side = row.version === this.step.version ? 'canary' : 'baseline';
       if (row.remote) continue;
@@ -95,6 +100,7 @@ export class Analysis {
       if (!row.random && (row.statuses || instance === undefined)) continue;
       const results = this.#findSample(user, caller, operation)[side];
       addStatuses(results, row);
+      addAnswers(results, row);
       addLatencies(results, latency, Math.floor(atMs / 1000));
       for (const [status, count] of listStatuses(row))
         this.#failureRates.add(side, count, classifyStatus(status) !== 'success');

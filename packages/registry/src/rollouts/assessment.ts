@@ -4,7 +4,7 @@ import type { Rollout } from '@muster/contract';
 import type { Findings, Sample } from './analysis.ts';
 import { type BaselineFault, findBaselineFault, omitRepairedOperations } from './baseline.ts';
 import type { Capacity } from './capacity.ts';
-import { type Comparison, compare, countCalls, sum } from './comparison.ts';
+import { type Comparison, compare, compareAnswers, countCalls, sum } from './comparison.ts';
 import { boundExcess } from './sequential-test.ts';
 
 /** The default, as for `progressDeadlineSeconds` in Kubernetes. */
@@ -50,6 +50,10 @@ export type Assessment = Required<Pick<Rollout, 'version' | 'share' | 'every' | 
   readonly failing: Comparison | undefined;
   /** A comparison that proves that the new version is slower. */
   readonly slow: Comparison | undefined;
+  /** A comparison that proves that the new version answers an operation in another way. */
+  readonly changed: Comparison | undefined;
+  /** The value of `accept` with which the proven differences would pass. It is empty if there are none, or if errors are among them. */
+  readonly toAccept: readonly string[];
   /** A comparison that needs more calls before the step may end. */
   readonly inconclusive: GroupComparison | undefined;
   /** A caller's report that it has ejected a new instance, unless an old instance is ejected too. */
@@ -100,8 +104,10 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
     load: (oldPerNew * share) / (100 - share),
     nextLoad: (oldPerNew * nextShare) / 100,
     baselineFault: findBaselineFault(rollout, findings, present, capacity),
-    failing: worse.find(({ isAboutSpeed }) => !isAboutSpeed),
-    slow: worse.find(({ isAboutSpeed }) => isAboutSpeed),
+    failing: worse.find(({ aspect }) => aspect === 'errors' || aspect === 'client errors'),
+    slow: worse.find(({ aspect }) => aspect === 'speed'),
+    changed: worse.find(({ aspect }) => aspect === 'answer'),
+    toAccept: listOperationsToAccept(rollout, worse),
     inconclusive: comparisons.find((comparison) => isInconclusive(comparison, mayProlong, isLastStep)),
     ejection: findEjection(findings),
     hasReports: present.length > 0,
@@ -115,6 +121,12 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
 function isWorse({ evidence, isClear, table }: Comparison, tests: number, isLate: boolean): boolean {
   if (isLate && boundExcess(table) >= MARGIN) return evidence >= EVIDENCE.strong;
   return isClear && evidence >= tests / ALPHA;
+}
+
+function listOperationsToAccept({ accept = [] }: Rollout, worse: readonly GroupComparison[]): string[] {
+  const operations = worse.flatMap(({ operation }) => operation ?? []);
+  if (operations.length === 0 || worse.some(({ aspect }) => aspect === 'errors')) return [];
+  return [...new Set([...accept, ...operations])];
 }
 
 function isInconclusive(comparison: GroupComparison, mayProlong: boolean, isLastStep: boolean): boolean {
@@ -146,7 +158,9 @@ function compareAll(samples: readonly Sample[], changedAt: string): GroupCompari
       operation: group === samples ? undefined : group[0]?.operation,
       isFrequent: pooled.has(group) && fresh + old >= CALLS.frequent,
     };
-    return compare(group, changedAt).map((comparison) => ({ ...comparison, ...about }));
+    const isOneOperation = about.operation !== undefined && about.operation !== 'other';
+    const answers = isOneOperation ? compareAnswers(group) : [];
+    return [...compare(group, changedAt), ...answers].map((comparison) => ({ ...comparison, ...about }));
   });
 }
 

@@ -2,6 +2,7 @@
 import { groupBy } from '@muster/base';
 import { LATENCY_SKETCH, type Outcome } from '@muster/contract';
 import { BINS_JOINED, RECURRING_SECONDS, type Results, type Sample } from './analysis.ts';
+import { listAnswers } from './answers.ts';
 import { computeRate, type Table, weighEvidence } from './sequential-test.ts';
 
 /** To be worse, the new version must have `times` as many bad calls. To be slow, a call must take `times` as long, plus `ms`. */
@@ -14,6 +15,7 @@ const EXCESS_MIN = {
   clientError: 0.02,
   unfinished: 0.04,
   slow: 0.05,
+  otherAnswer: 0.5,
 };
 /** Fewer failures may come from one restart. */
 const FAILURES_MIN = 4;
@@ -27,10 +29,15 @@ export type Comparison = {
   readonly evidence: number;
   /** Whether the difference is large and lasting enough for a rollback. */
   readonly isClear: boolean;
-  /** Whether a warm-up or too much load could explain the difference. */
-  readonly isAboutSpeed: boolean;
+  /** What differs. A warm-up or too much load could explain `speed`, and all but `errors` may be meant. */
+  readonly aspect: 'errors' | 'client errors' | 'answer' | 'speed';
   /** Names the operation, the status and the caller. */
   describe(): string;
+};
+
+const ASPECTS: Partial<Record<Outcome, Comparison['aspect']>> = {
+  clientError: 'client errors',
+  unfinished: 'speed',
 };
 
 export const sum = <T>(items: readonly T[], count: (item: T) => number): number =>
@@ -88,7 +95,31 @@ export function compare(samples: readonly Sample[], changedAt: string): Comparis
       ? []
       : compareFailures(outcome === 'unfinished' ? [present] : [...earlier, present], outcome),
   );
-  return [...failures, compareLatency(present)];
+  return [...failures, compareLatency(omitNewOperations(present))];
+}
+
+/** An operation that only the new version's pages call may well take longer than the other operations. */
+function omitNewOperations(samples: readonly Sample[]): Sample[] {
+  const known = new Set(
+    samples.filter(({ baseline }) => baseline.calls > 0).map(({ operation }) => operation),
+  );
+  return samples.filter(({ operation }) => known.has(operation));
+}
+
+/** Returns a comparison for each answer that the new version gives to one operation far more often than the old version, in all steps together. */
+export function compareAnswers(samples: readonly Sample[]): Comparison[] {
+  return listAnswers(samples.map(({ canary }) => canary)).flatMap(({ name, count, countOthers }) => {
+    const table = tabulate(samples, count, (results) => countCalls(results) - countOthers(results));
+    if (!exceeds(table, EXCESS_MIN.otherAnswer)) return [];
+
+    return {
+      table,
+      evidence: Math.exp(weighEvidence(table)),
+      isClear: table.canary.bad >= FAILURES_MIN,
+      aspect: 'answer',
+      describe: () => describeWorst(samples, count, () => `got ${name}`),
+    };
+  });
 }
 
 /** Evidence against the new version carries over from step to step. Evidence for it does not, because it may fail only under load. */
@@ -115,7 +146,7 @@ function compareFailures(
     table,
     evidence: Math.exp(logEvidence),
     isClear,
-    isAboutSpeed: outcome === 'unfinished',
+    aspect: ASPECTS[outcome] ?? 'errors',
     describe,
   };
 }
@@ -151,7 +182,7 @@ function compareLatency(samples: readonly Sample[]): Comparison {
     isClear: samples.some(
       ({ canary }) => canary.peaks.filter((peak) => peak >= slowBin).length >= RECURRING_SECONDS,
     ),
-    isAboutSpeed: true,
+    aspect: 'speed',
     describe: () => describeWorst(samples, countFrom(slowBin), () => `took over ${Math.round(ms)} ms`),
   };
 }

@@ -36,11 +36,13 @@ export function planStart(
     steps: given = DEFAULTS.steps,
     every = DEFAULTS.every,
     deadline = DEADLINE_SECONDS,
+    accept = [],
   } = start;
   checkValue('version', INSTANCE_FILTERS.version, version);
   if (version.startsWith('^')) throw new FieldError('version', `an exact version, got ${version}`);
   checkValue('every', INSTANCE_FIELDS.warmup, every);
   checkValue('deadline', INSTANCE_FIELDS.warmup, deadline);
+  for (const operation of accept) checkOperation(operation);
   const steps = parseSteps(given);
 
   const old = listKeptTargets(routes, version, instances);
@@ -49,6 +51,7 @@ export function planStart(
   const reason = `started at ${share} %`;
   return planShare(replaceCatchAll(routes, old), {
     ...rollout,
+    ...(accept.length > 0 && { accept }),
     deadline: parseSeconds(deadline) as number,
     capacity: measureCapacity(version, instances, Date.parse(time)).percent,
     state: 'running',
@@ -56,6 +59,16 @@ export function planStart(
     reason,
     changedAt: time,
   });
+}
+
+function checkOperation(operation: string): void {
+  const isHttp = /^[A-Z-]+ \/[^?]*$/.test(operation);
+  const isGrpc = /^\/.+\/.+$/.test(operation);
+  if (isHttp || isGrpc || operation === 'other') return;
+  throw new FieldError(
+    'accept',
+    `operations such as "GET /orders/{id}" or "/shop.Cart/Add", got ${operation}`,
+  );
 }
 
 function parseSteps(given: Rollout['steps']): Rollout['steps'] {

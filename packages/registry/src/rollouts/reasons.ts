@@ -5,6 +5,8 @@ import { type Assessment, CALLS, isSuspicious } from './assessment.ts';
 
 const NO_REPORTS =
   'no caller has reported any (with users on, only a service that lists this one under calls in the access file counts)';
+/** A reason names at most this many operations to accept. */
+const ADVISED_MAX = 8;
 
 /** The wording for each rule of `verdict.ts`. */
 export const REASONS = {
@@ -12,6 +14,7 @@ export const REASONS = {
   baselineIsBroken: (step) =>
     `${describeBaseline(step)}, and ${step.version} ${step.baselineFault?.isCanaryBetter ? 'may be the repair' : 'does no better'}`,
   failsMoreOften: ({ version, failing }) => `${version} fails more often: ${failing?.describe()}`,
+  answersDifferently: ({ version, changed }) => `${version} answers differently: ${changed?.describe()}`,
   warmingUp: ({ version }) => `instances of ${version} are warming up`,
   noInstance: ({ version }) => `no instance of ${version} is serving`,
   capacityHasGrown: ({ version }) =>
@@ -41,6 +44,14 @@ export function appendFigures(
   { canary, baseline }: Sides<TrafficCounts>,
 ): string {
   return `${reason}: at ${share} %, ${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;
+}
+
+/** Returns a further sentence, or nothing. Callers name the operations, so each is quoted for a shell. */
+export function adviseAccepting({ toAccept }: Assessment): string {
+  if (toAccept.length === 0) return '';
+  const quote = (operation: string) => `'${operation.replaceAll("'", "'\\''")}'`;
+  const flags = toAccept.slice(-ADVISED_MAX).map((operation) => `--accept ${quote(operation)}`);
+  return `. If the change is meant, start the rollout again with ${flags.join(' ')}`;
 }
 
 function describeBaseline({ baselineFault, every }: Assessment): string {

@@ -4,7 +4,7 @@ import { Counters } from '../traffic/counters.ts';
 import type { Findings } from './analysis.ts';
 import { type Assessment, assess } from './assessment.ts';
 import type { Capacity } from './capacity.ts';
-import { appendFigures, describeHold, REASONS } from './reasons.ts';
+import { adviseAccepting, appendFigures, describeHold, REASONS } from './reasons.ts';
 
 /** The new version's instances may be slow because of their load if each has this many times the calls of an old one. */
 const OVERLOAD = 1.2;
@@ -32,12 +32,14 @@ const RULES: readonly Rule[] = [
   {
     name: 'baselineIsBroken',
     action: 'hold',
-    applies: ({ baselineFault, failing, slow, capacity, hasEnoughCalls }) =>
-      Boolean(baselineFault) && (Boolean(failing ?? slow) || (capacity.warm > 0 && !hasEnoughCalls)),
+    applies: ({ baselineFault, failing, changed, slow, capacity, hasEnoughCalls }) =>
+      Boolean(baselineFault) &&
+      (Boolean(failing ?? changed ?? slow) || (capacity.warm > 0 && !hasEnoughCalls)),
   },
 
-  // Nothing else excuses failures.
+  // Nothing else excuses failures, or an answer that the operator has not accepted.
   { name: 'failsMoreOften', action: 'roll back', applies: ({ failing }) => Boolean(failing) },
+  { name: 'answersDifferently', action: 'roll back', applies: ({ changed }) => Boolean(changed) },
 
   // Slowness counts only if the new version has had enough warm instances throughout the step.
   {
@@ -85,7 +87,13 @@ export function decide(rollout: Rollout, findings: readonly Findings[], capacity
   const { action, reason } = applyRules(step);
 
   const counts = { canary: summarize(findings, 'canary'), baseline: summarize(findings, 'baseline') };
-  return { action, reason: appendFigures(reason, step, counts), ...counts, capacity: capacity.percent };
+  const advice = action === 'roll back' ? adviseAccepting(step) : '';
+  return {
+    action,
+    reason: appendFigures(reason, step, counts) + advice,
+    ...counts,
+    capacity: capacity.percent,
+  };
 }
 
 export function applyRules(step: Assessment): Pick<Verdict, 'action' | 'reason'> {

@@ -68,7 +68,12 @@ export function decodeRules(value: Uint8Array): RulesDocument | undefined {
 }
 
 function isRollout(value: Partial<Rollout> | undefined): value is Rollout {
-  const { version, state, reason, startedAt, changedAt, share, every, steps } = value ?? {};
+  const { version, state, reason, startedAt, changedAt, share, every, steps, accept = [] } = value ?? {};
   const hasTexts = [version, state, reason, startedAt, changedAt].every((field) => typeof field === 'string');
-  return hasTexts && Array.isArray(steps) && [share, every, ...steps].every(Number.isFinite);
+  return (
+    hasTexts &&
+    Array.isArray(accept) &&
+    Array.isArray(steps) &&
+    [share, every, ...steps].every(Number.isFinite)
+  );
 }

@@ -263,7 +263,12 @@ export const getRollout = (service: ServiceName): ApiRequest<Rollout> => locate(
  * await send(muster, startRollout({ service: 'orders' }, { version: '2.4.0', steps: [5, 25, 50], every: '1m' }));
  */
 export function startRollout(service: ServiceName, body: RolloutStart): ApiRequest<Rollout> {
-  return { method: 'POST', ...locate(service, 'rollout'), body, needs: { deadline: 'optional' } };
+  return {
+    method: 'POST',
+    ...locate(service, 'rollout'),
+    body,
+    needs: { deadline: 'optional', accept: 'optional' },
+  };
 }
 
 /** Promotes a rollout's version, rolls it back, or sets its share. */

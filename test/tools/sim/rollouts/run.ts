@@ -184,12 +184,14 @@ class Simulation {
       Math.max(clock.nowMs(), this.#busyUntilMs.get(origin) ?? 0) + prng.exponential(this.#workMs);
     this.#busyUntilMs.set(origin, doneMs);
     const normal = Math.sqrt(-2 * Math.log1p(-prng.float())) * Math.cos(2 * Math.PI * prng.float());
-    const delayMs = fault === 'slow' ? 20 * (operation.medianMs + this.#workMs) : 0;
+    const slowMs = 20 * (operation.medianMs + this.#workMs);
+    const delayMs = fault === 'slow' ? slowMs : 0;
     clock.schedule(doneMs - clock.nowMs() + operation.medianMs * Math.exp(SPREAD * normal) + delayMs, () => {
       if (isOver) return;
       if (fault === 'reset') return handler.onError(ERRORS.reset);
       handler.onHeaders(typeof fault === 'number' ? fault : 200, [], () => {}, '');
-      if (fault !== 'stall') handler.onComplete(null);
+      if (fault === 'slow body') clock.schedule(slowMs, () => isOver || handler.onComplete(null));
+      else if (fault !== 'stall') handler.onComplete(null);
     });
   }
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulateRollout } from './run.ts';
-import { drawFailedRepair, drawRepair, drawWorld } from './world.ts';
+import { drawChange, drawFailedRepair, drawRepair, drawWorld } from './world.ts';
 
 /** A defect in an operation with fewer calls, to all versions together, may pass. */
 const CALLS_MIN = 200;
@@ -25,6 +25,14 @@ export function testRollouts(count: number): void {
     );
     assert.deepEqual(
       runs.filter(({ state }) => state === 'promoted'),
+      [],
+    );
+  });
+
+  test('no version is promoted that has slow bodies or answers differently', () => {
+    const runs = Array.from({ length: count }, (_, i) => simulateRollout(drawChange(i + 1), i + 1));
+    assert.deepEqual(
+      runs.filter(({ state, calls }) => state === 'promoted' && calls >= CALLS_MIN),
       [],
     );
   });

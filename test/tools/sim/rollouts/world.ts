@@ -3,7 +3,7 @@ import { Prng } from '@muster/base';
 
 /** A status, no response, no body after the headers, a broken connection, or twenty times the latency. Only an outage also refuses connections. */
 const FAULTS = [500, 503, 501, 429, 404, 400, 'hang', 'stall', 'reset', 'slow'] as const;
-export type Fault = (typeof FAULTS)[number] | 'refuse';
+export type Fault = (typeof FAULTS)[number] | 'refuse' | 'slow body' | 204 | 302;
 
 /** `background` strikes this part of the operation's calls on all versions. */
 export type Operation = {
@@ -111,4 +111,12 @@ export function drawFailedRepair(seed: number): World {
     oldDefect: { fault: prng.pick(FAILURES), part: prng.pick([0.1, 0.3]), fromMs: 0 },
     defect: { fault: prng.pick(FAILURES), part: prng.pick([0.7, 1]) },
   };
+}
+
+/** Draws a world whose new version fails no call, but is slow after its headers or answers with another status. */
+export function drawChange(seed: number): World {
+  const world = drawWorld(seed, true);
+  const fault = new Prng(`change ${seed}`).pick(['slow body', 'slow body', 204, 302] as const);
+  const { operation, part = 1 } = world.defect ?? {};
+  return { ...world, defect: { fault, operation, part: fault === 'slow body' ? part : 1 } };
 }

@@ -67,6 +67,9 @@ export const START_FLAGS = {
   ]),
   every: string('The least time that a step lasts', '1m'),
   deadline: string('How much longer a step may wait before the version is rolled back', '10m'),
+  accept: strings(
+    "The operations that are meant to answer differently or more slowly, such as 'GET /orders/{id}'",
+  ),
 };
 export const END_FLAGS = { ...SERVICE_FLAGS, reason: string('Why, for the event') };
 

@@ -1,5 +1,6 @@
 /** The commands of `rollout`. The servers run a rollout, so it goes on if the command ends. */
 import {
+  acceptsMore,
   checkValues,
   NAME_FIELDS,
   type Rollout,
@@ -37,8 +38,9 @@ export const beginRollout: Run<typeof START_FLAGS> = async (call) => {
   checkValues(NAME_FIELDS, { name: service });
 
   const registry = await openRegistry(call);
-  const { every, deadline } = call.flags;
-  const rollout = await startOrJoin(call, registry, service, { version, steps, every, deadline });
+  const { every, deadline, accept } = call.flags;
+  const start = { version, steps, every, deadline, ...(accept.length > 0 && { accept: [...accept] }) };
+  const rollout = await startOrJoin(call, registry, service, start);
   return call.flags.wait ? follow(call, registry, service, rollout) : toView(rollout);
 };
 
@@ -57,6 +59,7 @@ async function startOrJoin(
     // The response to an earlier attempt may have been lost, or a pipeline runs its job again.
     const running = await readRollout(registry, service);
     if (running.version !== start.version) throw error;
+    if (acceptsMore(start, running)) throw error;
     io.err(`Warning: ${start.version} is being rolled out already, and keeps its steps\n`);
     return running;
   }

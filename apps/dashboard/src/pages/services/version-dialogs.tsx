@@ -33,7 +33,14 @@ function StartDialog({ service, change, onClose }: DialogProps) {
   const [steps, setSteps] = useState('5, 25, 50');
   const [every, setEvery] = useState('1m');
   const [deadline, setDeadline] = useState('10m');
-  const body = { version: version.trim(), steps: steps.split(',').map(Number), every: every.trim() };
+  const [accepted, setAccepted] = useState('');
+  const accept = accepted.split(',').flatMap((operation) => operation.trim() || []);
+  const body = {
+    version: version.trim(),
+    steps: steps.split(',').map(Number),
+    every: every.trim(),
+    ...(accept.length > 0 && { accept }),
+  };
   const request = body.steps.every(Number.isFinite)
     ? startRollout({ ns: namespace.value, service }, { ...body, deadline: deadline.trim() })
     : new Error('The steps must be numbers with commas between them, such as 5, 25, 50.');
@@ -41,12 +48,18 @@ function StartDialog({ service, change, onClose }: DialogProps) {
     <ActionDialog title={`Start a rollout of ${service}`} verb="Start" request={request} onClose={onClose}>
       <p>
         The version gets each of these shares in turn, and then all calls. It is rolled back if it fails more
-        often than the others, or is slower.
+        often than the others, answers differently, or is slower.
       </p>
       <Field label="Version" required value={version} onText={setVersion} />
       <Field label="Steps, in per cent" required value={steps} onText={setSteps} />
       <Field label="Least duration of a step" required value={every} onText={setEvery} />
       <Field label="Deadline of a step that waits" required value={deadline} onText={setDeadline} />
+      <Field
+        label="Accept changes of these operations"
+        placeholder="GET /orders/{id}, POST /cart"
+        value={accepted}
+        onText={setAccepted}
+      />
     </ActionDialog>
   );
 }

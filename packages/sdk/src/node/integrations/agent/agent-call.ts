@@ -190,8 +190,11 @@ function report(request: ClientRequest, attempt: Attempt, retry: Retries): void 
       isOver = true;
       const { socket } = request;
       socket?.off('data', onData);
-      if (response?.complete) attempt.finished();
-      else {
+      if (response?.complete) {
+        // `onData` has missed a body that came together with the headers.
+        if (response.readableDidRead || response.readableLength > 0) attempt.received();
+        attempt.finished();
+      } else {
         const isAborted = !isCausedByPeer(socket, failure);
         const isTimeout = hasTimedOut || (failure?.cause as Error | undefined)?.name === TIMED_OUT.name;
         const isPaused = response?.readableFlowing !== true && (response?.readableLength ?? 0) > 0;
