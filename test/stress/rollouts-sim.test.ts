@@ -1,3 +1,4 @@
-import { testRollouts } from '../tools/sim/rollouts/suite.ts';
+import { testRollouts, testVisitors } from '../tools/sim/rollouts/suite.ts';
 
 testRollouts(2000);
+testVisitors(Array.from({ length: 100 }, (_, i) => i + 1));

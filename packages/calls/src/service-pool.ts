@@ -142,6 +142,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       const { method, path, scheme } = call;
       call.kind ??= { operation: this.#operations.find(method, String(path), scheme === 'grpc'), path };
       ({ subset, target } = this.#chooseFirst(call, nowMs));
+      if (call.visit) call.kind = { ...call.kind, visitor: call.visit.id };
       if (target) this.budget.earn();
     } catch (error) {
       queueMicrotask(() => call.fail(error as Error));

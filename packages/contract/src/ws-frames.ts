@@ -53,6 +53,8 @@ export type ReportRow = {
   readonly operation?: string;
   /** The calls of this operation went to their version by chance alone, so that a rollout can compare them. */
   readonly random?: boolean;
+  /** The calls came from the visitors of this random cohort, from 0 to 15. A rollout can so tell one visitor's failures from those of many. */
+  readonly cohort?: number;
   readonly calls: number;
   readonly errors: number;
   /** The number of calls with each `CallStatus`. */

@@ -1,3 +1,4 @@
-import { testRollouts } from '../../tools/sim/rollouts/suite.ts';
+import { testRollouts, testVisitors } from '../../tools/sim/rollouts/suite.ts';
 
 testRollouts(15);
+testVisitors([3, 9]);

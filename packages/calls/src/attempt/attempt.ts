@@ -325,7 +325,15 @@ export class Attempt {
     const body = this.#isRandom && status === '200' && !isConnection ? this.#response?.bodyKind : undefined;
     this.#service.meter
       ?.forCaller(this.#call.caller)
-      .record(this.target, name, isConnection ? 'connected' : status, latencyMs, this.#isRandom, body);
+      .record(
+        this.target,
+        name,
+        isConnection ? 'connected' : status,
+        latencyMs,
+        this.#isRandom,
+        body,
+        this.#call.visit?.id,
+      );
   }
 
   /** Records the end of a response. Without a status of its own, it has that of its headers. */

@@ -5,7 +5,7 @@ import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../p
 import { REMOTE_TRIES } from '../pick/failover.ts';
 import type { Target } from '../pick/target.ts';
 import { buildLaneHeaders, readLane } from '../route/lane-headers.ts';
-import type { Operation } from '../route/operation.ts';
+import type { Operation, RequestKind } from '../route/operation.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
 import type { Session } from '../route/session.ts';
 import type { Visit } from '../route/visit.ts';
@@ -90,7 +90,7 @@ export abstract class Call implements RoutedRequest {
   session?: Session | undefined;
   visit?: Visit | undefined;
   /** The pool sets this before the call starts. */
-  kind!: { readonly operation: Operation; readonly path: string };
+  kind!: RequestKind & { readonly operation: Operation; readonly path: string };
   /** Whether the call is at its first instance, and chance alone has chosen that instance's version. */
   isRandom = false;
   /** A tracer sets the span before the call starts. A subclass sends the span's headers, and ends the span in `fail`. */

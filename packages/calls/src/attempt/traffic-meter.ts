@@ -6,6 +6,7 @@ const { relativeAccuracy, lastBin } = LATENCY_SKETCH;
 const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy));
 /** This many instances get a row each, or twice as many if they have errors or have expired. Further instances share a row for each version and zone. */
 const ROWS_MAX = 250;
+const COHORTS = 16;
 
 function findBin(latencyMs: number): number {
   const microseconds = Math.max(1, latencyMs * 1000);
@@ -107,7 +108,7 @@ export class TrafficMeter {
     row.add('OK');
   }
 
-  /** Counts an attempt. `target` is `undefined` if the call has found no instance. For `random`, see `ReportRow`. */
+  /** Counts an attempt. `target` is `undefined` if the call has found no instance. For `random`, see `ReportRow`. `visitor` is the id of a `Visit`. */
   record(
     target: Target | undefined,
     operation: string,
@@ -115,6 +116,7 @@ export class TrafficMeter {
     latencyMs?: number,
     random = false,
     body?: BodyKind,
+    visitor?: number,
   ): void {
     // Calls to a lane are not reported, because a developer's broken copy of a service is no incident.
     if (target?.instance.lane !== undefined) return;
@@ -125,17 +127,20 @@ export class TrafficMeter {
     row.add(status, bin);
 
     const version = random ? (target?.instance.version ?? '') : undefined;
-    this.#findOperationRow(operation, version)?.add(status, bin, body);
+    const cohortRow =
+      random && visitor !== undefined && this.#findOperationRow(operation, version, visitor % COHORTS);
+    (cohortRow || this.#findOperationRow(operation, version))?.add(status, bin, body);
   }
 
   /** Finds the row of an operation, or adds it if there is room. `version` is given for a call whose version chance has chosen. */
-  #findOperationRow(operation: string, version: string | undefined): Row | undefined {
-    const key = version === undefined ? operation : `${operation}\n${version}`;
+  #findOperationRow(operation: string, version: string | undefined, cohort?: number): Row | undefined {
+    const key = version === undefined ? operation : `${operation}\n${version}\n${cohort}`;
     const known = this.#operations.get(key);
-    if (known || this.#operations.size >= 4 * ROWS_MAX) return known;
+    const room = ROWS_MAX * (cohort === undefined ? 4 : 2);
+    if (known || this.#operations.size >= room) return known;
 
     const labels = version === undefined ? {} : { random: true, version: cut(version, 64) };
-    const row = new Row({ operation, ...labels });
+    const row = new Row({ operation, ...labels, ...(cohort !== undefined && { cohort }) });
     this.#operations.set(key, row);
     return row;
   }

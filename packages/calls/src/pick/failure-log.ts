@@ -15,7 +15,7 @@ export class FailureLog {
 
   /**
    * Returns whether a failure counts against its instance. It does if some request has succeeded since the last one that counted,
-   * unless its operation or its path has failed here before, and has not succeeded anywhere since.
+   * unless its operation, its path or its visitor has failed here before, and has not succeeded anywhere since.
    */
   addFailure(target: object, request: RequestKind): boolean {
     const keys = listKeys(request);
@@ -31,8 +31,8 @@ export class FailureLog {
   }
 }
 
-const listKeys = ({ operation, path }: RequestKind) => [
-  ANY_REQUEST,
-  `${operation?.name}`,
-  `${operation?.name} ${path}`,
-];
+function listKeys({ operation, path, visitor }: RequestKind): string[] {
+  const keys = [ANY_REQUEST, `${operation?.name}`, `${operation?.name} ${path}`];
+  if (visitor !== undefined) keys.push(`${visitor}`, `${visitor} ${operation?.name}`);
+  return keys;
+}

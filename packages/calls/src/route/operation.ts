@@ -83,7 +83,12 @@ export class Operations {
 }
 
 /** Describes some requests by what they have in common. `path` includes the query. An empty kind stands for all requests. */
-export type RequestKind = { readonly operation?: Operation | undefined; readonly path?: string | undefined };
+export type RequestKind = {
+  readonly operation?: Operation | undefined;
+  readonly path?: string | undefined;
+  /** The id of the request's `Visit`. Only the `FailureLog` tells visitors apart. */
+  readonly visitor?: number;
+};
 
 /** Returns the narrowest kind that includes both kinds. */
 export function mergeKinds(kind: RequestKind, { operation, path }: RequestKind): RequestKind {

@@ -236,3 +236,28 @@ test('cold caches, another mix of answers and a new operation are no change', ()
   }
   assert.match(judge(), /^advance/);
 });
+
+/** Each cohort makes 50 good calls on each side. The listed cohorts of the new version also get this many errors. */
+function judgeVisitors(errorsByCohort: readonly number[]): string {
+  const { analysis, judge } = createRig();
+  const toRow = (version: string, cohort: number, status: number, calls: number) => ({
+    service: 'orders',
+    operation: 'GET /cart',
+    random: true,
+    version,
+    cohort,
+    calls,
+    errors: 0,
+    statuses: { [status]: calls },
+  });
+  const good = Array.from({ length: 32 }, (_, i) => toRow(i < 16 ? '1' : '2', i % 16, 200, 50));
+  const bad = errorsByCohort.map((calls, cohort) => toRow('2', cohort, 500, calls));
+  for (const proxy of ['a', 'b']) analysis.add(proxy, [...good, ...bad]);
+  return judge();
+}
+
+test('the failures of many visitors roll a version back, but not those of a few', () => {
+  assert.match(judgeVisitors(Array(12).fill(2)), /^roll back: 2 fails more often/);
+  assert.match(judgeVisitors([10_000]), /^advance: 2 is no worse/);
+  assert.match(judgeVisitors([200, 200, 200]), /^wait/);
+});

@@ -7,6 +7,8 @@ import { FailureRates, type Interval } from './failure-rates.ts';
 
 /** A step has at most this many samples, and each login at most half of them. A login's further calls share one sample. */
 const SAMPLES_MAX = 1000;
+/** The samples of a step have at most this many cohorts in all. Further calls count as independent. */
+const COHORTS_MAX = 2000;
 const STEPS_KEPT = 4;
 /** Samples join this many bins of a report, so that each bin is 22 % longer than the one before. */
 export const BINS_JOINED = 10;
@@ -27,6 +29,8 @@ export type Results = {
   /** The highest bins of the slowest seconds, and last that of the latest `second`. */
   peaks: number[];
   second: number;
+  /** The part of these results that each cohort of visitors has had. JSON turns the gaps into `null`. */
+  cohorts?: (Results | null)[];
 };
 export type Sample = Sides<Results> &
   Pick<Rollout, 'changedAt' | 'share'> &
@@ -48,6 +52,7 @@ const createStep = (sinceMs: number) => ({
   canary: new Counters(),
   baseline: new Counters(),
   samples: new Map<string, Sample>(),
+  cohortCount: 0,
   perUser: new Map<string, number>(),
   others: new Map<string, Findings>(),
 });
@@ -71,10 +76,8 @@ export class Analysis {
     if (step.changedAt === this.step.changedAt) return this;
 
     const samples = [...this.#present.samples.values()];
-    for (const { canary, baseline } of samples) {
-      canary.latency = [];
-      baseline.latency = [];
-    }
+    for (const side of samples.flatMap(({ canary, baseline }) => [canary, baseline]))
+      for (const results of [side, ...(side.cohorts ?? [])]) if (results) results.latency = [];
     this.#earlier = [...this.#earlier, samples].slice(-STEPS_KEPT);
 
     this.#present = createStep(this.#clock.nowMs());
@@ -98,12 +101,15 @@ export class Analysis {
 
       // An older client reports neither operations nor statuses.
       if (!row.random && (row.statuses || instance === undefined)) continue;
-      const results = this.#findSample(user, caller, operation)[side];
-      addStatuses(results, row);
-      addAnswers(results, row);
-      addLatencies(results, latency, Math.floor(atMs / 1000));
+      const total = this.#findSample(user, caller, operation)[side];
+      const cohort = this.#findCohort(total, row);
+      for (const results of cohort ? [total, cohort] : [total]) {
+        addStatuses(results, row);
+        addAnswers(results, row);
+        addLatencies(results, latency, Math.floor(atMs / 1000));
+      }
       for (const [status, count] of listStatuses(row))
-        this.#failureRates.add(side, count, classifyStatus(status) !== 'success');
+        this.#failureRates.add(side, count, classifyStatus(status) !== 'success', row.cohort);
     }
     this.#failureRates.closeInterval(atMs);
   }
@@ -128,6 +134,17 @@ export class Analysis {
     for (const [server, last] of others) others.set(server, { ...last, ejections: {} });
     for (const { server, report } of answers) if (report?.samples) others.set(server, report);
     return [this.report(), ...others.values()];
+  }
+
+  #findCohort(total: Results, { cohort }: ReportRow): Results | undefined {
+    if (cohort === undefined) return undefined;
+
+    total.cohorts ??= [];
+    if (!total.cohorts[cohort] && this.#present.cohortCount < COHORTS_MAX) {
+      total.cohorts[cohort] = createResults();
+      this.#present.cohortCount++;
+    }
+    return total.cohorts[cohort] ?? undefined;
   }
 
   #findSample(user: string, caller: string, operation: string): Sample {

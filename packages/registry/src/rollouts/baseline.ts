@@ -3,7 +3,7 @@ import { groupBy } from '@muster/base';
 import type { Rollout } from '@muster/contract';
 import type { Findings, Sample, Sides } from './analysis.ts';
 import type { Capacity } from './capacity.ts';
-import { countCalls, sum } from './comparison.ts';
+import { countByCohort, countCalls, sum } from './comparison.ts';
 import type { Interval } from './failure-rates.ts';
 
 /** The part of all calls by which the old version's failures must exceed the new version's. */
@@ -86,8 +86,13 @@ function isRepaired(operation: readonly Sample[]): boolean {
   return steps.length > 0 && steps.every(({ fresh, old }) => old - fresh >= BROKEN_OPERATION_RATE);
 }
 
-/** Returns NaN if the side has had no calls. */
+/** Returns NaN if the side has had no calls. One visitor cannot make the old version look broken. */
 function computeFailureRate(samples: readonly Sample[], side: keyof Sides<unknown>): number {
-  const successes = sum(samples, (sample) => countCalls(sample[side], 'success'));
-  return 1 - successes / sum(samples, (sample) => countCalls(sample[side]));
+  const counters = countByCohort(
+    samples,
+    side,
+    (results) => countCalls(results) - countCalls(results, 'success'),
+  );
+  const { bad, all } = side === 'baseline' ? counters.trim() : counters;
+  return bad / all;
 }

@@ -3,6 +3,7 @@ import { groupBy } from '@muster/base';
 import { LATENCY_SKETCH, type Outcome } from '@muster/contract';
 import { BINS_JOINED, RECURRING_SECONDS, type Results, type Sample } from './analysis.ts';
 import { listAnswers } from './answers.ts';
+import { CohortCounters, computeEffectiveTable } from './cohorts.ts';
 import { computeRate, type Table, weighEvidence } from './sequential-test.ts';
 
 /** To be worse, the new version must have `times` as many bad calls. To be slow, a call must take `times` as long, plus `ms`. */
@@ -23,7 +24,7 @@ const LOG_GROWTH =
   BINS_JOINED * Math.log((1 + LATENCY_SKETCH.relativeAccuracy) / (1 - LATENCY_SKETCH.relativeAccuracy));
 
 export type Comparison = {
-  /** The counts of the present step. */
+  /** The counts of the present step, in independent calls. */
   readonly table: Table;
   /** How much likelier the calls are if the new version is worse. */
   readonly evidence: number;
@@ -52,16 +53,27 @@ const tabulate = (
   samples: readonly Sample[],
   countBad: (results: Results) => number,
   countOld = countBad,
-): Table => ({
-  canary: {
-    bad: sum(samples, ({ canary }) => countBad(canary)),
-    all: sum(samples, ({ canary }) => countCalls(canary)),
-  },
-  baseline: {
-    bad: sum(samples, ({ baseline }) => countOld(baseline)),
-    all: sum(samples, ({ baseline }) => countCalls(baseline)),
-  },
-});
+): Table =>
+  computeEffectiveTable({
+    canary: countByCohort(samples, 'canary', countBad),
+    baseline: countByCohort(samples, 'baseline', countOld),
+  });
+
+export function countByCohort(
+  samples: readonly Sample[],
+  side: keyof Table,
+  countBad: (results: Results) => number,
+): CohortCounters {
+  const counters = new CohortCounters();
+  for (const { [side]: results } of samples) {
+    counters.bad += countBad(results);
+    counters.all += countCalls(results);
+    results.cohorts?.forEach((part, cohort) => {
+      if (part) counters.assign(cohort, countBad(part), countCalls(part));
+    });
+  }
+  return counters;
+}
 
 const exceeds = ({ canary, baseline }: Table, excess: number, times = TOLERANCE.times) =>
   computeRate(canary) > Math.max(times * computeRate(baseline), computeRate(baseline) + excess);
@@ -71,7 +83,8 @@ function describeWorst(
   countBad: (results: Results) => number,
   name: (results: Results) => string,
 ) {
-  const { canary, baseline } = tabulate(samples, countBad);
+  const canary = countByCohort(samples, 'canary', countBad);
+  const baseline = countByCohort(samples, 'baseline', countBad);
   const worst = findMost(samples, (sample) => countBad(sample.canary) / (1 + countBad(sample.baseline)));
   const others = samples.some(
     ({ caller, operation }) => caller !== worst.caller || operation !== worst.operation,
@@ -138,7 +151,7 @@ function compareFailures(
     const most = isClear || exceeds(fair, EXCESS_MIN.slow, 1) ? Number.POSITIVE_INFINITY : 0;
     logEvidence = Math.max(0, logEvidence) + Math.min(most, weighEvidence(fair));
   }
-  isClear &&= sum(steps.flat(), ({ canary }) => countBad(canary)) >= FAILURES_MIN;
+  isClear &&= tabulate(steps.flat(), countBad).canary.bad >= FAILURES_MIN;
 
   const name = ({ outcomes }: Results) => `got ${outcomes[outcome]?.status}`;
   const describe = () => describeWorst(steps.flat(), countBad, name);

@@ -1,5 +1,6 @@
 /** Follows which side of a rollout fails more of its calls, in whatever way. */
 import type { Sides } from './analysis.ts';
+import { CohortCounters } from './cohorts.ts';
 import { computeRate } from './sequential-test.ts';
 
 const INTERVAL_MIN_MS = 1000;
@@ -8,7 +9,7 @@ const INTERVALS_KEPT = 120;
 /** The part of each side's calls that failed during one interval, which ended `ageMs` ago. */
 export type Interval = Sides<number> & { readonly ageMs: number };
 
-const createCounts = () => ({ canary: { bad: 0, all: 0 }, baseline: { bad: 0, all: 0 } });
+const createCounts = () => ({ canary: new CohortCounters(), baseline: new CohortCounters() });
 
 /**
  * An interval lasts until both sides have had calls, and all intervals weigh the same. Totals would mislead, because callers avoid a
@@ -18,14 +19,17 @@ export class FailureRates {
   readonly #intervals: (Sides<number> & { readonly endedMs: number })[] = [];
   #counts = createCounts();
 
-  add(side: 'canary' | 'baseline', calls: number, haveFailed: boolean): void {
+  add(side: 'canary' | 'baseline', calls: number, haveFailed: boolean, cohort?: number): void {
     this.#counts[side].all += calls;
     if (haveFailed) this.#counts[side].bad += calls;
+    if (cohort !== undefined) this.#counts[side].assign(cohort, haveFailed ? calls : 0, calls);
   }
 
   /** Ends the present interval if it is complete. */
   closeInterval(nowMs: number): void {
-    const { canary, baseline } = this.#counts;
+    const { canary } = this.#counts;
+    // One visitor must not make the old version look broken.
+    const baseline = this.#counts.baseline.trim();
     const last = this.#intervals.at(-1);
     if (canary.all === 0 || baseline.all === 0) return;
     if (last && nowMs - last.endedMs < INTERVAL_MIN_MS) return;

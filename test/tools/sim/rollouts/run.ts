@@ -1,7 +1,7 @@
 /** One rollout on virtual time. The callers' pools and meters, the analysis and the plan are real. Instances and sockets are not. */
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { ServicePool, TrafficMeter } from '@muster/calls';
+import { readHeader, ServicePool, TrafficMeter } from '@muster/calls';
 import { createFixedSource } from '@muster/calls/testing';
 import type { Rollout } from '@muster/contract';
 import type { Dispatcher } from 'undici';
@@ -9,6 +9,7 @@ import { Analysis } from '../../../../packages/registry/src/rollouts/analysis.ts
 import { measureCapacity } from '../../../../packages/registry/src/rollouts/capacity.ts';
 import { planNextStep, planShare, planStart } from '../../../../packages/registry/src/rollouts/plan.ts';
 import { decide } from '../../../../packages/registry/src/rollouts/verdict.ts';
+import { createVisitors } from './visitors.ts';
 import type { Caller, Fault, Operation, World } from './world.ts';
 
 const [OLD, NEW] = ['1.0.0', '2.0.0'];
@@ -31,6 +32,8 @@ const ERRORS = {
   abort: createError({ name: 'AbortError' }),
 };
 
+const HTML = [Buffer.from('content-type'), Buffer.from('text/html')];
+
 type Handler = Required<Dispatcher.DispatchHandler>;
 
 class Simulation {
@@ -45,11 +48,13 @@ class Simulation {
   readonly #analyses: Analysis[];
   readonly #workMs: number;
   readonly #busyUntilMs = new Map<string, number>();
+  readonly #beginVisitorsCall;
   #rules;
 
   constructor(world: World, seed: number) {
     const { instances, callers, every, steps, utilization = 0 } = (this.#world = world);
     this.#prng = new Prng(seed);
+    this.#beginVisitorsCall = world.audience && createVisitors(world.audience, this.#prng);
     const perSecond = callers.reduce((sum, caller) => sum + caller.perSecond, 0);
     this.#workMs = Math.min(WORK_MAX_MS, (1000 * utilization * instances.old) / perSecond);
     this.#scale(OLD, instances.old);
@@ -114,11 +119,12 @@ class Simulation {
     );
     const openPool = (origin: string) => ({
       close() {},
-      dispatch: ({ path }: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler) => {
+      dispatch: ({ path, headers }: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler) => {
         this.#serve(
           origin,
           caller.operations.find(({ name }) => name === path[1]) as Operation,
           handler as Handler,
+          readHeader(headers as string[], 'x-unlucky') ? this.#world.audience?.unlucky.fault : undefined,
         );
         return true;
       },
@@ -140,9 +146,14 @@ class Simulation {
     let abort: ((reason: Error) => void) | undefined;
     const timer = this.clock.schedule(timeoutMs, () => abort?.(hangsUp ? ERRORS.abort : ERRORS.timeout));
     const end = () => this.clock.cancel(timer);
+    const { headers = null, keepCookie } = this.#beginVisitorsCall?.() ?? {};
+    const onHeaders = (_status: number, response: Buffer[]) => {
+      keepCookie?.(response);
+      return true;
+    };
     pool.dispatch(
-      { method: operation.method, path: `/${operation.name}/${this.#prng.int(1, 1000)}` },
-      { onConnect: (given) => (abort = given), onHeaders: () => true, onComplete: end, onError: end },
+      { method: operation.method, path: `/${operation.name}/${this.#prng.int(1, 1000)}`, headers },
+      { onConnect: (given) => (abort = given), onHeaders, onComplete: end, onError: end },
     );
   }
 
@@ -171,8 +182,8 @@ class Simulation {
       : undefined;
   }
 
-  #serve(origin: string, operation: Operation, handler: Handler): void {
-    const [{ clock }, prng, fault] = [this, this.#prng, this.#drawFault(origin, operation)];
+  #serve(origin: string, operation: Operation, handler: Handler, visitorsFault?: Fault): void {
+    const [{ clock }, prng, fault] = [this, this.#prng, visitorsFault ?? this.#drawFault(origin, operation)];
     if (fault === 'refuse') return void clock.schedule(1, () => handler.onError(ERRORS.refused));
     let isOver = false;
     handler.onConnect((reason) => {
@@ -189,7 +200,8 @@ class Simulation {
     clock.schedule(doneMs - clock.nowMs() + operation.medianMs * Math.exp(SPREAD * normal) + delayMs, () => {
       if (isOver) return;
       if (fault === 'reset') return handler.onError(ERRORS.reset);
-      handler.onHeaders(typeof fault === 'number' ? fault : 200, [], () => {}, '');
+      const headers = this.#world.audience ? [...HTML] : [];
+      handler.onHeaders(typeof fault === 'number' ? fault : 200, headers, () => {}, '');
       if (fault === 'slow body') clock.schedule(slowMs, () => isOver || handler.onComplete(null));
       else if (fault !== 'stall') handler.onComplete(null);
     });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulateRollout } from './run.ts';
+import { drawVisitedWorld } from './visitors.ts';
 import { drawChange, drawFailedRepair, drawRepair, drawWorld } from './world.ts';
 
 /** A defect in an operation with fewer calls, to all versions together, may pass. */
@@ -61,5 +62,31 @@ export function testRollouts(count: number): void {
       `${wrong.length} of ${count} were rolled back, and the median rollout took ${findMedian(runs.map(({ seconds }) => seconds))} s`,
     );
     assert.ok(wrong.length <= count / 100, JSON.stringify(wrong, null, 2));
+  });
+}
+
+/** Rollouts with visitors last longer and cost more, so they have seeds of their own. */
+export function testVisitors(seeds: readonly number[]): void {
+  const simulate = (isBroken: boolean) =>
+    seeds.map((seed) => simulateRollout(drawVisitedWorld(seed, isBroken), seed));
+
+  test('unlucky and heavy visitors roll back at most 1 % of equal versions', (t) => {
+    const runs = simulate(false);
+    const wrong = runs.filter(({ state }) => state === 'rolled-back');
+    t.diagnostic(
+      `${wrong.length} of ${runs.length} were rolled back, and the median rollout took ${findMedian(runs.map(({ seconds }) => seconds))} s`,
+    );
+    assert.ok(wrong.length <= runs.length / 100, JSON.stringify(wrong, null, 2));
+  });
+
+  test('visitors hide no version that fails a tenth of an operation', (t) => {
+    const runs = simulate(true);
+    t.diagnostic(
+      `the median rollback came after ${findMedian(runs.map(({ failed }) => failed))} failed calls`,
+    );
+    assert.deepEqual(
+      runs.filter(({ state, calls }) => state === 'promoted' && calls >= CALLS_MIN),
+      [],
+    );
   });
 }

@@ -1,5 +1,6 @@
 /** Draws the callers, instances and faults of one rollout. */
 import { Prng } from '@muster/base';
+import type { Audience } from './visitors.ts';
 
 /** A status, no response, no body after the headers, a broken connection, or twenty times the latency. Only an outage also refuses connections. */
 const FAULTS = [500, 503, 501, 429, 404, 400, 'hang', 'stall', 'reset', 'slow'] as const;
@@ -40,6 +41,8 @@ export type World = {
     readonly part: number;
     readonly fromMs: number;
   };
+  /** Without an audience, each call stands alone. */
+  readonly audience?: Audience;
   readonly every: number;
   readonly steps: number[];
 };
