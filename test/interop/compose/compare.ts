@@ -18,11 +18,11 @@ type Outcome = {
 
 /** Asserts that the tools agree on the projects of the seeds from 1 to `count`, and returns how often each verdict came. */
 export function compareProjects(compose: string, count: number): Record<string, number> {
-  const tally = { equal: 0, refusedByBoth: 0, listedRefusal: 0 };
+  const tally = { equal: 0, refusedByBoth: 0, listedRefusal: 0, secondReading: 0 };
   for (let seed = 1; seed <= count; seed++) {
     const project = generateProject(seed);
     const { ours, theirs } = askBoth(compose, project);
-    const verdict = judge(ours, theirs);
+    const verdict = judge(ours, theirs) ?? judgeSecondReading(compose, project, ours, theirs);
     assert.ok(verdict, JSON.stringify({ seed, project, ours, theirs }, null, 1));
     tally[verdict]++;
   }
@@ -35,6 +35,19 @@ function judge(ours: Outcome, theirs: Outcome) {
   if (ours.values) return isDeepStrictEqual(ours.values, theirs.values) ? 'equal' : undefined;
   if (!theirs.values) return 'refusedByBoth';
   return isListedRefusal(ours, theirs) ? 'listedRefusal' : undefined;
+}
+
+/**
+ * Compose 5.5.1 reads `.env` a second time, with the variables of the first reading. It ignores the values of that reading, but not its
+ * errors. A refusal is of that kind if Muster gives it too, once it has those variables beforehand.
+ */
+function judgeSecondReading(compose: string, project: Project, ours: Outcome, theirs: Outcome) {
+  const [, name] = /\/\.env: required variable (\w+)/.exec(theirs.message) ?? [];
+  if (!ours.values || !name) return undefined;
+
+  const dotEnv = project.files['.env'];
+  const twice = askBoth(compose, { ...project, files: { ...project.files, '.env': `${dotEnv}\n${dotEnv}` } });
+  return twice.ours.message.includes(`the variable ${name}`) ? 'secondReading' : undefined;
 }
 
 /** docs/reference/application.md lists these. */

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { orElse } from '@muster/base';
 import { atExit, temporaryDirectory } from '../../support/at-exit.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { MUSTERD } from '../../support/programs.ts';
@@ -76,7 +77,9 @@ class Terminal {
   /** Waits until the instance is registered. Resolves with the process that serves. */
   async serverPid(): Promise<number> {
     const [, url = ''] = await this.says(/is registered at (\S+)/);
-    return Number(await (await fetch(url)).text());
+    // A stop would wait three seconds for an open connection to become idle.
+    const response = await fetch(url, { headers: { connection: 'close' } });
+    return Number(await response.text());
   }
 
   type(text: string): void {
@@ -99,12 +102,9 @@ async function instances(): Promise<readonly { status: string }[]> {
   return answer.status === 404 ? [] : (await answer.json()).instances;
 }
 
+/** An orphan that has ended stays a zombie until init collects it, which can take seconds. */
 function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
+  return orElse(() => !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8')), false);
 }
 
 describe('musterd run at a terminal', () => {
