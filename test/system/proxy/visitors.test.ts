@@ -1,7 +1,7 @@
 /** A visitor stays with the version of its page, whichever caller carries its next request. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { get } from 'node:http';
+import { Agent, get } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { listen } from '../../support/musterd-proxy.ts';
@@ -160,3 +160,27 @@ for (const protocol of VERSIONS)
     killCanary();
     assert.match(await ask({}, '/assets/index-Bx7_kQa2.js'), /^(not in [13],?)+$/);
   });
+
+test('a connection with a login follows the version of the page, and asks no other for a script', async (t) => {
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  t.after(() => agent.destroy());
+  const callWithLogin: Caller = async (host, path, given) => {
+    const headers = { ...given, host, authorization: 'Negotiate alice' };
+    const [response] = await once(
+      get({ host: '127.0.0.1', port: stage.proxy.port, path, headers, agent }),
+      'response',
+    );
+    return { body: await text(response), headers: response.headers };
+  };
+  const callers = [...PROXIES];
+  const { setShare, visit, ask } = await createSite('HTTP/1.1', callers);
+  await setShare(100 - TINY);
+  const cookie = await visit();
+  await setShare(TINY);
+
+  callers.fill(callWithLogin);
+  const script = { cookie, 'sec-fetch-dest': 'script' };
+  assert.equal(await ask({}), '1');
+  assert.equal(await ask(script, '/2.js'), 'script 2');
+  assert.equal(await ask(script, '/1.js'), 'not in 2');
+});

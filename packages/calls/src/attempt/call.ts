@@ -314,7 +314,8 @@ export abstract class Call implements RoutedRequest {
   }
 
   #chooseOtherVersion(): Target | undefined {
-    if (this.#tried.length >= VERSIONS_ASKED_MAX) return undefined;
+    // Another version would not know the login of a dedicated connection, and asking it would end that login.
+    if (this.dedicated || this.#tried.length >= VERSIONS_ASKED_MAX) return undefined;
     return this.#service.chooseOtherVersion(this.scheme, this.#subset, this.#tried);
   }
 
