@@ -261,3 +261,16 @@ test('the failures of many visitors roll a version back, but not those of a few'
   assert.match(judgeVisitors([10_000]), /^advance: 2 is no worse/);
   assert.match(judgeVisitors([200, 200, 200]), /^wait/);
 });
+
+test('a common outage does not hide another answer', () => {
+  const { report, judge } = createRig();
+  report('shop', 'GET /a', { 200: 400, 404: 600 }, { 204: 400, 404: 600 });
+  assert.match(judge(), /^roll back: 2 answers differently/);
+});
+
+test('a version that callers avoid for its errors is not promoted because the old one has errors too', () => {
+  const { report, judge } = createRig();
+  report('shop', 'GET /a', { 200: 7000, 500: 3000 }, { 200: 500, 500: 1300 });
+  report('web', 'GET /', { 200: 50_000 }, { 200: 5000 });
+  assert.match(judge(610), /^roll back: 2 fails more often/);
+});

@@ -12,8 +12,8 @@ type Answer = {
   readonly name: string;
   /** Counts the calls that got this answer. */
   count(results: Results): number;
-  /** Counts the calls that are known to have got another answer. A call that has failed is not among them. */
-  countOthers(results: Results): number;
+  /** Counts the calls that got this answer or another in its place. A call that has failed is not among them. */
+  countComparable(results: Results): number;
 };
 
 /** Counts a row's successes by status, and by the kind of their body. */
@@ -42,16 +42,15 @@ function createStatusAnswer(status: string): Answer {
   return {
     name: status,
     count: (results) => countAnswers(results, (key) => alike.includes(key)),
-    countOthers: (results) => countAnswers(results, (key) => !alike.includes(key) && !isBody(key)),
+    countComparable: (results) => countAnswers(results, (key) => !isBody(key)),
   };
 }
 
 function createBodyAnswer(kind: keyof typeof BODIES): Answer {
-  const count = ({ answers }: Results) => Math.min(answers?.[kind] ?? 0, answers?.[200] ?? 0);
   return {
     name: BODIES[kind],
-    count,
-    countOthers: (results) => (results.answers?.[200] ?? 0) - count(results),
+    count: ({ answers }) => Math.min(answers?.[kind] ?? 0, answers?.[200] ?? 0),
+    countComparable: ({ answers }) => answers?.[200] ?? 0,
   };
 }
 

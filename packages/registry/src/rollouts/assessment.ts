@@ -5,7 +5,7 @@ import type { Findings, Sample } from './analysis.ts';
 import { type BaselineFault, findBaselineFault, omitRepairedOperations } from './baseline.ts';
 import type { Capacity } from './capacity.ts';
 import { type Comparison, compare, compareAnswers, countCalls, sum } from './comparison.ts';
-import { boundExcess } from './sequential-test.ts';
+import { boundExcess, computeRate, type Table, weighEvidence } from './sequential-test.ts';
 
 /** The default, as for `progressDeadlineSeconds` in Kubernetes. */
 export const DEADLINE_SECONDS = 600;
@@ -118,9 +118,16 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
 }
 
 /** Whether a comparison proves the new version worse. `tests` is the number of comparisons in all steps, which share `ALPHA`. */
-function isWorse({ evidence, isClear, table }: Comparison, tests: number, isLate: boolean): boolean {
+function isWorse({ evidence, isClear, table, aspect }: Comparison, tests: number, isLate: boolean): boolean {
+  if (isLate && aspect === 'errors' && hasKeptFailing(table)) return true;
   if (isLate && boundExcess(table) >= MARGIN) return evidence >= EVIDENCE.strong;
   return isClear && evidence >= tests / ALPHA;
+}
+
+/** A comparison's `evidence` excuses an ejection that may be left over from a common outage. That excuse ends at the deadline. */
+function hasKeptFailing(table: Table): boolean {
+  const excess = computeRate(table.canary) - computeRate(table.baseline);
+  return excess >= MARGIN && Math.exp(weighEvidence(table)) >= EVIDENCE.strong;
 }
 
 function listOperationsToAccept({ accept = [] }: Rollout, worse: readonly GroupComparison[]): string[] {

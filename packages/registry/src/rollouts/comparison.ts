@@ -63,13 +63,14 @@ export function countByCohort(
   samples: readonly Sample[],
   side: keyof Table,
   countBad: (results: Results) => number,
+  countAll: (results: Results) => number = countCalls,
 ): CohortCounters {
   const counters = new CohortCounters();
   for (const { [side]: results } of samples) {
     counters.bad += countBad(results);
-    counters.all += countCalls(results);
+    counters.all += countAll(results);
     results.cohorts?.forEach((part, cohort) => {
-      if (part) counters.assign(cohort, countBad(part), countCalls(part));
+      if (part) counters.assign(cohort, countBad(part), countAll(part));
     });
   }
   return counters;
@@ -121,9 +122,12 @@ function omitNewOperations(samples: readonly Sample[]): Sample[] {
 
 /** Returns a comparison for each answer that the new version gives to one operation far more often than the old version, in all steps together. */
 export function compareAnswers(samples: readonly Sample[]): Comparison[] {
-  return listAnswers(samples.map(({ canary }) => canary)).flatMap(({ name, count, countOthers }) => {
-    const table = tabulate(samples, count, (results) => countCalls(results) - countOthers(results));
-    if (!exceeds(table, EXCESS_MIN.otherAnswer)) return [];
+  return listAnswers(samples.map(({ canary }) => canary)).flatMap(({ name, count, countComparable }) => {
+    const table = computeEffectiveTable({
+      canary: countByCohort(samples, 'canary', count, countComparable),
+      baseline: countByCohort(samples, 'baseline', count, countComparable),
+    });
+    if (table.baseline.all === 0 || !exceeds(table, EXCESS_MIN.otherAnswer)) return [];
 
     return {
       table,
