@@ -72,6 +72,7 @@ class Project {
 
 const CLIENTS = new Project('test/tools/foreign/java-clients', 'java');
 const PAYMENTS = new Project('apps/examples/polyglot-shop/payments', 'java-payments');
+const TRACERS = new Project('test/tools/foreign/tracers', 'java-tracers');
 
 /** Returns the command that runs a program. If it is not built, this warns and returns `undefined`, or throws in CI. */
 export function javaProgram(
@@ -84,4 +85,13 @@ export function javaProgram(
 /** Fetches the pinned libraries and compiles the programs, unless that has been done. Rejects if it fails. */
 export async function buildJavaPrograms(): Promise<void> {
   for (const project of [CLIENTS, PAYMENTS]) if (!project.isBuilt) await project.build();
+}
+
+/** Returns the commands of two traced services, and builds them if needed. Only the stress tier uses them, so `setup:interop` leaves them out. */
+export async function buildJavaTracers(): Promise<{ brave: string[]; openTelemetry: string[] }> {
+  if (!TRACERS.isBuilt) await TRACERS.build();
+
+  const java = ['java', ...QUICK_START, '-cp', TRACERS.classPath];
+  const agent = TRACERS.classPath.split(delimiter).find((path) => path.includes('opentelemetry-javaagent'));
+  return { brave: [...java, 'BraveRelay'], openTelemetry: [...java, `-javaagent:${agent}`, 'PlainRelay'] };
 }

@@ -47,6 +47,7 @@ const TOOLS = new VirtualEnvironment('python', [
 ]);
 /** This example pins all of its packages, some at other versions than the tools have. */
 const DJANGO = new VirtualEnvironment('python-django', ['apps/examples/django-notes/requirements.txt']);
+const TRACERS = new VirtualEnvironment('python-tracers', ['test/tools/foreign/tracers/requirements.txt']);
 
 /** Returns the path of a program. If it is not installed, this warns and returns `undefined`, or throws in CI. */
 export function pythonProgram(name: 'openapi-python-client' | 'python' | 'schemathesis'): string | undefined {
@@ -70,4 +71,10 @@ export async function installPythonPrograms(): Promise<void> {
     TOOLS.install("schemathesis, Envoy, FastAPI and Python's clients"),
     DJANGO.install('Django, gunicorn and Celery'),
   ]);
+}
+
+/** Returns a Python that has several tracers, and installs it if needed. Only the stress tier uses it, so `setup:interop` leaves it out. */
+export async function installPythonTracers(): Promise<string> {
+  await TRACERS.install('Flask and its tracers');
+  return join(TRACERS.home, 'bin/python');
 }

@@ -29,7 +29,13 @@ export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 export type { Explanation, Scheme } from './pick/balancer.ts';
 export { instanceMatcher, splitClusterName } from './route/instance-filter.ts';
-export { buildLaneHeaders, readLane, replaceLane } from './route/lane-headers.ts';
+export {
+  buildLaneHeaders,
+  readLane,
+  readTraceContext,
+  replaceLane,
+  type TraceContext,
+} from './route/lane-headers.ts';
 export type { Route, Subset } from './route/route.ts';
 export type { Session } from './route/session.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';

@@ -15,6 +15,16 @@ export function describeCalls(scheme: string, muster: Lanes): void {
   schemes.set(scheme, muster);
 }
 
+/** Returns whether the call is in a lane, which is the one that its metadata names, or else `lane`. */
+function writeLane(metadata: Metadata, muster: Lanes, lane: string): boolean {
+  const headers = muster.lowLevel.getLaneHeaders((key) => metadata.get(key).join(), lane);
+  for (const [name, value] of Object.entries(headers))
+    if (value) metadata.set(name, value);
+    else metadata.remove(name);
+
+  return headers.traceparent !== undefined;
+}
+
 function wrapCreateCall(): void {
   const { createCall } = Channel.prototype;
   Channel.prototype.createCall = function (path, ...rest) {
@@ -27,16 +37,17 @@ function wrapCreateCall(): void {
       const metadata = given.clone();
       const options: CallOptions = { ...given.getOptions(), path };
       metadata.setOptions(options);
-      const laneHeaders = muster.lowLevel.getLaneHeaders((key) => given.get(key).join(), lane);
-      for (const [name, value] of Object.entries(laneHeaders))
-        if (value) metadata.set(name, value);
-        else metadata.remove(name);
+      const isInLane = writeLane(metadata, muster, lane);
       const receive = listener.onReceiveMetadata.bind(listener);
       listener.onReceiveMetadata = (response) => {
         options.rewrite?.(response);
         receive(response);
       };
       start(metadata, listener);
+
+      // New Relic appends its headers within `start`. grpc-js sends its private copy of the metadata only after this tick.
+      const copy = (call as { metadata?: Metadata | null }).metadata;
+      if (isInLane && copy) writeLane(copy, muster, lane);
     };
     return call;
   };

@@ -161,6 +161,18 @@ describe('lanes', () => {
       assert.equal(await readLines({ baggage: ['a=1', 'b='] }), 'baggage: a=1\nbaggage: b=');
     });
 
+  for (const [way, readLines] of Object.entries(SENDERS))
+    test(`leave one traceparent, with no flag but "sampled", through the ${way}`, async () => {
+      const parent = `00-${'1'.repeat(32)}-${'1'.repeat(16)}`;
+      const readInLane = async (traceparent: string | string[]) =>
+        (await readLines({ baggage: 'muster-lane=bob', traceparent })).match(/(?<=traceparent: ).*/g);
+
+      assert.deepEqual(await readInLane(`${parent}-03`), [`${parent}-01`]);
+      assert.deepEqual(await readInLane(`${parent}-02`), [`${parent}-00`]);
+      assert.deepEqual(await readInLane([`${parent}-00`, `${parent}-01`]), [`${parent}-01`]);
+      assert.equal(await readLines({ traceparent: `${parent}-03` }), `traceparent: ${parent}-03`);
+    });
+
   test("share the host with a tenant's name", async () => {
     await addInstance('site', {}, ({ headers }, response) => response.end(headers.host));
     for (const name of [

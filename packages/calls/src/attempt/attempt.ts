@@ -3,7 +3,7 @@ import { type CallStatus, classifyStatus, type Instance, isError } from '@muster
 import { MusterError } from '@muster/contract/client';
 import { isConnectFailure } from '../pick/outlier-detection.ts';
 import type { Target } from '../pick/target.ts';
-import { removePrefix } from './base-path.ts';
+import { removePrefix } from '../route/base-path.ts';
 import type { Call, Upstream } from './call.ts';
 import type { Connections } from './connections.ts';
 import {

@@ -4,13 +4,13 @@ import { MusterError, type Off, toMusterError } from '@muster/contract/client';
 import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../pick/balancer.ts';
 import { REMOTE_TRIES } from '../pick/failover.ts';
 import type { Target } from '../pick/target.ts';
-import { buildLaneHeaders, readLane } from '../route/lane-headers.ts';
+import { joinBasePath } from '../route/base-path.ts';
+import { buildLaneHeaders, readLane, type TraceContext } from '../route/lane-headers.ts';
 import type { Operation, RequestKind } from '../route/operation.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
 import type { Session } from '../route/session.ts';
 import type { Visit } from '../route/visit.ts';
 import { Attempt } from './attempt.ts';
-import { joinBasePath } from './base-path.ts';
 import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
@@ -97,6 +97,8 @@ export abstract class Call implements RoutedRequest {
   span: CallSpan | undefined;
   /** The caller's lane, which applies unless the request names a lane itself. Set it before the call starts. */
   lane: string | undefined;
+  /** The trace of the request that the caller is handling. A call in a lane joins it unless it has its own. Set it before the call starts. */
+  incomingTrace: TraceContext | undefined;
   /** The service on whose behalf a shared proxy makes the call, or '' for the proxy's own. Set it before the call starts. */
   caller?: string | undefined;
   /** The connection of the proxy's client, if that client has its own. The call prefers the instance at its other end. */
@@ -161,9 +163,11 @@ export abstract class Call implements RoutedRequest {
   /** The headers that a subclass sends in place of the caller's, by lowercase name. An empty value removes its header. */
   protected get addedHeaders(): Readonly<Record<string, string>> | undefined {
     const added = this.span?.headers;
-    const lane = this.#findLane();
+    const lane = this.findLane();
     if (lane === undefined) return added;
-    return { ...added, ...buildLaneHeaders((name) => added?.[name] ?? this.readHeader(name), lane) };
+
+    const getHeader = (name: string) => added?.[name] ?? this.readHeader(name);
+    return { ...added, ...buildLaneHeaders(getHeader, lane, this.incomingTrace) };
   }
 
   /** The headers that the session and the visit replace, in the form of `addedHeaders`. They are known once the call starts. */
@@ -172,7 +176,8 @@ export abstract class Call implements RoutedRequest {
     return visit?.headers ? { ...session?.headers, ...visit.headers } : session?.headers;
   }
 
-  #findLane(): string | undefined {
+  /** Returns `''` if the request asks for the ordinary instances, and `undefined` if it has nothing to do with lanes. */
+  protected findLane(): string | undefined {
     this.#namedLane = readLane((name) => this.readHeader(name)) ?? this.#namedLane;
     return this.#namedLane ?? (this.span && readLane((name) => this.span?.headers[name])) ?? this.lane;
   }
@@ -239,7 +244,7 @@ export abstract class Call implements RoutedRequest {
     this.#service.waitQueue.endOutage();
     this.span?.goesTo(attempt.target.instance);
     if (!attempt.isHttp2) this.dedicated?.pin(attempt.target, this.#service.drains);
-    const lane = this.#findLane();
+    const lane = this.findLane();
     if (lane) this.#service.meter?.forCaller(this.caller).recordLane(attempt.target, lane);
     if (this.#attempts.length === 1) return true;
 

@@ -9,6 +9,7 @@ import { dispatchWithNode, needsNode, type ProxyOptions } from './node-request.t
 import { ReplayableBody } from './replayable-body.ts';
 import { dispatchOverTcp } from './tcp-pool.ts';
 import { HTTPS_DOMAIN } from './trust.ts';
+import { isUndiciTraced, LaneTracing } from './undici-tracers.ts';
 
 export type CallOptions = ProxyOptions & {
   /** Requests with the same key go to the same instance while it is serving. */
@@ -42,6 +43,7 @@ export class DispatcherCall extends Call {
   readonly #handler: Dispatcher.DispatchHandler;
   #copied: string[] | undefined;
   #body!: ReplayableBody;
+  #laneTracing: LaneTracing | undefined;
 
   /** A request with an `https:` origin goes only to `https` instances. Otherwise the origin is ignored. */
   constructor(options: CallOptions, handler: Dispatcher.DispatchHandler & Decoded) {
@@ -59,8 +61,20 @@ export class DispatcherCall extends Call {
     // The caller's headers may be an iterator, which can be read only once.
     this.#copied = copyHeaders(this.#options.headers);
     const added = this.addedHeaders;
-    if (added) this.#copied = copyHeaders(this.#copied, added);
+    if (!added) return this.#copied;
+
+    this.#laneTracing = this.#createLaneTracing();
+    this.#copied = copyHeaders(this.#copied, added);
     return this.#copied;
+  }
+
+  /** This must run while the headers are still the caller's own. */
+  #createLaneTracing(): LaneTracing | undefined {
+    const lane = isUndiciTraced() ? this.findLane() : undefined;
+    if (lane === undefined) return undefined;
+
+    const traceparent = this.span?.headers.traceparent ?? this.readHeader('traceparent');
+    return new LaneTracing(lane, traceparent !== undefined);
   }
 
   protected readHeader(name: string): string | undefined {
@@ -115,6 +129,17 @@ export class DispatcherCall extends Call {
 
     if (needsNode(options) && !attempt.isHttp2) return dispatchWithNode(options, handler, connections.tls);
     const pool = connections.getPool(attempt.isHttp2);
+    // Requests over HTTP/2 do not pass through undici.
+    if (this.#laneTracing && !attempt.isHttp2)
+      this.#laneTracing.dispatch(options, (traced) => this.#dispatch(pool, traced, handler));
+    else this.#dispatch(pool, options, handler);
+  }
+
+  #dispatch(
+    pool: Pick<Dispatcher, 'dispatch'>,
+    options: Dispatcher.DispatchOptions,
+    handler: Dispatcher.DispatchHandler,
+  ): void {
     if (this.span) this.span.suppress(() => pool.dispatch(options, handler));
     else pool.dispatch(options, handler);
   }

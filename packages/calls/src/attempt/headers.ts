@@ -43,6 +43,16 @@ export function copyHeaders(given: Given, trace?: Readonly<Record<string, string
   return list as string[];
 }
 
+/** Copies a list of alternating names and values, with `replacements` by lowercase name. An empty value removes its header. */
+export function replaceHeaders(
+  list: readonly string[],
+  replacements: Readonly<Record<string, string>>,
+): string[] {
+  const kept = pairHeaders(list).filter(([name]) => !Object.hasOwn(replacements, name.toLowerCase()));
+  const added = Object.entries(replacements).filter(([, value]) => value);
+  return [...kept, ...added].flat();
+}
+
 /** Visits headers in any form that undici takes: a list of alternating names and values, pairs, or an object. */
 function visitHeaders(headers: NonNullable<Given>, visit: (name: unknown, value: unknown) => void): void {
   if (Array.isArray(headers) && !Array.isArray(headers[0])) {

@@ -25,7 +25,7 @@ import { CalledServices } from './discovery/called-services.ts';
 import { ViewManager, type ViewManagerOptions } from './discovery/view-manager.ts';
 import type { Dispatch, Integration, SendFetch } from './integrations/integration.ts';
 import { releaseOlderClients } from './process/hot-reload.ts';
-import { getCurrentLane } from './process/lane-context.ts';
+import { getCurrentLane, getIncomingTrace } from './process/lane-context.ts';
 import { keepNextTickFast } from './process/next-tick.ts';
 import { detached } from './process/trace-context.ts';
 
@@ -81,12 +81,13 @@ export class CallsByName {
 
   readonly getLaneHeaders: LowLevelClient['getLaneHeaders'] = (getHeader, own = this.getLane()) => {
     const lane = readLane(getHeader) ?? (own || undefined);
-    return lane === undefined ? {} : buildLaneHeaders(getHeader, lane);
+    return lane === undefined ? {} : buildLaneHeaders(getHeader, lane, getIncomingTrace());
   };
 
   /** Starts a call in `pool`, or else as soon as the instances of the service are known. */
   readonly start = (service: string, call: Call, pool?: ServicePool): void => {
     call.lane ??= this.getLane();
+    call.incomingTrace = getIncomingTrace();
     for (const { onCall } of this.#integrations) onCall?.(service, call);
     if (pool) pool.start(call);
     else this.#called.start(service, call);

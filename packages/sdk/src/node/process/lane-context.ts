@@ -1,13 +1,17 @@
 /** Carries the lane of a request that a registered server is handling to the calls that it makes for it. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
-import { readLane, replaceLane } from '@muster/calls';
+import { readLane, readTraceContext, replaceLane, type TraceContext } from '@muster/calls';
 import type { TextMapPropagator } from '@opentelemetry/api';
 import { OPEN_TELEMETRY } from './private-names.ts';
 
 type Emitter = { emit(event: string | symbol, ...values: unknown[]): boolean };
 /** Returns a request's lane until its response ends. A connection that the request opens keeps the context for longer. */
-type GetLane = () => string | undefined;
+type GetLane = {
+  (): string | undefined;
+  /** The trace in which the request has arrived. Older copies of the SDK do not set it. */
+  trace?: TraceContext | undefined;
+};
 type Shared = { storage?: AsyncLocalStorage<GetLane | undefined>; propagation?: TextMapPropagator };
 
 const LANE_KEY = Symbol.for('muster.lane');
@@ -19,13 +23,18 @@ const context = (shared[LANE_KEY] ??= {});
 /** Returns the lane of the request that is being handled, if it has one. */
 export const getCurrentLane = (): string | undefined => context.storage?.getStore()?.();
 
+/** Returns the trace of the request that is being handled, if that request is in a lane. */
+export const getIncomingTrace = (): TraceContext | undefined =>
+  getCurrentLane() ? context.storage?.getStore()?.trace : undefined;
+
 /** Runs work that outlives the request that happens to start it. */
 export const runOutsideLanes = <T>(run: () => T): T =>
   context.storage ? context.storage.run(undefined, run) : run();
 
 /** Runs a server's listeners for a request. The last of its `streams` carries the response. */
 export function runInLane<T>(headers: IncomingHttpHeaders, streams: readonly unknown[], handle: () => T): T {
-  let lane = readLane((name) => headers[name]?.toString());
+  const getHeader = (name: string) => headers[name]?.toString();
+  let lane = readLane(getHeader);
   let getLane: GetLane | undefined;
   if (lane) {
     context.storage ??= new AsyncLocalStorage();
@@ -33,6 +42,7 @@ export function runInLane<T>(headers: IncomingHttpHeaders, streams: readonly unk
     const response = (streams.at(-1) as ServerResponse).once('close', () => (lane = undefined));
     // HTTP/2 ends the stream of a HEAD request before the response is sent.
     getLane = () => (response.writableEnded && response.headersSent !== false ? undefined : lane);
+    getLane.trace = readTraceContext(getHeader);
   }
   if (!context.storage) return handle();
   context.storage.run(getLane, () => streams.forEach(bindToLane));
