@@ -1,4 +1,4 @@
 import { testRollouts, testVisitors } from '../../tools/sim/rollouts/suite.ts';
 
 testRollouts(15);
-testVisitors([3, 9]);
+testVisitors([9, 16]);

@@ -7,6 +7,8 @@ import { computeRate, type Table } from './sequential-test.ts';
 
 /** A cohort counts with at most this many times the calls of the median cohort. */
 const SIZE_MAX = 3;
+/** A cohort with at most this part of the bad calls adds a third to the rate, which is less than a comparison tolerates. */
+const BAD_PART_MAX = 0.25;
 
 type Count = Table['canary'];
 
@@ -23,7 +25,7 @@ export class CohortCounters {
     this.#cohorts[cohort].all += all;
   }
 
-  /** Scales down the busiest cohorts, and leaves out the one with the most bad calls. One visitor can then neither feign nor hide a defect. */
+  /** Scales down the busiest cohorts, and leaves out the worst one if it stands out. One visitor can then neither feign nor hide a defect. */
   trim(): Count & { readonly cohorts: readonly Count[] } {
     if (this.#cohorts.length === 0) return { bad: this.bad, all: this.all, cohorts: [] };
 
@@ -32,11 +34,12 @@ export class CohortCounters {
     const limit = (cohort: Count) =>
       cohort.all > most ? { bad: Math.ceil(most * computeRate(cohort)), all: most } : cohort;
     const cohorts = bySize.map(limit).sort((a, b) => b.bad - a.bad);
-    if (cohorts[0]?.bad) cohorts.shift();
 
     const independent = bySize.reduce<Count>(subtract, this);
     const { bad, all } = cohorts.reduce(add, independent);
-    return { bad, all, cohorts };
+    const [worst, ...others] = cohorts;
+    if (!worst || worst.bad <= BAD_PART_MAX * bad) return { bad, all, cohorts };
+    return { ...subtract({ bad, all }, worst), cohorts: others };
   }
 }
 

@@ -84,8 +84,8 @@ function describeWorst(
   countBad: (results: Results) => number,
   name: (results: Results) => string,
 ) {
-  const canary = countByCohort(samples, 'canary', countBad);
-  const baseline = countByCohort(samples, 'baseline', countBad);
+  const canary = countByCohort(samples, 'canary', countBad).trim();
+  const baseline = countByCohort(samples, 'baseline', countBad).trim();
   const worst = findMost(samples, (sample) => countBad(sample.canary) / (1 + countBad(sample.baseline)));
   const others = samples.some(
     ({ caller, operation }) => caller !== worst.caller || operation !== worst.operation,
