@@ -52,11 +52,21 @@ test('up allows the origins of its flag and of its file', async (t) => {
   await checkAllowed(port, [LOGIN, 'null', 'https://file.example'], 404);
 });
 
-test('plain musterd allows origins at its proxy', async (t) => {
+test('plain musterd allows origins at its proxy, and not at its registry', async (t) => {
   const port = await portsInARow(3);
   const child = start(t, ['--ephemeral', FLAG, `--port=${port}`, `--local-proxy=${port + 2}`]);
   await awaitOutput(child, /^To stop:/m);
   await checkAllowed(port + 2, [LOGIN, 'null'], 404);
+
+  for (const origin of [LOGIN, 'null']) {
+    const write = { method: 'POST', headers: { origin }, body: '{"key":"YQ=="}' };
+    const response = await fetch(`http://127.0.0.1:${port}/v3/kv/put`, write);
+    assert.equal(response.status, 403, await response.text());
+  }
+});
+
+test('plain musterd refuses a pattern, and names the flag of the registry', async (t) => {
+  await awaitOutput(start(t, ['--ephemeral', '--allowed-origins=*']), /expected origins such as .* --cors/);
 });
 
 test('run refuses the flag where it would have no effect', async (t) => {

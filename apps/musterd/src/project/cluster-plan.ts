@@ -5,6 +5,7 @@ import { Failure } from '@muster/cli/command-line';
 import { type CommandLine, readCommandLine, scanFlags } from '@muster/server/command-line';
 import { describePortUser, readJson, writeJson } from '../client/project.ts';
 import { freePort } from '../process/ports.ts';
+import { ORIGIN_FIELDS } from '../proxy/options.ts';
 
 export const USUAL_PORT = 2379;
 const PORTS_TRIED = 500;
@@ -31,7 +32,7 @@ export type ServeOptions = {
   /** The first member's client port. The default is the previous port, else 2379, else the next free one. */
   readonly port: number | undefined;
   readonly ephemeral: boolean;
-  /** The entries of `--allowed-origins` that only the proxy takes. */
+  /** The entries of `--allowed-origins`. The members do not get them, because a login provider must not reach the registry. */
   readonly proxyOrigins: readonly string[];
   /** Passed on to the members. */
   readonly flags: readonly string[];
@@ -63,6 +64,15 @@ const MEMBERS_MAX = 9;
 /** The peer port is the client port plus one. */
 const PORT_MAX = 65_534;
 
+function parseProxyOrigins(text: string): string[] {
+  const { accepts, expected } = ORIGIN_FIELDS.allowedOrigins;
+  const origins = text.split(',').filter(Boolean);
+  if (accepts(origins)) return origins;
+
+  const hint = 'This flag is for the proxy, and --cors is for the registry';
+  throw new Failure(`--allowed-origins: expected ${expected}, got "${text}". ${hint}`, 2);
+}
+
 /** Separates musterd's own flags from those for the members. All have Go's syntax. */
 export function parseServeOptions(argv: readonly string[]): ServeOptions {
   const flags: string[] = [];
@@ -70,11 +80,8 @@ export function parseServeOptions(argv: readonly string[]): ServeOptions {
   const own: Partial<Record<string, string>> = {};
   for (const [name, text] of scanFlags(argv, OWN_FLAGS)) {
     if (Object.hasOwn(OWN_FLAGS, name)) own[name] = text;
-    else if (name === 'allowed-origins') {
-      const origins = text.split(',');
-      proxyOrigins.push(...origins.filter((origin) => origin === 'null'));
-      flags.push(`--${name}=${origins.filter((origin) => origin !== 'null').join()}`);
-    } else flags.push(`--${name}=${text}`);
+    else if (name === 'allowed-origins') proxyOrigins.push(...parseProxyOrigins(text));
+    else flags.push(`--${name}=${text}`);
   }
   const { members, port, ephemeral = 'false' } = own;
   if (!/^(true|false)$/.test(ephemeral))

@@ -63,7 +63,13 @@ function describeMisuse({ message, hint }: StartRefused): string {
 }
 
 async function startProject(options: ServeOptions, { say, loadProxy }: Host) {
-  const { flags, ephemeral } = options;
+  const { flags, ephemeral, proxyOrigins } = options;
+  if (loadProxy && proxyOrigins.length > 0) {
+    throw new Failure(
+      '--allowed-origins is for the proxy, so put it before "--". The registry takes --cors',
+      2,
+    );
+  }
   if (process.env.ETCD_CONFIG_FILE || flags.some((flag) => flag.startsWith('--config-file='))) {
     throw new Failure('a config file describes a whole member: musterd server --config-file FILE', 2);
   }
@@ -93,8 +99,7 @@ async function startProject(options: ServeOptions, { say, loadProxy }: Host) {
   };
   try {
     const plans = await planCluster(options, line, directory, lastPort);
-    const origins = [...line.values['allowed-origins'], ...options.proxyOrigins];
-    const load = loadProxy ?? (() => loadOwnProxy(plans, origins));
+    const load = loadProxy ?? (() => loadOwnProxy(plans, proxyOrigins));
     if (wanted !== 0) proxy = await openProjectProxy(plans, wanted, load);
     const proxyPort = proxy?.port;
     const running = { pid: process.pid, urls: plans.map(({ url }) => url), proxyPort };
