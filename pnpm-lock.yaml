@@ -368,6 +368,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/http2':
+        specifier: workspace:*
+        version: link:../http2
       semver:
         specifier: ^7.8.6
         version: 7.8.6
@@ -469,6 +472,9 @@ importers:
       '@muster/http-server':
         specifier: workspace:*
         version: link:../http-server
+      '@muster/http2':
+        specifier: workspace:*
+        version: link:../http2
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
@@ -577,6 +583,18 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+      '@muster/http2':
+        specifier: workspace:*
+        version: link:../http2
+
+  packages/http2:
+    dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
 
   packages/kv:
     dependencies:
@@ -643,6 +661,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/http2':
+        specifier: workspace:*
+        version: link:../http2
       '@muster/sdk':
         specifier: workspace:*
         version: link:../sdk
@@ -694,6 +715,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/http2':
+        specifier: workspace:*
+        version: link:../http2
       undici:
         specifier: ^7.30.5
         version: 7.30.5

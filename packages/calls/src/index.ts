@@ -6,22 +6,6 @@ export { DedicatedConnection } from './attempt/dedicated-connection.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
 export { closeAfterGrace, type DrainListener, STREAMS_MS } from './attempt/drains.ts';
 export { getErrorCode, mayBeIdleClose } from './attempt/failure.ts';
-export type { LegacyHandler } from './attempt/forwarding-handler.ts';
-export {
-  copyHeaders,
-  groupHeaders,
-  HOST_PARAMETER,
-  MISDIRECTED,
-  pairHeaders,
-  parseServiceHeader,
-  qualifyName,
-  readHeader,
-  SERVICE_HEADER,
-} from './attempt/headers.ts';
-export { HTTP2_OPTIONS, HTTP2_WINDOW } from './attempt/http2-pool.ts';
-export { dispatchWithNode, INSTANCE_IDLE_MS, needsNode } from './attempt/node-request.ts';
-export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
-export { dispatchOverTcp } from './attempt/tcp-pool.ts';
 export { TrafficMeter } from './attempt/traffic-meter.ts';
 export { closeWebSockets, GOING_AWAY } from './attempt/websockets.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
@@ -45,3 +29,18 @@ export type { RegisteredProtocol } from './source/registered-protocols.ts';
 export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
 export type { Instance, Source } from './source/source.ts';
 export { isSuccessor } from './source/successors.ts';
+export type { LegacyHandler } from './transport/handler.ts';
+export {
+  copyHeaders,
+  HOST_PARAMETER,
+  MISDIRECTED,
+  pairHeaders,
+  parseServiceHeader,
+  qualifyName,
+  readHeader,
+  SERVICE_HEADER,
+} from './transport/headers.ts';
+export { dispatchWithNode, INSTANCE_IDLE_MS, needsNode } from './transport/node-request.ts';
+export { RelayedBody } from './transport/relayed-body.ts';
+export { REPLAY_BYTES_MAX } from './transport/replayable-body.ts';
+export { dispatchOverTcp } from './transport/tcp-pool.ts';

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import { encodeFields } from '@muster/http2';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../test/support/certificates.ts';
 import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
@@ -16,7 +17,6 @@ import { freePorts } from '../../../test/support/ports.ts';
 import { until } from '../../../test/support/until.ts';
 import { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
 import { ConnectionLimiter } from './connections/connection-limiter.ts';
-import { encodeFields } from './http2/hpack.ts';
 import { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 
 const LIMITS = { headerBytes: 8192, headersTimeoutMs: 2000 };

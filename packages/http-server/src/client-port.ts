@@ -12,6 +12,7 @@ import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { MemoryBudget, type Priority } from '@muster/admission';
 import { assert, groupBy } from '@muster/base';
+import { Http2Code, ServerConnection, type ServerStream } from '@muster/http2';
 import { bind, bindAddress } from './connections/bind.ts';
 import type { ConnectionLimiter } from './connections/connection-limiter.ts';
 import { acceptBacklog, closeServers } from './connections/graceful-close.ts';
@@ -20,9 +21,7 @@ import { detectProtocol } from './connections/protocol-detection.ts';
 import { ReadPacer } from './connections/read-pacing.ts';
 import { takeListener } from './connections/take-listener.ts';
 import { FastPathConnection, type FastPathHandler, type FastPathOptions } from './http1/fast-path.ts';
-import { Http2Connection, type ServerStream } from './http2/connection.ts';
 import { refuse, serveRequest } from './http2/http1-compat.ts';
-import { Http2Code } from './http2/protocol.ts';
 import { shutDown } from './http2/shutdown.ts';
 import { acceptTls } from './tls/acceptor.ts';
 import type { TlsIdentity } from './tls/identity.ts';
@@ -82,6 +81,10 @@ const CHECK_MS = 1000;
 const REFUSED_MS = 1000;
 /** The largest value of a setting in HTTP/2. */
 const UNLIMITED = 0xffff_ffff;
+/** How much of a request's body a client of HTTP/2 may send ahead of its handler. It fits etcd's largest message. */
+const STREAM_WINDOW = 2.5 * 1024 * 1024;
+/** No client needs DATA frames that are shorter than this. */
+const GRPC_PREFIX_BYTES = 5;
 
 /** A group of listening sockets that share their handlers. */
 export class ClientPort {
@@ -89,7 +92,7 @@ export class ClientPort {
   /** These TLS servers do not listen. They take the TLS connections of addresses that serve both schemes. */
   readonly #behind: Server[] = [];
   /** The HTTP/2 connections that have not been told to shut down. */
-  readonly #http2 = new Set<Http2Connection>();
+  readonly #http2 = new Set<ServerConnection>();
   readonly #fastPathConnections = new Set<FastPathConnection>();
   readonly #sockets = new Set<Socket>();
   /** The connections whose protocol is not known yet. */
@@ -310,9 +313,11 @@ export class ClientPort {
   #serveHttp2(socket: Socket): void {
     const { grpc, limits } = this.#options;
     this.#inputs.serve(socket, () => {
-      const connection = new Http2Connection(socket, {
+      const connection = new ServerConnection(socket, {
         onStream: (stream) => this.#serveStream(stream),
         concurrentStreams: grpc?.concurrentStreams ?? UNLIMITED,
+        streamWindow: { initial: STREAM_WINDOW, max: STREAM_WINDOW },
+        dataBytesMin: GRPC_PREFIX_BYTES,
         prefaceTimeoutMs: limits.headersTimeoutMs,
         budget: this.#budget,
         later: (work) => this.#inputs.later(socket, work),
@@ -333,7 +338,7 @@ export class ClientPort {
   }
 
   /** Marks a connection as busy while it has streams. An idle one is evicted with a GOAWAY, without waiting for the client. */
-  #trackSlot(connection: Http2Connection): void {
+  #trackSlot(connection: ServerConnection): void {
     const slot = this.#options.connectionLimiter.of(connection.socket);
     if (slot === undefined) return;
     const cut = slot.close;

@@ -1,11 +1,6 @@
 export { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
 export { bind, bindRefusal, tcpAddress } from './connections/bind.ts';
 export { ConnectionLimiter } from './connections/connection-limiter.ts';
-export type { Http2Connection, ServerStream } from './http2/connection.ts';
-export { encodeFields } from './http2/hpack.ts';
-export { Http2Code } from './http2/protocol.ts';
-export type { RequestHeaders } from './http2/request-head.ts';
-export type { StreamListener } from './http2/stream.ts';
 export { connectionsThatFit, descriptorLimit } from './process/descriptor-limit.ts';
 export { acceptTls } from './tls/acceptor.ts';
 export { tlsReason } from './tls/alerts.ts';

@@ -26,6 +26,7 @@ export function buildCallOptions(
     body: body as never,
     getTrailers: isStreamed && !isGrpcCall ? () => filterTrailers(exchange.trailers) : undefined,
     dedicated: chooseConnection(exchange, destination),
+    isRelayed: true,
     upgrade: upgrade || null,
     scheme: isGrpcCall ? 'grpc' : undefined,
     // The host reaches an instance unchanged, because web applications compare `Origin` with `Host` and build redirects from `Host`.

@@ -81,7 +81,7 @@ function copyBytes(from: Socket, to: Socket): void {
 }
 
 const decodeHeaders = (list: readonly unknown[] | null): string[] =>
-  list?.map((item) => (item as Buffer).toString('latin1')) ?? [];
+  list?.map((item) => (typeof item === 'string' ? item : (item as Buffer).toString('latin1'))) ?? [];
 
 /** Passes the response of an instance or of another host on to the client. If the client leaves, the request is aborted. */
 export class Forwarder implements LegacyHandler {

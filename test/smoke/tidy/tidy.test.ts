@@ -50,8 +50,9 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/kv': { values: ['base', 'admission', 'contract'], types: [] },
   'packages/member': { values: ['base', 'admission', 'contract', 'raft', 'kv'], types: [] },
   'packages/disk': { values: ['base', 'admission', 'contract'], types: ['raft', 'kv', 'member'] },
-  'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server'], types: ['kv'] },
-  'packages/http-server': { values: ['base', 'admission'], types: [] },
+  'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server', 'http2'], types: ['kv'] },
+  'packages/http2': { values: ['base', 'admission'], types: [] },
+  'packages/http-server': { values: ['base', 'admission', 'http2'], types: [] },
   'packages/daemon': {
     values: ['base', 'admission', 'http-server', 'registry', 'gateway', 'adapters'],
     types: [],
@@ -68,9 +69,9 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     values: ['base', 'admission', 'contract', 'etcd', 'adapters'],
     types: ['kv', 'registry'],
   },
-  'packages/calls': { values: ['base', 'contract'], types: [] },
-  'packages/sdk': { values: ['base', 'admission', 'contract', 'calls'], types: [] },
-  'packages/proxy': { values: ['base', 'contract', 'calls', 'sdk'], types: [] },
+  'packages/calls': { values: ['base', 'contract', 'http2'], types: [] },
+  'packages/sdk': { values: ['base', 'admission', 'contract', 'calls', 'http2'], types: [] },
+  'packages/proxy': { values: ['base', 'contract', 'calls', 'sdk', 'http2'], types: [] },
   'packages/supervisor': { values: ['base', 'contract'], types: [] },
   'packages/sign-in': { values: [], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },
@@ -263,7 +264,7 @@ test('the private names of Node and of other libraries are in one file on each s
   const holders = sources
     .filter(
       ({ path }) =>
-        /^packages\/(calls|sdk|proxy|grpc-resolver|http-server|peer|etcd-client)\/src\//.test(path) &&
+        /^packages\/(calls|sdk|proxy|grpc-resolver|http-server|http2|peer|etcd-client)\/src\//.test(path) &&
         !isTest(path),
     )
     .filter(({ text }) => isPrivate.test(withoutComments(text).replace(documented, '')));

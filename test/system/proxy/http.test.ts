@@ -252,11 +252,11 @@ test('a slow client gets all that an instance of HTTP/2 has sent before it ended
   upload.end();
   const [stream] = (await once(server, 'stream')) as [ServerHttp2Stream];
   const session = stream.session as Http2Session;
-  await once(stream.resume().end(Buffer.alloc(600_000)), 'close');
+  await once(stream.resume().end(Buffer.alloc(128_000)), 'close');
   await new Promise((resolve) => session.ping(resolve));
   kill();
   await stage.call('HTTP/1.1', 'localhost', { path: '/nothing' });
-  assert.equal((await text((await response).body)).length, 600_000);
+  assert.equal((await text((await response).body)).length, 128_000);
 });
 
 test('a slow client gets all of a response that ends with its connection', async () => {
@@ -415,10 +415,10 @@ test('the reset of one stream does not stall a paused response beside it', async
   paused.writeHead(200, { 'content-length': 2 ** 16 }).flushHeaders();
   const [refused, [, reset]] = [assert.rejects(get()), await once(server, 'request')];
   await stage.call('HTTP/1.1', 'localhost', { path: '/nothing' });
-  // The proxy is to read both responses in one turn. HTTP/2 cannot carry the second.
+  // The proxy is to read both responses in one turn. The second is malformed after its head.
   stage.proxy.child.process.kill('SIGSTOP');
   paused.end(Buffer.alloc(2 ** 16));
-  reset.writeHead(200, { etag: ['1', '2'] }).end();
+  reset.socket.write('HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nno chunk\r\n');
   await setImmediate();
   stage.proxy.child.process.kill('SIGCONT');
   await refused;

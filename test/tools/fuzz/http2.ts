@@ -1,7 +1,7 @@
 /** HTTP/2: conversations of frames that are almost right, in random pieces, with gRPC and REST behind them. */
 import { connect, type Socket } from 'node:net';
 import type { Prng } from '@muster/base';
-import { Flag, FrameType, Http2Code, uint32s } from '../../../packages/http-server/src/http2/protocol.ts';
+import { Flag, FrameType, Http2Code, uint32s } from '../../../packages/http2/src/protocol.ts';
 import { reset } from '../../support/cut-proxy.ts';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../support/http2-frames.ts';
 import { mutateBytes, randomBytes } from './mutate.ts';

@@ -4,6 +4,7 @@ import { MusterError } from '@muster/contract/client';
 import { isConnectFailure } from '../pick/outlier-detection.ts';
 import type { Target } from '../pick/target.ts';
 import { removePrefix } from '../route/base-path.ts';
+import { parseGrpcTimeoutMs, type RawHeaders, rewriteHeader } from '../transport/headers.ts';
 import type { Call, Upstream } from './call.ts';
 import type { Connections } from './connections.ts';
 import {
@@ -15,7 +16,6 @@ import {
   isHeadersTimeout,
   type Symptoms,
 } from './failure.ts';
-import { parseGrpcTimeoutMs, type RawHeaders, rewriteHeader } from './headers.ts';
 import { isHtml, setPrivateCookie } from './pages.ts';
 import { ResponseProgress } from './response-progress.ts';
 import { followWebSocket } from './websockets.ts';

@@ -1,9 +1,10 @@
 import { DEFAULT_NAMESPACE, type Instance, toServerName } from '@muster/contract';
 import { buildConnector, type Dispatcher, Pool } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
-import { qualifyName } from './headers.ts';
-import { NO_HTTP2, openHttp2Pool, REFUSED_STREAM } from './http2-pool.ts';
-import { INSTANCE_IDLE_MS, RESPONSE_HEAD_BYTES_MAX } from './node-request.ts';
+import { qualifyName } from '../transport/headers.ts';
+import { NO_HTTP2, REFUSED_STREAM } from '../transport/http2-errors.ts';
+import { Http2Pool } from '../transport/http2-pool.ts';
+import { INSTANCE_IDLE_MS, RESPONSE_HEAD_BYTES_MAX } from '../transport/node-request.ts';
 import { chooseTrust, guessTrust, type Trust } from './trust.ts';
 
 export type ConnectionOptions = {
@@ -96,7 +97,7 @@ export class Connections {
 
   getPool(isHttp2: boolean): HttpPool {
     if (isHttp2) {
-      this.#http2 ??= openHttp2Pool(this.origin, this.tls);
+      this.#http2 ??= new Http2Pool(this.origin, this.tls);
       return this.#http2;
     }
 

@@ -1,17 +1,22 @@
 import type { Off } from '@muster/contract/client';
 import type { Dispatcher } from 'undici';
+import type { LegacyHandler } from '../transport/handler.ts';
+import { copyHeaders, HOST_PARAMETER, parseGrpcTimeoutMs, readHeader } from '../transport/headers.ts';
+import { dispatchWithNode, needsNode, type ProxyOptions } from '../transport/node-request.ts';
+import { RelayedBody } from '../transport/relayed-body.ts';
+import { ReplayableBody } from '../transport/replayable-body.ts';
+import { dispatchOverTcp } from '../transport/tcp-pool.ts';
 import type { Attempt } from './attempt.ts';
 import { Call } from './call.ts';
 import { DECODING, type Decoded } from './decompression-errors.ts';
-import { createForwardingHandler, fail, type LegacyHandler } from './forwarding-handler.ts';
-import { copyHeaders, HOST_PARAMETER, parseGrpcTimeoutMs, readHeader } from './headers.ts';
-import { dispatchWithNode, needsNode, type ProxyOptions } from './node-request.ts';
-import { ReplayableBody } from './replayable-body.ts';
-import { dispatchOverTcp } from './tcp-pool.ts';
+import type { DedicatedConnection } from './dedicated-connection.ts';
+import { createForwardingHandler, fail } from './forwarding-handler.ts';
 import { HTTPS_DOMAIN } from './trust.ts';
 import { isUndiciTraced, LaneTracing } from './undici-tracers.ts';
 
 export type CallOptions = ProxyOptions & {
+  /** The call prefers the instance at the other end of this connection. */
+  readonly dedicated?: DedicatedConnection | undefined;
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
   /** A proxy sets this to replace the instance's own host in `Host`, unless the instance's origin matches `HTTPS_DOMAIN`. */
@@ -42,7 +47,7 @@ export class DispatcherCall extends Call {
   #options: CallOptions;
   readonly #handler: Dispatcher.DispatchHandler;
   #copied: string[] | undefined;
-  #body!: ReplayableBody;
+  #body!: ReplayableBody | RelayedBody;
   #laneTracing: LaneTracing | undefined;
 
   /** A request with an `https:` origin goes only to `https` instances. Otherwise the origin is ignored. */
@@ -92,7 +97,8 @@ export class DispatcherCall extends Call {
   }
 
   #readOptions(): void {
-    this.#body ??= new ReplayableBody(this.#options.body);
+    const { body } = this.#options;
+    this.#body ??= body instanceof RelayedBody ? body : new ReplayableBody(body);
     this.#copied = this.#headers;
   }
 

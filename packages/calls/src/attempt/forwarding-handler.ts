@@ -6,8 +6,9 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Dispatcher } from 'undici';
+import type { LegacyHandler } from '../transport/handler.ts';
+import { MISDIRECTED, readHeader } from '../transport/headers.ts';
 import type { Attempt } from './attempt.ts';
-import { MISDIRECTED, readHeader } from './headers.ts';
 import { checkHead } from './response-progress.ts';
 
 type Handler = Dispatcher.DispatchHandler;
@@ -83,26 +84,6 @@ class ForwardingHandler implements Handler {
     this.#to.onResponseError?.(controller ?? NOTHING_TO_CONTROL, error);
   }
 }
-
-/** The handler interface of undici 6 and 7, whose own types are incomplete. */
-export type LegacyHandler = {
-  /**
-   * A proxy sets this to get a head that announces a length only when the body begins. Servers such as uvicorn write the two
-   * apart, and a request can be repeated if its instance dies in between.
-   */
-  readonly waitsForBody?: boolean;
-  /** A proxy tells here whether its client has left, so that the call stops waiting for an instance. */
-  isAbandoned?(): boolean;
-  onConnect(abort: (reason?: Error) => void, context?: unknown): void;
-  onResponseStarted?(): void;
-  onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean;
-  onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void;
-  onData(chunk: Buffer): boolean;
-  onComplete(trailers: string[] | null): void;
-  onError(error: Error): void;
-  onBodySent?(chunk: unknown, total?: unknown): void;
-  onRequestSent?(): void;
-};
 
 class LegacyForwardingHandler implements LegacyHandler {
   readonly #to: LegacyHandler;

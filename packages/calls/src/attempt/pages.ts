@@ -1,6 +1,6 @@
 /** Recognizes pages and their assets, and keeps the page of one version out of caches. */
 import type { RequestHead } from '@muster/contract';
-import { appendHeader, type RawHeaders, readHeader, rewriteHeader } from './headers.ts';
+import { appendHeader, type RawHeaders, readHeader, rewriteHeader } from '../transport/headers.ts';
 
 const ASSET = /\.(?:m?js|css|wasm|woff2?)$/;
 /** The hashes of Vite have eight characters, and may look like a word. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RawHeaders } from './headers.ts';
+import type { RawHeaders } from '../transport/headers.ts';
 import { type Ending, ResponseProgress } from './response-progress.ts';
 
 const SSE = { 'content-type': 'text/event-stream' };

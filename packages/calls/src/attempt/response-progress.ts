@@ -1,5 +1,5 @@
 import { type CallStatus, GrpcCode, type ReportRow } from '@muster/contract';
-import { MISDIRECTED, type RawHeaders, readHeader, SERVICE_HEADER } from './headers.ts';
+import { MISDIRECTED, type RawHeaders, readHeader, SERVICE_HEADER } from '../transport/headers.ts';
 
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
 const STREAM_STABLE_MS = 5_000;

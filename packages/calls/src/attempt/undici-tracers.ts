@@ -6,7 +6,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { channel } from 'node:diagnostics_channel';
 import type { Dispatcher } from 'undici';
 import { buildLaneHeaders, readTraceContext } from '../route/lane-headers.ts';
-import { readHeader, replaceHeaders } from './headers.ts';
+import { readHeader, replaceHeaders } from '../transport/headers.ts';
 
 /** `headers` is a list of alternating names and values. */
 type Request = Dispatcher.DispatchOptions & { headers: string[] };

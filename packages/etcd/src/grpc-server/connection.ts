@@ -1,7 +1,8 @@
 import type { TLSSocket } from 'node:tls';
 import type { ClientId } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
-import { getCommonName, Http2Code, type Http2Connection } from '@muster/http-server';
+import { getCommonName } from '@muster/http-server';
+import { Http2Code, type ServerConnection } from '@muster/http2';
 import type { GrpcLimits } from './grpc-limits.ts';
 
 /** This many early pings are tolerated, as in other gRPC servers. */
@@ -18,7 +19,7 @@ export class GrpcConnection {
   /** The common name of the client's certificate, if the certificate was verified. */
   readonly certificateName: string | undefined;
   readonly certificate: Uint8Array | undefined;
-  readonly #http2: Http2Connection;
+  readonly #http2: ServerConnection;
   readonly #clock: Clock;
   readonly #limits: GrpcLimits;
   #calls = 0;
@@ -29,7 +30,7 @@ export class GrpcConnection {
   #lastHeardMs: number;
   #timer: Timer | undefined;
 
-  constructor(http2: Http2Connection, clock: Clock, limits: GrpcLimits) {
+  constructor(http2: ServerConnection, clock: Clock, limits: GrpcLimits) {
     this.#http2 = http2;
     this.clientId = http2.clientId;
     const socket = http2.socket as TLSSocket;

@@ -2,7 +2,8 @@ import type { Socket } from 'node:net';
 import { getScheduler, headerCharge, LIMITS, Limiter, MemoryBudget } from '@muster/admission';
 import type { Clock, Log } from '@muster/base';
 import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
-import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/http-server';
+import type { GrpcHandler } from '@muster/http-server';
+import type { RequestHeaders, ServerConnection, ServerStream } from '@muster/http2';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { GrpcStatus, toGrpcStatus, tooManyRequests } from '../messages/status.ts';
 import { createRoutes, type StreamRoute, type UnaryRoute } from '../routes.ts';
@@ -56,7 +57,7 @@ export class GrpcServer implements GrpcHandler {
   readonly #host: CallHost;
   readonly #routes: ReadonlyMap<string, GrpcRoute>;
   readonly #services: ReadonlySet<string>;
-  readonly #connections = new WeakMap<Http2Connection, GrpcConnection>();
+  readonly #connections = new WeakMap<ServerConnection, GrpcConnection>();
   readonly #options: GrpcServerOptions;
   #closing = false;
 
@@ -146,7 +147,7 @@ export class GrpcServer implements GrpcHandler {
     };
   }
 
-  #getConnection(http2: Http2Connection): GrpcConnection {
+  #getConnection(http2: ServerConnection): GrpcConnection {
     const known = this.#connections.get(http2);
     if (known !== undefined) return known;
     const connection = new GrpcConnection(http2, this.#host.clock, this.#host.limits);

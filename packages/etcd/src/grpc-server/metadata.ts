@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { orElse } from '@muster/base';
 import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, IMPERSONATE_METADATA, isForwarded } from '@muster/contract';
-import type { RequestHeaders } from '@muster/http-server';
+import type { RequestHeaders } from '@muster/http2';
 import type { CallOptions } from '@muster/kv';
 import { GrpcStatus, TIMEOUT_UNIT_MS } from '../messages/status.ts';
 

@@ -1,7 +1,7 @@
 /** Writes gRPC responses to an HTTP/2 stream. */
 import { abridged } from '@muster/base';
 import { DETAIL_METADATA, EPOCH_METADATA } from '@muster/contract';
-import { encodeFields, type ServerStream } from '@muster/http-server';
+import { encodeFields, type ServerStream } from '@muster/http2';
 import type { GrpcStatus } from '../messages/status.ts';
 
 const HEADERS = [':status', '200', 'content-type', 'application/grpc'];

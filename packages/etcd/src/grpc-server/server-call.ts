@@ -1,7 +1,7 @@
 import type { BudgetShare, Limiter, MemoryBudget, RunQueue } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
 import { GrpcCode, isRefusal, KvError } from '@muster/contract';
-import { Http2Code, type ServerStream, type StreamListener } from '@muster/http-server';
+import { Http2Code, type RequestListener, type ServerStream } from '@muster/http2';
 import type { Caller, CallOptions } from '@muster/kv';
 import { evicted, GrpcStatus, toGrpcStatus } from '../messages/status.ts';
 import { FRAME_BYTES } from '../protobuf/writer.ts';
@@ -49,7 +49,7 @@ const DEADLINE = new GrpcStatus(GrpcCode.DEADLINE_EXCEEDED, 'context deadline ex
  * The base of unary and streaming calls. It reports to the metrics, and ends the call exactly once: with a response, at
  * the deadline, or when the client is gone.
  */
-export abstract class ServerCall implements Caller, StreamListener {
+export abstract class ServerCall implements Caller, RequestListener {
   protected readonly stream: ServerStream;
   protected readonly host: CallHost;
   readonly connection: GrpcConnection;

@@ -12,11 +12,14 @@ import {
 import { Readable, Writable } from 'node:stream';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { headerCharge } from '@muster/admission';
+import {
+  CONNECTION_HEADERS,
+  encodeFields,
+  Http2Code,
+  type RequestHeaders,
+  type ServerStream,
+} from '@muster/http2';
 import { chargeUnsent } from '../connections/buffer-accounting.ts';
-import type { ServerStream } from './connection.ts';
-import { encodeFields } from './hpack.ts';
-import { Http2Code } from './protocol.ts';
-import { CONNECTION_HEADERS, type RequestHeaders } from './request-head.ts';
 
 /** The memory of an open stream with its request and response objects, rounded up. */
 const REQUEST_BYTES = 12 * 1024;
@@ -62,9 +65,9 @@ export function serveRequest(
     },
     onClose() {
       clearTimeout(lingering);
-      if (stream.isResponseComplete) res.sent();
+      if (stream.isOutputComplete) res.sent();
       else res.destroy();
-      if (stream.isResponseComplete && req.isDelivered) req.resume();
+      if (stream.isOutputComplete && req.isDelivered) req.resume();
       else req.destroy();
       process.nextTick(() => req.socket.emit('close'));
     },
@@ -74,7 +77,7 @@ export function serveRequest(
 }
 
 function abort(stream: ServerStream): void {
-  stream.reset(stream.isResponseComplete ? Http2Code.NO_ERROR : Http2Code.INTERNAL_ERROR);
+  stream.reset(stream.isOutputComplete ? Http2Code.NO_ERROR : Http2Code.INTERNAL_ERROR);
 }
 
 /** Stands in for the socket. It describes the connection, but destroying it ends only this request. */
@@ -149,7 +152,7 @@ class Http2Request extends Readable {
   }
 
   get complete(): boolean {
-    return this.#stream.isRequestComplete;
+    return this.#stream.isInputComplete;
   }
 
   /** Copies the chunk, because a handler may keep it and would then keep the whole read buffer. */
@@ -253,7 +256,7 @@ class Http2Response extends Writable {
 
   /** As in `node:http`, no error is emitted. */
   override _destroy(_error: Error | null, done: () => void): void {
-    if (!this.#stream.isResponseComplete) abort(this.#stream);
+    if (!this.#stream.isOutputComplete) abort(this.#stream);
     done();
   }
 }

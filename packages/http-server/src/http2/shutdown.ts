@@ -1,4 +1,4 @@
-import type { Http2Connection } from './connection.ts';
+import type { ServerConnection } from '@muster/http2';
 
 /** How long a new connection may take to send the request that it was opened for. */
 const FIRST_REQUEST_MS = 200;
@@ -9,7 +9,7 @@ const ACKNOWLEDGE_MS = 1000;
  * Closes a connection in two steps (RFC 9113, section 6.8). A single GOAWAY would refuse the requests that are on their
  * way. gRPC libraries repeat those, but nginx answers 502.
  */
-export function shutDown(connection: Http2Connection): void {
+export function shutDown(connection: ServerConnection): void {
   const announce = (): void => {
     connection.announceShutdown();
     // The acknowledgement arrives behind every request that the client sent before it saw the notice.

@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { deferred } from '@muster/base';
+import type { ServerConnection } from '@muster/http2';
 import { until } from '../../../../test/support/until.ts';
+import { ServerStream } from '../../../http2/src/server-stream.ts';
 import { ClientPort } from '../client-port.ts';
 import { ConnectionLimiter } from '../connections/connection-limiter.ts';
-import type { ServerStream } from './connection.ts';
-import { Http2Stream, type StreamHost } from './stream.ts';
 
 const STREAMS = 200;
 
@@ -50,9 +50,10 @@ test('streams that resume together do not get their buffered input in one event-
 
 test('a stream that closes does not stay in the queue for its time slice', () => {
   const queue = new Set<() => void>();
-  const host: Partial<StreamHost> = {
+  const host: Partial<ServerConnection> = {
     clientId: { address: '', connection: {} },
     budget: new MemoryBudget(),
+    windowReserve: { initial: 100, max: 100, spareBytes: 0 },
     forgetStream() {},
     later(work) {
       queue.add(work);
@@ -60,7 +61,7 @@ test('a stream that closes does not stay in the queue for its time slice', () =>
     },
   };
   const head = { headers: {}, rawHeaders: [], contentLength: undefined };
-  const stream = new Http2Stream(host as StreamHost, 1, head, false);
+  const stream = new ServerStream(host as ServerConnection, 1, head, false);
   stream.pause();
   stream.receive(Buffer.from('a'), 1, false);
   stream.resume();

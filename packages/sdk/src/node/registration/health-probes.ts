@@ -4,11 +4,12 @@
  */
 import { once, setMaxListeners } from 'node:events';
 import http, { type IncomingMessage } from 'node:http';
-import http2, { type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import https from 'node:https';
 import { connect, isIP, isIPv6, type LookupFunction, type Socket } from 'node:net';
+import { Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
 import { orElse, readAtMost } from '@muster/base';
+import { type ClientConnection, connectHttp2, encodeHeaders, Http2Code } from '@muster/http2';
 
 export type ProbeTarget = {
   /** A name or an IP address, without brackets. */
@@ -217,7 +218,6 @@ function describeError(error: unknown): string {
   const inner = Array.isArray(errors) ? errors[0] : cause;
   if (inner) return describeError(inner);
   if (code === 'ECONNREFUSED') return 'nothing listens there (ECONNREFUSED)';
-  if (code === 'ERR_HTTP2_ERROR') return `the server does not speak HTTP/2 (${message})`;
   if (NO_ALPN_MATCH.test(String(code))) return `the server does not speak this version of HTTP (${code})`;
   // OpenSSL's `reason` is its message without the source location.
   const text = String(reason ?? message)
@@ -270,44 +270,90 @@ function requestHttp1(target: ProbeTarget, path: string, signal: AbortSignal): P
   });
 }
 
+type Http2Headers = Record<string, string | undefined>;
+
 type Http2Response = {
-  readonly headers: IncomingHttpHeaders;
-  readonly stream: ClientHttp2Stream;
+  /** These include `:status`. */
+  readonly headers: Http2Headers;
+  /** The body. It also ends if the response is cut short, but then without trailers. */
+  readonly stream: Readable;
   /** This is filled in when the stream ends. */
-  readonly trailers: IncomingHttpHeaders;
+  readonly trailers: Http2Headers;
 };
 
 /** Resolves when the response's headers have arrived. */
-function requestHttp2(
+async function requestHttp2(
   target: ProbeTarget,
   request: Readonly<Record<string, string>>,
   body: Buffer | undefined,
   signal: AbortSignal,
 ): Promise<Http2Response> {
-  return new Promise((resolve, reject) => {
-    signal.throwIfAborted();
-    const origin = `${target.tls ? 'https' : 'http'}://${formatAuthority(target)}`;
-    const { host, ...headers } = lowercaseHeaders(target);
-    const servername = host?.replace(PORT, '').replace(/^\[|\]$/g, '');
-    const session = http2.connect(origin, {
-      ...target.tls,
-      ...(servername && !isIP(servername) && { servername }),
-      lookup: target.lookup,
-      settings: { enablePush: false },
-    });
-    session.on('error', reject);
-    signal.addEventListener('abort', () => session.destroy());
-    const stream = session.request(
-      { ...headers, ...(host && { ':authority': host }), ...request },
-      { endStream: !body },
-    );
-    const trailers = {};
-    stream.on('error', reject);
-    stream.on('close', () => reject(new Error('the server hung up without an answer')));
-    stream.on('trailers', (received) => Object.assign(trailers, received));
-    stream.on('response', (headers) => resolve({ headers, stream, trailers }));
-    if (body) stream.end(body);
+  const { ':method': method = 'GET', ':path': path = '/', ...own } = request;
+  const { host, ...given } = lowercaseHeaders(target);
+  const scheme = target.tls ? 'https' : 'http';
+  const fields = encodeHeaders(
+    [':method', method, ':scheme', scheme, ':authority', host || formatAuthority(target), ':path', path],
+    Object.entries({ ...given, ...own }).flat(),
+  );
+
+  const name = host?.replace(PORT, '').replace(/^\[|\]$/g, '');
+  const tls = target.tls && name && !isIP(name) ? { ...target.tls, servername: name } : target.tls;
+  signal.throwIfAborted();
+  // The probe's own timeout comes first.
+  const connection = connectHttp2({ ...target, tls }, 2 * target.timeoutMs);
+  signal.addEventListener('abort', () => {
+    if (connection.hasRoom) connection.abort(Http2Code.NO_ERROR, '');
+    else connection.destroy();
   });
+
+  return new Promise((resolve, reject) => {
+    const fail = () => reject(explainHangUp(connection));
+    connection.once('close', fail);
+    connection.once('ready', () => exchange(connection, fields, body, resolve, fail));
+  });
+}
+
+function exchange(
+  connection: ClientConnection,
+  fields: Buffer,
+  body: Buffer | undefined,
+  onResponse: (response: Http2Response) => void,
+  onClose: () => void,
+): void {
+  const chunks: Readable = new Readable({ read: () => stream.resume() });
+  const trailers: Http2Headers = {};
+  const stream = connection.request(
+    { fields, hasBody: true, isHead: false },
+    {
+      onHead(status, list) {
+        const headers = groupByName([':status', String(status), ...list]);
+        if (status >= 200) onResponse({ headers, stream: chunks, trailers });
+      },
+      onData(chunk) {
+        if (!chunks.push(chunk)) stream.pause();
+      },
+      onTrailers: (list) => Object.assign(trailers, groupByName(list)),
+      onEnd() {},
+      onDrain() {},
+      onClose() {
+        chunks.push(null);
+        onClose();
+      },
+    },
+  );
+  if (body) stream.write(body);
+  stream.end();
+}
+
+function groupByName(list: readonly string[]): Http2Headers {
+  const headers: Http2Headers = Object.create(null);
+  for (let i = 0; i < list.length; i += 2) headers[list[i] as string] = list[i + 1];
+  return headers;
+}
+
+function explainHangUp({ violation, socketError }: ClientConnection): Error {
+  if (violation) return new Error(`the server does not speak HTTP/2 (${violation})`);
+  return socketError ?? new Error('the server hung up without an answer');
 }
 
 /** Encodes `HealthCheckRequest { string service = 1; }` as a gRPC message. */

@@ -1,24 +1,30 @@
 import type { FrameWriter } from './frame-writer.ts';
 import { FrameType, PAYLOAD_BYTES_MAX, WINDOW_DEFAULT } from './protocol.ts';
 
-/** A stream whose response waits for the connection. */
+/** A stream whose body waits for the connection. */
 type Waiter = {
   /** Sends at most one DATA frame, and calls `wait` again if more remains. */
   sendNext(): void;
 };
 
-/** Shares a connection's flow-control window and its socket among the responses, one frame at a time. */
+/** Shares a connection's flow-control window and its socket among the streams, one frame at a time. */
 export class Sender {
-  /** The bytes of DATA that the client still accepts on this connection. */
+  /** The bytes of DATA that the peer still accepts on this connection. */
   window = WINDOW_DEFAULT;
-  /** The client's SETTINGS_INITIAL_WINDOW_SIZE. */
+  /** The peer's SETTINGS_INITIAL_WINDOW_SIZE. */
   initialStreamWindow = WINDOW_DEFAULT;
   readonly writer: FrameWriter;
   readonly #waiting = new Set<Waiter>();
   #scheduled = false;
+  #blockedAtMs = 0;
 
   constructor(writer: FrameWriter) {
     this.writer = writer;
+  }
+
+  /** For how long the connection's window has been closed. */
+  get blockedMs(): number {
+    return this.window > 0 ? 0 : performance.now() - this.#blockedAtMs;
   }
 
   get #hasRoom(): boolean {
@@ -30,6 +36,7 @@ export class Sender {
     if (streamWindow <= 0 || !this.#hasRoom) return 0;
     const length = Math.min(data.length, streamWindow, this.window, PAYLOAD_BYTES_MAX);
     this.window -= length;
+    if (this.window === 0) this.#blockedAtMs = performance.now();
     this.writer.write(FrameType.DATA, 0, streamId, length === data.length ? data : data.subarray(0, length));
     return length;
   }

@@ -8,9 +8,8 @@ import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { type Dispatcher, errors } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
-import type { DedicatedConnection } from './dedicated-connection.ts';
-import type { LegacyHandler } from './forwarding-handler.ts';
-import { createGuard } from './guard.ts';
+import type { LegacyHandler } from './handler.ts';
+import { createGuard } from './handler.ts';
 import { pairHeaders, readHeader, toBuffers } from './headers.ts';
 
 /**
@@ -25,13 +24,18 @@ const USUALLY_WITHOUT_BODY = /^(?:GET|HEAD|DELETE|OPTIONS|TRACE)$/;
 /** There is an agent for `http:`, and one for `https:`. */
 const agents: Record<string, http.Agent> = {};
 
+/** What a request needs of a `DedicatedConnection`. */
+type OwnAgent = { getAgent(protocol: string): http.Agent; follow(request: ClientRequest): void };
+
 export type ProxyOptions = Dispatcher.DispatchOptions & {
   /** A proxy sets this: `grpc` always uses HTTP/2, and `tcp` only connects, and reports that as an upgrade. */
   readonly scheme?: 'grpc' | 'tcp' | undefined;
   /** A proxy sets this for a streamed body. It is called at the body's end, and returns alternating names and values. */
   readonly getTrailers?: (() => readonly string[]) | undefined;
+  /** A proxy sets this to get a response of HTTP/2 without copies: the headers as text, and the body as views of the connection's input. */
+  readonly isRelayed?: boolean | undefined;
   /** A proxy sets this for a request of HTTP/1.1 that must not use the shared connections. */
-  readonly dedicated?: DedicatedConnection | undefined;
+  readonly dedicated?: OwnAgent | undefined;
 };
 
 /** Whether a request must go through `dispatchWithNode`. Only the options of a proxy have the key `getTrailers`. */

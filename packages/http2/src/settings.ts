@@ -4,16 +4,17 @@ import { ConnectionError, Http2Code, PAYLOAD_BYTES_MAX, Setting, UINT31_MAX } fr
 
 const FRAME_SIZE_MAX = 2 ** 24 - 1;
 
-/** The client's settings that change what the server sends. */
-type ClientSettings = { initialWindowSize?: number; headerTableSize?: number };
+/** The peer's settings that change what this side sends. */
+type PeerSettings = { initialWindowSize?: number; headerTableSize?: number; maxConcurrentStreams?: number };
 
 /** Throws `ConnectionError` for a value that is out of range. */
-export function readSettings(payload: Buffer): ClientSettings {
-  const settings: ClientSettings = {};
+export function readSettings(payload: Buffer): PeerSettings {
+  const settings: PeerSettings = {};
   for (let at = 0; at < payload.length; at += SETTING_BYTES) {
     const id = payload.readUInt16BE(at);
     const value = payload.readUInt32BE(at + 2);
     if (id === Setting.HEADER_TABLE_SIZE) settings.headerTableSize = value;
+    if (id === Setting.MAX_CONCURRENT_STREAMS) settings.maxConcurrentStreams = value;
     if (id === Setting.ENABLE_PUSH && value > 1) throw protocolError('SETTINGS_ENABLE_PUSH must be 0 or 1');
     if (id === Setting.MAX_FRAME_SIZE && (value < PAYLOAD_BYTES_MAX || value > FRAME_SIZE_MAX))
       throw protocolError('SETTINGS_MAX_FRAME_SIZE is out of range');

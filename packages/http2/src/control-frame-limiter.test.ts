@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { HTTP2_PREFACE, http2Frame } from '../../../../test/support/http2-frames.ts';
+import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
 import { ControlFrameLimiter } from './control-frame-limiter.ts';
 import { FrameReader } from './frame-reader.ts';
 import type { ConnectionError, Frame } from './protocol.ts';
@@ -19,8 +19,8 @@ function send(
   openedMs?: number,
 ) {
   const on = { sent: 0, ms: 0 };
-  const control = new ControlFrameLimiter({ bytesSent: () => on.sent, nowMs: () => on.ms });
-  const reader = new FrameReader();
+  const control = new ControlFrameLimiter({ dataBytesMin: 5, bytesSent: () => on.sent, nowMs: () => on.ms });
+  const reader = new FrameReader('server');
   reader.push(HTTP2_PREFACE);
   try {
     for (let i = 0; i < times; i++) {

@@ -5,33 +5,38 @@ const FRAMES_MAX = 1000;
 /** More frames are allowed if each burst takes at least this long. */
 const WITHIN_MS = 1000;
 /**
- * A client also earns one frame for this many bytes that it receives. Some clients answer each DATA frame with two
+ * A peer also earns one frame for this many bytes that it receives. Some clients answer each DATA frame with two
  * window updates and a ping, and the shortest watch event has about 40 bytes.
  */
 const RECEIVED_BYTES = 8;
-/** This much credit carries over, because a client's frames may lag or cancel thousands of streams at once. */
+/** This much credit carries over, because a peer's frames may lag or cancel thousands of streams at once. */
 const CREDIT_BYTES_MAX = 128 * 1024;
-/** DATA frames shorter than the prefix of a gRPC message count too, unless they end their stream. */
-const DATA_BYTES_MIN = 5;
-/** Settings weigh more, because a normal client sends only a few, and each may concern every open stream. */
+/** Settings weigh more, because a normal peer sends only a few, and each may concern every open stream. */
 const SETTINGS_WEIGHT = 20;
 const STREAMS_PER_WEIGHT = 250;
 /** The most that a mistake makes the server send: a status and a reset. */
 const MISTAKE_ANSWER_BYTES = 36;
 
+type LimitedConnection = {
+  /** Shorter DATA frames count too, unless they end their stream. */
+  readonly dataBytesMin: number;
+  bytesSent(): number;
+  nowMs(): number;
+};
+
 /**
- * Limits the rate of a client's settings, pings, priorities, window updates and resets. They cost as much as small
+ * Limits the rate of a peer's settings, pings, priorities, window updates and resets. They cost as much as small
  * requests, but the request limits do not cover them.
  */
 export class ControlFrameLimiter {
-  readonly #connection: { bytesSent(): number; nowMs(): number };
+  readonly #connection: LimitedConnection;
   #frames = 0;
   #answerBytes = 0;
   #sinceMs: number;
   #sentBefore = 0;
   #creditBytes = 0;
 
-  constructor(connection: { bytesSent(): number; nowMs(): number }) {
+  constructor(connection: LimitedConnection) {
     this.#connection = connection;
     this.#sinceMs = connection.nowMs();
   }
@@ -45,20 +50,25 @@ export class ControlFrameLimiter {
     // Calls that wait have earned nothing and may end together. The limit on open calls bounds the rate of these resets.
     const isOpenReset = type === FrameType.RST_STREAM && openedMs !== undefined;
     if (isOpenReset && this.#connection.nowMs() - openedMs >= WITHIN_MS) return;
-    if (type === FrameType.DATA && (payload.length >= DATA_BYTES_MIN || (flags & Flag.END_STREAM) !== 0))
+    if (
+      type === FrameType.DATA &&
+      (payload.length >= this.#connection.dataBytesMin || (flags & Flag.END_STREAM) !== 0)
+    )
       return;
     const isAnswered = (flags & Flag.ACK) === 0;
     if (type === FrameType.SETTINGS)
       this.#add(SETTINGS_WEIGHT + openStreams / STREAMS_PER_WEIGHT, isAnswered ? FRAME_HEADER_BYTES : 0);
+    // A client looks through its open streams at each GOAWAY.
+    else if (type === FrameType.GOAWAY) this.#add(1 + openStreams / STREAMS_PER_WEIGHT, 0);
     else this.#add(1, type === FrameType.PING && isAnswered ? FRAME_HEADER_BYTES + payload.length : 0);
   }
 
-  /** Counts a stream that the server has ended for a violation of the protocol. Throws `ConnectionError` beyond the limit. */
+  /** Counts a stream that this side has ended for a violation of the protocol. Throws `ConnectionError` beyond the limit. */
   countMistake(): void {
     this.#add(1, MISTAKE_ANSWER_BYTES);
   }
 
-  /** `answerBytes` are what the server sends in return, which earn the client nothing. */
+  /** `answerBytes` are what this side sends in return, which earn the peer nothing. */
   #add(frames: number, answerBytes: number): void {
     this.#frames += frames;
     this.#answerBytes += answerBytes;

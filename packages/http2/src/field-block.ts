@@ -2,13 +2,13 @@ import { Collector } from '@muster/base';
 import { PRIORITY_BYTES, protocolError, unpadded } from './frame-reader.ts';
 import { ConnectionError, Flag, type Frame, FrameType, Http2Code, NO_BYTES, UINT31_MAX } from './protocol.ts';
 
-/** The most that a request's headers may take, both on the wire and decoded, where each field counts 32 bytes more. */
+/** The most that a message's headers may take, both on the wire and decoded, where each field counts 32 bytes more. */
 const HEADER_LIST_BYTES_MAX = 64 * 1024;
 /** Twice HPACK's table is more than a request can get from it, unless it repeats the same fields. */
 const FROM_TABLE_BYTES = 8 * 1024;
 const EXPANSION_MAX = 8;
 
-/** The encoded headers or trailers of one request. */
+/** The encoded headers or trailers of one message. */
 export type FieldBlock = {
   readonly streamId: number;
   readonly bytes: Buffer;

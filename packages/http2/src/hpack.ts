@@ -2,7 +2,7 @@
 import { decodeHuffman } from './huffman.ts';
 import { ConnectionError, Http2Code } from './protocol.ts';
 
-/** One header field. It is checked once, however often the client refers to it in the dynamic table. */
+/** One header field. It is checked once, however often the peer refers to it in the dynamic table. */
 export type Field = {
   readonly name: string;
   readonly value: string;
@@ -10,7 +10,7 @@ export type Field = {
   readonly isValueValid: boolean;
 };
 
-/** The protocol's default, which the server does not change. */
+/** The protocol's default, which Muster does not change. */
 const TABLE_BYTES_MAX = 4096;
 /** What a field counts besides its name and value, in the table and in a header list. */
 const FIELD_OVERHEAD = 32;
@@ -18,11 +18,11 @@ const FIELD_OVERHEAD = 32;
 const INTEGER_BITS_MAX = 28;
 
 /** A token in lower case, with a colon before it if it is a pseudo-header (RFC 9113, section 8.2.1). */
-const NAME = /^:?[a-z0-9!#$%&'*+\-.^_`|~]+$/;
-const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
+export const FIELD_NAME = /^:?[a-z0-9!#$%&'*+\-.^_`|~]+$/;
+export const FIELD_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 
-function createField(name: string, value: string, isNameValid = NAME.test(name)): Field {
-  return { name, value, isNameValid, isValueValid: VALUE.test(value) };
+function createField(name: string, value: string, isNameValid = FIELD_NAME.test(name)): Field {
+  return { name, value, isNameValid, isValueValid: FIELD_VALUE.test(value) };
 }
 
 const measureField = ({ name, value }: Field): number => name.length + value.length + FIELD_OVERHEAD;
@@ -41,6 +41,13 @@ const STATIC_TABLE: readonly Field[] = `
   .split(/\s+/)
   .map((entry) => entry.split('='))
   .map(([name = '', value = '']) => createField(name, value.replace('+', ' ')));
+
+/** The indexes of the static table's fields, by name and then by value. */
+const STATIC_INDEXES = new Map<string, Map<string, number>>();
+for (const [i, { name, value }] of STATIC_TABLE.entries()) {
+  const ofName = STATIC_INDEXES.get(name) ?? new Map<string, number>();
+  STATIC_INDEXES.set(name, ofName.set(value, i + 1));
+}
 
 /** Decodes the field blocks of one connection, which must all pass through it in order. */
 export class HpackDecoder {
@@ -149,8 +156,8 @@ export function encodeFields(fields: readonly string[]): Buffer {
   for (let i = 0; i < fields.length; i += 2) {
     const name = fields[i] as string;
     const value = fields[i + 1] as string;
-    const whole = STATIC_TABLE.findIndex((field) => field.name === name && field.value === value) + 1;
-    if (whole > 0) text += String.fromCharCode(0x80 | whole);
+    const whole = STATIC_INDEXES.get(name)?.get(value);
+    if (whole !== undefined) text += String.fromCharCode(0x80 | whole);
     else text += `\0${lengthPrefixed(name)}${lengthPrefixed(value)}`;
   }
   return Buffer.from(text, 'latin1');

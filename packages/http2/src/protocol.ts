@@ -1,5 +1,10 @@
 /** The numbers of HTTP/2 (RFC 9113, sections 6 and 7). */
 
+export type Side = 'client' | 'server';
+
+/** A client begins with these bytes. */
+export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+
 export const FrameType = {
   DATA: 0,
   HEADERS: 1,
@@ -23,7 +28,7 @@ export const Setting = {
   MAX_FRAME_SIZE: 5,
 } as const;
 
-/** The error codes of RST_STREAM and GOAWAY that this server sends (RFC 9113, section 7). */
+/** The error codes of RST_STREAM and GOAWAY that Muster sends (RFC 9113, section 7). */
 export const Http2Code = {
   NO_ERROR: 0,
   PROTOCOL_ERROR: 1,
@@ -32,12 +37,13 @@ export const Http2Code = {
   STREAM_CLOSED: 5,
   FRAME_SIZE_ERROR: 6,
   REFUSED_STREAM: 7,
+  CANCEL: 8,
   COMPRESSION_ERROR: 9,
   ENHANCE_YOUR_CALM: 11,
 } as const;
 
 export const FRAME_HEADER_BYTES = 9;
-/** The default maximum payload. The server neither accepts nor sends longer frames. */
+/** The default maximum payload. Muster neither accepts nor sends longer frames. */
 export const PAYLOAD_BYTES_MAX = 16_384;
 /** The size of every flow-control window until it is changed. */
 export const WINDOW_DEFAULT = 65_535;
@@ -53,7 +59,7 @@ export type Frame = {
   readonly payload: Buffer;
 };
 
-/** A mistake that ends the connection. The client gets the code and the message in a GOAWAY. */
+/** A mistake that ends the connection. The peer gets the code and the message in a GOAWAY. */
 export class ConnectionError extends Error {
   readonly code: number;
 

@@ -7,24 +7,30 @@ import {
   Http2Code,
   NO_BYTES,
   PAYLOAD_BYTES_MAX,
+  PREFACE,
+  type Side,
   UINT31_MAX,
 } from './protocol.ts';
 
-const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 export const SETTING_BYTES = 6;
 export const PRIORITY_BYTES = 5;
 
 /**
- * Splits a client's bytes into frames, and checks what the protocol demands of each frame by itself. Payloads are views
+ * Splits the peer's bytes into frames, and checks what the protocol demands of each frame by itself. Payloads are views
  * of the input unless a frame arrives in pieces. At most one frame is buffered.
  */
 export class FrameReader {
-  #prefaceRead = 0;
+  #prefaceRead: number;
   #chunk: Buffer = NO_BYTES;
   #at = 0;
   /** Collects a frame that arrives in pieces: first only its header, then all of it. */
   #partial: Buffer = NO_BYTES;
   #filled = 0;
+
+  /** Only a server gets a preface before the frames. */
+  constructor(side: Side) {
+    this.#prefaceRead = side === 'server' ? 0 : PREFACE.length;
+  }
 
   /** The memory that an incomplete frame occupies. */
   get heldBytes(): number {

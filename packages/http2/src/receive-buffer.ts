@@ -3,8 +3,8 @@ import type { BudgetShare } from '@muster/admission';
 const BLOCK_BYTES = 16 * 1024;
 
 /**
- * Buffers a request's body while its handler is paused. The bytes are copied into blocks, because a small view would
- * keep a whole read buffer alive. The blocks are charged to the client.
+ * Buffers a body while its reader is paused. The bytes are copied into blocks, because a small view would
+ * keep a whole read buffer alive. The blocks are charged to the peer.
  */
 export class ReceiveBuffer {
   readonly #share: BudgetShare;

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { hostAndPort } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
-import type { LegacyHandler } from './forwarding-handler.ts';
+import type { LegacyHandler } from './handler.ts';
 
 /**
  * Connects to the host and port of a URL, and gives the socket to the handler as that of an upgrade. So a connection in any

@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import { assert } from '@muster/base';
-import { Flag, FrameType, Http2Code, NO_BYTES, UINT31_MAX, uint32s } from './protocol.ts';
+import type { Field } from './hpack.ts';
+import { FrameType, Http2Code, NO_BYTES, UINT31_MAX, uint32s } from './protocol.ts';
 import { ReceiveBuffer } from './receive-buffer.ts';
-import type { RequestHead, RequestHeaders } from './request-head.ts';
+import { ReceiveWindow, type WindowReserve } from './receive-window.ts';
+import { isRegularField } from './request-head.ts';
 import type { Sender } from './sender.ts';
 
-/** How much of a request's body a client may send ahead of its handler. It fits etcd's largest message. */
-export const STREAM_WINDOW = 2.5 * 1024 * 1024;
 /** This much buffered input is delivered at a time, in blocks of 16 KiB. */
 const BLOCKS_PER_TASK = 4;
 /** Short unsent pieces are joined up to this size, because each takes far more memory than its bytes. */
@@ -15,14 +15,14 @@ const JOINED_BYTES = 1024;
 
 /** Receives the events of one stream. None comes after `onClose`. */
 export type StreamListener = {
-  /** A piece of the request's body has arrived. It may be a view of a much larger buffer. */
+  /** A piece of the peer's body has arrived. It may be a view of a much larger buffer. */
   onData(chunk: Buffer): void;
-  /** The request is complete, and all of its body has been delivered. */
+  /** The peer's trailers have arrived, as alternating names and values. A paused stream may still have some of the body. */
+  onTrailers?(trailers: string[]): void;
+  /** The input is complete, and all of it has been delivered. */
   onEnd(): void;
-  /** Everything that had to wait has been sent, and the response has not been ended. */
+  /** Everything that had to wait has been sent, and the output has not been ended. */
   onDrain(): void;
-  /** The response is complete, but the client has not ended its request. The stream stays open until then or a reset. */
-  onEarlyResponse(): void;
   /** The stream has ended in both directions, or was reset, or has lost its connection. */
   onClose(): void;
 };
@@ -33,41 +33,50 @@ export type StreamHost = {
   readonly clientId: ClientId;
   readonly budget: MemoryBudget;
   readonly sender: Sender;
+  readonly windowReserve: WindowReserve;
   /** Sends RST_STREAM and closes the stream. */
   resetStream(id: number, code: number): void;
-  /** Does the same because of a client's mistake, of which it may make only so many. */
+  /** Does the same because of the peer's mistake, of which it may make only so many. */
   failStream(id: number, code: number): void;
   forgetStream(id: number): void;
   /** Runs `work` in this connection's next time slice. Returns the function that withdraws it. */
   later(work: () => void): () => void;
 };
 
-/** One request and its response. Calls on a closed stream do nothing. */
-export class Http2Stream<Connection extends StreamHost = StreamHost> {
+/** Which directions have ended with the headers that opened a stream. */
+type Opening = { readonly isInputComplete: boolean; readonly isOutputComplete: boolean };
+
+/**
+ * The two bodies of a stream, with their flow control. The input is the request for a server, and the response for a client. Calls on a
+ * closed stream do nothing.
+ */
+export abstract class Http2Stream<
+  Connection extends StreamHost = StreamHost,
+  Listener extends StreamListener = StreamListener,
+> {
   readonly connection: Connection;
-  readonly headers: RequestHeaders;
-  /** The headers as alternating names and values. */
-  readonly rawHeaders: readonly string[];
-  /** Set this before the handler returns. Without it the body is dropped, and the stream is reset after the response. */
-  listener: StreamListener | undefined;
+  readonly id: number;
+  listener: Listener | undefined;
+  /** The error code with which the peer has reset the stream, if it has. */
+  peerResetCode: number | undefined;
+  /** The same for this side, which also resets a stream for a mistake of the peer or for lack of memory. */
+  ownResetCode: number | undefined;
   /** @internal */
   readonly openedMs: number = performance.now();
-  readonly #id: number;
-  #closed = false;
+  /** A detached stream has left its connection, and only delivers the rest of its complete input. */
+  #state: 'open' | 'detached' | 'closed' = 'open';
   #charge: BudgetShare | undefined;
 
   /** The bytes that `content-length` still promises. */
-  #expectedBytes: number | undefined;
-  #receiveWindow = STREAM_WINDOW;
-  /** The bytes that have been consumed since the last WINDOW_UPDATE. */
-  #consumedBytes = 0;
-  #request: 'open' | 'received' | 'delivered';
+  protected expectedBytes: number | undefined;
+  readonly #receiveWindow: ReceiveWindow;
+  #input: 'open' | 'received' | 'delivered';
   #paused = false;
   #unread: ReceiveBuffer | undefined;
   /** Set while a delivery of unread input waits for its time slice. */
   #withdrawDelivery: (() => void) | undefined;
 
-  /** The send window, relative to the client's initial window, which its settings may change at any time. */
+  /** The send window, relative to the peer's initial window, which its settings may change at any time. */
   #sendCredit = 0;
   /** The body that waits for flow control or the socket, from the index `#unsentAt` on. */
   #unsent: Buffer[] | undefined;
@@ -75,56 +84,58 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   /** The bytes of that first piece that have been sent. */
   #firstSent = 0;
   #unsentBytes = 0;
-  #response: 'open' | 'ended' | 'sent' = 'open';
+  #output: 'open' | 'ended' | 'sent';
   #trailers: Buffer | undefined;
 
-  constructor(connection: Connection, id: number, head: RequestHead, isRequestComplete: boolean) {
+  constructor(connection: Connection, id: number, { isInputComplete, isOutputComplete }: Opening) {
     this.connection = connection;
-    this.#id = id;
-    this.headers = head.headers;
-    this.rawHeaders = head.rawHeaders;
-    this.#expectedBytes = head.contentLength;
-    this.#request = isRequestComplete ? 'received' : 'open';
+    this.id = id;
+    this.#receiveWindow = new ReceiveWindow(connection.windowReserve, this.openedMs);
+    this.#input = isInputComplete ? 'received' : 'open';
+    this.#output = isOutputComplete ? 'sent' : 'open';
   }
+
+  /** Called when the output is complete before the input is. */
+  protected noteEarlyEnd(): void {}
 
   get closed(): boolean {
-    return this.#closed;
+    return this.#state === 'closed';
   }
 
-  /** Whether the client has ended its request. Some of the body may still be undelivered. */
-  get isRequestComplete(): boolean {
-    return this.#request !== 'open';
+  /** Whether the peer has ended its message. Some of the body may still be undelivered. */
+  get isInputComplete(): boolean {
+    return this.#input !== 'open';
   }
 
-  /** Whether the response's last frame has been sent. */
-  get isResponseComplete(): boolean {
-    return this.#response === 'sent';
+  /** Whether `end` has been called, or the message had no body. Some of the body may still be unsent. */
+  get isOutputEnded(): boolean {
+    return this.#output !== 'open';
+  }
+
+  /** Whether this side's last frame has been sent. */
+  get isOutputComplete(): boolean {
+    return this.#output === 'sent';
   }
 
   /**
-   * The bytes of the response's body that wait for the client. A piece counts in full until all of it has been sent,
+   * The bytes of the output that wait for the peer. A piece counts in full until all of it has been sent,
    * because it stays in memory that long. The handler must bound these bytes and charge for them.
    */
   get unsentBytes(): number {
     return this.#unsentBytes;
   }
 
-  /** Charges the client `bytes` until the stream closes. If the budget evicts them, the stream is reset, possibly at once. */
+  /** Charges the peer `bytes` until the stream closes. If the budget evicts them, the stream is reset, possibly at once. */
   charge(bytes: number): void {
-    if (this.#closed) return;
+    if (this.closed) return;
     this.#charge ??= this.#share();
     this.#charge.hold(bytes);
   }
 
-  /** Sends a block from `encodeFields`: the response's headers, or an interim response before them. */
-  respond(fields: Buffer): void {
-    if (!this.#closed) this.connection.sender.writer.writeFields(this.#id, fields, false);
-  }
-
   /** Sends or queues a piece of the body, which must not change afterwards. If it returns false, `onDrain` follows. */
   write(data: Buffer): boolean {
-    if (this.#closed) return true;
-    assert(this.#response === 'open', 'nothing is written after the end of a response');
+    if (this.#state !== 'open') return true;
+    assert(this.#output === 'open', 'nothing is written after the end of a message');
     if (data.length === 0) return this.#unsent === undefined;
     if (this.#unsent === undefined) {
       let at = 0;
@@ -141,22 +152,26 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     if (last === undefined || last.length + data.length > JOINED_BYTES) this.#unsent.push(data);
     else this.#unsent[this.#unsent.length - 1] = Buffer.concat([last, data]);
     this.#unsentBytes += data.length;
-    this.#scheduleRead();
+    this.#scheduleSending();
     return false;
   }
 
-  /** Ends the response after its body. `fields` are its trailers, or all of it if `respond` was not called. */
+  /**
+   * Ends the output after its body. `fields` are its trailers, or the head of a response that has had none. Without them, headers or data
+   * that were written in the same callback carry the end, as gRPC demands of a response that has only trailers.
+   */
   end(fields?: Buffer): void {
-    if (this.#closed) return;
-    assert(this.#response === 'open', 'a response ends once');
-    this.#response = 'ended';
+    if (this.#state !== 'open') return;
+    assert(this.#output === 'open', 'a message ends once');
+    this.#output = 'ended';
     this.#trailers = fields;
     if (this.#unsent === undefined) this.#finish();
   }
 
   /** Closes the stream at once and drops what is unsent. `code` is a `Http2Code`. */
   reset(code: number): void {
-    if (!this.#closed) this.connection.resetStream(this.#id, code);
+    if (this.#state === 'open') this.connection.resetStream(this.id, code);
+    else this.close();
   }
 
   /** Stops `onData`. The stream then buffers up to its flow-control window. */
@@ -182,21 +197,39 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   /** @internal Takes a frame's part of the body. `frameBytes` includes the padding, which counts for flow control. */
   receive(data: Buffer, frameBytes: number, isLast: boolean): void {
     const mistake = this.#account(data.length, frameBytes, isLast);
-    if (mistake !== undefined) return this.connection.failStream(this.#id, mistake);
-    if (isLast) this.#request = 'received';
+    if (mistake !== undefined) return this.connection.failStream(this.id, mistake);
+    if (isLast) this.#input = 'received';
     this.#consumed(frameBytes - data.length);
     if (data.length > 0) {
       if (!this.#paused && this.#unread?.isEmpty !== false) this.#deliver(data);
       else (this.#unread ??= new ReceiveBuffer(this.#share())).push(data);
     }
     this.maybeDeliverEnd();
-    if (isLast && this.#response === 'sent') this.close();
+    if (isLast && this.#output === 'sent') this.detach();
+  }
+
+  /** @internal `fields` is `undefined` if the block was too large. */
+  receiveTrailers(fields: readonly Field[] | undefined, endsStream: boolean): void {
+    if (this.isInputComplete) return this.connection.failStream(this.id, Http2Code.STREAM_CLOSED);
+    if (!endsStream || !fields?.every(isRegularField))
+      return this.connection.failStream(this.id, Http2Code.PROTOCOL_ERROR);
+
+    const trailers: string[] = [];
+    for (const { name, value } of fields) trailers.push(name, value);
+    this.listener?.onTrailers?.(trailers);
+    if (!this.closed) this.receive(NO_BYTES, 0, true);
+  }
+
+  /** @internal */
+  receiveReset(code: number): void {
+    this.peerResetCode = code;
+    this.detach();
   }
 
   /** @internal Adds to the send window. Returns false if that overflows it. */
   widen(bytes: number): boolean {
     this.#sendCredit += bytes;
-    this.#scheduleRead();
+    this.#scheduleSending();
     return this.#sendWindow <= UINT31_MAX;
   }
 
@@ -211,28 +244,43 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
       this.#firstSent = 0;
     }
     if (this.#unsentBytes > 0) {
-      // A stream whose client always lags a little would otherwise grow this array for ever.
+      // A stream whose peer always lags a little would otherwise grow this array for ever.
       if (2 * this.#unsentAt > unsent.length) this.#dropSent();
-      return this.#scheduleRead();
+      return this.#scheduleSending();
     }
     this.#unsent = undefined;
     this.#unsentAt = 0;
-    if (this.#response === 'ended') this.#finish();
+    if (this.#output === 'ended') this.#finish();
     else this.listener?.onDrain();
+  }
+
+  /** @internal Called when no further frame can pass. A slow reader still gets the rest of an input that is complete. */
+  detach(): void {
+    if (this.#state !== 'open') return;
+    if (this.#input !== 'received') return this.close();
+
+    this.#state = 'detached';
+    this.#leaveConnection();
   }
 
   /** @internal Releases everything without sending anything. */
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
-    if (this.#unsent !== undefined) this.connection.sender.forget(this);
-    this.#unsent = undefined;
-    this.#unsentBytes = 0;
+    if (this.closed) return;
+    const wasOpen = this.#state === 'open';
+    this.#state = 'closed';
     this.#unread?.clear();
     this.#withdrawDelivery?.();
     this.#charge?.hold(0);
-    this.connection.forgetStream(this.#id);
+    this.#receiveWindow.release();
+    if (wasOpen) this.#leaveConnection();
     this.listener?.onClose();
+  }
+
+  #leaveConnection(): void {
+    if (this.#unsent !== undefined) this.connection.sender.forget(this);
+    this.#unsent = undefined;
+    this.#unsentBytes = 0;
+    this.connection.forgetStream(this.id);
   }
 
   #share(): BudgetShare {
@@ -242,12 +290,11 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
 
   /** Returns the error code if the frame is not permitted. */
   #account(dataBytes: number, frameBytes: number, isLast: boolean): number | undefined {
-    if (this.#request !== 'open') return Http2Code.STREAM_CLOSED;
-    this.#receiveWindow -= frameBytes;
-    if (this.#receiveWindow < 0) return Http2Code.FLOW_CONTROL_ERROR;
-    if (this.#expectedBytes === undefined) return undefined;
-    this.#expectedBytes -= dataBytes;
-    return this.#expectedBytes < 0 || (isLast && this.#expectedBytes > 0)
+    if (this.#input !== 'open') return Http2Code.STREAM_CLOSED;
+    if (!this.#receiveWindow.admit(frameBytes)) return Http2Code.FLOW_CONTROL_ERROR;
+    if (this.expectedBytes === undefined) return undefined;
+    this.expectedBytes -= dataBytes;
+    return this.expectedBytes < 0 || (isLast && this.expectedBytes > 0)
       ? Http2Code.PROTOCOL_ERROR
       : undefined;
   }
@@ -258,18 +305,19 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   }
 
   #consumed(bytes: number): void {
-    this.#consumedBytes += bytes;
-    if (this.#consumedBytes < STREAM_WINDOW / 4 || this.#request !== 'open') return;
-    this.connection.sender.writer.write(FrameType.WINDOW_UPDATE, 0, this.#id, uint32s(this.#consumedBytes));
-    this.#receiveWindow += this.#consumedBytes;
-    this.#consumedBytes = 0;
+    if (!this.#receiveWindow.consume(bytes) || this.#input !== 'open') return;
+
+    const { sender, budget } = this.connection;
+    const increment = this.#receiveWindow.update(performance.now(), budget.crowded);
+    if (increment > 0) sender.writer.write(FrameType.WINDOW_UPDATE, 0, this.id, uint32s(increment));
   }
 
   /** @internal */
   maybeDeliverEnd(): void {
-    if (this.#request !== 'received' || this.#closed || this.#unread?.isEmpty === false) return;
-    this.#request = 'delivered';
+    if (this.#input !== 'received' || this.closed || this.#unread?.isEmpty === false) return;
+    this.#input = 'delivered';
     this.listener?.onEnd();
+    if (this.#state === 'detached') this.close();
   }
 
   get #sendWindow(): number {
@@ -278,13 +326,13 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
 
   #send(data: Buffer, from: number): number {
     const rest = from === 0 ? data : data.subarray(from);
-    const sent = this.connection.sender.send(this.#id, rest, this.#sendWindow);
+    const sent = this.connection.sender.send(this.id, rest, this.#sendWindow);
     this.#sendCredit -= sent;
     return sent;
   }
 
   /** A stream whose own window is closed does not queue, so that it costs the others nothing. */
-  #scheduleRead(): void {
+  #scheduleSending(): void {
     if (this.#unsent !== undefined && this.#sendWindow > 0) this.connection.sender.wait(this);
   }
 
@@ -295,11 +343,10 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
 
   #finish(): void {
     const { writer } = this.connection.sender;
-    if (this.#trailers === undefined) writer.write(FrameType.DATA, Flag.END_STREAM, this.#id, NO_BYTES);
-    else writer.writeFields(this.#id, this.#trailers, true);
-    this.#response = 'sent';
-    if (this.#request !== 'open') this.close();
-    else if (this.listener === undefined) this.reset(Http2Code.NO_ERROR);
-    else this.listener.onEarlyResponse();
+    if (this.#trailers === undefined) writer.endStream(this.id);
+    else writer.writeFields(this.id, this.#trailers, true);
+    this.#output = 'sent';
+    if (this.#input === 'open') this.noteEarlyEnd();
+    else this.detach();
   }
 }

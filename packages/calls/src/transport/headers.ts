@@ -107,24 +107,6 @@ export function appendHeader(headers: unknown, name: string, value: string): voi
 const isNamed = (header: string | Buffer, name: string): boolean =>
   header.length === name.length && String(header).toLowerCase() === name;
 
-/** HTTP/2 forbids these headers, because they concern one connection of HTTP/1.1. */
-const OF_HTTP1 = /^(?:connection|keep-alive|proxy-connection|transfer-encoding|upgrade|http2-settings)$/;
-/** Two layers of a program often both set one of these headers. `node:http2` refuses to repeat them, so their values are joined. */
-const SINGLE = /^(?:access-control-.*|authorization|content-type|date|user-agent|x-content-type-options)$/;
-
-/** Converts a list of alternating names and values to the object of headers that `node:http2` takes. */
-export function groupHeaders(list: readonly string[]): Record<string, string | string[]> {
-  const grouped: Record<string, string | string[]> = Object.create(null);
-  for (let i = 0; i < list.length; i += 2) {
-    const name = String(list[i]).toLowerCase();
-    const value = list[i + 1];
-    if (value === undefined || OF_HTTP1.test(name) || (name === 'te' && value !== 'trailers')) continue;
-    if (name in grouped && SINGLE.test(name)) grouped[name] += `, ${value}`;
-    else grouped[name] = name in grouped ? [grouped[name] as string, value].flat() : value;
-  }
-  return grouped;
-}
-
 /** Converts a list of alternating names and values to the pairs that `addTrailers` of `node:http` takes. */
 export const pairHeaders = (list: readonly string[]): [string, string][] =>
   list.flatMap((name, i) => (i % 2 === 0 ? [[name, list[i + 1]] as [string, string]] : []));

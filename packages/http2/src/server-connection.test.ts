@@ -4,12 +4,20 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { describe, it, type TestContext } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
-import { data, headers, POST, RawClient, type Served, setting, windowUpdate } from '../../test/raw-client.ts';
-import type { ConnectionOptions } from './connection.ts';
+import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../test/support/http2-frames.ts';
+import {
+  data,
+  headers,
+  POST,
+  RawClient,
+  type Served,
+  STREAM_WINDOW,
+  setting,
+  windowUpdate,
+} from '../test/raw-client.ts';
 import { encodeFields, HpackDecoder } from './hpack.ts';
 import { Flag, FrameType, Http2Code, Setting, UINT31_MAX, uint32s } from './protocol.ts';
-import { STREAM_WINDOW } from './stream.ts';
+import type { ServerOptions } from './server-connection.ts';
 
 const OK = encodeFields([':status', '200']);
 const PING = http2Frame(FrameType.PING, 0, 0, Buffer.alloc(8));
@@ -22,7 +30,7 @@ const times = (count: number, frame: Buffer): Buffer => Buffer.concat(Array<Buff
 const cancel = (id: number): Buffer => http2Frame(FrameType.RST_STREAM, 0, id, uint32s(8));
 
 /** Every test also shows that a closed connection leaves nothing in the budget, and no stream open. */
-function open(t: TestContext, options: Partial<ConnectionOptions> = {}): RawClient {
+function open(t: TestContext, options: Partial<ServerOptions> = {}): RawClient {
   const client = new RawClient(options);
   t.after(() => {
     client.connection.destroy();

@@ -28,7 +28,7 @@ const SINGLE_HEADERS = new Set(['authorization', 'content-type', 'host', 'refere
 const COLON = 0x3a;
 const METHOD = /^[\w!#$%&'*+\-.^`|~]+$/;
 const PATH = /^(?:\/[^\t ]*|\*)$/;
-const LENGTH = /^\d{1,15}$/;
+export const LENGTH = /^\d{1,15}$/;
 
 /** Inheriting from this object keeps V8's fast properties, which an object without a prototype does not get. */
 const NO_PROPERTIES: object = Object.freeze(Object.create(null));
@@ -60,7 +60,7 @@ export function parseRequestHead(fields: readonly Field[]): RequestHead | undefi
   return { headers, rawHeaders, contentLength: length === undefined ? undefined : Number(length) };
 }
 
-/** Whether a field may stand among a request's trailers, or among its headers after the pseudo-headers. */
+/** Whether a field may stand among a message's trailers, or among its headers after the pseudo-headers. */
 export function isRegularField({ name, value, isNameValid, isValueValid }: Field): boolean {
   if (!isNameValid || !isValueValid || name.charCodeAt(0) === COLON) return false;
   return name === 'te' ? value === 'trailers' : !CONNECTION_HEADERS.has(name);

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import type { IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
 import { test } from 'node:test';
-import { ClientPort } from '../client-port.ts';
-import { ConnectionLimiter } from '../connections/connection-limiter.ts';
+import { ClientPort } from '../../http-server/src/client-port.ts';
+import { ConnectionLimiter } from '../../http-server/src/connections/connection-limiter.ts';
 import { encodeFields, HpackDecoder } from './hpack.ts';
 import { Http2Code } from './protocol.ts';
 

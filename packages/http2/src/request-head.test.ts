@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOfEach } from '../../../../test/support/garbage.ts';
+import { bytesOfEach } from '../../../test/support/garbage.ts';
 import { parseRequestHead } from './request-head.ts';
 
 test('a header whose name is a number takes no more memory than another', () => {

@@ -5,8 +5,11 @@ import { Duplex } from 'node:stream';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../test/support/http2-frames.ts';
-import { type ConnectionOptions, Http2Connection, type ServerStream } from '../src/http2/connection.ts';
-import { Flag, type Frame, FrameType, uint32s } from '../src/http2/protocol.ts';
+import { Flag, type Frame, FrameType, uint32s } from '../src/protocol.ts';
+import { ServerConnection, type ServerOptions } from '../src/server-connection.ts';
+import type { ServerStream } from '../src/server-stream.ts';
+
+export const STREAM_WINDOW = 2.5 * 2 ** 20;
 
 export const POST = [
   [':method', 'POST'],
@@ -31,7 +34,7 @@ export class RawClient {
   readonly frames: Frame[] = [];
   readonly served: Served[] = [];
   readonly socket: Duplex;
-  readonly connection: Http2Connection;
+  readonly connection: ServerConnection;
   readonly budget: MemoryBudget;
   /** The number of writes that the server has made. */
   writes = 0;
@@ -39,7 +42,7 @@ export class RawClient {
   #unread: (() => void) | undefined;
 
   /** By default, streams are only recorded in `served`. */
-  constructor(options: Partial<ConnectionOptions> = {}) {
+  constructor(options: Partial<ServerOptions> = {}) {
     this.budget = options.budget ?? new MemoryBudget();
     const write = (chunk: Buffer, _: string, done: () => void): void => {
       const take = (): void => {
@@ -50,9 +53,11 @@ export class RawClient {
       else this.#unread = take;
     };
     this.socket = Object.assign(new Duplex({ read() {}, write }), { setNoDelay() {} });
-    this.connection = new Http2Connection(this.socket as Socket, {
+    this.connection = new ServerConnection(this.socket as Socket, {
       onStream: (stream) => this.#serve(stream),
       concurrentStreams: 100_000,
+      streamWindow: { initial: STREAM_WINDOW, max: STREAM_WINDOW },
+      dataBytesMin: 5,
       prefaceTimeoutMs: 60_000,
       later(work) {
         const immediate = setImmediate(work);

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
-import { Flag, FRAME_HEADER_BYTES, type Frame, FrameType, PAYLOAD_BYTES_MAX } from './protocol.ts';
+import { Flag, FRAME_HEADER_BYTES, type Frame, FrameType, NO_BYTES, PAYLOAD_BYTES_MAX } from './protocol.ts';
 
 /**
- * Response bodies wait in their streams while this much output is unsent. It also bounds the copying in one event-loop
+ * Bodies wait in their streams while this much output is unsent. It also bounds the copying in one event-loop
  * iteration.
  */
 const ROOM_BYTES = 128 * 1024;
@@ -17,13 +17,15 @@ export class FrameWriter {
   /** The bytes of all frames so far. */
   totalBytes = 0;
   /** The number of HEADERS and DATA frames so far. */
-  responseFrames = 0;
-  /** Set this when the client limits its HPACK table. It then expects the next field block to state a size. */
+  messageFrames = 0;
+  /** Set this when the peer limits its HPACK table. It then expects the next field block to state a size. */
   owesTableSize = false;
   readonly #socket: Socket;
   readonly #onChange: () => void;
   #frames: Frame[] = [];
   #bytes = 0;
+  /** The latest HEADERS or DATA frame, until it is flushed. */
+  #latest: { flags: number; readonly streamId: number } | undefined;
 
   /** `onChange` is called after each write to the socket, and again when the kernel has taken it. */
   constructor(socket: Socket, onChange: () => void) {
@@ -42,10 +44,20 @@ export class FrameWriter {
 
   /** The payload is copied later, so it must not change. */
   write(type: number, flags: number, streamId: number, payload: Buffer): void {
-    if (this.#frames.push({ type, flags, streamId, payload }) === 1) process.nextTick(this.flush);
-    if (type <= FrameType.HEADERS) this.responseFrames++;
+    const frame = { type, flags, streamId, payload };
+    if (this.#frames.push(frame) === 1) process.nextTick(this.flush);
     this.#bytes += FRAME_HEADER_BYTES + payload.length;
     this.totalBytes += FRAME_HEADER_BYTES + payload.length;
+    if (type > FrameType.HEADERS) return;
+
+    this.messageFrames++;
+    this.#latest = frame;
+  }
+
+  /** Ends a stream with its latest frame if that is still here, and otherwise with an empty one. */
+  endStream(streamId: number): void {
+    if (this.#latest?.streamId === streamId) this.#latest.flags |= Flag.END_STREAM;
+    else this.write(FrameType.DATA, Flag.END_STREAM, streamId, NO_BYTES);
   }
 
   /** Writes a field block, in several frames if it is long. */
@@ -68,6 +80,7 @@ export class FrameWriter {
     const length = this.#bytes;
     this.#frames = [];
     this.#bytes = 0;
+    this.#latest = undefined;
     if (length === 0 || !this.#socket.writable) return;
     const bytes = Buffer.allocUnsafe(length);
     let at = 0;

@@ -1,0 +1,73 @@
+import type { Socket } from 'node:net';
+import { assert } from '@muster/base';
+import { ClientStream, type OutgoingRequest, type ResponseListener } from './client-stream.ts';
+import { type ConnectionOptions, Http2Connection } from './connection.ts';
+import type { FieldBlock } from './field-block.ts';
+import type { Field } from './hpack.ts';
+import { Http2Code, Setting, UINT31_MAX } from './protocol.ts';
+
+/** A connection whose window has been closed for this long gets no further requests, whose bodies would wait behind a slow reader. */
+const BLOCKED_MS = 100;
+
+/** The client's side of one connection. It takes requests once it has emitted `ready`. */
+export class ClientConnection extends Http2Connection<ClientStream> {
+  #isDraining = false;
+
+  /** The socket may still be connecting. */
+  constructor(socket: Socket, options: ConnectionOptions) {
+    super(socket, 'client', options, [Setting.ENABLE_PUSH, 0]);
+  }
+
+  /** Whether `request` may be called. */
+  get hasRoom(): boolean {
+    if (!this.isOpen || this.#isDraining) return false;
+    return this.streams.size < this.peerStreamsMax && this.sender.blockedMs < BLOCKED_MS;
+  }
+
+  get isIdle(): boolean {
+    return this.streams.size === 0;
+  }
+
+  /** Opens a stream. The listener is not called before this method has returned. */
+  request(request: OutgoingRequest, listener: ResponseListener): ClientStream {
+    assert(this.isOpen && !this.#isDraining, 'a request needs an open connection');
+    const id = this.lastStreamId === 0 ? 1 : this.lastStreamId + 2;
+    this.lastStreamId = id;
+
+    const stream = new ClientStream(this, id, request, listener);
+    this.writer.writeFields(id, request.fields, !request.hasBody);
+    this.addStream(stream);
+    if (id === UINT31_MAX) this.drain();
+    return stream;
+  }
+
+  /** Takes no further requests, and closes the connection once the open streams have ended. */
+  drain(): void {
+    this.#isDraining = true;
+    if (this.isIdle) this.noteIdle();
+  }
+
+  protected get lastAcceptedId(): number {
+    return 0;
+  }
+
+  protected noteIdle(): void {
+    if (this.#isDraining) this.abort(Http2Code.NO_ERROR, '');
+  }
+
+  protected takeFields(block: FieldBlock, fields: Field[] | undefined): void {
+    this.findStream(block.streamId)?.receiveFields(fields, block.endsStream);
+  }
+
+  /** Thousands of cancellations can cross their responses at once, so a client does not tell such frames from mistakes. */
+  protected isAbandoned(): boolean {
+    return true;
+  }
+
+  protected takeGoAway(lastStreamId: number): void {
+    this.drain();
+
+    const refused = [...this.streams.values()].filter(({ id }) => id > lastStreamId);
+    for (const stream of refused) stream.receiveReset(Http2Code.REFUSED_STREAM);
+  }
+}

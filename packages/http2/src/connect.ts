@@ -1,0 +1,33 @@
+import { connect as connectTcp, isIP, type LookupFunction } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { ClientConnection } from './client-connection.ts';
+import { DEFAULT_LIMITS } from './default-limits.ts';
+
+/** TCP checks a connection that has been silent for this long, which finds a host that is gone. */
+const KEEP_ALIVE_MS = 30_000;
+
+export type Endpoint = {
+  /** A name or an address, without the brackets of IPv6. */
+  readonly host: string;
+  readonly port: number;
+  /** Options of `tls.connect`. Without them, the connection speaks HTTP/2 with prior knowledge. */
+  readonly tls?: ConnectionOptions | undefined;
+  /** Replaces `dns.lookup`. */
+  readonly lookup?: LookupFunction | undefined;
+};
+
+/** Begins to connect. The connection emits `ready` or `close` within `timeoutMs`. Throws if Node refuses the options. */
+export function connectHttp2({ host, port, tls, lookup }: Endpoint, timeoutMs: number): ClientConnection {
+  const address = { host, port, ...(lookup && { lookup }) };
+  const servername = tls?.servername ?? (isIP(host) ? '' : host);
+  const socket = tls
+    ? connectTls({ ...tls, ...address, servername, ALPNProtocols: ['h2'] })
+    : connectTcp(address);
+  socket.setKeepAlive(true, KEEP_ALIVE_MS);
+
+  // A write that waits for a handshake would fail first, with an error that has lost the code of the alert.
+  socket.cork();
+  socket.once(tls ? 'secureConnect' : 'connect', () => socket.uncork());
+
+  return new ClientConnection(socket, { ...DEFAULT_LIMITS, prefaceTimeoutMs: timeoutMs });
+}

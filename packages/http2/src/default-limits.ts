@@ -1,0 +1,14 @@
+import { MemoryBudget } from '@muster/admission';
+import type { ConnectionOptions } from './connection.ts';
+import { WINDOW_DEFAULT } from './protocol.ts';
+
+/** The limits of connections that carry other programs' calls, in the proxy and the SDK. All those of a process share one budget. */
+export const DEFAULT_LIMITS: Omit<ConnectionOptions, 'prefaceTimeoutMs'> = {
+  streamWindow: { initial: WINDOW_DEFAULT, max: 2 ** 20 },
+  dataBytesMin: 1,
+  budget: new MemoryBudget(512 * 2 ** 20),
+  later(work) {
+    const immediate = setImmediate(work);
+    return () => clearImmediate(immediate);
+  },
+};

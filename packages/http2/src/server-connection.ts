@@ -1,0 +1,126 @@
+import type { Socket } from 'node:net';
+import { addRecent, HASHED_CHARS_MAX } from '@muster/base';
+import { type ConnectionOptions, Http2Connection } from './connection.ts';
+import type { FieldBlock } from './field-block.ts';
+import { encodeFields, type Field } from './hpack.ts';
+import { ConnectionError, Http2Code, Setting, UINT31_MAX } from './protocol.ts';
+import { parseRequestHead } from './request-head.ts';
+import { ServerStream } from './server-stream.ts';
+
+/** Reading pauses while this much output is unsent. Only headers and acknowledgements can pile up that far. */
+const UNSENT_BYTES_MAX = 1024 * 1024;
+/** Frames that cross a reset are ignored for this many of the most recently reset streams. */
+const RESETS_REMEMBERED = 256;
+/** After an orderly shutdown the kernel gets this long to take the last frames, which may end a large response. */
+const DRAIN_MS = 30_000;
+
+const BAD_REQUEST = encodeFields([':status', '400']);
+const HEADERS_TOO_LARGE = encodeFields([':status', '431']);
+
+export type ServerOptions = ConnectionOptions & {
+  /** Gets each request as soon as its headers have arrived. */
+  readonly onStream: (stream: ServerStream) => void;
+  /** Further streams are refused with REFUSED_STREAM. */
+  readonly concurrentStreams: number;
+};
+
+/** The server's side of one connection. */
+export class ServerConnection extends Http2Connection<ServerStream> {
+  readonly #options: ServerOptions;
+  readonly #recentResets = new Set<number>();
+  /** Streams with higher ids are ignored, because the client has been told so with a GOAWAY. */
+  #acceptedIdMax = UINT31_MAX;
+  #isReadingPaused = false;
+
+  /** The client's preface must not have been consumed from the socket. */
+  constructor(socket: Socket, options: ServerOptions) {
+    super(socket, 'server', options, [Setting.MAX_CONCURRENT_STREAMS, options.concurrentStreams]);
+    this.#options = options;
+  }
+
+  get hasHadStreams(): boolean {
+    return this.lastStreamId > 0;
+  }
+
+  /** The number of HEADERS and DATA frames that have been sent. */
+  get responseFrames(): number {
+    return this.writer.messageFrames;
+  }
+
+  /** Asks the client to open no more streams. Those that are on their way are still served. */
+  announceShutdown(): void {
+    this.goAway(this.#acceptedIdMax, Http2Code.NO_ERROR, '');
+  }
+
+  /** Ignores new streams from now on, and closes the connection once the open ones have ended. */
+  drain(): void {
+    this.#acceptedIdMax = this.lastAcceptedId;
+    this.announceShutdown();
+    if (this.streams.size === 0) this.close(DRAIN_MS);
+  }
+
+  /** @internal */
+  override resetStream(id: number, code: number): void {
+    addRecent(this.#recentResets, id, RESETS_REMEMBERED);
+    super.resetStream(id, code);
+  }
+
+  protected get lastAcceptedId(): number {
+    return Math.min(this.#acceptedIdMax, this.lastStreamId);
+  }
+
+  protected noteIdle(): void {
+    if (this.#acceptedIdMax < UINT31_MAX) this.close(DRAIN_MS);
+  }
+
+  /** Only the server stops reading. If both sides did, each could wait for the other. */
+  protected override noteOutput(): void {
+    const isPiledUp = this.socket.writableLength > UNSENT_BYTES_MAX;
+    if (isPiledUp === this.#isReadingPaused) return;
+
+    this.#isReadingPaused = isPiledUp;
+    if (isPiledUp) this.socket.pause();
+    else this.socket.resume();
+  }
+
+  protected isAbandoned(id: number): boolean {
+    return id > this.#acceptedIdMax || this.#recentResets.has(id);
+  }
+
+  /** A client's GOAWAY changes nothing, because the server opens no streams. */
+  protected takeGoAway(): void {}
+
+  protected takeFields(block: FieldBlock, fields: Field[] | undefined): void {
+    const { streamId } = block;
+    if (streamId > this.lastStreamId) {
+      this.lastStreamId = streamId;
+      if (streamId <= this.#acceptedIdMax) this.#openStream(block, fields);
+      return;
+    }
+
+    const stream = this.streams.get(streamId);
+    if (stream !== undefined) stream.receiveTrailers(fields, block.endsStream);
+    else if (!this.isAbandoned(streamId))
+      throw new ConnectionError(Http2Code.STREAM_CLOSED, `stream ${streamId} is closed`);
+  }
+
+  #openStream({ streamId, endsStream, dependsOnItself }: FieldBlock, fields: Field[] | undefined): void {
+    if (this.streams.size >= this.#options.concurrentStreams)
+      return this.resetStream(streamId, Http2Code.REFUSED_STREAM);
+    // Names become properties, which V8 keeps in one table for the whole process.
+    if (fields === undefined || fields.some(({ name }) => name.length > HASHED_CHARS_MAX)) {
+      this.writer.writeFields(streamId, HEADERS_TOO_LARGE, true);
+      return endsStream ? this.control.countMistake() : this.failStream(streamId, Http2Code.NO_ERROR);
+    }
+    const head = parseRequestHead(fields);
+    if (head === undefined || dependsOnItself || (endsStream && (head.contentLength ?? 0) > 0)) {
+      // nginx counts a reset that no status precedes as a failure of the server.
+      this.writer.writeFields(streamId, BAD_REQUEST, !endsStream);
+      return this.failStream(streamId, Http2Code.PROTOCOL_ERROR);
+    }
+    const stream = new ServerStream(this, streamId, head, endsStream);
+    this.addStream(stream);
+    this.#options.onStream(stream);
+    stream.maybeDeliverEnd();
+  }
+}
