@@ -2,7 +2,6 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import { identifyClient } from '@muster/admission';
-import { IntegerMap } from '@muster/base';
 import { ControlFrameLimiter } from './control-frame-limiter.ts';
 import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
 import { FrameReader, protocolError, unpadded } from './frame-reader.ts';
@@ -26,6 +25,7 @@ import { WINDOW_RESERVE_BYTES, type WindowReserve, type WindowSizes } from './re
 import { Sender } from './sender.ts';
 import { readSettings, windowOverflow, writeSettings } from './settings.ts';
 import type { Http2Stream, StreamHost } from './stream.ts';
+import { StreamTable } from './stream-table.ts';
 
 /** It is refilled as data arrives, so that a paused stream never blocks the others. The budget bounds their buffers. */
 const CONNECTION_WINDOW = 16 * 1024 * 1024;
@@ -82,7 +82,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   socketError: NodeJS.ErrnoException | undefined;
   protected readonly writer: FrameWriter;
   protected readonly control: ControlFrameLimiter;
-  protected readonly streams = new IntegerMap<number, Stream>();
+  protected readonly streams = new StreamTable<Stream>();
   /** The highest id that the client has used. */
   protected lastStreamId = 0;
   /** The peer's SETTINGS_MAX_CONCURRENT_STREAMS. */

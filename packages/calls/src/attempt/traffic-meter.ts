@@ -61,6 +61,9 @@ class Row {
   }
 }
 
+/** A set's discarded storage keeps its entries until a full collection. A slot is emptied at the end of its call, so that the call dies young. */
+type Slot = { reportIfLong: (() => boolean) | undefined };
+
 /** Counts the statuses and latencies of one service's attempts, by instance and by operation, until they are reported. */
 export class TrafficMeter {
   /** The pool sets this. */
@@ -69,7 +72,7 @@ export class TrafficMeter {
   readonly #onFirst: () => void;
   readonly #rows = new Map<Target | string | undefined, Row>();
   readonly #operations = new Map<string, Row>();
-  readonly #running = new Set<() => boolean>();
+  readonly #running = new Set<Slot>();
   readonly #callers = new Map<string, TrafficMeter>();
   #isDue = false;
 
@@ -93,9 +96,13 @@ export class TrafficMeter {
 
   /** Calls `reportIfLong` before each report, until it returns true or the result is called. */
   watch(reportIfLong: () => boolean): () => void {
-    this.#running.add(reportIfLong);
+    const slot: Slot = { reportIfLong };
+    this.#running.add(slot);
     this.#markDue();
-    return () => this.#running.delete(reportIfLong);
+    return () => {
+      slot.reportIfLong = undefined;
+      this.#running.delete(slot);
+    };
   }
 
   /** Counts a request of a lane that has reached an instance. Requests choose their lanes freely, so these rows get only half the room. */
@@ -147,7 +154,7 @@ export class TrafficMeter {
 
   /** Returns the rows of a report, and empties the meter. An instance that is avoided stays, because no call may bring it back. */
   take(): ReportRow[] {
-    for (const reportIfLong of this.#running) if (reportIfLong()) this.#running.delete(reportIfLong);
+    for (const slot of this.#running) if (slot.reportIfLong?.()) this.#running.delete(slot);
 
     const taken = [...this.#rows, ...this.#operations];
     this.#rows.clear();
