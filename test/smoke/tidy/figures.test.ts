@@ -9,9 +9,21 @@ test("the README's figures are those of the benchmarks", () => {
   assert.equal(copyFigures(page, readme), readme, 'run node test/tools/bench/readme.ts');
 });
 
-test('the README says so if Muster falls behind', () => {
-  const slower = page.replace(/(?<=^\| Registrations +\| )\S+/m, '1/s');
-  assert.match(copyFigures(slower, readme), /^\| Registrations \| 1\/s \| etcd: \S+ \| \*\*behind\*\* \|$/m);
+test('the README says whether Muster is ahead or behind, and calls a difference under a fifth level', () => {
+  for (const [figures, verdict] of [
+    ['9000/s | etcd: 15.0 k/s', '**behind**'],
+    ['15.0 k/s | etcd: 9000/s', 'ahead'],
+    ['121 µs | Envoy: 100 µs', '**behind**'],
+    ['119 µs | Envoy: 100 µs', 'level'],
+    ['100 ms | etcd: 119 ms', 'level'],
+    ['100 ms | etcd: 121 ms', 'ahead'],
+  ]) {
+    const changed = page.replace(/^\| Registrations .*/m, `| Work | ${figures} |`);
+    assert.equal(
+      /^\| Work .*/m.exec(copyFigures(changed, readme))?.[0],
+      `| Work | ${figures} | ${verdict} |`,
+    );
+  }
 });
 
 test('the benchmarks show figures beside a peer, without targets or commits', () => {

@@ -21,7 +21,16 @@ import { comparison } from './compare.ts';
 import { median } from './median.ts';
 import { writePart } from './page.ts';
 import { notes, page, type Results, table } from './report.ts';
-import { type Figure, FULL, QUICK, REGISTRY_ROWS, type Size, STAGES, STORE_ROWS } from './scenarios.ts';
+import {
+  type Figure,
+  FULL,
+  QUICK,
+  REGISTRY_ROWS,
+  type Size,
+  STAGES,
+  STORE_ROWS,
+  type Stage,
+} from './scenarios.ts';
 import { etcdProgram, musterProgram, type Program, startCluster } from './servers.ts';
 
 type BenchOptions = {
@@ -46,13 +55,25 @@ function stagesOf(only: readonly string[]) {
   );
 }
 
-/** Runs the stages, each for one program after the other. Those of the registry are repeated, and give their medians. */
-export async function bench(options: BenchOptions): Promise<Map<Program, Results>> {
-  const { size, programs, only, keep, firstPort, wrk, log } = options;
+/** Runs the chosen stages. Those of the registry are repeated. */
+export function bench(options: BenchOptions): Promise<Map<Program, Results>> {
+  const { rounds } = options.size.registry;
+  const stages = stagesOf(options.only).map((stage) => ({
+    ...stage,
+    rounds: stage.part === 'registry' ? rounds : 1,
+  }));
+  return runStages(stages, options);
+}
+
+/** Runs each stage for one program after the other, and gives the medians of its rounds. */
+export async function runStages(
+  stages: readonly (Stage & { readonly rounds: number })[],
+  options: Omit<BenchOptions, 'only'>,
+): Promise<Map<Program, Results>> {
+  const { size, programs, keep, firstPort, wrk, log } = options;
   const figures = new Map(programs.map((program) => [program, [] as Figure[]]));
-  for (const stage of stagesOf(only)) {
-    const length = stage.part === 'registry' ? size.registry.rounds : 1;
-    for (const program of Array.from({ length }, () => programs).flat()) {
+  for (const stage of stages) {
+    for (const program of Array.from({ length: stage.rounds }, () => programs).flat()) {
       const kept = !stage.part && keep ? resolve(keep, `${program.name}-${size.hugeKeys}`) : undefined;
       log(`${stage.name}: ${program.name}`);
       const cluster = await startCluster(program, stage.nodes, firstPort, kept);
@@ -105,7 +126,7 @@ async function against(
   return comparison(other.results, own.results);
 }
 
-function chosenPrograms(names: readonly string[], server: string): Program[] {
+export function chosenPrograms(names: readonly string[], server: string): Program[] {
   return names.map((name) => {
     if (name === 'muster') return musterProgram(server);
     if (name !== 'etcd') throw new Error(`no program ${name}; there are: muster, etcd`);

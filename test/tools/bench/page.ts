@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { PAGE, updateReadme } from './readme.ts';
 
 export const HEADINGS = {
+  summary: '## Summary',
   registry: '## The registry',
   store: '## The store',
   calls: '## Calls by name',

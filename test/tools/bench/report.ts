@@ -5,7 +5,7 @@ import type { Figure, Row, Size } from './scenarios.ts';
 /** Figures of one program, by row. */
 export type Results = ReadonlyMap<string, Figure>;
 
-function amount(value: number, unit: Row['unit']): string {
+export function amount(value: number, unit: Row['unit']): string {
   if (unit === '/s') return value >= 10_000 ? `${(value / 1000).toFixed(1)} k/s` : `${value.toFixed(0)}/s`;
   if (unit === 's') return `${value.toFixed(2)} s`;
   if (unit === 'MB') return `${value.toFixed(0)} MB`;

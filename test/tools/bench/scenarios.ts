@@ -14,6 +14,7 @@ import { LARGE_ROWS, largeRegistry, REQUEST_ROWS, requests } from './registry/re
 import { SUBSCRIBER_ROWS, subscribers } from './registry/subscribers.ts';
 import { type Cluster, leaderOf, type Node, post, residentBytes, restartSeconds } from './servers.ts';
 import type { WatchKind } from './watchers.ts';
+import { measureWriteLatency, WRITE_LATENCY_ROWS } from './write-latency.ts';
 import { load, type WrkOptions } from './wrk.ts';
 
 export type Size = {
@@ -167,7 +168,7 @@ export const STORE_ROWS: readonly Row[] = [
     target: { limit: 0.5 },
   },
   rate('put3', 'JSON put, three nodes on the machine', 2.5),
-  { id: 'put3.p99', title: '- p99', unit: 'ms', target: undefined },
+  ...WRITE_LATENCY_ROWS,
   { id: 'gap', title: 'Leader killed: writes accepted again, median', unit: 'ms', target: { limit: 200 } },
   { id: 'huge.start', title: 'Huge store: restart, to the first read', unit: 's', target: { limit: 1 } },
   { id: 'huge.paged', title: 'Huge store: all keys in pages', unit: 's', target: undefined },
@@ -182,7 +183,7 @@ export const STORE_ROWS: readonly Row[] = [
 
 export const ROWS: readonly Row[] = [...REGISTRY_ROWS, ...STORE_ROWS];
 
-type Stage = {
+export type Stage = {
   readonly name: string;
   readonly nodes: number;
   /** The table that it belongs to. A stage without one is long: it runs only if it is named, and its data can be kept. */
@@ -203,6 +204,7 @@ export const STAGES: readonly Stage[] = [
   { name: 'watch', part: 'store', nodes: 1, run: watch },
   { name: 'many keys', part: 'store', nodes: 1, run: manyKeys },
   { name: 'three nodes', part: 'store', nodes: 3, run: threeNodes },
+  { name: 'write latency', part: 'store', nodes: 3, run: measureWriteLatency },
   { name: 'huge store', nodes: 1, run: hugeStore },
 ];
 
@@ -299,10 +301,10 @@ async function threeNodes(cluster: Cluster, size: Size, wrk: string): Promise<Fi
   const leader = await leaderOf(cluster);
   const puts = { ...wrkOptions(leader, size, wrk), script: 'put' as const, args: [size.keys, VALUE_BYTES] };
   const put = await warm(size, (seconds) => load({ ...puts, seconds }));
+  return [{ id: 'put3', value: put.perSecond }, ...(await measureLeaderGap(cluster, size))];
+}
+
+export async function measureLeaderGap(cluster: Cluster, size: Size): Promise<Figure[]> {
   const gaps = await leaderGaps(cluster, size.leaderKills);
-  return [
-    { id: 'put3', value: put.perSecond },
-    { id: 'put3.p99', value: put.p99Ms },
-    { id: 'gap', value: median(gaps), note: `tries: ${gaps.map((gap) => gap.toFixed(0)).join(', ')}` },
-  ];
+  return [{ id: 'gap', value: median(gaps), note: `tries: ${gaps.map((gap) => gap.toFixed(0)).join(', ')}` }];
 }

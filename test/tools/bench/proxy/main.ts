@@ -1,125 +1,169 @@
 /**
- * `node test/tools/bench/proxy/main.ts [--write] [--rounds n]`
+ * `node test/tools/bench/proxy/main.ts [--write] [--only http,unary,small,large] [--rounds n] [--seconds n] [--envoy path | --against folder]`
  *
- * Measures the CPU time that a request costs in the packed `musterd proxy` and in Envoy with one worker. With `--write` the result goes
- * into `docs/benchmarks.md`.
+ * Measures the CPU time and the memory of the packed `musterd proxy`, beside Envoy or beside the proxy of another installed checkout.
+ * With `--write` the result goes into `docs/benchmarks.md`.
  */
-import { execFile, fork } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
-import { parseArgs, promisify } from 'node:util';
+import { parseArgs } from 'node:util';
 import { connect } from '@muster/sdk';
-import { NAMES } from '../../../../apps/dev/src/release/published.ts';
-import { temporaryDirectory } from '../../../support/at-exit.ts';
-import { Child } from '../../../support/child.ts';
-import { debianProgram } from '../../../support/debian.ts';
+import { ROOT } from '../../../../apps/dev/src/repository.ts';
 import { startMuster } from '../../../support/muster.ts';
-import { install } from '../../../support/npm.ts';
-import { packed } from '../../../support/packed.ts';
-import { freePorts } from '../../../support/ports.ts';
 import { findEnvoy } from '../../../support/python.ts';
 import { median } from '../median.ts';
 import { HEADINGS, writePart } from '../page.ts';
 import { machine } from '../report.ts';
 import { cpuSeconds, residentBytes } from '../servers.ts';
+import { LOADS, type LoadName } from './loads.ts';
+import { type Ports, type RunningProxy, SCHEMES, startEnvoy, startPackedProxy } from './proxies.ts';
 
-const { values } = parseArgs({
-  options: { write: { type: 'boolean' }, rounds: { type: 'string', default: '15' } },
-});
-const LOAD = { connections: 32, seconds: 4 };
+type Options = {
+  readonly loads: readonly LoadName[];
+  /** The rounds that count, for each load and proxy. */
+  readonly rounds: number;
+  /** The length of a round. */
+  readonly seconds: number;
+  /** The path of Envoy. Default: the one of `npm run setup:interop`. */
+  readonly envoy?: string | undefined;
+  /** The installed checkout whose proxy takes Envoy's place. */
+  readonly against?: string | undefined;
+};
 
-const cluster = await startMuster(1);
-const muster = connect({ endpoints: cluster.endpoints });
-const ports: number[] = [];
-for (const id of ['a', 'b']) {
-  const child = fork(new URL('../calls/server.child.ts', import.meta.url));
-  process.on('exit', () => child.kill());
-  const [port] = (await once(child, 'message')) as [number];
-  ports.push(port);
-  await muster.services.register({ name: 'bench', id, url: `http://127.0.0.1:${port}`, shutdown: false });
+type Cost = { readonly cpuUs: number; readonly peakMegabytes: number };
+type Comparison = {
+  readonly load: LoadName;
+  readonly own: Cost;
+  readonly peer: Cost;
+  readonly ratios: number[];
+};
+export type ProxyResults = { readonly peerName: string; readonly comparisons: readonly Comparison[] };
+
+const SAMPLE_MS = 100;
+
+async function startInstance(script: string, stack: AsyncDisposableStack): Promise<number> {
+  const child = fork(new URL(script, import.meta.url));
+  stack.defer(() => void child.kill());
+  const [port] = await once(child, 'message', { signal: AbortSignal.timeout(60_000) });
+  return port;
 }
 
-/** This is the least that Envoy needs to balance over two fixed instances. */
-function configureEnvoy(port: number): string {
-  const locate = (port_value: number) => ({ socket_address: { address: '127.0.0.1', port_value } });
-  const type = (name: string) => ({ '@type': `type.googleapis.com/envoy.extensions.filters.${name}` });
-  const routes = [{ match: { prefix: '/' }, route: { cluster: 'bench' } }];
-  const manager = {
-    ...type('network.http_connection_manager.v3.HttpConnectionManager'),
-    stat_prefix: 'bench',
-    route_config: { virtual_hosts: [{ name: 'bench', domains: ['*'], routes }] },
-    http_filters: [{ name: 'router', typed_config: type('http.router.v3.Router') }],
-  };
-  const listeners = [
-    { address: locate(port), filter_chains: [{ filters: [{ name: 'http', typed_config: manager }] }] },
-  ];
-  const endpoints = [
-    { lb_endpoints: ports.map((instancePort) => ({ endpoint: { address: locate(instancePort) } })) },
-  ];
-  const clusters = [{ name: 'bench', load_assignment: { cluster_name: 'bench', endpoints } }];
-  return JSON.stringify({ static_resources: { listeners, clusters } });
-}
+async function measureRound({ pid, ports }: RunningProxy, load: LoadName, seconds: number): Promise<Cost> {
+  const samples: number[] = [];
+  using _sampler = setInterval(() => samples.push(residentBytes(pid).anonymous), SAMPLE_MS);
 
-async function start(port: number, ...how: ConstructorParameters<typeof Child>) {
-  const [child, url] = [new Child(...how), `http://127.0.0.1:${port}/`];
-  await child.ready(async () => (await fetch(url)).json(), 60_000);
-  return { url, pid: child.process.pid as number };
-}
-
-const folder = temporaryDirectory('proxy');
-await install(folder, [await packed(NAMES.musterd)]);
-const [ownPort, envoyPort] = (await freePorts(2)) as [number, number];
-const flags = ['proxy', '--listen=0', `--upstream=bench=${ownPort}`];
-const env = { MUSTER_ENDPOINTS: cluster.endpoints.join() };
-const proxies = [
-  await start(ownPort, process.execPath, [join(folder, 'node_modules/.bin/musterd'), ...flags], { env }),
-  await start(envoyPort, findEnvoy() as string, [
-    '--concurrency',
-    '1',
-    '--disable-hot-restart',
-    '--config-yaml',
-    configureEnvoy(envoyPort),
-  ]),
-];
-
-async function measure({ url, pid }: (typeof proxies)[number]) {
   const before = cpuSeconds(pid);
-  const args = ['-t1', `-c${LOAD.connections}`, `-d${LOAD.seconds}s`, url];
-  const { stdout } = await promisify(execFile)(debianProgram('wrk') as string, args);
-  if (/Non-2xx|Socket errors/.test(stdout)) throw new Error(`requests to ${url} failed:\n${stdout}`);
-  const requests = Number(/(\d+) requests in/.exec(stdout)?.[1]);
-  return { perSecond: requests / LOAD.seconds, cpuUs: ((cpuSeconds(pid) - before) * 1e6) / requests };
+  const count = await LOADS[load].run(ports, seconds);
+  return { cpuUs: ((cpuSeconds(pid) - before) * 1e6) / count, peakMegabytes: Math.max(...samples) / 1e6 };
 }
 
-const rounds = proxies.map((): Awaited<ReturnType<typeof measure>>[] => []);
-// The round before the first warms up the compiler.
-for (let round = -1; round < Number(values.rounds); round++)
-  for (const i of round % 2 ? [0, 1] : [1, 0]) {
-    const measured = await measure(proxies[i] as (typeof proxies)[number]);
-    if (round >= 0) rounds[i]?.push(measured);
+const summarize = (rounds: readonly Cost[]): Cost => ({
+  cpuUs: median(rounds.map(({ cpuUs }) => cpuUs)),
+  peakMegabytes: Math.max(...rounds.map(({ peakMegabytes }) => peakMegabytes)),
+});
+
+async function compare(
+  own: RunningProxy,
+  peer: RunningProxy,
+  load: LoadName,
+  options: Options,
+): Promise<Comparison> {
+  console.error(`proxy: ${LOADS[load].title}`);
+  // This round warms up the compilers.
+  for (const proxy of [peer, own]) await measureRound(proxy, load, options.seconds);
+
+  const ours: Cost[] = [];
+  const theirs: Cost[] = [];
+  for (let round = 0; round < options.rounds; round++)
+    for (const proxy of round % 2 ? [peer, own] : [own, peer])
+      (proxy === own ? ours : theirs).push(await measureRound(proxy, load, options.seconds));
+
+  const ratios = ours.map(({ cpuUs }, round) => cpuUs / (theirs[round] as Cost).cpuUs);
+  return { load, own: summarize(ours), peer: summarize(theirs), ratios };
+}
+
+function startPeer({ against, envoy }: Options, endpoints: readonly string[], instances: readonly Ports[]) {
+  if (against) return startPackedProxy('the other checkout', against, endpoints);
+
+  const program = envoy ?? findEnvoy();
+  if (!program) throw new Error('Envoy is not installed: run `npm run setup:interop`, or give --envoy');
+  return startEnvoy(program, instances);
+}
+
+export async function measureProxies(options: Options): Promise<ProxyResults> {
+  await using stack = new AsyncDisposableStack();
+  const { endpoints } = stack.adopt(await startMuster(1), (cluster) => cluster.close());
+  await using muster = connect({ endpoints });
+
+  const instances: Ports[] = [];
+  for (const id of ['a', 'b']) {
+    const ports = {
+      http: await startInstance('../calls/server.child.ts', stack),
+      grpc: await startInstance('grpc-server.child.ts', stack),
+    };
+    instances.push(ports);
+    for (const name of SCHEMES)
+      await muster.services.register({
+        name,
+        id,
+        url: `${name}://127.0.0.1:${ports[name]}`,
+        ttl: '1h',
+        shutdown: false,
+      });
   }
 
-const [own = [], envoy = []] = rounds;
-const ratios = own.map(({ cpuUs }, i) => cpuUs / (envoy[i]?.cpuUs as number));
-const rows = ['`musterd proxy`', 'Envoy 1.40.0'].map((name, i) => {
-  const summarize = (what: 'perSecond' | 'cpuUs') =>
-    median((rounds[i] ?? []).map((round) => round[what])).toFixed(0);
-  const megabytes = (residentBytes(proxies[i]?.pid as number).all / 1e6).toFixed(0);
-  return `| ${name} | ${summarize('perSecond')} | ${summarize('cpuUs')} | ${megabytes} |`;
-});
-const text = `${HEADINGS.proxy}
+  await using peer = await startPeer(options, endpoints, instances);
+  await using own = await startPackedProxy('Muster', ROOT, endpoints);
+  const comparisons: Comparison[] = [];
+  for (const load of options.loads) comparisons.push(await compare(own, peer, load, options));
+  return { peerName: peer.name, comparisons };
+}
 
-\`wrk\` sends GET requests over ${LOAD.connections} connections to two instances that answer at once. Each proxy serves them on one thread, and its
-CPU time includes all its other threads. Written by \`node test/tools/bench/proxy/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node
+function formatRow({ load, own, peer, ratios }: Comparison): string {
+  const cpu = [own, peer].map(({ cpuUs }) => Number(cpuUs.toPrecision(3)));
+  const ratio = `${median(ratios).toFixed(2)} x (${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`;
+  const memory = [own, peer].map(({ peakMegabytes }) => peakMegabytes.toFixed(0));
+  return `| ${[LOADS[load].title, ...cpu, ratio, ...memory].join(' | ')} |`;
+}
+
+/** Returns the proxy's section of the page. */
+export function formatProxies({ peerName, comparisons }: ProxyResults, { rounds, seconds }: Options): string {
+  return `${HEADINGS.proxy}
+
+\`wrk\` and \`h2load\` keep 32 calls in flight to two instances that answer at once. A stream flows from the instance to the caller. Each proxy
+serves on one thread, and its CPU time includes all its other threads. Measured by \`test/tools/bench/proxy/main.ts\` on ${new Date().toISOString().slice(0, 10)}, with Node
 ${process.versions.node} on ${machine()}.
 
-| proxy | requests/s | CPU for each request, µs | resident afterwards, MB |
-| --- | --- | --- | --- |
-${rows.join('\n')}
+| what | CPU of Muster, µs | of ${peerName} | ratio | peak memory of Muster, MB | of ${peerName} |
+| --- | --- | --- | --- | --- | --- |
+${comparisons.map(formatRow).join('\n')}
 
-A request costs **${median(ratios).toFixed(2)} x** Envoy's CPU time, as the median of ${values.rounds} paired rounds of ${LOAD.seconds} s, which ranged from ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}.
+CPU times and ratios are medians of ${rounds} paired rounds of ${seconds} s, with the range in brackets. One process of each proxy serves the rows in this
+order. Its memory is resident memory without the pages of files, which processes share.
 `;
-console.log(text);
-if (values.write) writePart('proxy', text);
-await cluster.close();
-process.exit(0);
+}
+
+async function main(): Promise<void> {
+  const names = Object.keys(LOADS).join();
+  const { values } = parseArgs({
+    options: {
+      write: { type: 'boolean' },
+      only: { type: 'string', default: names },
+      rounds: { type: 'string', default: '3' },
+      seconds: { type: 'string', default: '5' },
+      envoy: { type: 'string' },
+      against: { type: 'string' },
+    },
+  });
+  const loads = values.only.split(',') as LoadName[];
+  if (!loads.every((load) => load in LOADS)) throw new Error(`--only takes some of ${names}`);
+  if (values.write && (values.against || values.only !== names))
+    throw new Error('the page shows all loads beside Envoy, so --write takes neither --only nor --against');
+
+  const options = { ...values, loads, rounds: Number(values.rounds), seconds: Number(values.seconds) };
+  const text = formatProxies(await measureProxies(options), options);
+  console.log(text);
+  if (values.write) writePart('proxy', text);
+}
+
+if (import.meta.main) await main();

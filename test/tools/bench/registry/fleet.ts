@@ -75,6 +75,14 @@ export async function measureFleet(cluster: Cluster, size: Size): Promise<Figure
   ];
 }
 
+/** Measures only the start of `measureFleet`. */
+export async function measureFleetStart(cluster: Cluster, size: Size): Promise<Figure[]> {
+  await using fleet = await forkOnCluster(cluster, size.fleet.clients, size);
+  const empty = readUsage(cluster);
+  await fleet.start();
+  return [{ id: 'fleet.start', value: readUsage(cluster).cpu - empty.cpu }];
+}
+
 /** Only Muster runs this stage. */
 export async function measureLargeFleet(cluster: Cluster, size: Size): Promise<Figure[]> {
   if (!cluster.program.hasV1) return [];

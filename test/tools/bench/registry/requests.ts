@@ -71,6 +71,16 @@ export async function requests(cluster: Cluster, size: Size, wrk: string): Promi
   return Object.entries(values).map(([id, value]) => ({ id, value }));
 }
 
+/** Measures only the registrations and the lookups of `requests`. */
+export async function measureLookups(cluster: Cluster, size: Size, wrk: string): Promise<Figure[]> {
+  const { services } = size.registry;
+  await using client = new Client(cluster, size, wrk);
+  return [
+    { id: 'register', value: await client.fill(services) },
+    { id: 'lookup', value: await client.rate(client.work.lookup, services) },
+  ];
+}
+
 export async function largeRegistry(cluster: Cluster, size: Size, wrk: string): Promise<Figure[]> {
   if (!cluster.program.hasV1) return [];
   const services = size.registry.manyServices;

@@ -18,16 +18,24 @@ export const SUBSCRIBER_ROWS: readonly Row[] = [
   { id: 'subscribers.grpc', title: "- with etcd's subscribers on gRPC", unit: 'ms', target: undefined },
 ];
 
+async function measureP99Ms(
+  { nodes }: Cluster,
+  size: Size,
+  protocol: SubscriberSettings['protocol'],
+): Promise<number> {
+  const settings: SubscriberSettings = { ...size.subscribers, port: (nodes[0] as Node).port, protocol };
+  await using child = await forkClients(new URL('subscribers.child.ts', import.meta.url), settings);
+  return await child.ask<number>('measure');
+}
+
+export async function measureWebSockets(cluster: Cluster, size: Size): Promise<[Figure]> {
+  const protocol = cluster.program.hasV1 ? 'v1' : 'json';
+  return [{ id: 'subscribers.p99', value: await measureP99Ms(cluster, size, protocol) }];
+}
+
 /** Muster's subscribers use `/v1/watch` in both rows, as its SDK does. */
-export async function subscribers({ nodes, program }: Cluster, size: Size): Promise<Figure[]> {
-  const p99Ms = async (protocol: SubscriberSettings['protocol']): Promise<number> => {
-    const settings: SubscriberSettings = { ...size.subscribers, port: (nodes[0] as Node).port, protocol };
-    await using child = await forkClients(new URL('subscribers.child.ts', import.meta.url), settings);
-    return await child.ask<number>('measure');
-  };
-  const native = await p99Ms(program.hasV1 ? 'v1' : 'grpc');
-  return [
-    { id: 'subscribers.p99', value: program.hasV1 ? native : await p99Ms('json') },
-    { id: 'subscribers.grpc', value: native },
-  ];
+export async function subscribers(cluster: Cluster, size: Size): Promise<Figure[]> {
+  const grpc = cluster.program.hasV1 ? undefined : await measureP99Ms(cluster, size, 'grpc');
+  const [webSockets] = await measureWebSockets(cluster, size);
+  return [webSockets, { id: 'subscribers.grpc', value: grpc ?? webSockets.value }];
 }
