@@ -1,17 +1,16 @@
 import { AsyncResource } from 'node:async_hooks';
 import { type Chance, longTimers } from '@muster/base';
-import { GrpcCode, instanceIdentity, isServing, type Routing } from '@muster/contract';
+import { instanceIdentity, isServing, type Routing } from '@muster/contract';
 import { closedError, Listeners, MusterError, type Off } from '@muster/contract/client';
 // Bun replaces the bare name `undici` with a module of its own, whose dispatchers lack their methods.
 import { Dispatcher } from 'undici/index.js';
-import { LONG_MS } from './attempt/attempt.ts';
 import type { Call, Upstream } from './attempt/call.ts';
 import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
 import { type ConnectionOptions, Connections } from './attempt/connections.ts';
 import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
 import { Drains } from './attempt/drains.ts';
-import { GRPC_STATUSES } from './attempt/response-progress.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
+import { TrackedCall } from './attempt/tracked-call.ts';
 import type { TrafficMeter } from './attempt/traffic-meter.ts';
 import { WaitQueue } from './attempt/wait-queue.ts';
 import { ProbeBudget } from './load/load-meter.ts';
@@ -274,28 +273,15 @@ export class ServicePool extends Dispatcher implements Upstream {
     return target.instance;
   }
 
-  /** Counts a gRPC call of a client that connects by itself. The result takes the call's status. The balancer learns nothing. */
+  /** Counts a gRPC call of a client that connects by itself. The balancer learns nothing. */
   track(to: Pick<Instance, 'id' | 'lane'>, path: string, getHeader: RoutedRequest['getHeader']) {
-    const { clock } = this;
-    const sinceMs = this.clock.nowMs();
     const target = this.#balancer.get(instanceIdentity({ ...to, service: this.#name }));
     const meter = target && this.meter;
     const operation = this.#operations.find('POST', path, true);
     const subset = this.router?.route({ method: '', path, affinity: undefined, getHeader }, this.#isServing);
     const isRandom = !target?.isRemote && !subset?.isPinned;
 
-    const unwatch = meter?.watch(() => {
-      const isLong = operation.isOverdue(clock.nowMs() - sinceMs - LONG_MS);
-      if (isLong) meter.record(target, operation.name, 'pending', undefined, isRandom);
-      return isLong;
-    });
-
-    return (code: number): void => {
-      unwatch?.();
-      if (code === GrpcCode.OK) operation.addLatency(clock.nowMs() - sinceMs);
-      const status = code === GrpcCode.CANCELLED ? 'cancelled' : (GRPC_STATUSES[code] ?? 'UNKNOWN');
-      meter?.record(target, operation.name, status, clock.nowMs() - sinceMs, isRandom);
-    };
+    return new TrackedCall({ clock: this.clock, meter, target, operation, isRandom });
   }
 
   /**

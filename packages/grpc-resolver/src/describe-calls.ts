@@ -3,11 +3,21 @@
  * replace the channel's timeouts and retry rules, and a call that has to wait reaches it in the context of another.
  */
 import { Channel, type Metadata, type MetadataOptions } from '@grpc/grpc-js';
-import type { Client } from '@muster/sdk';
+import type { Client, LowLevelView } from '@muster/sdk';
 
 type Lanes = Pick<Client, 'getLane' | 'lowLevel'>;
-/** All copies of a call's metadata share these options. The policy sets `rewrite`, which changes the response's metadata. */
-export type CallOptions = MetadataOptions & { path?: string; rewrite?: (response: Metadata) => void };
+type Listener = Parameters<ReturnType<Channel['createCall']>['start']>[1];
+export type TrackedAttempt = ReturnType<LowLevelView['track']>;
+
+/** All copies of a call's metadata share these options. */
+export type CallOptions = MetadataOptions & {
+  path?: string;
+  /** The policy sets this. It changes the response's metadata. */
+  rewrite?: (response: Metadata) => void;
+  /** The policy keeps here the attempts that have not failed. They learn of the response, which a policy cannot see. */
+  attempts?: Set<TrackedAttempt>;
+};
+
 const schemes = new Map<string, Lanes>();
 
 export function describeCalls(scheme: string, muster: Lanes): void {
@@ -25,6 +35,25 @@ function writeLane(metadata: Metadata, muster: Lanes, lane: string): boolean {
   return headers.traceparent !== undefined;
 }
 
+function observeResponse(listener: Listener, options: CallOptions): Listener {
+  return {
+    onReceiveMetadata(response) {
+      for (const attempt of options.attempts ?? []) attempt.recordHeaders();
+      options.rewrite?.(response);
+      listener.onReceiveMetadata(response);
+    },
+    onReceiveMessage(message) {
+      for (const attempt of options.attempts ?? []) attempt.recordMessage();
+      listener.onReceiveMessage(message);
+    },
+    onReceiveStatus(status) {
+      for (const attempt of options.attempts ?? []) attempt.end(status.code);
+      options.attempts?.clear();
+      listener.onReceiveStatus(status);
+    },
+  };
+}
+
 function wrapCreateCall(): void {
   const { createCall } = Channel.prototype;
   Channel.prototype.createCall = function (path, ...rest) {
@@ -35,15 +64,10 @@ function wrapCreateCall(): void {
     const start = call.start.bind(call);
     call.start = (given, listener) => {
       const metadata = given.clone();
-      const options: CallOptions = { ...given.getOptions(), path };
+      const options: CallOptions = { ...given.getOptions(), path, attempts: new Set() };
       metadata.setOptions(options);
       const isInLane = writeLane(metadata, muster, lane);
-      const receive = listener.onReceiveMetadata.bind(listener);
-      listener.onReceiveMetadata = (response) => {
-        options.rewrite?.(response);
-        receive(response);
-      };
-      start(metadata, listener);
+      start(metadata, observeResponse(listener, options));
 
       // New Relic appends its headers within `start`. grpc-js sends its private copy of the metadata only after this tick.
       const copy = (call as { metadata?: Metadata | null }).metadata;

@@ -1,6 +1,13 @@
-import { type ChannelOptions, connectivityState, experimental, type ServiceConfig } from '@grpc/grpc-js';
+import {
+  type ChannelOptions,
+  connectivityState,
+  experimental,
+  type Metadata,
+  type ServiceConfig,
+  status,
+} from '@grpc/grpc-js';
 import type { ServiceView } from '@muster/sdk';
-import { type CallOptions, toRequest } from './describe-calls.ts';
+import { type CallOptions, type TrackedAttempt, toRequest } from './describe-calls.ts';
 import { type MusterEndpoint, toEndpoint } from './endpoints.ts';
 
 const { CONNECTING, IDLE, READY, TRANSIENT_FAILURE } = connectivityState;
@@ -23,6 +30,22 @@ const toKey = (endpoint: MusterEndpoint) =>
   `${endpoint.lane ?? ''} ${endpoint.cluster ?? ''} ${experimental.endpointToString(endpoint)}`;
 const rank = ({ cluster, isLastResort }: MusterEndpoint) => (isLastResort ? 2 : 0) + (cluster ? 1 : 0);
 const isReady = ({ policy }: Leaf) => policy.getConnectivityState() === READY;
+
+/** Returns the hooks that count an attempt as traffic. A success ends with its call, because its last message arrives after `onCallEnded`. */
+function trackAttempt(view: ServiceView, endpoint: MusterEndpoint, metadata: Metadata) {
+  const { attempts } = metadata.getOptions() as CallOptions;
+  let attempt: TrackedAttempt;
+
+  return {
+    onCallStarted() {
+      attempt = view.lowLevel.track(endpoint, toRequest(metadata));
+      attempts?.add(attempt);
+    },
+    onCallEnded(code: status) {
+      if (code !== status.OK && attempts?.delete(attempt)) attempt.end(code);
+    },
+  };
+}
 
 /** The policy of a service that has rules, lanes or remote instances. It keeps the connections, and the view picks the instance for each call. */
 class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
@@ -99,9 +122,7 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
       response.get(session?.responseHeader ?? '').forEach((line, at, lines) => {
         if (session && typeof line === 'string') lines[at] = session.addPrefix(line, endpoint);
       });
-    let end: ((status: number) => void) | undefined;
-    const onCallStarted = () => (end = view.lowLevel.track(endpoint, toRequest(call.metadata)));
-    return { ...policy.getPicker().pick(call), onCallStarted, onCallEnded: (status) => end?.(status) };
+    return { ...policy.getPicker().pick(call), ...trackAttempt(view, endpoint, call.metadata) };
   }
 
   #connect(endpoint: MusterEndpoint): Leaf {

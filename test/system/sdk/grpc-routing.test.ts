@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
 import { registerResolver } from '@muster/grpc-resolver';
 import { connect } from '@muster/sdk';
-import { putLanes, putRules, send } from '@muster/sdk/admin';
+import { getTraffic, putLanes, putRules, send } from '@muster/sdk/admin';
 import { awaitCallers, changeRulesUnderLoad, countAnswers, setRoutes } from '../../support/routing.ts';
 import { until } from '../../support/until.ts';
 import { setUpStage } from '../proxy/stage.ts';
@@ -162,6 +162,29 @@ describe('gRPC', () => {
     await assert.rejects(WAYS.resolver('lonely')(), {
       code: grpc.status.UNAVAILABLE,
       details: /no instance of lonely/,
+    });
+  });
+
+  test('counts a stream as traffic without waiting for its end', async () => {
+    const server = await addInstance('feed', { version: '1' });
+    const follow: grpc.handleServerStreamingCall<string, string> = (call) => {
+      for (const message of ['a', 'b']) call.write(message);
+    };
+    server.register('/Shop/follow', follow, encode, decode, 'serverStream');
+    await setRoutes(stage.muster, 'feed', [{ to: [{ version: '1' }] }]);
+
+    const client = new grpc.Client('muster:///feed', grpc.credentials.createInsecure());
+    const stream = client.makeServerStreamRequest('/Shop/follow', encode, decode, 'x');
+    stream.on('error', () => {}).resume();
+    closers.push(() => client.close());
+    await WAYS.resolver('feed')();
+
+    await until(async () => {
+      const { body } = await send(stage.muster, getTraffic({ service: 'feed', by: 'version' }));
+      assert.deepEqual(
+        body.rows.map(({ calls, errors }) => ({ calls, errors })),
+        [{ calls: 2, errors: 0 }],
+      );
     });
   });
 

@@ -81,7 +81,7 @@ export type ViewEvents = CommonViewEvents & {
 
 /** What a client that sends its own requests to the result of `pick` needs from a view. */
 export interface LowLevelView {
-  /** Counts a gRPC call as traffic. Call the result with the number of the call's status when the call ends. */
+  /** Counts a gRPC call as traffic. Tell the result what happens to the call. */
   track(
     to: Pick<Instance, 'id' | 'lane'>,
     call: {
@@ -90,7 +90,14 @@ export interface LowLevelView {
       /** The call's headers, by lowercase name. */
       readonly headers: object;
     },
-  ): (status: number) => void;
+  ): {
+    /** Call this when the response's headers arrive. */
+    recordHeaders(): void;
+    /** Call this for each message of the response. A call with several is a stream, which is timed to its headers. */
+    recordMessage(): void;
+    /** Call this once, with the number of the call's gRPC status. */
+    end(status: number): void;
+  };
   /** Tells how to remove and add a session's prefix, if the rules have `affinity`. Names of headers are in lowercase. */
   readSession(headers: Readonly<Record<string, string>>): Session | undefined;
 }
