@@ -6,10 +6,10 @@ import { connect } from '@muster/sdk';
 import { CutProxy } from '../../support/cut-proxy.ts';
 import { base64, post } from '../../support/etcd-json.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
-import { SEED } from '../../support/stress.ts';
+import { IS_STRESS, SEED, scaleRuns } from '../../support/stress.ts';
 
-const REVISIONS = 3001;
-const CUTS = 100;
+const REVISIONS = scaleRuns(3001);
+const CUTS = IS_STRESS ? 100 : 25;
 
 test(`${REVISIONS} revisions through ${CUTS} cuts, a compaction and a leader change (SEED=${SEED})`, async (t) => {
   const prng = new Prng(SEED);
@@ -34,11 +34,11 @@ test(`${REVISIONS} revisions through ${CUTS} cuts, a compaction and a leader cha
       );
       assert.equal(keys.length, 2, `revision ${batch.revision} came torn`);
       seen.push(batch.revision);
-      if (!compacted && seen.length > 1000) {
+      if (!compacted && seen.length > REVISIONS / 3) {
         compacted = true;
-        await post(cluster.endpoints[0] as string, '/v3/kv/compaction', { revision: first + 500 });
+        await post(cluster.endpoints[0] as string, '/v3/kv/compaction', { revision: first + Math.floor(REVISIONS / 6) });
       }
-      if (!leaderKilled && seen.length > 1500) {
+      if (!leaderKilled && seen.length > REVISIONS / 2) {
         leaderKilled = true;
         await killLeader(cluster);
       }

@@ -9,7 +9,7 @@ import { IS_STRESS } from '../../support/stress.ts';
 
 /** These tests depend most on Node's own HTTP, sockets and asynchronous context. */
 const ALWAYS =
-  /^(?:test\/system\/(?:proxy\/(?!(?:run|routing|clusters)\.)|sdk\/(?:agent|app-server|calls|http2)\.)|packages\/calls\/src\/(?:attempt|transport)\/)/;
+  /^(?:test\/system\/(?:proxy\/(?:http|grpc|tcp|drain|[\w-]*logins)\.|sdk\/(?:agent|app-server|calls|http2)\.)|packages\/calls\/src\/(?:attempt|transport)\/)/;
 const IN_STRESS =
   /^(?:test\/(?:system\/(?:proxy|sdk)|interop\/proxy\/differential)|packages\/(?:calls|sdk|proxy|grpc-resolver))\//;
 const RUN_FILE = fileURLToPath(new URL('run-file.mjs', import.meta.url));
