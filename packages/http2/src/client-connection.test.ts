@@ -160,6 +160,14 @@ test('a small request leaves as two frames', async (t) => {
   assert.deepEqual(flags, [Flag.END_HEADERS, END]);
 });
 
+test('an empty body ends with a DATA frame, as gRPC demands', async (t) => {
+  const { frames, request } = await connect(t);
+  request({ hasBody: true }).stream.end();
+  await nextIteration();
+
+  assert.partialDeepStrictEqual(frames.at(-1), { type: FrameType.DATA, flags: END, streamId: 1 });
+});
+
 test("a program's headers are adapted to HTTP/2, or refused", () => {
   const given = ['X-A', ['1', 2], 'Connection', 'close', 'Host', 'a', 'TE', 'gzip', 'x-b', undefined];
   assert.deepEqual(

@@ -8,10 +8,13 @@ import { Http2Code, Setting, UINT31_MAX } from './protocol.ts';
 
 /** A connection whose window has been closed for this long gets no further requests, whose bodies would wait behind a slow reader. */
 const BLOCKED_MS = 100;
+/** A connection is replaced after this many resets. Servers guard against more by closing it, with the calls of all who share it. */
+const RESETS_MAX = 500;
 
 /** The client's side of one connection. It takes requests once it has emitted `ready`. */
 export class ClientConnection extends Http2Connection<ClientStream> {
   #isDraining = false;
+  #resets = 0;
 
   /** The socket may still be connecting. */
   constructor(socket: Socket, options: ConnectionOptions) {
@@ -36,6 +39,8 @@ export class ClientConnection extends Http2Connection<ClientStream> {
 
     const stream = new ClientStream(this, id, request, listener);
     this.writer.writeFields(id, request.fields, !request.hasBody);
+    // gRPC demands that a request ends with a DATA frame, even if it has no message.
+    this.writer.seal();
     this.addStream(stream);
     if (id === UINT31_MAX) this.drain();
     return stream;
@@ -45,6 +50,13 @@ export class ClientConnection extends Http2Connection<ClientStream> {
   drain(): void {
     this.#isDraining = true;
     if (this.isIdle) this.noteIdle();
+  }
+
+  /** @internal */
+  override resetStream(id: number, code: number): void {
+    this.#resets++;
+    if (this.#resets === RESETS_MAX) this.#isDraining = true;
+    super.resetStream(id, code);
   }
 
   protected get lastAcceptedId(): number {

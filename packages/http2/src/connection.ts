@@ -41,6 +41,8 @@ export type ConnectionOptions = {
   readonly streamWindow: WindowSizes;
   /** Shorter DATA frames count as control frames, whose rate is limited, unless they end their stream. */
   readonly dataBytesMin: number;
+  /** This many control frames on streams, such as resets, may come every 10 seconds beyond that rate. The default is 0. */
+  readonly streamFrameBurst?: number;
   /** Is charged for partial frames, unread bodies and output that the kernel has not taken. */
   readonly budget: MemoryBudget;
   /** Schedules work for single streams, thousands of which can resume or end at one moment. */
@@ -122,6 +124,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
       bytesSent: () => this.writer.totalBytes,
       nowMs: () => performance.now(),
       dataBytesMin: options.dataBytesMin,
+      streamFrameBurst: options.streamFrameBurst,
     });
     this.#deadline = setTimeout(() => this.#timeOut(), options.prefaceTimeoutMs);
 

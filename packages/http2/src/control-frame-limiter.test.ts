@@ -68,6 +68,26 @@ describe('frames that only manage a connection', () => {
     assert.deepEqual(leaving, [], 'thousands of watches that end together');
   });
 
+  it('may come on streams in one burst every ten seconds, where that is allowed', () => {
+    let nowMs = 0;
+    const control = new ControlFrameLimiter({
+      dataBytesMin: 1,
+      streamFrameBurst: 5000,
+      bytesSent: () => 0,
+      nowMs: () => nowMs,
+    });
+    const reset = { type: TYPE.reset, flags: 0, streamId: 1, payload: Buffer.alloc(4) };
+    const sendResets = (count: number) => {
+      for (let i = 0; i < count; i++) control.count(reset, 0);
+    };
+
+    sendResets(5000);
+    nowMs += 10_000;
+    sendResets(5000);
+    nowMs += 9999;
+    assert.throws(() => sendResets(2000), { code: ENHANCE_YOUR_CALM });
+  });
+
   it('do not include the resets of calls that have waited, as those for a lock at a gateway', () => {
     const reset = http2Frame(TYPE.reset, 0, 1, Buffer.alloc(4));
     assert.deepEqual(

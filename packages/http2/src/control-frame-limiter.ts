@@ -16,10 +16,14 @@ const SETTINGS_WEIGHT = 20;
 const STREAMS_PER_WEIGHT = 250;
 /** The most that a mistake makes the server send: a status and a reset. */
 const MISTAKE_ANSWER_BYTES = 36;
+/** A peer may send another burst of frames on its streams after this time. */
+const BURST_PERIOD_MS = 10_000;
 
 type LimitedConnection = {
   /** Shorter DATA frames count too, unless they end their stream. */
   readonly dataBytesMin: number;
+  /** This many frames on streams are not counted in each period. The default is 0. */
+  readonly streamFrameBurst?: number | undefined;
   bytesSent(): number;
   nowMs(): number;
 };
@@ -35,6 +39,8 @@ export class ControlFrameLimiter {
   #sinceMs: number;
   #sentBefore = 0;
   #creditBytes = 0;
+  #burstFramesLeft = 0;
+  #burstSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(connection: LimitedConnection) {
     this.#connection = connection;
@@ -45,7 +51,7 @@ export class ControlFrameLimiter {
    * Counts any frame that neither starts a request nor carries its data. Throws `ConnectionError` beyond the limit.
    * `openedMs` is when the frame's stream was opened, if it is open. It is needed only for a reset.
    */
-  count({ type, flags, payload }: Frame, openStreams: number, openedMs?: number): void {
+  count({ type, flags, streamId, payload }: Frame, openStreams: number, openedMs?: number): void {
     if (type === FrameType.HEADERS) return;
     // Calls that wait have earned nothing and may end together. The limit on open calls bounds the rate of these resets.
     const isOpenReset = type === FrameType.RST_STREAM && openedMs !== undefined;
@@ -55,6 +61,8 @@ export class ControlFrameLimiter {
       (payload.length >= this.#connection.dataBytesMin || (flags & Flag.END_STREAM) !== 0)
     )
       return;
+    if (streamId !== 0 && this.#admitToBurst()) return;
+
     const isAnswered = (flags & Flag.ACK) === 0;
     if (type === FrameType.SETTINGS)
       this.#add(SETTINGS_WEIGHT + openStreams / STREAMS_PER_WEIGHT, isAnswered ? FRAME_HEADER_BYTES : 0);
@@ -66,6 +74,20 @@ export class ControlFrameLimiter {
   /** Counts a stream that this side has ended for a violation of the protocol. Throws `ConnectionError` beyond the limit. */
   countMistake(): void {
     this.#add(1, MISTAKE_ANSWER_BYTES);
+  }
+
+  #admitToBurst(): boolean {
+    const { streamFrameBurst } = this.#connection;
+    if (!streamFrameBurst) return false;
+
+    if (this.#burstFramesLeft === 0) {
+      const nowMs = this.#connection.nowMs();
+      if (nowMs - this.#burstSinceMs < BURST_PERIOD_MS) return false;
+      this.#burstSinceMs = nowMs;
+      this.#burstFramesLeft = streamFrameBurst;
+    }
+    this.#burstFramesLeft--;
+    return true;
   }
 
   /** `answerBytes` are what this side sends in return, which earn the peer nothing. */

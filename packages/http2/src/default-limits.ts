@@ -6,6 +6,8 @@ import { WINDOW_DEFAULT } from './protocol.ts';
 export const DEFAULT_LIMITS: Omit<ConnectionOptions, 'prefaceTimeoutMs'> = {
   streamWindow: { initial: WINDOW_DEFAULT, max: 2 ** 20 },
   dataBytesMin: 1,
+  // Each of 10,000 calls may widen its window, and then reach a short deadline.
+  streamFrameBurst: 20_000,
   budget: new MemoryBudget(512 * 2 ** 20),
   later(work) {
     const immediate = setImmediate(work);

@@ -60,6 +60,11 @@ export class FrameWriter {
     else this.write(FrameType.DATA, Flag.END_STREAM, streamId, NO_BYTES);
   }
 
+  /** Keeps `endStream` from changing the frames that have been written so far. */
+  seal(): void {
+    this.#latest = undefined;
+  }
+
   /** Writes a field block, in several frames if it is long. */
   writeFields(streamId: number, fields: Buffer, endsStream: boolean): void {
     let rest = this.owesTableSize ? Buffer.concat([NO_TABLE, fields]) : fields;

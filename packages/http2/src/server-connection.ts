@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { addRecent, HASHED_CHARS_MAX } from '@muster/base';
+import { HASHED_CHARS_MAX } from '@muster/base';
 import { type ConnectionOptions, Http2Connection } from './connection.ts';
 import type { FieldBlock } from './field-block.ts';
 import { encodeFields, type Field } from './hpack.ts';
@@ -9,8 +9,6 @@ import { ServerStream } from './server-stream.ts';
 
 /** Reading pauses while this much output is unsent. Only headers and acknowledgements can pile up that far. */
 const UNSENT_BYTES_MAX = 1024 * 1024;
-/** Frames that cross a reset are ignored for this many of the most recently reset streams. */
-const RESETS_REMEMBERED = 256;
 /** After an orderly shutdown the kernel gets this long to take the last frames, which may end a large response. */
 const DRAIN_MS = 30_000;
 
@@ -27,7 +25,8 @@ export type ServerOptions = ConnectionOptions & {
 /** The server's side of one connection. */
 export class ServerConnection extends Http2Connection<ServerStream> {
   readonly #options: ServerOptions;
-  readonly #recentResets = new Set<number>();
+  /** The highest id that this side has reset. Frames on closed streams up to it are ignored, because thousands can cross their resets. */
+  #resetIdMax = 0;
   /** Streams with higher ids are ignored, because the client has been told so with a GOAWAY. */
   #acceptedIdMax = UINT31_MAX;
   #isReadingPaused = false;
@@ -61,7 +60,7 @@ export class ServerConnection extends Http2Connection<ServerStream> {
 
   /** @internal */
   override resetStream(id: number, code: number): void {
-    addRecent(this.#recentResets, id, RESETS_REMEMBERED);
+    this.#resetIdMax = Math.max(this.#resetIdMax, id);
     super.resetStream(id, code);
   }
 
@@ -84,7 +83,7 @@ export class ServerConnection extends Http2Connection<ServerStream> {
   }
 
   protected isAbandoned(id: number): boolean {
-    return id > this.#acceptedIdMax || this.#recentResets.has(id);
+    return id > this.#acceptedIdMax || id <= this.#resetIdMax;
   }
 
   /** A client's GOAWAY changes nothing, because the server opens no streams. */

@@ -157,8 +157,8 @@ export abstract class Http2Stream<
   }
 
   /**
-   * Ends the output after its body. `fields` are its trailers, or the head of a response that has had none. Without them, headers or data
-   * that were written in the same callback carry the end, as gRPC demands of a response that has only trailers.
+   * Ends the output after its body. `fields` are its trailers, or the head of a response that has had none. Without them, data or a
+   * response's headers that were written in the same callback carry the end, as gRPC demands of a response that has only trailers.
    */
   end(fields?: Buffer): void {
     if (this.#state !== 'open') return;

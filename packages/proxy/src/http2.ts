@@ -14,6 +14,10 @@ import { countChunk } from './garbage.ts';
 import { PATIENCE_MS } from './http1.ts';
 
 const STREAMS_MAX = 10_000;
+/** A call that holds less than this is not worth charging to the budget of memory. */
+const CHARGED_BYTES_MIN = 8 * 1024;
+/** What a header's name or value takes in memory besides its text. */
+const STRING_OVERHEAD_BYTES = 32;
 const NO_TRAILERS: readonly string[] = [];
 
 /** Calls `handle` for each request on `socket`, from which the connection's preface must not have been consumed. */
@@ -22,7 +26,11 @@ export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void)
     ...DEFAULT_LIMITS,
     concurrentStreams: STREAMS_MAX,
     prefaceTimeoutMs: PATIENCE_MS,
-    onStream: (stream) => handle(new Http2Exchange(stream)),
+    onStream(stream) {
+      const exchange = new Http2Exchange(stream);
+      exchange.charge();
+      if (!exchange.isOver) handle(exchange);
+    },
   });
   socket.resume();
 }
@@ -40,9 +48,12 @@ class Http2Exchange implements Exchange {
   onCancel: Exchange['onCancel'];
   onDrain: Exchange['onDrain'];
   readonly #stream: ServerStream;
+  readonly #headerBytes: number;
+  #isCharged = false;
 
   constructor(stream: ServerStream) {
     this.#stream = stream;
+    this.#headerBytes = measureHeaders(stream.rawHeaders);
     this.method = stream.headers[':method'] as string;
     this.target = stream.headers[':path'] ?? '';
 
@@ -55,6 +66,13 @@ class Http2Exchange implements Exchange {
     stream.listener = new ExchangeListener(this);
   }
 
+  /** Charges the client for what the call keeps of its request. The budget may reset the stream at once. */
+  charge(): void {
+    const bytes = this.#headerBytes + measureHeaders(this.trailers) + (this.body?.recordedBytes ?? 0);
+    this.#isCharged ||= bytes >= CHARGED_BYTES_MIN;
+    if (this.#isCharged) this.#stream.charge(bytes);
+  }
+
   respond(status: number, { headers }: Head): void {
     if (this.isOver) return;
     this.#stream.respond(encodeHeaders([':status', String(status)], headers));
@@ -62,6 +80,8 @@ class Http2Exchange implements Exchange {
   }
 
   write(chunk: Buffer): boolean {
+    // The recording for a retry has been freed by now.
+    if (this.#isCharged) this.charge();
     return this.isOver || this.method === 'HEAD' || this.#stream.write(chunk);
   }
 
@@ -89,10 +109,12 @@ class ExchangeListener implements RequestListener {
   onData(chunk: Buffer): void {
     countChunk(chunk);
     if (!this.#exchange.isOver) this.#exchange.body?.push(chunk);
+    this.#exchange.charge();
   }
 
   onTrailers(trailers: string[]): void {
     this.#exchange.trailers = trailers;
+    this.#exchange.charge();
   }
 
   onEnd(): void {
@@ -111,6 +133,13 @@ class ExchangeListener implements RequestListener {
     this.#exchange.isOver = true;
     this.#exchange.onCancel?.();
   }
+}
+
+/** A call keeps its headers twice: as text, and encoded for the instance. */
+function measureHeaders(list: readonly string[]): number {
+  let bytes = 0;
+  for (const text of list) bytes += 2 * text.length + STRING_OVERHEAD_BYTES;
+  return bytes;
 }
 
 /** HTTP/2 may split the cookies over several headers, but HTTP/1.1 allows only one. */

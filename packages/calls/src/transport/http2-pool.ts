@@ -91,7 +91,11 @@ export class Http2Pool extends Dispatcher {
       if (connection.isIdle) connection.drain();
     });
 
-    for (const request of this.#waiting.splice(0)) this.#send(request);
+    for (const request of this.#waiting.splice(0)) {
+      // Once one request has found no room, the others need not search all connections again.
+      if (this.#waiting.length > 0) this.#waiting.push(request);
+      else this.#send(request);
+    }
     if (this.#isClosed) connection.drain();
   }
 

@@ -166,7 +166,12 @@ export class Http2Request implements ResponseListener, BodySink {
   }
 
   onClose(): void {
-    if (!this.#isOver) this.fail(explainStreamFailure(this.#stream as ClientStream, this.#connection));
+    if (this.#isOver) return;
+
+    const stream = this.#stream as ClientStream;
+    // The connection has reached a limit of the server, such as Node's `maxSessionMemory`, and further requests on it would fail too.
+    if (stream.peerResetCode === Http2Code.ENHANCE_YOUR_CALM) this.#connection.drain();
+    this.fail(explainStreamFailure(stream, this.#connection));
   }
 
   #present(headers: string[]): Buffer[] {

@@ -39,6 +39,11 @@ export class RelayedBody implements AsyncIterable<Buffer> {
     return !this.isWhole;
   }
 
+  /** The bytes that are kept for a retry. */
+  get recordedBytes(): number {
+    return this.#recording?.length ?? 0;
+  }
+
   /** Takes a chunk from the source. */
   push(chunk: Buffer): void {
     if (this.#recording && this.#recording.length + chunk.length > REPLAY_BYTES_MAX) this.release();
