@@ -7,7 +7,15 @@ import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../support/http2-fram
 import { mutateBytes, randomBytes } from './mutate.ts';
 import { answered, type Open, Tally, Violation } from './target.ts';
 
-type Draft = { type: number; flags: number; id: number; payload: Uint8Array };
+/** A frame that may still be damaged. */
+export type Draft = { type: number; flags: number; id: number; payload: Uint8Array };
+export type Request = readonly [
+  method: string,
+  path: string,
+  contentType: string,
+  body: Buffer,
+  authority?: string,
+];
 
 const grpc = (...message: number[]) => Buffer.from([0, 0, 0, 0, message.length, ...message]);
 const KEY = [0x0a, 1, 0x68];
@@ -38,32 +46,46 @@ export const openHttp2: Open = ({ clientUrl }) => {
     name: 'http2',
     tally,
     async run(prng) {
-      const socket = connect(Number(port), hostname).setNoDelay();
-      try {
-        const outcome = answered(outcomeOf(socket), 'a ping or a GOAWAY after frames of HTTP/2');
-        const [word] = await Promise.all([outcome, sendInPieces(prng, socket, conversation(prng))]);
-        tally.add(word);
-      } finally {
-        if (prng.chance(0.5)) reset(socket);
-        else socket.end();
-      }
+      tally.add(await converse(prng, connect(Number(port), hostname), REQUESTS));
     },
     close() {},
   };
 };
 
+/** Sends some of the requests, awaits `meanwhile`, and closes the socket. Resolves with `served`, or with the code of the server's GOAWAY. */
+export async function converse(
+  prng: Prng,
+  socket: Socket,
+  choices: readonly Request[],
+  meanwhile?: () => Promise<void>,
+): Promise<string> {
+  const send = async () => {
+    await sendInPieces(prng, socket.setNoDelay(), conversation(prng, choices));
+    await meanwhile?.();
+    socket.write(http2Frame(FrameType.PING, 0, 0, LAST_PING));
+  };
+  try {
+    const outcome = answered(outcomeOf(socket), 'a ping or a GOAWAY after frames of HTTP/2');
+    const [word] = await Promise.all([outcome, send()]);
+    return word;
+  } finally {
+    if (prng.chance(0.5)) reset(socket);
+    else socket.end();
+  }
+}
+
 /** Interleaves several requests with control frames, and then damages a few frames. The framing stays intact. */
-function conversation(prng: Prng): Buffer {
+function conversation(prng: Prng, choices: readonly Request[]): Buffer {
   const drafts: Draft[] = [];
   const started: Draft[][] = [];
   const requests = prng.int(1, 12);
   for (let count = 0; count < requests || started.length > 0; ) {
     if (count < requests && prng.chance(0.4)) {
-      const { head, rest } = request(prng, 1 + 2 * count++);
+      const { head, rest } = request(prng, 1 + 2 * count++, prng.pick(choices));
       drafts.push(...head);
       started.push(rest);
     } else if (count > 0 && prng.chance(0.3)) {
-      drafts.push(control(prng, 1 + 2 * prng.int(0, count - 1)));
+      drafts.push(draftControlFrame(prng, 1 + 2 * prng.int(0, count - 1)));
     } else if (started.length > 0) {
       const at = prng.int(0, started.length - 1);
       const next = started[at]?.shift();
@@ -76,18 +98,21 @@ function conversation(prng: Prng): Buffer {
     HTTP2_PREFACE,
     http2Frame(FrameType.SETTINGS, 0),
     ...drafts.map(({ type, flags, id, payload }) => http2Frame(type, flags, id, payload)),
-    http2Frame(FrameType.PING, 0, 0, LAST_PING),
   ]);
 }
 
-function request(prng: Prng, id: number): { head: Draft[]; rest: Draft[] } {
-  const [method, path, type, body] = prng.pick(REQUESTS);
+function request(
+  prng: Prng,
+  id: number,
+  [method, path, type, body, authority]: Request,
+): { head: Draft[]; rest: Draft[] } {
   const entries: [string, string][] = [
     [':method', method],
     [':scheme', 'http'],
     [':path', path],
     ['content-type', type],
   ];
+  if (authority) entries.unshift([':authority', authority]);
   if (prng.chance(0.3)) entries.push(['content-length', String(body.length)]);
   if (prng.chance(0.1)) entries.push(['expect', '100-continue']);
   if (prng.chance(0.1)) entries.push(['grpc-timeout', '1m']);
@@ -112,7 +137,7 @@ function request(prng: Prng, id: number): { head: Draft[]; rest: Draft[] } {
   return { head, rest };
 }
 
-function control(prng: Prng, id: number): Draft {
+export function draftControlFrame(prng: Prng, id: number): Draft {
   const number = prng.pick(prng.chance(0.9) ? NUMBERS.slice(1, 7) : NUMBERS);
   return prng.pick<Draft>([
     { type: FrameType.RST_STREAM, flags: 0, id, payload: uint32s(prng.int(0, 13)) },
@@ -129,7 +154,7 @@ function control(prng: Prng, id: number): Draft {
   ]);
 }
 
-function damage(prng: Prng, draft: Draft): void {
+export function damage(prng: Prng, draft: Draft): void {
   const what = prng.int(0, 7);
   if (what === 0) draft.type = prng.int(0, 11);
   else if (what === 1) draft.flags ^= 1 << prng.int(0, 5);
@@ -138,7 +163,7 @@ function damage(prng: Prng, draft: Draft): void {
   else draft.payload = mutateBytes(prng, draft.payload).subarray(0, 20_000);
 }
 
-async function sendInPieces(prng: Prng, socket: Socket, bytes: Buffer): Promise<void> {
+export async function sendInPieces(prng: Prng, socket: Socket, bytes: Buffer): Promise<void> {
   const pieceMax = prng.pick([200, 2000, bytes.length]);
   for (let at = 0; at < bytes.length && socket.writable; ) {
     const piece = bytes.subarray(at, at + prng.int(1, pieceMax));

@@ -1,13 +1,10 @@
 /** The port of `musterd proxy`. Each request has a token that its instance repeats, and no request may get another's. */
 import { once } from 'node:events';
-import { readdirSync, readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Prng } from '@muster/base';
-import { connect as connectMuster } from '@muster/sdk';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../support/http2-frames.ts';
-import { addInstance, type ProxyProcess, startProxy } from '../../support/musterd-proxy.ts';
 import { mutateBytes } from './mutate.ts';
 import {
   CUTTING_FAULTS,
@@ -18,12 +15,11 @@ import {
   SURPLUS_FAULTS,
   TOKEN,
 } from './proxy-instances.ts';
-import { answered, checkWords, type Open, Tally, Violation } from './target.ts';
+import { openProxyTarget } from './proxy-target.ts';
+import { answered, checkWords, type Open, Violation } from './target.ts';
 
 /** A mutated request may be incomplete, so its connection is left after this much silence. */
 const SILENCE_MS = 150;
-const RESIDENT_MIB_MAX = 400;
-const FILES_MAX = 500;
 const SIZES = [0, 1, 30, 30, 30, 700, 700, 4096, 4097, 20_000, 65_536, 65_537, 300_000];
 
 type Request = ReturnType<typeof createRequest>;
@@ -207,56 +203,26 @@ function runHttp2(prng: Prng, socket: Socket, requests: readonly Request[]): Pro
   return Promise.all(streams).finally(() => session.destroy());
 }
 
-/** Returns the proxy's resident memory in MiB and the number of its open files. */
-function measure({ child, checkRunning }: ProxyProcess): [number, number] {
-  checkRunning();
-  const path = `/proc/${child.process.pid}`;
-  const mib = Math.round(Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`${path}/status`, 'utf8'))?.[1]) / 1024);
-  const files = readdirSync(`${path}/fd`).length;
-  if (!(mib <= RESIDENT_MIB_MAX && files <= FILES_MAX))
-    throw new Violation(`the proxy holds ${mib} MiB and ${files} files`);
-  return [mib, files];
-}
-
-export const openProxy: Open = async ({ clientUrl }) => {
-  const muster = connectMuster({ endpoints: clientUrl });
+export const openProxy: Open = (member) => {
   const reports: string[] = [];
   const servers = [1, 2].flatMap(() => Object.entries(createInstances((text) => void reports.push(text))));
-  const instances = await Promise.all(servers.map(([name, server]) => addInstance(muster, name, server)));
-  // What a mutation has addressed to another host goes to a closed port.
-  const proxy = await startProxy(clientUrl, [], { http_proxy: 'http://127.0.0.1:1' });
-  const tally = new Tally();
-  let peaks = [0, 0];
-  const describe = tally.toString.bind(tally);
-  tally.toString = () => `${describe()}; the proxy held at most ${peaks[0]} MiB and ${peaks[1]} files`;
-  const run = async (prng: Prng) => {
+
+  return openProxyTarget(member, 'proxy', servers, async (prng, port) => {
     const id = (2 ** 32 + prng.int(0, 2 ** 32)).toString(16).slice(1);
     const services = prng.chance(0.2) ? (['sound'] as const) : (['sound', 'faulty', 'http2'] as const);
     const requests = Array.from({ length: prng.int(1, 9) }, (_, i) =>
       createRequest(prng, formatToken(id, i), services),
     );
-    const socket = connect({ port: proxy.port, host: '127.0.0.1', noDelay: true });
+    const socket = connect({ port, host: '127.0.0.1', noDelay: true });
     try {
       await once(socket, 'connect');
       const ends = prng.pick([runHttp1, runHttp1, runMutated, runHttp2])(prng, socket, requests);
-      for (const end of await answered(
-        ends,
-        requests.map((request) => `${request.method} ${request.service}${request.path}`).join(),
-      ))
-        tally.add(end);
+      const what = requests.map((request) => `${request.method} ${request.service}${request.path}`).join();
+      const words = await answered(ends, what);
       if (reports.length > 0) throw new Violation(reports.join());
-    } catch (error) {
-      // The end of a process is known later than that of its connections.
-      await Promise.race([proxy.child.exited, pause(1000)]);
-      throw error;
+      return words;
     } finally {
       socket.destroy();
-      peaks = measure(proxy).map((now, i) => Math.max(now, peaks[i] as number));
     }
-  };
-  const close = async () => {
-    await Promise.all([proxy.child.stop('SIGKILL'), muster.close()]);
-    for (const { kill } of instances) kill();
-  };
-  return { name: 'proxy', tally, run, close };
+  });
 };

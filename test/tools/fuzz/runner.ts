@@ -8,6 +8,8 @@ import { openDecoders } from './decoders.ts';
 import { openDns } from './dns.ts';
 import { openGrpc } from './grpc.ts';
 import { openHttp2 } from './http2.ts';
+import { openHttp2Clients } from './http2-clients.ts';
+import { openHttp2Instances } from './http2-instances.ts';
 import { openJson } from './json.ts';
 import { openPeer } from './peer.ts';
 import { openProxy } from './proxy.ts';
@@ -23,6 +25,8 @@ export const TARGETS: Readonly<Record<string, Open>> = {
   dns: openDns,
   decoders: openDecoders,
   proxy: openProxy,
+  'http2-clients': openHttp2Clients,
+  'http2-instances': openHttp2Instances,
 };
 
 /** The flags of the member that the targets are opened on. */
