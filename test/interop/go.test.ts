@@ -7,6 +7,7 @@ import { describe, test } from 'node:test';
 import { CertificateAuthority } from '../support/certificates.ts';
 import { Child } from '../support/child.ts';
 import { goProgram } from '../support/go.ts';
+import { runH2spec } from '../support/h2spec.ts';
 import { freePorts } from '../support/ports.ts';
 import { sampleCases } from '../support/stress.ts';
 import { startServers } from './servers.ts';
@@ -29,17 +30,6 @@ describe("etcd's Go client 3.5.0", () => {
   }
 });
 
-/**
- * Whether all that failed are cases that Muster had answered, as it may, before their mistake arrived: a busy machine may
- * stop h2spec between a request and the frame that is wrong.
- */
-function wasOvertaken(output: string): boolean {
-  const answers = output.match(/Actual: .*/g) ?? [];
-  return (
-    answers.length > 0 && answers.every((answer) => /(HEADERS|DATA|RST_STREAM) Frame \(length/.test(answer))
-  );
-}
-
 describe('h2spec 2.2.1', () => {
   const h2spec = goProgram('h2spec');
   const skip = h2spec === undefined;
@@ -60,13 +50,7 @@ describe('h2spec 2.2.1', () => {
         ['-p', `${plain}`],
         ['-p', `${secure}`, '--tls', '--insecure'],
       ]) {
-        const run = async (): Promise<string> => {
-          const tests = new Child(h2spec as string, ['--timeout', '5', ...args]);
-          await tests.exited;
-          return tests.output;
-        };
-        let output = await run();
-        for (let again = 0; again < 5 && wasOvertaken(output); again++) output = await run();
+        const output = await runH2spec(h2spec as string, args);
         assert.match(output, /145 tests, 145 passed/, output);
       }
     } finally {

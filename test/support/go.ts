@@ -26,6 +26,10 @@ const PROGRAMS = {
   'grpc-xds-1.83.2': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1"',
   'proxy-caller': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" test/tools/foreign/proxy-clients',
   'proxy-server': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" test/tools/foreign/proxy-servers',
+  'grpc-interop-client-1.83.2':
+    'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" google.golang.org/grpc/interop/client',
+  'grpc-interop-server-1.83.2':
+    'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" google.golang.org/grpc/interop/server',
   'shop-orders': 'go build -C apps/examples/polyglot-shop/orders -buildvcs=false -o "$1" .',
   'traced-service': 'go build -C test/tools/foreign/tracers -buildvcs=false -o "$1" .',
   h2spec:
