@@ -27,7 +27,7 @@ export type BaselineFault = {
 
 /** `present` has the samples of the rollout's present step. */
 export function findBaselineFault(
-  { every, share }: Rollout,
+  { every }: Rollout,
   findings: readonly Findings[],
   present: readonly Sample[],
   { warm, warming, uptimeSeconds, baselineUptimeSeconds }: Capacity,
@@ -36,7 +36,7 @@ export function findBaselineFault(
   const intervals = findings.flatMap((finding) => finding.intervals ?? []).sort((a, b) => a.ageMs - b.ageMs);
   const recent = intervals.filter(({ ageMs }) => ageMs < every * 1000);
   if (baselineUptimeSeconds === undefined) {
-    const isProven = recent.length === 0 || hasMissedMostCalls(present, share);
+    const isProven = recent.length === 0 || computeMissedRate(present) > EXCESS.down;
     return { kind: 'absent', isCanaryBetter: mayCanaryWork, isProven };
   }
 
@@ -53,17 +53,32 @@ export function findBaselineFault(
     return { kind: 'failing', isCanaryBetter: false, isProven: false };
 
   const isRestarting = baselineUptimeSeconds < Math.min(every, uptimeSeconds);
-  if (isRestarting && excess > -EXCESS.down)
+  if (isRestarting && (excess > -EXCESS.down || isAwayMoreThanCanaryFails(findings)))
     return { kind: 'restarting', isCanaryBetter: mayCanaryWork, isProven: false };
-  return undefined;
+
+  // The first intervals have few calls of the new version, so they cannot clear an old version that fails much.
+  const isUnclear = intervals.length < INTERVALS.lasting && failsMuchAndMore(present);
+  return isUnclear ? { kind: 'failing', isCanaryBetter: false, isProven: false } : undefined;
 }
 
-/** While the old version has no instance, the new version gets its calls too. */
-function hasMissedMostCalls(present: readonly Sample[], share: number): boolean {
-  const old = sum(present, ({ baseline }) => countCalls(baseline));
-  const all = old + sum(present, ({ canary }) => countCalls(canary));
-  const due = (all * (100 - share)) / 100;
-  return old < due / 2;
+/** Intervals show a version in a crash loop only while it is up. After a rollback, the calls that it misses would fail. */
+function isAwayMoreThanCanaryFails(findings: readonly Findings[]): boolean {
+  const samples = findings.flatMap((finding) => finding.samples);
+  return computeMissedRate(samples) > computeFailureRate(samples, 'canary');
+}
+
+function failsMuchAndMore(present: readonly Sample[]): boolean {
+  const rate = computeFailureRate(present, 'baseline');
+  return rate >= BROKEN_OPERATION_RATE && rate > computeFailureRate(present, 'canary');
+}
+
+/** Returns the part of the old version's share that has gone to the new version, as it does while the old version has no instance. */
+function computeMissedRate(samples: readonly Sample[]): number {
+  const due = sum(
+    samples,
+    ({ canary, baseline, share }) => (canary.calls + baseline.calls) * (1 - share / 100),
+  );
+  return 1 - sum(samples, ({ baseline }) => baseline.calls) / due;
 }
 
 const average = (intervals: readonly Interval[], side: keyof Sides<unknown>) =>
