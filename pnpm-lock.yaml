@@ -199,6 +199,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract
+      '@muster/daemon':
+        specifier: workspace:*
+        version: link:../../packages/daemon
       '@muster/gateway-app':
         specifier: workspace:*
         version: link:../gateway

@@ -1,4 +1,4 @@
-/** The memory of `musterd run` with upstreams, from the packed tarball. */
+/** The memory of `musterd run` with upstreams and of `musterd up`, from the packed tarball. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,15 +9,19 @@ import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Client, connect } from '@muster/sdk';
 import { NAMES } from '../../apps/dev/src/release/published.ts';
+import { Project } from '../support/application.ts';
 import { Child } from '../support/child.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { addInstance, awaitOutput } from '../support/musterd-proxy.ts';
 import { installed, nodes, packed, plainEnv } from '../support/packed.ts';
 import { freePorts } from '../support/ports.ts';
 import { createInstance, openRequest, VERSIONS, type Version } from '../system/proxy/stage.ts';
+import { residentBytes } from '../tools/bench/servers.ts';
 
 const IDLE_MB_MAX = 100;
 const PEAK_MB_MAX = 160;
+/** This limit leaves out the pages of files, which all processes of Node share. */
+const UP_ANONYMOUS_MB_MAX = 125;
 const BODY_BYTES = 2 ** 30;
 const CHUNK = Buffer.alloc(2 ** 16);
 /** A reader takes this much at full speed, and then stops for long enough that all buffers fill. */
@@ -105,3 +109,26 @@ for (const node of nodes()) {
     }
   });
 }
+
+test(`up and its registry hold ${UP_ANONYMOUS_MB_MAX} MB for eleven services that get calls`, {
+  timeout: 300_000,
+}, async (t) => {
+  using application = await Project.create();
+  application.musterd = [process.execPath, join(project, 'node_modules/.bin/musterd')];
+  const called = Array.from({ length: 10 }, (_, i) => `back${i}`);
+  application.write({
+    front: { environment: { CALLS: called.map((name) => `\${${name}.url}`).join(' ') } },
+    ...Object.fromEntries(called.map((name) => [name, {}])),
+  });
+  await application.up();
+
+  const callers = application.keepCalling(() => application.get('front'), 50);
+  await pause(20_000);
+  assert.deepEqual(await callers.stop(), []);
+
+  const own = [...application.listProcesses()].filter(([, words]) => /musterd up|member\.child/.test(words));
+  assert.equal(own.length, 2);
+  const mb = Math.round(own.reduce((sum, [pid]) => sum + residentBytes(pid).anonymous, 0) / 1e6);
+  t.diagnostic(`${mb} MB`);
+  assert.ok(mb <= UP_ANONYMOUS_MB_MAX, `${mb} MB`);
+});

@@ -40,6 +40,17 @@ const inlineVersion = {
   },
 };
 
+/** V8 keeps the source of every module, with two bytes for each character if a single character is beyond Latin-1. */
+const escapeWideCharacters = {
+  name: 'escape-wide-characters',
+  generateBundle(_options: unknown, files: Record<string, { readonly type: string; code?: string }>) {
+    const formatEscape = (wide: string) => `\\u${wide.charCodeAt(0).toString(16).padStart(4, '0')}`;
+    for (const file of Object.values(files)) {
+      if (file.code) file.code = file.code.replace(/[\u0100-\uffff]/g, formatEscape);
+    }
+  },
+};
+
 /** Resolves with the paths of the bundler's inputs. */
 export async function bundle({ entries, outDir, platform, format, dependencies }: Bundle): Promise<string[]> {
   const isCommonJs = format === 'cjs';
@@ -56,7 +67,12 @@ export async function bundle({ entries, outDir, platform, format, dependencies }
     target: 'es2022',
     outExtensions: () => (isCommonJs ? { js: '.cjs', dts: '.d.cts' } : { js: '.js' }),
     dts: isCommonJs,
-    plugins: [bundleAssets({ emit: !isCommonJs }), omitSketchEncoding, inlineVersion],
+    plugins: [
+      bundleAssets({ emit: !isCommonJs }),
+      omitSketchEncoding,
+      inlineVersion,
+      !isCommonJs && escapeWideCharacters,
+    ],
     // Keep names readable and stable, since they appear in stack traces and editors.
     hash: false,
     outputOptions: (options, _, { cjsDts }) => ({
@@ -64,8 +80,8 @@ export async function bundle({ entries, outDir, platform, format, dependencies }
       minifyInternalExports: false,
       // Jest's default mode has no `import()`.
       dynamicImportInCjs: false,
-      // The ES bundle and the types have the same comments.
-      ...(isCommonJs && !cjsDts && { comments: { jsdoc: false } }),
+      // The ES bundle and the types have the same comments. In a program, the comments would only take memory.
+      ...((isCommonJs || platform === 'node') && !cjsDts && { comments: { jsdoc: false } }),
     }),
     banner: { dts: '/// <reference lib="esnext.disposable" />' },
     deps: { neverBundle: [external], alwaysBundle: [new RegExp(`^(?!${external.source})`)] },

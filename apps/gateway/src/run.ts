@@ -1,7 +1,7 @@
 import { limitBufferPool } from '@muster/daemon/buffer-pool';
-import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger } from '@muster/daemon/logger';
+import { limitMemory, SERVER_POLICY } from '@muster/daemon/memory';
 import { requireNode } from '@muster/daemon/runtime';
 import { MUSTER_COMMIT, MUSTER_VERSION } from '@muster/daemon/version';
 import { startGateway } from './compose.ts';
@@ -23,7 +23,7 @@ async function start(args: readonly string[]): Promise<void> {
   const lifecycle = new Lifecycle(log, 'gateway');
   const server = await startGateway(values, log);
   lifecycle.server = server;
-  limitHeapGrowth();
+  limitMemory(SERVER_POLICY);
   limitBufferPool();
   log.info({ addresses: server.addresses, endpoints: values.endpoints }, 'ready to serve client requests');
 }

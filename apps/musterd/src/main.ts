@@ -6,7 +6,7 @@ if (major < 20 || (major === 20 && minor < 19)) {
 Install a newer one from https://nodejs.org.`);
   process.exitCode = 1;
 } else {
-  (await import('@muster/server/compile-cache')).useCompileCache();
+  await (await import('./process/engine.ts')).configureEngine(process.argv[2]);
   const { musterd } = await import('./musterd.ts');
   await musterd(process.argv.slice(2));
 }

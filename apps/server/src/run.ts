@@ -2,9 +2,9 @@
 
 import nodeModule from 'node:module';
 import { limitBufferPool } from '@muster/daemon/buffer-pool';
-import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger, type Logger } from '@muster/daemon/logger';
+import { limitMemory, SERVER_POLICY } from '@muster/daemon/memory';
 import { requireNode } from '@muster/daemon/runtime';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { refuseEtcdData } from './bootstrap/etcd-data.ts';
@@ -17,7 +17,6 @@ import { helpText } from './config/help.ts';
 import { discovered } from './config/srv-discovery.ts';
 import { versionText } from './config/version.ts';
 import type { JoinContext } from './container/auto-join.ts';
-import { limitYoungGeneration } from './young-generation.ts';
 
 /** Node 20 lacks this function. */
 const { flushCompileCache } = nodeModule as { readonly flushCompileCache?: () => void };
@@ -98,8 +97,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     throw error instanceof Error && error.name === 'DataUnusable' ? new StartRefused(error.message) : error;
   }
   lifecycle.server = server;
-  limitYoungGeneration();
-  limitHeapGrowth();
+  limitMemory(SERVER_POLICY);
   limitBufferPool();
   onStarted?.(server, logger);
   if (leaving !== undefined) return leave(leaving);

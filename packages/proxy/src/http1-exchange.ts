@@ -3,7 +3,6 @@ import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:ht
 import { PassThrough } from 'node:stream';
 import { pairHeaders } from '@muster/calls';
 import { type Exchange, type Head, type ParsedHeaders, removeHeader, splitHeaders } from './exchange.ts';
-import { countChunks } from './garbage.ts';
 
 /** Up to this size, a part of a response's body is copied into a string, which Node joins with the head. */
 const COPIED_BYTES_MAX = 4096;
@@ -60,7 +59,7 @@ export class Http1Exchange implements Exchange {
     this.#request.pipe(this.#upload);
 
     // A call records the start of an iterable for a retry, but not the start of a stream.
-    this.body = countChunks(this.#upload);
+    this.body = this.#upload[Symbol.asyncIterator]();
   }
 
   /** Makes the response the last of its connection, unless its head has been written. */

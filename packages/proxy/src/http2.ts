@@ -10,7 +10,6 @@ import {
   type ServerStream,
 } from '@muster/http2';
 import { type Exchange, type Head, splitHeaders } from './exchange.ts';
-import { countChunk } from './garbage.ts';
 import { PATIENCE_MS } from './http1.ts';
 
 const STREAMS_MAX = 10_000;
@@ -107,7 +106,6 @@ class ExchangeListener implements RequestListener {
   }
 
   onData(chunk: Buffer): void {
-    countChunk(chunk);
     if (!this.#exchange.isOver) this.#exchange.body?.push(chunk);
     this.#exchange.charge();
   }

@@ -6,7 +6,6 @@ import { type Call, closeAfterGrace, getErrorCode, type LegacyHandler } from '@m
 import { GrpcCode } from '@muster/contract';
 import { EventStreamScanner, isEndlessEventStream } from './event-stream.ts';
 import { type Exchange, isGrpc, Refusal, splitHeaders } from './exchange.ts';
-import { countChunk } from './garbage.ts';
 
 /** The status of gRPC for a refusal's status of HTTP. Any other refusal is INTERNAL. */
 const GRPC_CODES: Readonly<Record<number, number>> = {
@@ -77,7 +76,6 @@ function copyBytes(from: Socket, to: Socket): void {
   from.on('close', passCloseOn);
 
   from.pipe(to);
-  from.on('data', countChunk);
 }
 
 const decodeHeaders = (list: readonly unknown[] | null): string[] =>
@@ -153,7 +151,6 @@ export class Forwarder implements LegacyHandler {
   }
 
   onData(chunk: Buffer): boolean {
-    countChunk(chunk);
     const hasRoom = this.#exchange.write(this.#events?.scan(chunk) ?? chunk);
     this.#endBetweenEvents();
     return hasRoom;

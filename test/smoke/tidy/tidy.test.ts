@@ -164,6 +164,7 @@ const EXCEPTIONS = new Set([
   'apps/cli daemon:parseBoolean',
   'apps/cli daemon:parseNames',
   'apps/cli daemon:fetchMetrics', // the doctor reads a member's metrics as a gateway does
+  'apps/musterd @muster/daemon/memory', // all of Muster's processes limit their memory in one way
   'apps/cli @muster/daemon/version',
   'apps/cli @muster/daemon/help', // all commands have one style of help
   // The prober runs the SDK's probes, which import only Node.

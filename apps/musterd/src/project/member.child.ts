@@ -1,6 +1,6 @@
 /** A member as a child process of `musterd`. It reports when it is serving, and exits when its parent is gone. */
 import { rmSync } from 'node:fs';
-import { runMember } from '@muster/server/run';
+import { configureEngine } from '../process/engine.ts';
 
 process.on('disconnect', () => {
   const passing = process.env.MUSTERD_REMOVE;
@@ -8,6 +8,9 @@ process.on('disconnect', () => {
   process.kill(process.pid, 'SIGTERM');
 });
 
+// Loading the member would grow the heap, so the import below must not be static.
+await configureEngine();
+const { runMember } = await import('@muster/server/run');
 await runMember(process.argv.slice(2), {
   program: 'musterd server',
   onServing: (addresses) => process.send?.(addresses),

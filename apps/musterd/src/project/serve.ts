@@ -13,7 +13,6 @@ import {
   requireNode,
   StartRefused,
 } from '@muster/server/command-line';
-import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
 import { describePortUser, Project } from '../client/project.ts';
 import { ignoreUserSignals, onStop } from '../process/stop-signals.ts';
@@ -28,6 +27,8 @@ import { Member } from './member-process.ts';
 import { type LoadProxy, loadOwnProxy, openProjectProxy, type ProjectProxy } from './project-proxy.ts';
 
 const SLOW_START_MS = 10_000;
+/** glibc would raise this threshold while a member reads its modules, and then keep large blocks that have been freed. */
+const MALLOC_SETTINGS = { MALLOC_MMAP_THRESHOLD_: String(128 * 1024) };
 
 /** Where the messages go, and what serves the proxy's port instead of a proxy of its own. */
 type Host = { say(text: string): void; readonly loadProxy?: LoadProxy };
@@ -136,7 +137,7 @@ function start(
     '--allow-lanes',
     ...(process.env.MUSTER_TOKEN_SECRET_FILE ? [] : [`--token-secret-file=${secretFile}`]),
   ];
-  const env = { ...process.env, NODE_COMPILE_CACHE: codeCache(), ...removed };
+  const env = { ...MALLOC_SETTINGS, ...process.env, ...removed };
   return plans.map(
     (plan) => new Member({ ...plan, flags: [...own, ...plan.flags, `--local-proxy=${proxyPort}`] }, env, say),
   );

@@ -1,0 +1,14 @@
+import { useCompileCache } from '@muster/server/compile-cache';
+
+/** Sets V8 up before a command's modules are loaded: for little memory beside the user's programs, and otherwise for a quick start. */
+export async function configureEngine(firstWord = ''): Promise<void> {
+  const isProject = firstWord === 'up' || firstWord === '' || firstWord.startsWith('-');
+  const isSidecar = firstWord === 'proxy' || firstWord === 'run';
+  if (!isProject && !isSidecar) return useCompileCache();
+
+  const { limitMemory, PROJECT_POLICY, SIDECAR_POLICY } = await import('@muster/daemon/memory');
+  limitMemory(isProject ? PROJECT_POLICY : SIDECAR_POLICY);
+
+  // The cache takes 3 MB, which is worth it only if the cache spares Node stripping the types.
+  if (import.meta.url.endsWith('.ts')) useCompileCache();
+}

@@ -1,0 +1,173 @@
+/**
+ * Limits the memory that V8 takes in Muster's own processes. The launchers of npm cannot pass flags to Node, so this module sets
+ * flags that V8 reads while it runs. No child process inherits them. A library must never call this module.
+ */
+import { PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+
+const MIB = 2 ** 20;
+/** V8 prints an error for a flag that it does not know. */
+const HAS_FLAGS_OF_NODE_24 = Number.parseInt(process.versions.node, 10) >= 24;
+
+/** How a process trades memory for CPU time. */
+type MemoryPolicy = {
+  /** The size of the young generation at which it stops growing. It is a power of two. */
+  readonly youngBytesMax: number;
+  /** The used size of the heap from which `growthPercent` applies. */
+  readonly largeHeapBytes: number;
+  /** How far a large heap may grow beyond what survived the last full collection. V8 would allow 300 percent. */
+  readonly growthPercent: number;
+  /** Whether the process keeps the smallest young generation until its load needs more, and keeps little outside its heap. */
+  readonly startsSmall: boolean;
+  /** Whether V8 only interprets until the process is busy for the first time after its start, and then compiles little at a time. */
+  readonly delaysCompilers: boolean;
+};
+
+/** The policy of `musterd server` and `musterd gateway`, which must be ready for a whole fleet at any moment. */
+export const SERVER_POLICY: MemoryPolicy = {
+  youngBytesMax: 32 * MIB,
+  largeHeapBytes: 256 * MIB,
+  growthPercent: 100,
+  startsSmall: false,
+  delaysCompilers: false,
+};
+
+/** The policy of `musterd proxy` and `musterd run`, of which a host may have many. */
+export const SIDECAR_POLICY: MemoryPolicy = {
+  youngBytesMax: 16 * MIB,
+  largeHeapBytes: 0,
+  growthPercent: 50,
+  startsSmall: true,
+  delaysCompilers: false,
+};
+
+/** The policy of `musterd up`, of plain `musterd` and of their members, which are idle most of the time. */
+export const PROJECT_POLICY: MemoryPolicy = { ...SIDECAR_POLICY, delaysCompilers: true };
+
+/** The CPU time of a start, which does not count as load. */
+const START_CPU_MS = 1500;
+/** The load is measured whenever the process has used this much more CPU time. */
+const SAMPLE_CPU_MS = 250;
+/** The share of one core from which compiled code is worth its memory. */
+const BUSY_CPU_SHARE = 0.1;
+/** The rate of garbage collections from which a larger young generation is worth its memory. */
+const BUSY_COLLECTIONS_PER_SECOND = 50;
+
+/** The flags of V8 that this module sets. Each is left alone if a flag of the operator matches its pattern. */
+const OVERRIDDEN_BY = {
+  'semi-space-growth-factor': /semi-space/,
+  'scavenger-max-new-space-capacity-mb': /semi-space|new-space/,
+  'heap-growing-percent': /heap-growing/,
+  'sparkplug-filter': /sparkplug/,
+  'maglev-filter': /maglev/,
+  'maglev-inlining': /maglev/,
+  'maglev-destroy-on-background': /maglev/,
+  'concurrent-maglev-max-threads': /maglev/,
+  'turbo-filter': /-turbo/,
+  'concurrent-turbofan-max-threads': /-turbo/,
+  'wasm-tier-up': /wasm-.*tier|liftoff/,
+  'wasm-dynamic-tiering': /wasm-.*tier|liftoff/,
+};
+type Flag = keyof typeof OVERRIDDEN_BY;
+
+const operatorFlags = `${process.execArgv} ${process.env.NODE_OPTIONS}`.replaceAll('_', '-');
+const currentValues = new Map<Flag, unknown>([
+  ['semi-space-growth-factor', 2],
+  ['heap-growing-percent', 0],
+]);
+let isLimited = false;
+
+/**
+ * Applies a policy for the rest of the process's life. Only the first call counts. V8 refuses cached code once a flag has
+ * changed, so a process with a compile cache loads its modules first.
+ */
+export function limitMemory(policy: MemoryPolicy): void {
+  if (isLimited) return;
+  isLimited = true;
+
+  if (policy.delaysCompilers) limitCompilers();
+  if (policy.startsSmall) limitMemoryOutsideHeap();
+  limitHeap(policy, !policy.startsSmall);
+
+  const load = new LoadMeter();
+  new PerformanceObserver((collections) => {
+    load.recordCollections(collections.getEntries().length);
+
+    if (policy.delaysCompilers && load.cpuShare >= BUSY_CPU_SHARE) allowCompilers(true);
+    limitHeap(policy, !policy.startsSmall || load.collectionsPerSecond >= BUSY_COLLECTIONS_PER_SECOND);
+  }).observe({ type: 'gc' });
+}
+
+function limitMemoryOutsideHeap(): void {
+  // undici parses HTTP in WebAssembly. Optimizing that parser takes 30 MB for a moment, much of which malloc keeps.
+  setFlag('wasm-tier-up', false);
+  setFlag('wasm-dynamic-tiering', false);
+
+  // Buffers lie outside the heap, and V8 collects them at a multiple of this size, which is 32 in Node 24.
+  if (HAS_FLAGS_OF_NODE_24) setFlag('scavenger-max-new-space-capacity-mb', 2);
+}
+
+function limitCompilers(): void {
+  allowCompilers(false);
+  if (!HAS_FLAGS_OF_NODE_24) return;
+
+  // All functions of a call become hot at once, and malloc keeps the most memory that each compiling thread has ever needed.
+  setFlag('concurrent-maglev-max-threads', 1);
+  setFlag('concurrent-turbofan-max-threads', 1);
+  setFlag('maglev-destroy-on-background', false);
+  setFlag('maglev-inlining', false);
+}
+
+/** A filter names the functions that a compiler takes, so it never turns on a compiler that this Node has turned off. */
+function allowCompilers(isAllowed: boolean): void {
+  for (const flag of ['sparkplug-filter', 'maglev-filter', 'turbo-filter'] as const)
+    setFlag(flag, isAllowed ? '*' : '~');
+}
+
+function limitHeap(policy: MemoryPolicy, wantsLargerYoungGeneration: boolean): void {
+  const mayGrow = wantsLargerYoungGeneration && measureYoungBytes() < policy.youngBytesMax;
+  setFlag('semi-space-growth-factor', mayGrow ? 2 : 1);
+
+  const isLarge = policy.largeHeapBytes === 0 || getHeapStatistics().used_heap_size >= policy.largeHeapBytes;
+  setFlag('heap-growing-percent', isLarge ? policy.growthPercent : 0);
+}
+
+/** Returns the size of the young generation, to the nearest power of two. V8 reports the room in one of its two halves. */
+function measureYoungBytes(): number {
+  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  const halfBytes = young ? young.space_used_size + young.space_available_size : 0;
+  return 2 ** Math.round(Math.log2(2 * halfBytes));
+}
+
+function setFlag(flag: Flag, value: number | string | false): void {
+  if (currentValues.get(flag) === value) return;
+  currentValues.set(flag, value);
+
+  if (OVERRIDDEN_BY[flag].test(operatorFlags)) return;
+  setFlagsFromString(value === false ? `--no-${flag}` : `--${flag}=${value}`);
+}
+
+/** Measures the load of the process at its garbage collections, so that an idle process needs no timer. */
+class LoadMeter {
+  /** The share of one core that the process used in the last sample. */
+  cpuShare = 0;
+  /** The rate of garbage collections in the last sample. */
+  collectionsPerSecond = 0;
+  #sample = { startMs: 0, startCpuMs: 0, collections: 0 };
+
+  recordCollections(count: number): void {
+    const sample = this.#sample;
+    sample.collections += count;
+
+    const { user, system } = process.cpuUsage();
+    const cpuMs = (user + system) / 1000;
+    if (cpuMs - sample.startCpuMs < SAMPLE_CPU_MS) return;
+
+    const nowMs = performance.now();
+    this.#sample = { startMs: nowMs, startCpuMs: cpuMs, collections: 0 };
+    if (cpuMs < START_CPU_MS) return;
+
+    this.cpuShare = (cpuMs - sample.startCpuMs) / (nowMs - sample.startMs);
+    this.collectionsPerSecond = (1000 * sample.collections) / (nowMs - sample.startMs);
+  }
+}
