@@ -7,8 +7,7 @@ import { Child } from './child.ts';
  * stop h2spec between a request and the frame that is wrong.
  */
 function wasOvertaken(output: string): boolean {
-  // h2spec takes a response of HTTP/1.1 for an unfinished frame, which no repetition changes.
-  const answers = output.match(/Actual: (?!.*unexpected EOF).*/g) ?? [];
+  const answers = output.match(/Actual: .*/g) ?? [];
   return (
     answers.length > 0 && answers.every((answer) => /(HEADERS|DATA|RST_STREAM) Frame \(length/.test(answer))
   );

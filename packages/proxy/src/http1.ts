@@ -199,7 +199,10 @@ class Http1Connection implements ClientConnection {
     if (this.#replaceRequestLine(error)) return;
 
     const isFromParser = error.code?.startsWith('HPE_');
-    if (!isFromParser) return this.#afterResponses(() => this.#socket.destroy());
+    // A client of another protocol would not understand a response. Members close such a connection too.
+    const isForeign =
+      error.code === 'HPE_INVALID_METHOD' && !error.rawPacket?.includes(' HTTP/') && !this.#lastResponse;
+    if (!isFromParser || isForeign) return this.#afterResponses(() => this.#socket.destroy());
 
     this.#refusal = explainParseError(error);
     if (this.#isInBody) this.#refuseBody(this.#lastResponse as ServerResponse, this.#refusal);

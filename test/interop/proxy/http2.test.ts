@@ -63,17 +63,12 @@ test("grpc-go's interoperability cases pass", { skip: !client || !server, timeou
 });
 
 // h2spec opens all 10,000 streams that the proxy allows, and waits only a few seconds for each answer.
-stressTest(
-  'h2spec 2.2.1 passes, except that a wrong preface gets the status 400 of HTTP/1.1',
-  { skip: !h2spec, timeout: 300_000 },
-  async () => {
-    await addInstance(stage.muster, 'pages', createInstance('HTTP/2', echo), 'h2c');
-    await stage.proxy.child.ready(async () =>
-      assert.equal((await stage.call('HTTP/2', 'pages.muster')).status, 200),
-    );
+stressTest('h2spec 2.2.1 passes', { skip: !h2spec, timeout: 300_000 }, async () => {
+  await addInstance(stage.muster, 'pages', createInstance('HTTP/2', echo), 'h2c');
+  await stage.proxy.child.ready(async () =>
+    assert.equal((await stage.call('HTTP/2', 'pages.muster')).status, 200),
+  );
 
-    const output = await runH2spec(h2spec as string, ['-p', String(stage.proxy.findUpstream('pages'))]);
-    assert.match(output, /145 tests, 144 passed/, output.slice(output.indexOf('Failures:')));
-    assert.match(output, /× 2: Sends invalid connection preface/);
-  },
-);
+  const output = await runH2spec(h2spec as string, ['-p', String(stage.proxy.findUpstream('pages'))]);
+  assert.match(output, /145 tests, 145 passed/, output.slice(output.indexOf('Failures:')));
+});

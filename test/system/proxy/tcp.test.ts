@@ -105,7 +105,7 @@ test('an instance that is registered as HTTP gets no other bytes, also beside on
     const service = `only-${scheme.toLowerCase()}`;
     for (const name of [service, 'mixed'])
       await addInstance(stage.muster, name, createReverser(scheme), scheme);
-    assert.match(await sendThroughTunnel(service, 'hello\n'), /^HTTP\/1.1 400 .*Parse Error/s, scheme);
+    assert.equal(await sendThroughTunnel(service, 'hello\n'), '', scheme);
   }
   await addInstance(stage.muster, 'mixed', createReverser('tcp'), 'tcp');
   for (let i = 0; i < 20; i++) assert.equal(await sendThroughTunnel('mixed', 'hello\n'), 'tcp:\nolleh');
@@ -162,18 +162,18 @@ test("no line of a browser's request reaches a service of plain TCP, also after 
 });
 
 test('a connection gets the protocol that is registered when it begins', async () => {
-  const send = () => sendThroughTunnel('changing', 'KEYS *\n');
+  const send = () => sendThroughTunnel('changing', 'GET *\n');
   assert.match(await send(), /^HTTP\/1.1 400/);
 
   const { port, registration } = await addInstance(stage.muster, 'changing', createReverser('a'), 'tcp');
-  await until(async () => assert.equal(await send(), 'a:\n* SYEK'));
+  await until(async () => assert.equal(await send(), 'a:\n* TEG'));
 
   await registration.update({ url: `http://127.0.0.1:${port}` });
   await until(async () => assert.match(await send(), /^HTTP\/1.1 400/));
 
   await registration.close();
   await addInstance(stage.muster, 'changing', createReverser('b'), 'tcp');
-  await until(async () => assert.equal(await send(), 'b:\n* SYEK'));
+  await until(async () => assert.equal(await send(), 'b:\n* TEG'));
 });
 
 test('a request is checked after silence, and with unusual spacing', async () => {

@@ -36,8 +36,9 @@ function generateStart(prng: Prng): string {
 const awaitListed = (port: number) =>
   until(async () => {
     const { socket, ended } = openSocket(port);
-    socket.end('\0');
-    return (await ended).endsWith('\0') || /^HTTP\/1.1 400/.test(await ended);
+    socket.end('GET / HTTP/1.0\r\n\r\n');
+    const answer = await ended;
+    return answer !== '' && !answer.includes('urn:muster:problem');
   });
 
 test("curl's logins with NTLM each stay with their own client, among three instances", LIMIT, async () => {
