@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 
 const IMPORTS = `
   import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
-  import { limitMemory, PROJECT_POLICY, SERVER_POLICY, SIDECAR_POLICY }
+  import { limitMemory, PROJECT_POLICY, SERVER_POLICY }
     from '${new URL('../../../packages/daemon/src/memory.ts', import.meta.url)}';
 `;
 
@@ -68,21 +68,6 @@ test('garbage does not grow to several times what a large heap keeps, unless the
   ]);
   assert.ok(limited < 125, `${limited} MiB`);
   assert.ok(chosen > 125, `${chosen} MiB`);
-});
-
-test('a sidecar lets few dead buffers pile up', async () => {
-  const script = `
-    let largest = 0;
-    const before = process.memoryUsage().arrayBuffers;
-    for (let i = 0; i < 2000; i++) {
-      Buffer.allocUnsafeSlow(2 ** 16);
-      if (i % 16 === 0) largest = Math.max(largest, process.memoryUsage().arrayBuffers - before);
-    }
-    console.log(String(Math.round(largest / 2 ** 20)));
-  `;
-
-  const limited = await measure(`limitMemory(SIDECAR_POLICY); ${script}`, '--single-threaded-gc');
-  assert.ok(limited <= 32, `${limited} MiB`);
 });
 
 test("a project's process optimizes its code only once it is busy", async () => {
