@@ -62,6 +62,8 @@ const OVERRIDDEN_BY = {
   'maglev-filter': /maglev/,
   'maglev-inlining': /maglev/,
   'maglev-destroy-on-background': /maglev/,
+  'maglev-build-code-on-background': /maglev/,
+  'max-inlined-bytecode-size-cumulative': /inlin/,
   'concurrent-maglev-max-threads': /maglev/,
   'turbo-filter': /-turbo/,
   'concurrent-turbofan-max-threads': /-turbo/,
@@ -115,7 +117,11 @@ function limitCompilers(): void {
   setFlag('concurrent-maglev-max-threads', 1);
   setFlag('concurrent-turbofan-max-threads', 1);
   setFlag('maglev-destroy-on-background', false);
+  setFlag('maglev-build-code-on-background', false);
+
+  // A compilation needs memory for all the code that it inlines.
   setFlag('maglev-inlining', false);
+  setFlag('max-inlined-bytecode-size-cumulative', 300);
 }
 
 /** A filter names the functions that a compiler takes, so it never turns on a compiler that this Node has turned off. */
