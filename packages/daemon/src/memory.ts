@@ -36,13 +36,14 @@ export const SERVER_POLICY: MemoryPolicy = {
 export const SIDECAR_POLICY: MemoryPolicy = {
   youngBytesMax: 16 * MIB,
   largeHeapBytes: 0,
-  growthPercent: 50,
+  // Buffers count towards this limit. With less, large bodies cause several full collections a second.
+  growthPercent: 150,
   startsSmall: true,
   delaysCompilers: false,
 };
 
 /** The policy of `musterd up`, of plain `musterd` and of their members, which are idle most of the time. */
-export const PROJECT_POLICY: MemoryPolicy = { ...SIDECAR_POLICY, delaysCompilers: true };
+export const PROJECT_POLICY: MemoryPolicy = { ...SIDECAR_POLICY, growthPercent: 50, delaysCompilers: true };
 
 /** The CPU time of a start, which does not count as load. */
 const START_CPU_MS = 1500;
