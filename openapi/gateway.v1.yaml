@@ -3391,8 +3391,7 @@ components:
         deadline:
           type: integer
           description: The seconds beyond `every` after which a step that cannot progress is rolled back. The default is 600.
-        accept:
-          { type: array, items: { type: string }, description: The operations that are meant to change }
+        accept: { type: array, items: { type: string }, description: The operations that are meant to change }
         capacity:
           type: number
           description: The version's part of the weight of the serving instances when this step began, in per cent. Instances in their warm-up do not count.

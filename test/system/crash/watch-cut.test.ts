@@ -36,7 +36,9 @@ test(`${REVISIONS} revisions through ${CUTS} cuts, a compaction and a leader cha
       seen.push(batch.revision);
       if (!compacted && seen.length > REVISIONS / 3) {
         compacted = true;
-        await post(cluster.endpoints[0] as string, '/v3/kv/compaction', { revision: first + Math.floor(REVISIONS / 6) });
+        await post(cluster.endpoints[0] as string, '/v3/kv/compaction', {
+          revision: first + Math.floor(REVISIONS / 6),
+        });
       }
       if (!leaderKilled && seen.length > REVISIONS / 2) {
         leaderKilled = true;

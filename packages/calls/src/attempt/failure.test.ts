@@ -31,6 +31,7 @@ const BEFORE_RESPONSE: [given: Given, failure: Failure, status: string | undefin
   [{ isLate: true }, 'timeout', 'timeout', 'sent'],
   [{ isUnread: true }, 'unread', undefined, 'unread'],
   [{ state: 'overtaken' }, 'overtaken', undefined, 'unsent'],
+  [{ state: 'declined' }, 'declined', undefined, 'missing'],
   [{ state: 'connecting', code: 'EMFILE' }, 'exhaustedBeforeSending', undefined, 'unsent'],
   [{ code: 'ENOBUFS' }, 'exhaustedAfterSending', undefined, 'sent'],
   [{ state: 'connecting', isAborted: true, isLate: true }, 'abandoned', undefined, 'never'],
