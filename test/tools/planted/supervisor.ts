@@ -26,6 +26,13 @@ export const SUPERVISOR_BUGS = [
     'this.#loop.hasReached(this.#drainBeganAtMs + graceMs)',
   ),
   bug(
+    'database-is-killed-right-after-sigint',
+    'grace',
+    INSTANCE,
+    "return this.#isGraceOver(chooseLeftoversGraceMs(this.spec, this.#stop)) ? 'killing' : undefined;",
+    "return 'killing';",
+  ),
+  bug(
     'old-instance-stops-before-the-new-serves',
     'overlap',
     RESTART,

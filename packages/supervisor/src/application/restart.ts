@@ -62,7 +62,7 @@ export class Restart {
   readonly #accepted = new Map<Replica, Instance>();
   /** The old replicas that were active when they were stopped. */
   readonly #interrupted: Replica[] = [];
-  #restored: Replica[] = [];
+  readonly #restored: Replica[] = [];
   /** The instance whose last lines explain the failure. */
   #culprit: Instance | undefined;
   /** Whether the new version has a running rollout, whose verdict decides between the old and the new replicas. */
@@ -317,15 +317,21 @@ export class Restart {
     if (this.#isCancelled) return;
     if (this.#joinsRollout) this.#keepLastWorking();
 
-    for (const [replica, instance] of this.#accepted) {
-      // A replica of an earlier batch is discarded too, or else it stands in for one of the old replicas.
-      if (this.#findFault(instance)) this.#added.push(replica);
-      else this.#interrupted.shift();
-    }
+    this.#discardFailedEarlier();
 
     // A job that has failed stays, so that `ps` shows it and the services that depend on it do not start.
     const discarded = this.#added.filter(({ spec, status }) => spec.kind !== 'job' || status !== 'failed');
     for (const replica of discarded) replica.stop({ cause: 'command', hasSuccessor: this.#mustRestore });
+  }
+
+  /** A replica of an earlier batch stands in for one of the old replicas, until that new replica fails too. */
+  #discardFailedEarlier(): void {
+    for (const [replica, instance] of this.#accepted) {
+      if (!this.#findFault(instance)) continue;
+      this.#accepted.delete(replica);
+      this.#added.push(replica);
+      replica.stop({ cause: 'command', hasSuccessor: this.#mustRestore });
+    }
   }
 
   /** Spares the canaries that serve if no old replica does. Callers use a version that was rolled back while they have no other. */
@@ -340,7 +346,7 @@ export class Restart {
   }
 
   get #mustRestore(): boolean {
-    return this.#interrupted.length > 0 && this.#spec.kind !== 'job';
+    return this.#interrupted.length > this.#accepted.size && this.#spec.kind !== 'job';
   }
 
   #awaitReversal(): RestartState | undefined {
@@ -348,6 +354,8 @@ export class Restart {
       this.#rollback?.isDone === false && !this.#machine.hasLasted(DEADLINES.stop.registryMs);
     if (isRollingBack) return undefined;
     if (this.#isCancelled) return 'done';
+
+    this.#discardFailedEarlier();
     if (this.#added.some(({ status, instance }) => status === 'stopping' || !instance.hasEnded))
       return undefined;
 
@@ -358,15 +366,19 @@ export class Restart {
   }
 
   #restoreOld(): void {
-    this.#restored = this.#interrupted.map(({ spec, index }) => this.#replicas.add(spec, index));
-    for (const replica of this.#restored) {
+    this.#added = [];
+    for (const { spec, index } of this.#interrupted.splice(this.#accepted.size)) {
+      const replica = this.#replicas.add(spec, index);
+      this.#restored.push(replica);
       this.#say(`${replica.instance.id} is starting with the earlier settings`);
       replica.start();
     }
   }
 
   #awaitRestoration(): RestartState | undefined {
-    if (this.#isCancelled || this.#restored.every(({ isUp }) => isUp)) return 'done';
+    if (this.#isCancelled) return 'done';
+    if ([...this.#accepted.values()].some((instance) => this.#findFault(instance))) return 'reverting';
+    if (this.#restored.every(({ isUp }) => isUp)) return 'done';
 
     const hasCrashed = this.#restored.some(({ instance, isUp }) => instance.ending && !isUp);
     const limitMs = Math.max(this.#timeoutMs, DEADLINES.restart.timeoutMs);

@@ -70,7 +70,7 @@ export const DEADLINES = {
     hangUpMs: 2_000,
     /** The processes that a program leaves behind get this long to act on a signal that they may have had already. */
     leftoversMs: 500,
-    /** Their grace period, if the program has crashed or its own is unlimited. Kubernetes gives a container as long. */
+    /** Their grace period without `stop_grace_period`, if the program has ended by itself or its own is unlimited. Kubernetes gives a container as long. */
     leftoversGraceMs: 30_000,
     /** After this long the user is told what a stop waits for. */
     noticeMs: 2_000,
@@ -89,6 +89,6 @@ type StopLimits = {
   readonly drainMs: number;
   /** The signal waits for a request without a response until this long after the drain began, unless the service sets `finish`. */
   readonly unansweredMs: number;
-  /** The program is killed this long after its signal, unless the service sets `stop_grace_period`. */
+  /** The grace period after the program's signal, unless the service sets `stop_grace_period`. A program that may be a database gets it twice. */
   readonly graceMs: number;
 };

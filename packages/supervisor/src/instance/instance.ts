@@ -370,6 +370,8 @@ export class Instance {
 
   #awaitInterruption(): InstanceState | undefined {
     if (this.#hasGroupEnded()) return 'ended';
+
+    // SIGINT may have gone to the program or only to its leftovers. Their grace periods differ only where the program's is unlimited.
     return this.#isGraceOver(chooseLeftoversGraceMs(this.spec, this.#stop)) ? 'killing' : undefined;
   }
 

@@ -22,7 +22,10 @@ export function chooseSignal(spec: ServiceSpec, stop: Stop): Signal {
   return spec.stopSignal ?? stop.signal ?? 'SIGTERM';
 }
 
-/** Returns the time from a program's signal to SIGKILL. It is infinite if the supervisor leaves the killing to its own supervisor. */
+/**
+ * Returns a program's grace period, which begins at its signal. SIGKILL follows, unless `isInterruptedBeforeKill`. The period is infinite
+ * if the supervisor leaves the killing to its own supervisor.
+ */
 export function chooseGraceMs(spec: ServiceSpec, stop: Stop): number {
   return spec.graceMs ?? DEADLINES.stopBy[stop.cause].graceMs;
 }

@@ -28,6 +28,8 @@ export class Oracle {
   /** The services that a command has named, and among them those that have been scaled to nothing. */
   readonly #commanded = new Set<string>();
   readonly #emptied = new Set<string>();
+  /** When a database has had its SIGINT, which begins a second grace period. */
+  readonly #interruptedAtMs = new Map<SimulatedProgram, number>();
   #isShuttingDown = false;
   #hurriedAtMs = Number.POSITIVE_INFINITY;
 
@@ -168,6 +170,7 @@ export class Oracle {
     const isOverdue = this.#world.nowMs >= (program.signalledAtMs ?? Number.POSITIVE_INFINITY) + GRACE_MS;
     const usual = version.role === 'database' && isOverdue ? 'SIGINT' : 'SIGTERM';
     this.#world.check(signal === (version.stopSignal ?? usual), 'grace', `${launch.id} gets ${signal}`);
+    if (usual === 'SIGINT') this.#interruptedAtMs.set(program, this.#world.nowMs);
 
     if (version.kind !== 'server' || !listing.wasOffered || this.#registry.wasAwaySince(listing.leftAtMs))
       return;
@@ -183,10 +186,11 @@ export class Oracle {
     );
   }
 
-  #checkKill({ version, launch, signalledAtMs }: SimulatedProgram): void {
+  #checkKill(program: SimulatedProgram): void {
+    const { version, launch, signalledAtMs } = program;
     this.#world.check(signalledAtMs !== undefined, 'grace', `${launch.id} is killed without a signal`);
     const dueAtMs = Math.min(
-      (signalledAtMs ?? 0) + (version.graceMs ?? GRACE_MS),
+      (this.#interruptedAtMs.get(program) ?? signalledAtMs ?? 0) + (version.graceMs ?? GRACE_MS),
       this.#hurriedAtMs + HURRIED_GRACE_MS,
     );
     this.#world.check(
@@ -197,7 +201,7 @@ export class Oracle {
   }
 
   #checkSuccess({ version, found }: Replacement): void {
-    const { key, kind, replicas, behaviour } = version;
+    const { key, kind, replicas } = version;
     const hasReplacedServer =
       kind === 'server' && replicas > 0 && found.some(({ failedAtMs }) => failedAtMs === undefined);
     this.#world.check(
@@ -207,13 +211,8 @@ export class Oracle {
     );
 
     const own = this.#list(key).filter((program) => program.version === version);
-    const works = (program: SimulatedProgram) => {
-      if (kind === 'job') return program.hasCompleted;
-      if (program.failedAtMs === undefined) return program.isServing;
-      // A crash shows at once, and a sickness after up to two checks.
-      const unnoticedMs = behaviour.flaw === 'sickensLate' ? 10_500 : 0;
-      return program.hasLoaded && this.#world.nowMs - program.failedAtMs <= unnoticedMs;
-    };
+    const works = (program: SimulatedProgram) =>
+      kind === 'job' ? program.hasCompleted : program.isServing || this.#hasFailedUnnoticed(program);
     this.#world.check(
       own.filter(works).length >= replicas,
       'success',
@@ -241,22 +240,27 @@ export class Oracle {
       `a sound version of ${key} fails`,
     );
 
-    // The supervisor cannot answer for an old program that fails by itself, or for one that it has rightly accepted.
-    const hasFailedLate = this.#list(key).some(
-      (program) =>
-        program.hasLoaded &&
-        (program.failedAtMs ?? -1) >= sinceMs &&
-        (program.version !== version || version.replicas > 1),
+    // The supervisor cannot answer for an old program that fails by itself.
+    const failed = this.#list(key).filter(
+      ({ hasLoaded, failedAtMs = -1 }) => hasLoaded && failedAtMs >= sinceMs,
     );
-    if (hasFailedLate) return;
+    if (failed.some((program) => program.version !== version)) return;
 
     // Without a registry, a restored program runs but cannot be offered.
     const left = wasAway ? this.#listAlive(key).filter(({ hasLoaded }) => hasLoaded) : this.#listServing(key);
+    const unnoticed = failed.filter((program) => program.isAlive && this.#hasFailedUnnoticed(program));
     this.#world.check(
-      left.length >= found.length,
+      new Set([...left, ...unnoticed]).size >= found.length,
       'capacity',
       `${key} had ${found.length} instances, and has ${left.length}`,
     );
+  }
+
+  /** A crash shows at once, and a sickness after up to two checks. */
+  #hasFailedUnnoticed({ version, hasLoaded, failedAtMs }: SimulatedProgram): boolean {
+    if (!hasLoaded || failedAtMs === undefined) return false;
+    const unnoticedMs = version.behaviour.flaw === 'sickensLate' ? 10_500 : 0;
+    return this.#world.nowMs - failedAtMs <= unnoticedMs;
   }
 
   #checkProgress(services: readonly Version[]): void {
