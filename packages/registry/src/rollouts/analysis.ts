@@ -89,29 +89,35 @@ export class Analysis {
   add(caller: string, rows: readonly ReportRow[], user = ''): void {
     const atMs = this.#clock.nowMs();
     for (const reported of rows) {
+      if (reported.remote) continue;
+
       const isAccepted = this.step.accept?.includes(reported.operation ?? '');
       const row = isAccepted ? acceptChanges(reported) : reported;
-      const { instance, operation = 'other', calls, errors, latency = [] } = row;
       const side = row.version === this.step.version ? 'canary' : 'baseline';
-      if (row.remote) continue;
+      this.#addToTotals(side, caller, row, atMs);
+      if (!isComparable(row)) continue;
 
-      if (row.ejected)
-        this.#ejections.set(side, { text: `${caller} reports ${instance} as ${row.avoided}`, atMs });
-      if (instance !== undefined) this.#present[side].add({ calls, errors, noInstance: 0, latency });
-
-      // An older client reports neither operations nor statuses.
-      if (!row.random && (row.statuses || instance === undefined)) continue;
-      const total = this.#findSample(user, caller, operation)[side];
-      const cohort = this.#findCohort(total, row);
-      for (const results of cohort ? [total, cohort] : [total]) {
-        addStatuses(results, row);
-        addAnswers(results, row);
-        addLatencies(results, latency, Math.floor(atMs / 1000));
-      }
+      const sample = this.#findSample(user, caller, row.operation ?? 'other');
+      this.#addToResults(sample[side], row, atMs);
       for (const [status, count] of listStatuses(row))
         this.#failureRates.add(side, count, classifyStatus(status) !== 'success', row.cohort);
     }
     this.#failureRates.closeInterval(atMs);
+  }
+
+  #addToTotals(side: keyof Sides<unknown>, caller: string, row: ReportRow, atMs: number): void {
+    const { instance, calls, errors, latency = [], ejected, avoided } = row;
+    if (ejected) this.#ejections.set(side, { text: `${caller} reports ${instance} as ${avoided}`, atMs });
+    if (instance !== undefined) this.#present[side].add({ calls, errors, noInstance: 0, latency });
+  }
+
+  #addToResults(total: Results, row: ReportRow, atMs: number): void {
+    const cohort = this.#findCohort(total, row);
+    for (const results of cohort ? [total, cohort] : [total]) {
+      addStatuses(results, row);
+      addAnswers(results, row);
+      addLatencies(results, row.latency ?? [], Math.floor(atMs / 1000));
+    }
   }
 
   report(): Findings {
@@ -169,6 +175,12 @@ export class Analysis {
     samples.set(key, sample);
     return sample;
   }
+}
+
+/** Only calls whose version chance has chosen are compared. An older client marks none, and reports neither operations nor statuses. */
+function isComparable({ random, statuses, instance }: ReportRow): boolean {
+  const isOfOlderClient = !statuses && instance !== undefined;
+  return Boolean(random) || isOfOlderClient;
 }
 
 function listStatuses({ calls, errors, statuses }: ReportRow): [status: string, count: number][] {

@@ -103,7 +103,13 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
     percentBefore: rollout.capacity ?? 100,
     load: (oldPerNew * share) / (100 - share),
     nextLoad: (oldPerNew * nextShare) / 100,
-    baselineFault: findBaselineFault(rollout, findings, present, capacity),
+    baselineFault: findBaselineFault(
+      rollout,
+      findings,
+      present,
+      capacity,
+      computeChangedRate(samples, worse),
+    ),
     failing: worse.find(({ aspect }) => aspect === 'errors' || aspect === 'client errors'),
     slow: worse.find(({ aspect }) => aspect === 'speed'),
     changed: worse.find(({ aspect }) => aspect === 'answer'),
@@ -128,6 +134,17 @@ function isWorse({ evidence, isClear, table, aspect }: Comparison, tests: number
 function hasKeptFailing(table: Table): boolean {
   const excess = computeRate(table.canary) - computeRate(table.baseline);
   return excess >= MARGIN && Math.exp(weighEvidence(table)) >= EVIDENCE.strong;
+}
+
+/** Returns the part of the new version's calls that go to operations which it is proven to answer in another way. */
+function computeChangedRate(samples: readonly Sample[], worse: readonly GroupComparison[]): number {
+  const operations = new Set(
+    worse.filter(({ aspect }) => aspect === 'answer').map(({ operation }) => operation),
+  );
+  if (operations.size === 0) return 0;
+
+  const changed = samples.filter(({ operation }) => operations.has(operation));
+  return countSide(changed, 'canary') / countSide(samples, 'canary');
 }
 
 function listOperationsToAccept({ accept = [] }: Rollout, worse: readonly GroupComparison[]): string[] {

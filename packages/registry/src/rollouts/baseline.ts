@@ -25,12 +25,13 @@ export type BaselineFault = {
   readonly isProven: boolean;
 };
 
-/** `present` has the samples of the rollout's present step. */
+/** `present` has the samples of the rollout's present step. `changedRate` is the part of the calls that the new version answers in another way. */
 export function findBaselineFault(
   { every }: Rollout,
   findings: readonly Findings[],
   present: readonly Sample[],
   { warm, warming, uptimeSeconds, baselineUptimeSeconds }: Capacity,
+  changedRate: number,
 ): BaselineFault | undefined {
   const mayCanaryWork = warm + warming > 0 && computeFailureRate(present, 'canary') !== 1;
   const intervals = findings.flatMap((finding) => finding.intervals ?? []).sort((a, b) => a.ageMs - b.ageMs);
@@ -40,14 +41,15 @@ export function findBaselineFault(
     return { kind: 'absent', isCanaryBetter: mayCanaryWork, isProven };
   }
 
+  // An answer that nobody has accepted is of no more use than a failure.
   const latest = intervals.slice(0, INTERVALS.latest);
-  if (averageExcess(latest) >= EXCESS.down) {
+  if (averageExcess(latest) - changedRate >= EXCESS.down) {
     const lasting = intervals.slice(0, Math.max(INTERVALS.lasting, recent.length));
     const isProven = lasting.length >= INTERVALS.lasting && averageExcess(lasting) >= EXCESS.down;
     return { kind: 'failing', isCanaryBetter: mayCanaryWork, isProven };
   }
 
-  const excess = averageExcess(intervals);
+  const excess = averageExcess(intervals) - changedRate - computeRefusedExcess(findings);
   if (excess >= EXCESS.worse) return { kind: 'failing', isCanaryBetter: mayCanaryWork, isProven: false };
   if (average(latest, 'baseline') >= USELESS_RATE)
     return { kind: 'failing', isCanaryBetter: false, isProven: false };
@@ -59,6 +61,20 @@ export function findBaselineFault(
   // The first intervals have few calls of the new version, so they cannot clear an old version that fails much.
   const isUnclear = intervals.length < INTERVALS.lasting && failsMuchAndMore(present);
   return isUnclear ? { kind: 'failing', isCanaryBetter: false, isProven: false } : undefined;
+}
+
+/**
+ * Returns the further part of the calls that the old version answers with a client error. Such an answer may be right, as for an
+ * operation that only the new version has, so it excuses no defect. Only a version that refuses half of all calls is taken for broken.
+ */
+function computeRefusedExcess(findings: readonly Findings[]): number {
+  const samples = findings.flatMap((finding) => finding.samples);
+  const computeRate = (side: keyof Sides<unknown>) =>
+    sum(samples, (sample) => countCalls(sample[side], 'clientError')) /
+    sum(samples, (sample) => sample[side].calls);
+
+  const excess = computeRate('baseline') - computeRate('canary');
+  return excess > 0 && computeRate('baseline') < EXCESS.down ? excess : 0;
 }
 
 /** Intervals show a version in a crash loop only while it is up. After a rollback, the calls that it misses would fail. */

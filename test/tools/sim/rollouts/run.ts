@@ -169,14 +169,15 @@ class Simulation {
       this.counts.failed++;
       return defect.fault;
     }
-    const oldFault = origin.includes(OLD) && this.#drawOldFault();
+    const oldFault = origin.includes(OLD) && this.#drawOldFault(operation);
     if (oldFault) return oldFault;
     return prng.chance(operation.background.part) ? operation.background.fault : undefined;
   }
 
-  #drawOldFault(): Fault | undefined {
+  #drawOldFault(operation: Operation): Fault | undefined {
     const { oldDefect } = this.#world;
     if (!oldDefect || oldDefect.fault === 'absent' || oldDefect.fault === 'crash loop') return undefined;
+    if ((oldDefect.operation ?? operation) !== operation) return undefined;
     return this.clock.nowMs() >= oldDefect.fromMs && this.#prng.chance(oldDefect.part)
       ? oldDefect.fault
       : undefined;

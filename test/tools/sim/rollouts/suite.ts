@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulateRollout } from './run.ts';
 import { drawVisitedWorld } from './visitors.ts';
-import { drawChange, drawFailedRepair, drawRepair, drawWorld } from './world.ts';
+import { drawChange, drawFailedRepair, drawRepair, drawTradedDefect, drawWorld } from './world.ts';
 
 /** A defect in an operation with fewer calls, to all versions together, may pass. */
 const CALLS_MIN = 200;
@@ -55,6 +55,15 @@ export function testRollouts(count: number): void {
 
   test('no version is promoted that fails more than a broken one', () => {
     const runs = Array.from({ length: count }, (_, i) => simulateRollout(drawFailedRepair(i + 1), i + 1));
+    assert.deepEqual(
+      runs.filter(({ state }) => state === 'promoted'),
+      [],
+    );
+  });
+
+  test('an operation that a version adds or repairs excuses no larger defect', () => {
+    const seeds = Array.from({ length: Math.min(count, 200) }, (_, i) => i + 1);
+    const runs = seeds.map((seed) => simulateRollout(drawTradedDefect(seed), seed));
     assert.deepEqual(
       runs.filter(({ state }) => state === 'promoted'),
       [],

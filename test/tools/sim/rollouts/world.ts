@@ -40,6 +40,8 @@ export type World = {
     readonly fault: Fault | 'absent' | 'crash loop';
     readonly part: number;
     readonly fromMs: number;
+    /** Without an `operation`, the failures strike all. */
+    readonly operation?: Operation;
   };
   /** Without an audience, each call stands alone. */
   readonly audience?: Audience;
@@ -113,6 +115,27 @@ export function drawFailedRepair(seed: number): World {
     ...drawWorld(seed, false),
     oldDefect: { fault: prng.pick(FAILURES), part: prng.pick([0.1, 0.3]), fromMs: 0 },
     defect: { fault: prng.pick(FAILURES), part: prng.pick([0.7, 1]) },
+  };
+}
+
+/**
+ * Draws a world whose old version fails a quarter of the calls, which are those of one operation, and whose new version spoils the other
+ * operation. Either the old version only refuses its calls, as if the operation were new, or the new version redirects all of the others.
+ */
+export function drawTradedDefect(seed: number): World {
+  const prng = new Prng(`traded defect ${seed}`);
+  const world = drawWorld(seed, false);
+  const [added, spoilt] = [...'ab'].map(
+    (name): Operation => ({ method: 'GET', name, medianMs: 10, background: { fault: 500, part: 0 } }),
+  ) as [Operation, Operation];
+  const fault = prng.pick([404, 400, 500] as const);
+  const redirects = fault === 500 || prng.chance(0.3);
+  return {
+    ...world,
+    callers: world.callers.map((caller) => ({ ...caller, operations: [added, spoilt, spoilt, spoilt] })),
+    outage: undefined,
+    oldDefect: { fault, part: 1, fromMs: 0, operation: added },
+    defect: { fault: redirects ? 302 : 500, part: redirects ? 1 : 0.15, operation: spoilt },
   };
 }
 
