@@ -53,7 +53,8 @@ async function createSite(protocol: Version = 'HTTP/1.1', callers = CALLERS) {
   const deploy = async (version: string) => {
     const server = createInstance(protocol, ({ url = '', headers }, response) => {
       if (headers['if-none-match']) response.writeHead(304).end();
-      else if (url.endsWith(`${version}.js`)) response.end(`script ${version}`);
+      else if (url.endsWith(`${version}.js`) || url.endsWith(`${version}.svg`))
+        response.end(`script ${version}`);
       else if (url === '/' || url.startsWith('/app')) response.writeHead(200, OWN_HEADERS).end(version);
       else response.writeHead(404, { 'content-length': 8 }).end(`not in ${version}`);
     });
@@ -112,6 +113,14 @@ test('only a page gets the cookie, only while versions share the calls, and no c
   }
 });
 
+test("a login provider's form, which comes without the cookie, does not replace the cookie", async () => {
+  const post: Caller = (host, path, headers) =>
+    stage.call('HTTP/1.1', host, { method: 'POST', path, headers });
+  const { setShare, visit } = await createSite('HTTP/1.1', [post]);
+  await setShare(50);
+  assert.equal(await visit(), '');
+});
+
 test('a visitor moves only with a new page, or when its version loses its share or its instances', async () => {
   const { setShare, ask, visit, killCanary } = await createSite();
   await setShare(TINY);
@@ -153,6 +162,7 @@ for (const protocol of VERSIONS)
         for (const folder of ['assets', 'app'])
           assert.equal(await ask({}, `/${folder}/index-Bx7_kQa${version}.js`), `script ${version}`);
     }
+    assert.equal(await ask({}, '/assets/logo-Bx7_kQa1.svg'), 'script 1');
     assert.equal(await ask({}, '/assets/index-Bx7_kQa4.js'), 'not in 2');
     assert.equal(await ask({}, '/assets/v1.js'), 'not in 2');
 

@@ -2,7 +2,7 @@
 import type { RequestHead } from '@muster/contract';
 import { appendHeader, type RawHeaders, readHeader, rewriteHeader } from '../transport/headers.ts';
 
-const ASSET = /\.(?:m?js|css|wasm|woff2?)$/;
+const ASSET = /\.(?:m?js|css|wasm|woff2?|[ot]tf|svg|png|jpe?g|gif|webp|avif|ico)$/;
 /** The hashes of Vite have eight characters, and may look like a word. */
 const SHORT_HASH = /[-.][\w-]{8}\.\w+$/;
 /** CDNs and nginx prefer these headers to `Cache-Control`. The values forbid them to store a response. */
@@ -15,7 +15,7 @@ const NOT_STORED = {
 export const isHtml = (headers: RawHeaders): boolean =>
   /^(?:text\/html|application\/xhtml)/i.test(readHeader(headers, 'content-type') ?? '');
 
-/** Whether a request asks for a script, style or font with a hash in its path. Such a file is the same in each version that has it. */
+/** Whether a request asks for a script, style, font or image with a hash in its path. Such a file is the same in each version that has it. */
 export function isFingerprinted({ method, path: target }: RequestHead): boolean {
   const [path = ''] = String(target).split('?', 1);
   if (method !== 'GET' || !ASSET.test(path)) return false;

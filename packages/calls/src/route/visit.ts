@@ -36,7 +36,9 @@ export function compileVisits(service: string, { rule, targets }: CompiledRoute,
   return (request: RequestHead): Visit | undefined => {
     const [, givenId, label = ''] = request.getHeader('cookie')?.match(cookie) ?? [];
     const isPage = isNavigation(request);
-    const setsCookie = isPage && isShared;
+    // A browser withholds its cookie from a form that another site posts, and a new cookie would replace that one.
+    const mayHaveOther = givenId === undefined && request.method !== 'GET';
+    const setsCookie = isPage && isShared && !mayHaveOther;
     if (givenId === undefined && !setsCookie) return undefined;
 
     const id = givenId ? Number.parseInt(givenId, 16) : Math.floor(prng.float() * 2 ** 32);
