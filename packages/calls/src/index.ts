@@ -7,6 +7,7 @@ export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispat
 export { closeAfterGrace, type DrainListener, STREAMS_MS } from './attempt/drains.ts';
 export { getErrorCode, mayBeIdleClose } from './attempt/failure.ts';
 export { TrafficMeter } from './attempt/traffic-meter.ts';
+export { isUndiciTraced } from './attempt/undici-tracers.ts';
 export { closeWebSockets, GOING_AWAY } from './attempt/websockets.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';

@@ -73,15 +73,16 @@ const NODE_RELAY = `
     agent: () => new Promise((resolve) => http.get(origin, { agent: muster.agent }, resolve)).then(json),
     gRPC: () => promisify(client.makeUnaryRequest).call(client, '/Echo/echo', Buffer.from, JSON.parse, '?'),
   };
-  const server = http.createServer(async (request, response) => {
+  const relay = async (request, response) => {
     const { way, next } = Object.fromEntries(new URL(request.url, origin).searchParams);
     const traceId = getTraceId();
     const echo = await (way ? ways[way]() : (await fetch(next)).json());
     response.end(JSON.stringify({ ...echo, traceId }));
-  });
-  muster.services
-    .register({ name: 'relay', server: server.listen(0, '127.0.0.1'), ttl: '10m' })
-    .then(() => console.log('http://127.0.0.1:' + server.address().port));`;
+  };
+  const server = http.createServer(relay).listen(0, '127.0.0.1');
+  const isRegistered = process.argv[3] !== 'unregistered';
+  const ready = isRegistered ? muster.services.register({ name: 'relay', server, ttl: '10m' }) : require('node:events').once(server, 'listening');
+  ready.then(() => console.log('http://127.0.0.1:' + server.address().port));`;
 
 /** The headers that have reached an instance of `echo`, with several lines joined by commas. */
 type Echo = {
@@ -130,6 +131,18 @@ async function installRelays(cwd: string) {
     'no tracer': [process.execPath, 'relay.cjs', 'none'],
     'New Relic for Node': [process.execPath, 'relay.cjs', 'new-relic'],
     'Elastic APM for Node': [process.execPath, 'relay.cjs', 'elastic'],
+    'New Relic in a server that is not registered': [
+      process.execPath,
+      'relay.cjs',
+      'new-relic',
+      'unregistered',
+    ],
+    'Elastic APM in a server that is not registered': [
+      process.execPath,
+      'relay.cjs',
+      'elastic',
+      'unregistered',
+    ],
     'Sentry for Node': [process.execPath, 'relay.cjs', 'sentry'],
     Deno: [join(cwd, 'node_modules/deno/deno'), 'run', '--allow-net', 'deno.js'],
   };
@@ -247,6 +260,19 @@ describe("the guide's table:", () => {
       assert.deepEqual(carriers, expected);
     });
 });
+
+for (const tracer of [
+  'Elastic APM in a server that is not registered',
+  'New Relic in a server that is not registered',
+] as const)
+  test(`${tracer} leads a call by name into the lane`, async () => {
+    const headers = muster.lowLevel.getLaneHeaders(() => undefined, 'alice');
+    for (const way of ['fetch', 'dispatcher', 'agent']) {
+      const url = `${await findRelay(tracer)}/?way=${way}`;
+      assert.equal((await ask(url, headers)).instance, 'copy', way);
+      assert.equal((await ask(url)).instance, 'usual', way);
+    }
+  });
 
 describe('a lane survives where two tracers meet:', () => {
   for (const first of ['OpenTelemetry for Python', 'OpenTelemetry for Java'] as const)

@@ -25,6 +25,7 @@ import { tracing } from './integrations/tracing/call-span.ts';
 import { withListRetry } from './list-retry.ts';
 import { liveConfig } from './live-config.ts';
 import { createTlsReader, readAuth, type Tls } from './process/environment.ts';
+import { followTracedServers } from './process/lane-context.ts';
 import { findRegistry } from './process/project.ts';
 import { closeAtEnd, interruptible } from './process/shutdown-hooks.ts';
 import { detached } from './process/trace-context.ts';
@@ -84,6 +85,7 @@ export type ConnectOptions = CommonOptions & {
  * await using muster = connect({ endpoints: 'http://127.0.0.1:2379', zone: 'eu-1' });
  */
 export function connect(given: ConnectOptions = {}): Client {
+  followTracedServers();
   return connectWithCalls(given).muster;
 }
 

@@ -1,7 +1,8 @@
 /** Carries the lane of a request that a registered server is handling to the calls that it makes for it. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
-import { readLane, readTraceContext, replaceLane, type TraceContext } from '@muster/calls';
+import { subscribe } from 'node:diagnostics_channel';
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import { isUndiciTraced, readLane, readTraceContext, replaceLane, type TraceContext } from '@muster/calls';
 import type { TextMapPropagator } from '@opentelemetry/api';
 import { OPEN_TELEMETRY } from './private-names.ts';
 
@@ -12,7 +13,12 @@ type GetLane = {
   /** The trace in which the request has arrived. Older copies of the SDK do not set it. */
   trace?: TraceContext | undefined;
 };
-type Shared = { storage?: AsyncLocalStorage<GetLane | undefined>; propagation?: TextMapPropagator };
+type Shared = {
+  storage?: AsyncLocalStorage<GetLane | undefined>;
+  propagation?: TextMapPropagator;
+  /** The servers that `followTracedServers` has changed. */
+  tracedServers?: WeakSet<Emitter>;
+};
 
 const LANE_KEY = Symbol.for('muster.lane');
 /** Copies of the SDK share this, because one may register the server and another make the calls. */
@@ -47,6 +53,29 @@ export function runInLane<T>(headers: IncomingHttpHeaders, streams: readonly unk
   if (!context.storage) return handle();
   context.storage.run(getLane, () => streams.forEach(bindToLane));
   return context.storage.run(getLane, handle);
+}
+
+/**
+ * Elastic APM and New Relic pass a lane on, but add it to a request of undici only after the instance was chosen. So under such a
+ * tracer, a server that is not registered here carries lanes too. OpenTelemetry tells the lane in time, and needs none of this.
+ */
+export function followTracedServers(): void {
+  if (context.tracedServers) return;
+  const servers = new WeakSet<Emitter>();
+  context.tracedServers = servers;
+
+  subscribe('http.server.request.start', (message) => {
+    const { server, request } = message as { server: Emitter; request: IncomingMessage };
+    if (!isUndiciTraced() || shared[OPEN_TELEMETRY]?.propagation || servers.has(server)) return;
+    if (!readLane((name) => request.headers[name]?.toString())) return;
+
+    servers.add(server);
+    const { emit } = server;
+    server.emit = (event, ...values) => {
+      const pass = () => emit.call(server, event, ...values);
+      return event === 'request' ? runInLane((values[0] as IncomingMessage).headers, values, pass) : pass();
+    };
+  });
 }
 
 /** OpenTelemetry's context has its own copy of the lane. This keeps all instrumentations from sending it after the response. */
