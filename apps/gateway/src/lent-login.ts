@@ -34,7 +34,10 @@ export function createLentLoginCheck(getLogin: () => LentLogin, clock: Clock) {
     if (clock.nowMs() >= dueMs) {
       dueMs = Number.POSITIVE_INFINITY;
       const check = canWrite(getLogin())
-        .then((isUnsafe) => (isUnsafe ? failStart(misused(REFUSAL)) : (hasPassed = true)))
+        .then((isUnsafe) => {
+          if (isUnsafe) return failStart(misused(REFUSAL));
+          hasPassed = true;
+        })
         .finally(() => (dueMs = hasPassed ? clock.nowMs() + FRESH_MS : 0));
       verdict = hasPassed ? waitAtMost(clock, WAIT_MS, check).catch(() => {}) : check;
     }

@@ -87,7 +87,10 @@ class RoundRobin<T> implements Queue<T> {
   push(client: Client, item: T): void {
     const flow = this.#getFlow(client);
     let queue = this.#flows.get(flow);
-    if (queue === undefined) this.#flows.set(flow, (queue = this.#createQueue()));
+    if (queue === undefined) {
+      queue = this.#createQueue();
+      this.#flows.set(flow, queue);
+    }
     queue.push(client, item);
     this.size++;
   }

@@ -137,7 +137,10 @@ export class MemoryBudget {
 
 function findGroup<T extends { readonly bytes: number }>(of: Group<unknown, T>, key: unknown): T {
   let group = of.parts.get(key);
-  if (group === undefined) of.parts.set(key, (group = new Group() as unknown as T));
+  if (group === undefined) {
+    group = new Group() as unknown as T;
+    of.parts.set(key, group);
+  }
   return group;
 }
 

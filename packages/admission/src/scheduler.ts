@@ -23,7 +23,8 @@ export function* whileWanted<T>(
     for (;;) {
       const step = steps.next();
       if (step.done) return step.value;
-      if (step.value !== undefined || heldBytes > 0) client?.hold?.((heldBytes += step.value ?? 0));
+      heldBytes += step.value ?? 0;
+      if (step.value !== undefined || heldBytes > 0) client?.hold?.(heldBytes);
       yield;
       if (client?.aborted) throw gone?.() ?? new KvError('CANCELED');
     }

@@ -170,7 +170,10 @@ class Broadcast {
   /** `keep` says that some watch has yet to subscribe. */
   events(response: EventsResponse, keep: boolean): void {
     this.#recent.push(response);
-    if (keep) this.#share.hold((this.#recentBytes += countBytes(response)));
+    if (keep) {
+      this.#recentBytes += countBytes(response);
+      this.#share.hold(this.#recentBytes);
+    }
     if (!keep || this.#recentBytes > CLIENT_LIMITS.heldBytes) this.forgetRecent();
     for (const watch of this.subscribers.keys()) watch.relay(response);
   }
@@ -190,7 +193,8 @@ class Broadcast {
     if (last === undefined) return;
     this.firstRevision = last.batch.lastRevision + 1;
     this.#recent = [];
-    this.#share.hold((this.#recentBytes = 0));
+    this.#recentBytes = 0;
+    this.#share.hold(0);
   }
 }
 

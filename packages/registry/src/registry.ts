@@ -126,14 +126,16 @@ export class Registry {
 
   constructor(options: RegistryOptions) {
     const { limits = REGISTRY_LIMITS } = options;
-    const context = (this.context = new StoreContext(options));
+    const context = new StoreContext(options);
+    this.context = context;
     this.catalog = new Catalog(context, limits);
     const session = new Session(
       { ...context, api: options.ownApi ?? options.api },
       undefined,
       ROUTING_REMEDY,
     );
-    const table = (this.routing = new RoutingTable(session, options.allowsLanes ?? false));
+    const table = new RoutingTable(session, options.allowsLanes ?? false);
+    this.routing = table;
     this.rules = new RulesStore(context, session, table);
     this.revocations = new Revocations(context, session, table);
     this.#registrants = options.registrants;

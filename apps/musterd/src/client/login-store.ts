@@ -136,7 +136,8 @@ async function keepRenewing(folder: string): Promise<never> {
   for (let isWell = true; ; ) {
     await pause(isWell ? LOOK_EVERY_MS : RETRY_MS, undefined, { ref: false });
     isWell = await renewLogin(folder, RENEW_AFTER.later).catch(({ message }: Error) => {
-      if (message !== reported) say((reported = message));
+      if (message !== reported) say(message);
+      reported = message;
       return false;
     });
     if (isWell) reported = undefined;

@@ -13,8 +13,8 @@ import {
 import { listListeners } from './sockets.ts';
 
 /**
- * Reads lines with the process groups that run. When its input ends, because this process has gone, it ends the groups of the last line.
- * It detaches itself, so that what kills the children of this process spares it.
+ * Reads lines with the process groups that run. When its input ends, because this process has gone, the groups of the last line get
+ * SIGTERM and then SIGKILL. It detaches itself, so that what kills the children of this process spares it.
  */
 const WATCHDOG = `(while read -r line; do groups=$line; done; [ -z "$groups" ] || {
 kill -s TERM -- $groups; kill -s CONT -- $groups; sleep ${DEADLINES.stop.watchdogGraceMs / 1000}; kill -s KILL -- $groups; }) <&3 &`;

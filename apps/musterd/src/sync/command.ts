@@ -142,7 +142,8 @@ async function runImporter(
       if (!(error instanceof MusterError) || error.code === 'CONFLICT') throw error;
       // The importer may start before the access file that permits it has been applied.
       const text = await explain(error);
-      if (text !== said) say(`${name} cannot be imported until this is mended: ${(said = text)}`);
+      if (text !== said) say(`${name} cannot be imported until this is mended: ${text}`);
+      said = text;
       if (error.status === 401) await sleep(nodeClock, 4 * RETRY_MS, signal);
     }
   }

@@ -173,8 +173,10 @@ export class Lookup {
     const size = 1 + records.a.count + records.aaaa.count + records.cname.count + records.srv.count;
     const room = KEPT_PER_INSTANCE * (snapshot.states[0]?.instances.length ?? 0);
     let kept = this.#kept.get(snapshot);
-    if (kept === undefined || kept.size + size > room)
-      this.#kept.set(snapshot, (kept = { byFilter: new Map(), size: 0 }));
+    if (kept === undefined || kept.size + size > room) {
+      kept = { byFilter: new Map(), size: 0 };
+      this.#kept.set(snapshot, kept);
+    }
     kept.byFilter.set(name.filterKey, records);
     kept.size += size;
     return records;

@@ -26,7 +26,8 @@ class RecordSet {
   #turn = 0;
 
   constructor(records: readonly Uint8Array[]) {
-    const offsets = (this.#offsets = new Uint32Array(records.length + 1));
+    const offsets = new Uint32Array(records.length + 1);
+    this.#offsets = offsets;
     for (const [i, { length }] of records.entries()) offsets[i + 1] = (offsets[i] as number) + length;
     // A slice of Node's pool of buffers would keep all of the pool alive.
     this.bytes = new Uint8Array(offsets[records.length] as number);

@@ -128,7 +128,8 @@ export class Zone {
     let name = this.#names.get(wire);
     if (name === undefined) {
       if (this.#names.size >= NAMES_MAX) this.#names.clear();
-      this.#names.set(wire, (name = parseName(wire)));
+      name = parseName(wire);
+      this.#names.set(wire, name);
     }
     return name;
   }

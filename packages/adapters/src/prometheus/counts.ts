@@ -90,7 +90,8 @@ function formatLines(
   for (const [name, isDrained] of [...emptied, ...snapshot.gone.toReversed()].slice(0, goneRoom))
     texts.push(formatService(ns, { name, health: {} }, { healthy: 0, checked: 0, isDrained }));
   const gauges = GAUGES.map((_, i) => utf8(texts.map((own) => own[i]).join('')));
-  ofNamespace.set(snapshot, (lines = { room, gauges }));
+  lines = { room, gauges };
+  ofNamespace.set(snapshot, lines);
   return lines;
 }
 

@@ -55,7 +55,10 @@ export function* encodeTargetGroups(
   for (const { entries } of listings) {
     for (const { value, bytes } of entries) {
       let text = encoded.get(value);
-      if (text === undefined) encoded.set(value, (text = JSON.stringify(toTargetGroup(ns, value)) ?? ''));
+      if (text === undefined) {
+        text = JSON.stringify(toTargetGroup(ns, value)) ?? '';
+        encoded.set(value, text);
+      }
       if (text !== '') {
         chunk += before + text;
         before = ',';

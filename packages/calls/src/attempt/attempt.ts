@@ -265,7 +265,7 @@ export class Attempt {
     const { error, state, isAborted } = symptoms;
     const nowMs = this.#service.clock.nowMs();
     const isLate = isHeadersTimeout(error) || (isAborted && state === 'sent' && this.#recordAbort(nowMs));
-    const isUnread = !isCausedByCaller(symptoms) && this.#learnProtocol(error);
+    const isUnread = !isCausedByCaller(symptoms) && this.#learnWhetherUnread(error);
     const failure = classifyFailure(symptoms, { isLate, isUnread });
 
     const { status, boundsLatency, cutsOff, isTraced, retry } = CONSEQUENCES[failure];
@@ -289,8 +289,8 @@ export class Attempt {
     this.#recordEnding(isLate ? 'timeout' : status, symptoms.error ?? CUT);
   }
 
-  /** Lets the connections learn from an error. Returns whether the instance has left the request unread, and it can be sent again. */
-  #learnProtocol(error: unknown): boolean {
+  /** Lets the connections learn the instance's protocol and authority from an error. Returns whether the instance has left the request unread, and it can be sent again. */
+  #learnWhetherUnread(error: unknown): boolean {
     if (this.#trust && this.#state === 'connecting')
       this.needsOtherTrust = this.connections.learnTrust(this.#trust, error);
     if (this.needsOtherTrust) return this.#call.isBodyWhole;

@@ -270,7 +270,8 @@ export abstract class Call implements RoutedRequest {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
 
-    if (retry === 'missing' || (this.#search === 'running' && (retry === 'sent' || retry === 'unsent'))) {
+    const hasSearchFailed = this.#search === 'running' && (retry === 'sent' || retry === 'unsent');
+    if (retry === 'missing' || hasSearchFailed) {
       this.#searchNextVersion(error);
       return true;
     }
@@ -287,9 +288,12 @@ export abstract class Call implements RoutedRequest {
       return true;
     }
 
-    if (retry !== 'sent' && REFUSALS.includes(getErrorCode(error)) && !failed.target.instance.suspect)
-      this.#refused = append(this.#refused, failed.target);
-    if ((retry === 'unsent' || retry === 'unread') && this.#goOn(false, error)) return true;
+    const wasRefused = retry !== 'sent' && REFUSALS.includes(getErrorCode(error));
+    if (wasRefused && !failed.target.instance.suspect) this.#refused = append(this.#refused, failed.target);
+
+    const isUnprocessed = retry === 'unsent' || retry === 'unread';
+    if (isUnprocessed && this.#goOn(false, error)) return true;
+
     this.settled();
     return false;
   }

@@ -1,6 +1,7 @@
 /**
  * Says what kind of failure has ended an attempt, and what follows from each kind. `Attempt.failed` carries that out. A status that
- * is recorded goes on to `pick/outlier-detection.ts`, which says when an instance is avoided or ejected for it.
+ * is recorded goes on to `pick/outlier-detection.ts`, which says when an instance is avoided or ejected for it. The table is for
+ * failures before the headers of a response. `ResponseProgress.incomplete` judges those that come later, such as a reset within the body.
  */
 import type { CallStatus } from '@muster/contract';
 import type { Ending } from './response-progress.ts';
@@ -69,7 +70,7 @@ const TABLE = {
   reset: { status: 'reset', cutsOff: true, isTraced: true, retry: 'sent' },
   /** The HTTP client has stopped waiting for the response. */
   timeout: { status: 'timeout', cutsOff: true, isTraced: true, retry: 'sent' },
-  /** The instance wants the other version of HTTP, or a new connection. */
+  /** The instance wants the other version of HTTP or a new connection, or its TLS handshake may succeed with the other `Trust`. */
   unread: { retry: 'unread' },
   /** The instance lacks an asset, which may belong to a page of another version. */
   declined: { retry: 'missing' },

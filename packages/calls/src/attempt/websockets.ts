@@ -25,43 +25,85 @@ function readLength([, length, ...extended]: readonly number[]): number | undefi
 
 /** Follows an instance's frames, to put a close frame between two of them when it drains. `head` has been read from `socket` already. */
 export function followWebSocket(socket: Readable, target: Target, drains: Drains, head?: Buffer): void {
-  const push = socket.push.bind(socket);
-  const header: number[] = [];
-  let payloadLeft = 0;
-  let state: 'open' | 'closing' | 'closed' | 'closedByInstance' = 'open';
-  const isDue = () => state === 'closing' && payloadLeft === 0 && header.length === 0;
-  /** Returns the part of the chunk that precedes the close frame. */
-  const scan = (chunk: Buffer) => {
-    let at = 0;
-    while (at < chunk.length && !isDue()) {
-      if (payloadLeft === 0) header.push(chunk[at++] as number);
-      if (header[0] === GOING_AWAY[0]) state = 'closedByInstance';
-      if (readLength(header) !== undefined) payloadLeft = readLength(header.splice(0)) as number;
-      const skipped = Math.min(payloadLeft, chunk.length - at);
-      at += skipped;
-      payloadLeft -= skipped;
-    }
-    return chunk.subarray(0, at);
-  };
-  const close = () => {
-    if (state === 'open') state = 'closing';
-    if (!isDue()) return;
-    state = 'closed';
-    push(GOING_AWAY);
-    setTimeout(push, HANDSHAKE_MS, null).unref();
-  };
-  if (head) scan(head);
-  if (socket.readableLength > 0) socket.unshift(scan(socket.read(socket.readableLength)));
-  socket.push = (chunk: Buffer | null) => {
-    if (chunk === null) {
-      if (target.instance.status === 'draining') close();
-      state = 'closedByInstance';
-    }
-    const hasRoom = state === 'closed' || push(chunk && scan(chunk));
-    if (isDue()) close();
-    return hasRoom;
-  };
+  const closer = new WebSocketCloser(socket.push.bind(socket), target);
+  if (head) closer.scan(head);
+  if (socket.readableLength > 0) socket.unshift(closer.scan(socket.read(socket.readableLength)));
+  socket.push = (chunk: Buffer | null) => closer.pass(chunk);
+
+  const close = () => closer.close();
   const off = drains.follow(target.identity, closeAfterGrace(close));
   closers.set(socket, close);
-  socket.once('close', off).once('close', () => closers.delete(socket));
+  socket.once('close', () => {
+    off();
+    closers.delete(socket);
+  });
+}
+
+/** Stands between a socket and its reader, and knows where each frame of the instance ends. */
+class WebSocketCloser {
+  readonly #push: Readable['push'];
+  readonly #target: Target;
+  /** The bytes of a frame's header, while that header is incomplete. */
+  #header: number[] = [];
+  #payloadLeft = 0;
+  #state: 'open' | 'closing' | 'closed' | 'closedByInstance' = 'open';
+
+  constructor(push: Readable['push'], target: Target) {
+    this.#push = push;
+    this.#target = target;
+  }
+
+  /** Passes a chunk of the instance on, or its end for `null`. Returns whether the reader has room for more. */
+  pass(chunk: Buffer | null): boolean {
+    if (chunk === null) {
+      if (this.#target.instance.status === 'draining') this.close();
+      this.#state = 'closedByInstance';
+    }
+    if (this.#state === 'closed') return true;
+
+    const hasRoom = this.#push(chunk && this.scan(chunk));
+    if (this.#isDue) this.close();
+    return hasRoom;
+  }
+
+  /** Gives the reader a close frame, at once or after the frame that is under way. */
+  close(): void {
+    if (this.#state === 'open') this.#state = 'closing';
+    if (!this.#isDue) return;
+
+    this.#state = 'closed';
+    this.#push(GOING_AWAY);
+    setTimeout(this.#push, HANDSHAKE_MS, null).unref();
+  }
+
+  /** Follows the frames in a chunk. Returns the part of the chunk that precedes the close frame. */
+  scan(chunk: Buffer): Buffer {
+    let at = 0;
+    while (at < chunk.length && !this.#isDue) {
+      if (this.#payloadLeft === 0) {
+        this.#addToHeader(chunk[at] as number);
+        at++;
+      }
+
+      const skipped = Math.min(this.#payloadLeft, chunk.length - at);
+      at += skipped;
+      this.#payloadLeft -= skipped;
+    }
+    return chunk.subarray(0, at);
+  }
+
+  #addToHeader(byte: number): void {
+    this.#header.push(byte);
+    if (this.#header[0] === GOING_AWAY[0]) this.#state = 'closedByInstance';
+
+    const length = readLength(this.#header);
+    if (length === undefined) return;
+    this.#payloadLeft = length;
+    this.#header = [];
+  }
+
+  /** Whether the close frame is wanted, and no frame is under way. */
+  get #isDue(): boolean {
+    return this.#state === 'closing' && this.#payloadLeft === 0 && this.#header.length === 0;
+  }
 }

@@ -167,15 +167,18 @@ export class Balancer {
     const first = this.#chooseFirst(priorities, affinity, kind, nowMs);
     if (!first || subset.tolerates === 'anything') return first;
 
+    // A failing instance now and then yields a call, which shows whether the others fail too.
     const isDown = first.isDown(nowMs, kind);
     const mayCompare = first.detector.needsComparison && !(isDown && first.wasEjected);
     if (mayCompare && first.errorRate(nowMs, kind) > 0) return this.#compare(first, subset, affinity, nowMs);
 
+    // An instance that is down is replaced from a wider subset, except for a trial of whether it has recovered.
     const target = isDown ? this.#widen(first, subset, affinity, nowMs) : first;
     const replacesEjected = target !== first && !first.isRemote && first.isEjected(nowMs);
     if (replacesEjected && this.#trials.admit(first, nowMs)) return this.#try(first);
     if (this.#remote.size === 0) return target;
 
+    // Another cluster takes the call only if that has found no replacement.
     const chosen = isDown && target === first ? this.#failOver(target, subset, affinity, nowMs) : target;
     return this.#tryFailback(chosen, priorities, nowMs) ?? chosen;
   }

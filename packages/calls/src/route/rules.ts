@@ -45,8 +45,11 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
   return rules.map((rule, at) => (at === last && fallback) || compileRoute(rule, at, fallback));
 }
 
-/** Returns `undefined` for the rest. A client may be older than its server, and a filter that it cannot test selects nothing. */
-function compileTarget({ weight: _, ...filter }: RouteTarget): ((instance: Instance) => boolean) | undefined {
+/**
+ * Returns `undefined` for a target without a filter, which takes the instances that no other target has.
+ * A client may be older than its server, and a filter that it cannot test selects nothing.
+ */
+function compileFilter({ weight: _, ...filter }: RouteTarget): ((instance: Instance) => boolean) | undefined {
   if (Object.keys(filter).some((name) => !Object.hasOwn(INSTANCE_FILTERS, name))) return () => false;
   return Object.values(filter).some((value) => Object.keys(value).length > 0)
     ? instanceMatcher(filter)
@@ -55,39 +58,71 @@ function compileTarget({ weight: _, ...filter }: RouteTarget): ((instance: Insta
 
 const hasExactVersion = ({ version = '' }: RouteTarget) => version !== '' && !version.startsWith('^');
 
-function compileRoute(rule: RouteRule, at: number, fallback?: CompiledRoute): CompiledRoute {
-  const name = `route ${rule.name ?? at + 1}`;
-  const tests = rule.to.map(compileTarget);
-  const isLeftOver = (instance: Instance) => !tests.some((test) => test?.(instance));
-  const includes = (instance: Instance) => targets.some((target) => target.includes(instance));
-  // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.
-  const all: Subset = { name, includes, fallback: fallback?.all ?? ORDINARY, tolerates: 'stalls' };
+function compileRoute(rule: RouteRule, index: number, fallback?: CompiledRoute): CompiledRoute {
+  const name = `route ${rule.name ?? index + 1}`;
+  const all: Subset = {
+    name,
+    includes: (instance) => targets.some((target) => target.includes(instance)),
+    fallback: fallback?.all ?? ORDINARY,
+    // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.
+    tolerates: 'stalls',
+  };
 
-  const half = rule.to.reduce((sum, { weight = 1 }) => sum + weight, 0) / 2;
-  const rolledBack = fallback?.rule.to.flatMap(({ version, weight }) => (weight === 0 && version) || []);
-  const listed: CompiledTarget[] = rule.to.map((target, at) => ({
-    key: describeTarget(target),
-    name: `${name}, to ${describeTarget(target)}`,
-    weight: target.weight ?? 1,
-    includes: (instance: Instance) =>
-      ORDINARY.includes(instance) &&
-      (instance.cluster === undefined || target.cluster !== undefined) &&
-      (instance.version === target.version || !rolledBack?.includes(instance.version ?? '')) &&
-      (tests[at] ?? isLeftOver)(instance),
-    fallback: all,
-    isPinned: !isCatchAll(rule) && rule.to.length === 1 && hasExactVersion(target),
-    ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
-  }));
-
+  const listed = compileTargets(rule, all, listRolledBack(fallback));
   const targets = listed.filter(({ weight }) => weight > 0);
-  for (const target of targets.filter(({ isPinned }) => !isPinned))
-    target.targets = fallback?.targets.map((share) => ({
-      ...share,
-      name: target.name,
-      includes: (instance) => target.includes(instance) && share.includes(instance),
-      fallback: target,
-    }));
-  return { rule, matches: compileConditions(rule) ?? (() => true), targets, listed, all, fallback };
+  for (const target of targets) {
+    if (!target.isPinned) target.targets = fallback?.targets.map((share) => narrowShare(share, target));
+  }
+
+  const matches = compileConditions(rule) ?? (() => true);
+  return { rule, matches, targets, listed, all, fallback };
+}
+
+/** Compiles every target of a route. Only a target that names a version of `rolledBack` has that version's instances. */
+function compileTargets(rule: RouteRule, all: Subset, rolledBack: readonly string[]): CompiledTarget[] {
+  const filters = rule.to.map(compileFilter);
+  const isLeftOver = (instance: Instance) => !filters.some((filter) => filter?.(instance));
+  const totalWeight = rule.to.reduce((sum, { weight = 1 }) => sum + weight, 0);
+  const canPin = !isCatchAll(rule) && rule.to.length === 1;
+
+  return rule.to.map((target, index) => {
+    const key = describeTarget(target);
+    const weight = target.weight ?? 1;
+    const hasMostCalls = weight > totalWeight / 2;
+    const passesFilter = filters[index] ?? isLeftOver;
+    return {
+      key,
+      name: `${all.name}, to ${key}`,
+      weight,
+      includes: (instance) => isEligible(instance, target, rolledBack) && passesFilter(instance),
+      fallback: all,
+      isPinned: canPin && hasExactVersion(target),
+      ...(hasMostCalls && { tolerates: 'stalls' as const }),
+    };
+  });
+}
+
+/** A remote instance needs a target that names a cluster, and one that was rolled back needs a target that names its version. */
+function isEligible(instance: Instance, target: RouteTarget, rolledBack: readonly string[]): boolean {
+  if (!ORDINARY.includes(instance)) return false;
+  if (instance.cluster !== undefined && target.cluster === undefined) return false;
+  return instance.version === target.version || !rolledBack.includes(instance.version ?? '');
+}
+
+/** Returns the versions to which the catch-all route gives the weight 0. */
+function listRolledBack(catchAll: CompiledRoute | undefined): string[] {
+  const withoutCalls = catchAll?.rule.to.filter(({ weight }) => weight === 0) ?? [];
+  return withoutCalls.flatMap(({ version }) => version || []);
+}
+
+/** Returns the part of `target` that also belongs to `share`, which is a target of the catch-all route. */
+function narrowShare(share: CompiledTarget, target: CompiledTarget): CompiledTarget {
+  return {
+    ...share,
+    name: target.name,
+    includes: (instance) => target.includes(instance) && share.includes(instance),
+    fallback: target,
+  };
 }
 
 /** Returns the first route that takes every request. Adapters that see no requests, such as DNS, follow only this route. */

@@ -20,7 +20,10 @@ export function areLong(events: readonly Event[]): boolean {
   if (events.length === 1) return false;
   if (events.length * ITEM_BYTES > LONG_BYTES) return true;
   let isLong = knownAsLong.get(events);
-  if (isLong === undefined) knownAsLong.set(events, (isLong = sum(events, bytesOfEvent) > LONG_BYTES));
+  if (isLong === undefined) {
+    isLong = sum(events, bytesOfEvent) > LONG_BYTES;
+    knownAsLong.set(events, isLong);
+  }
   return isLong;
 }
 

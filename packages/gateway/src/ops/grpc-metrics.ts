@@ -141,7 +141,10 @@ export class GrpcMetrics {
     if (count === undefined) {
       const name = `${method.service}/${method.method}`;
       count = this.#byName.get(name);
-      if (count === undefined) this.#byName.set(name, (count = new MethodCount(method)));
+      if (count === undefined) {
+        count = new MethodCount(method);
+        this.#byName.set(name, count);
+      }
       this.#byMethod.set(method, count);
     }
     return count;

@@ -36,7 +36,10 @@ class Run {
     }
     this.#others ??= new Map();
     let next = this.#others.get(piece);
-    if (!next) this.#others.set(piece, (next = new Run(this, piece)));
+    if (!next) {
+      next = new Run(this, piece);
+      this.#others.set(piece, next);
+    }
     return next;
   }
 

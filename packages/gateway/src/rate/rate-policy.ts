@@ -146,6 +146,9 @@ function shorten(token: string): string {
   if (token.length <= TOKEN_CHARS_MAX) return token;
   if (token.length > DIGESTS_MAX.tokenChars) return digestKey(token);
   let digest = digests.get(token);
-  if (digest === undefined) setRecent(digests, token, (digest = digestKey(token)), DIGESTS_MAX.tokens);
+  if (digest === undefined) {
+    digest = digestKey(token);
+    setRecent(digests, token, digest, DIGESTS_MAX.tokens);
+  }
   return digest;
 }

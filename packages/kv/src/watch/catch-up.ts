@@ -185,7 +185,8 @@ export class RefillCache {
     let slot = known ? reads.indexOf(known) : reads.length;
     if (slot >= LIMITS.catchUpReads.concurrency) slot = reads.findIndex(isLeft);
     if (slot < 0) return undefined;
-    return (reads[slot] = { group, revision, isCompacted, events: [], reader, nextSub: 0 });
+    reads[slot] = { group, revision, isCompacted, events: [], reader, nextSub: 0 };
+    return reads[slot];
   }
 
   #fromSource(group: Group, from: number, newest: number, fromSub = 0): HistorySlice | 'compacted' {

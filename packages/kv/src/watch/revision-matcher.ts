@@ -49,7 +49,10 @@ export class RevisionMatcher {
     let whole: Event | undefined;
     const ranges = this.#groups.eachOf(key, event, !this.#isCrowded, (group) => {
       let match = this.#matches.get(group);
-      if (match === undefined) this.#matches.set(group, (match = { events: [], bytes: 0 }));
+      if (match === undefined) {
+        match = { events: [], bytes: 0 };
+        this.#matches.set(group, match);
+      }
       const { prevKv } = group.options;
       const isFull = prevKv && this.#previousBytes > this.#limits.previewBytes;
       if (isFull || match.bytes > this.#limits.batchBytes) match.events = undefined;

@@ -169,7 +169,10 @@ export class Calls {
       for (;;) {
         const step = steps.next();
         if (step.done) return this.withHeader(step.value);
-        if (step.value !== undefined) caller?.hold?.((heldBytes += step.value));
+        if (step.value !== undefined) {
+          heldBytes += step.value;
+          caller?.hold?.(heldBytes);
+        }
         yield;
         if (this.member.machine !== machine) return REPLACED;
         if (caller?.aborted || signal?.aborted) throw new KvError('CANCELED');

@@ -102,7 +102,10 @@ export class Lessor {
     if (leases === undefined) return;
     for (let i = 0; i < count; i++) {
       const next = leases.next();
-      if (next.done) return void (this.#inherited = undefined);
+      if (next.done) {
+        this.#inherited = undefined;
+        return;
+      }
       this.#deadlineOf(next.value.id);
     }
     this.#member.clock.defer(() => {

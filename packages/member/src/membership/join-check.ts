@@ -57,7 +57,8 @@ export class JoinCheck {
    * it asks every peer that connects. It must not publish its URLs meanwhile, or its own cluster would know it too.
    */
   get isFreshlyRestored(): boolean {
-    return (this.#freshlyRestored &&= !this.#member.epoch.settled);
+    this.#freshlyRestored &&= !this.#member.epoch.settled;
+    return this.#freshlyRestored;
   }
 
   /** Whether raft may hear from this peer. */

@@ -234,7 +234,7 @@ export class CachedService {
     const known = this.#known;
     const failure = this.#failure;
     const news = this.#news;
-    return (this.#refreshing = this.#login
+    this.#refreshing = this.#login
       .call((call) => this.#ask(call), source)
       .then(async (reading) => {
         // A server that has just started must not send calls to a version that was rolled back.
@@ -251,7 +251,8 @@ export class CachedService {
         const state = this.state as KnownService | KvError;
         if (isNews) for (const listener of this.listeners) listener(state);
         this.follow();
-      }));
+      });
+    return this.#refreshing;
   }
 
   async #ask(login: CallOptions): Promise<Reading> {
@@ -324,7 +325,10 @@ export class CachedService {
       this.#revision = this.#reported = 0;
       this.unwatch();
     }
-    if (!this.#known) return void (this.#failure = error);
+    if (!this.#known) {
+      this.#failure = error;
+      return;
+    }
     this.#confirm(false);
     // The overlay is applied during an outage too, because hosts still move and processes still end.
     const { registered } = this.#known;

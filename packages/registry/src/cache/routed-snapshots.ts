@@ -55,7 +55,8 @@ function addRoutes(state: ServiceState, table: RoutingTable, ns: string): Servic
   let last = routed.get(state);
   if (last?.routes !== routes) {
     const checksum = crc32(JSON.stringify(routes.map(({ rule }) => rule)), state.summary.checksum >>> 0) | 0;
-    routed.set(state, (last = { ...state, summary: { ...state.summary, checksum }, routes, affinity }));
+    last = { ...state, summary: { ...state.summary, checksum }, routes, affinity };
+    routed.set(state, last);
   }
   return last;
 }

@@ -54,7 +54,10 @@ export function* reportCalls(table: Observers, { ns, services }: CallsQuestion):
       continue;
     }
     let known = clients.get(client);
-    if (known === undefined) clients.set(client, (known = { callers: listCallers(client, ns, login.user) }));
+    if (known === undefined) {
+      known = { callers: listCallers(client, ns, login.user) };
+      clients.set(client, known);
+    }
     if (known.countedFor === service) continue;
     known.countedFor = service;
     const named = login.user ? undefined : client.listNamedCallers?.(ns, service);

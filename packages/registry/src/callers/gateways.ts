@@ -196,7 +196,8 @@ export class Gateways {
         throw error;
       }
     });
-    return (this.#entered = waitAtMost(session.context.clock, PATIENCE_MS, tried.promise));
+    this.#entered = waitAtMost(session.context.clock, PATIENCE_MS, tried.promise);
+    return this.#entered;
   }
 
   /** Expects the callers that this gateway may have had before it restarted, unless the store has no key of the registry. */

@@ -121,7 +121,8 @@ export class Services {
     const name = binaryString(key.subarray(this.#prefixBytes, end));
     let service = this.#services.get(name);
     if (service === undefined) {
-      this.#services.set(name, (service = new Service(name)));
+      service = new Service(name);
+      this.#services.set(name, service);
       this.#gone.delete(name);
       this.bytes += service.bytes;
     }
@@ -212,7 +213,7 @@ class Service {
     const summary = { value, bytes, checksum: this.#checksum, modRevision };
     const overrides = this.#overrides.items.slice();
     const { draining = 0, maintenance = 0 } = this.#counts;
-    return (this.#state = {
+    this.#state = {
       summary,
       instances,
       overrides,
@@ -220,7 +221,8 @@ class Service {
       checked: this.#checked,
       isDrained: this.#wasPlanned && draining + maintenance === value.instances,
       bytes: this.#instanceBytes,
-    });
+    };
+    return this.#state;
   }
 
   touch(revision: number, addedKeys: number): void {

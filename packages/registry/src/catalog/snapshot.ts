@@ -207,8 +207,9 @@ function weigh(choices: Choices, wallMs: number, route: CompiledRoute | undefine
     );
   const hasLocal = choices.entries.some(({ value }) => !value.cluster);
   choices.upTo = choices.entries.map(({ value }) => {
-    if (shares) return (sum += shares.get(value) ?? 0);
-    return hasLocal && value.cluster ? sum : (sum += computeWeight(value));
+    if (shares) sum += shares.get(value) ?? 0;
+    else if (!hasLocal || !value.cluster) sum += computeWeight(value);
+    return sum;
   });
   choices.route = route;
   choices.untilMs = wallMs + Math.max(validMs, REWEIGH_MS);

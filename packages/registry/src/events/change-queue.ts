@@ -44,7 +44,8 @@ export class ChangeQueue {
         this.#add(events, lastRevision);
         if (this.#bytes < BYTES_MAX) return undefined;
         onNews();
-        return (this.#room = deferred()).promise;
+        this.#room = deferred();
+        return this.#room.promise;
       },
       onAdvance: onNews,
       onEnd: (error) => {
@@ -56,7 +57,8 @@ export class ChangeQueue {
 
   /** All changes up to this revision have been added. */
   get revision(): number {
-    return (this.#revision = Math.max(this.#revision, this.#reflector.revision));
+    this.#revision = Math.max(this.#revision, this.#reflector.revision);
+    return this.#revision;
   }
 
   requestProgress(): void {

@@ -185,8 +185,10 @@ function* addSuspects(
     const name = suspects[0]?.service as string;
     const from = byName.get(name);
     let last = merged.get(suspects);
-    if (!last || last.from !== from)
-      merged.set(suspects, (last = { from, state: mergeState(name, from, suspects) }));
+    if (!last || last.from !== from) {
+      last = { from, state: mergeState(name, from, suspects) };
+      merged.set(suspects, last);
+    }
     byName.set(name, last.state);
     yield;
   }

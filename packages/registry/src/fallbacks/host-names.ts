@@ -39,7 +39,8 @@ export class HostNames {
     setRecent(this.#names, host, name, NAMES_MAX);
     const end = () => (name.lookup = undefined);
     const client = { address: service, connection: this };
-    return (name.lookup = this.#limiter.run(client, () => this.#lookUp(host, name)).then(end, end));
+    name.lookup = this.#limiter.run(client, () => this.#lookUp(host, name)).then(end, end);
+    return name.lookup;
   }
 
   async #lookUp(host: string, name: Name): Promise<void> {

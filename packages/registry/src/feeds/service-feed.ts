@@ -126,7 +126,8 @@ export class ServiceFeed {
   get header(): ResponseHeader | undefined {
     const reached = this.handle.nextRevision - 1;
     const isNewer = reached >= this.#startRevision && reached > (this.#header?.revision ?? reached);
-    return this.#header && isNewer ? (this.#header = { ...this.#header, revision: reached }) : this.#header;
+    if (this.#header && isNewer) this.#header = { ...this.#header, revision: reached };
+    return this.#header;
   }
 
   hasDelivered({ next }: Subscriber): boolean {

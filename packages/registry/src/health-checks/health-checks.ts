@@ -71,7 +71,8 @@ export class HealthChecks {
   }
 
   #start(fence: readonly Compare[], lease: bigint, signal: AbortSignal): () => number {
-    const prober = (this.#prober = new Prober(this.#session, this.#options.probe, fence, lease));
+    const prober = new Prober(this.#session, this.#options.probe, fence, lease);
+    this.#prober = prober;
     const instances = new CheckedInstances(this.#session, (name, kv) => prober.set(name, kv), signal);
     this.#session.context.log.info({}, 'this server now runs the health checks');
     onAbort(signal, () => {

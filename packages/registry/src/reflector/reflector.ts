@@ -82,7 +82,8 @@ export class Reflector {
   /** Makes one attempt, and resolves with the error that has ended it, if any, once no batch is being applied. */
   async listAndWatch(signal: AbortSignal): Promise<KvError | undefined> {
     const { list, request, getCallOptions, onAdvance } = this.#options;
-    const { promise: ended } = (this.#ended = deferred());
+    this.#ended = deferred();
+    const ended = this.#ended.promise;
     this.hasWatched = false;
     try {
       const previous = this.#canResume ? { epoch: this.epoch, revision: this.#appliedRevision } : undefined;

@@ -55,13 +55,17 @@ export class Login {
     if (this.#options && clock.nowMs() < this.#expiresAtMs) return this.#options;
     this.#expiresAtMs = Number.POSITIVE_INFINITY;
     const call = { timeoutMs: TIMEOUT_MS, requireLeader: 'lasting', ...(source && { source }) } as const;
-    return (this.#options = api.authenticate({ name, password }, { ...call, waitForReady: false }).then(
-      ({ token }) => ({ token: (this.#token = token) }),
+    this.#options = api.authenticate({ name, password }, { ...call, waitForReady: false }).then(
+      ({ token }) => {
+        this.#token = token;
+        return { token };
+      },
       (error) => {
         this.#expiresAtMs = clock.nowMs() + PAUSE_MS;
         if (KvError.from(error).code === 'AUTH_NOT_ENABLED') return {};
         throw error;
       },
-    ));
+    );
+    return this.#options;
   }
 }

@@ -70,7 +70,8 @@ export class Counters implements Counts {
 
   #open(): DDSketch {
     if (this.#latency instanceof DDSketch) return this.#latency;
-    return (this.#latency = addBins(new DDSketch(LATENCY_SKETCH), this.#latency));
+    this.#latency = addBins(new DDSketch(LATENCY_SKETCH), this.#latency);
+    return this.#latency;
   }
 }
 

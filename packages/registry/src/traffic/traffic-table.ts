@@ -191,7 +191,8 @@ export class TrafficTable {
       const label = table.has(wanted) || (slot[used] < room && table.size < LABELS_MAX) ? wanted : null;
       let cell = table.get(label);
       if (!cell) {
-        table.set(label, (cell = new Cell()));
+        cell = new Cell();
+        table.set(label, cell);
         slot[used]++;
       }
       cell.add(counts).reports++;

@@ -117,7 +117,8 @@ export class Reconciler {
     this.name = desired.name;
     this.id = desired.id;
     this.#options = options;
-    const isPermanent = (this.isKept = desired.document.permanent === true);
+    const isPermanent = desired.document.permanent === true;
+    this.isKept = isPermanent;
     const newLeaseId = () => (isPermanent ? '0' : idToHex(options.randomId()));
     if (isPermanent) this.watched.resolve();
     this.#session = new RegistrationSession({ ...desired, prng: options.prng, newLeaseId });

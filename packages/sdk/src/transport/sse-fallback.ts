@@ -97,7 +97,10 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
       if (signal.aborted) return;
       if (!isThere) return handlers.onClose(code, reason);
       // The member may have only just started, so the WebSocket gets a second try.
-      if (mayRepeat) return void (current = dial(false));
+      if (mayRepeat) {
+        current = dial(false);
+        return;
+      }
       this.#noteRefusal(endpoint, reason || `closed with ${code}`);
       current = new EventStreams({ transport, clock, endpoint, headers, handlers, closed });
       void probe(clock, open, handlers, signal);

@@ -76,7 +76,10 @@ const texts = new WeakMap<Instance, string>();
 
 function encodeOnce(instance: Instance): string {
   let text = texts.get(instance);
-  if (text === undefined) texts.set(instance, (text = JSON.stringify(instance)));
+  if (text === undefined) {
+    text = JSON.stringify(instance);
+    texts.set(instance, text);
+  }
   return text;
 }
 

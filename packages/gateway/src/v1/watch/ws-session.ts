@@ -249,7 +249,8 @@ export class WsSession {
       return;
     }
     const { subscriptionsPerSocket: subs, frameBytes, credit, heartbeatMs } = context.limits;
-    const reportMs = (this.#reportMs = context.registry.traffic.intervalMs);
+    const reportMs = context.registry.traffic.intervalMs;
+    this.#reportMs = reportMs;
     this.#control({
       t: 'welcome',
       v: WATCH_VERSION,

@@ -18,7 +18,10 @@ export function warnOfIdleLane(own: Registration, lane: string, rest: RestClient
     if (calls) return;
     const last = lastReached?.join(', ') || 'no service';
     const text = `Muster: ${own.name} gets no requests in the lane ${lane}, whose reported requests last reached ${last}. ${REMEDY}`;
-    if (calls === 0 && url && status !== 'starting' && text !== said) logger.warn((said = text));
+    if (calls === 0 && url && status !== 'starting' && text !== said) {
+      logger.warn(text);
+      said = text;
+    }
     setTimeout(check, pauseMs, Math.min(2 * pauseMs, PAUSE_MS.max)).unref();
   };
   setTimeout(check, PAUSE_MS.first, PAUSE_MS.first).unref();

@@ -53,7 +53,8 @@ export function serveName(
 ): (areCallersTold: boolean) => void {
   let own = served.get(server ?? process);
   if (!own) {
-    served.set(server ?? process, (own = { names: new Map(), ports: new Set() }));
+    own = { names: new Map(), ports: new Set() };
+    served.set(server ?? process, own);
     if (server) refuseOthers(server as Emitter, own);
   }
   const { names, ports } = own;

@@ -38,7 +38,8 @@ export class OpenConnections {
   constructor(server: ClosableServer) {
     this.#server = server;
     this.#close = server.close.bind(server);
-    const closeIdle = (this.#closeIdle = server.closeIdleConnections?.bind(server));
+    const closeIdle = server.closeIdleConnections?.bind(server);
+    this.#closeIdle = closeIdle;
     // Node's `close` calls this, and so do many programs, while callers may still be about to use a connection.
     if (closeIdle) server.closeIdleConnections = () => void (this.#isEnding || closeIdle());
     const emit = server.emit as (event: string | symbol, ...values: unknown[]) => boolean;

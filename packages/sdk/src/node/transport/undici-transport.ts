@@ -239,7 +239,8 @@ function openSocket(
     const { onUpgrade } = handler;
     handler.onUpgrade = (status, names, upgraded) => {
       trackSocket(upgraded);
-      onUpgrade?.call(handler, status, names, (connection = upgraded));
+      connection = upgraded;
+      onUpgrade?.call(handler, status, names, upgraded);
     };
     return suppressedAtStart(() => over.dispatch(options, handler));
   };

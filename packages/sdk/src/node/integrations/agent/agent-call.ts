@@ -171,8 +171,14 @@ function report(request: ClientRequest, attempt: Attempt, retry: Retries): void 
   let isOver = false;
   request.emit = (event: string | symbol, ...values: unknown[]) => {
     if (isOver) return emit.call(request, event, ...values);
-    if (event === 'error' && !response && retry.afterError(values[0] as Error)) return (isOver = true);
-    if (event === 'response' && retry.afterResponse(values[0] as IncomingMessage)) return (isOver = true);
+    const isRetried =
+      event === 'response'
+        ? retry.afterResponse(values[0] as IncomingMessage)
+        : event === 'error' && !response && retry.afterError(values[0] as Error);
+    if (isRetried) {
+      isOver = true;
+      return true;
+    }
     if (event === 'response') {
       response = values[0] as IncomingMessage;
       const status = response.statusCode as number;

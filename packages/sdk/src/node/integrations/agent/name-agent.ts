@@ -103,5 +103,6 @@ function getInterceptors(agent: Agent & { [INTERCEPTORS]?: Interceptor[] }): Int
   agent.addRequest = (request, options) => {
     if (!list.at(-1)?.(request, options)) addRequest.call(agent, request, options);
   };
-  return (agent[INTERCEPTORS] = list);
+  agent[INTERCEPTORS] = list;
+  return list;
 }
