@@ -120,7 +120,11 @@ describe('an application with a registry of its own', async () => {
     );
     assert.match(
       (await project.command('restart', 'job', '--canary')).output,
-      /give job a new version in the file/,
+      /a canary needs calls to compare, and job takes none/,
+    );
+    assert.match(
+      (await project.command('restart', 'cart', '--canary')).output,
+      /give cart a new version in the file/,
     );
     project.write({ ...services, cart: { replica: 2 } });
     assert.match(
