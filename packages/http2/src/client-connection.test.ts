@@ -1,6 +1,7 @@
 /** The client's side against a server of nothing but frames. */
 import assert from 'node:assert/strict';
-import type { Socket } from 'node:net';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
@@ -9,6 +10,7 @@ import { http2Frame } from '../../../test/support/http2-frames.ts';
 import { until } from '../../../test/support/until.ts';
 import { data, headers, setting } from '../test/raw-client.ts';
 import { ClientConnection } from './client-connection.ts';
+import { connectHttp2 } from './connect.ts';
 import { DEFAULT_LIMITS } from './default-limits.ts';
 import { FrameReader } from './frame-reader.ts';
 import { encodeHeaders, InvalidHeaderError } from './headers.ts';
@@ -109,6 +111,40 @@ test('a slow reader gets a complete response after a reset, or after the end of 
     assert.deepEqual(events, [200, 'all', 'end', 'close']);
   }
   assert.equal(budget.used, 0);
+});
+
+// grpcio does this at its `max_connection_age_ms`.
+test('a response that a server sends just before it closes survives a failed write', async (t) => {
+  const server = createServer().listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const connection = connectHttp2(
+    { host: '127.0.0.1', port: (server.address() as AddressInfo).port },
+    60_000,
+  );
+  t.after(() => connection.destroy());
+  const [peer] = (await once(server, 'connection')) as [Socket];
+  peer.write(http2Frame(FrameType.SETTINGS, 0));
+  await once(connection, 'ready');
+
+  const events: string[] = [];
+  const listener = {
+    onHead() {},
+    onData() {},
+    onDrain() {},
+    onEnd: () => events.push('end'),
+    onClose: () => events.push('close'),
+  };
+  connection.request({ fields: encodeFields([':method', 'GET']), hasBody: false, isHead: false }, listener);
+  await nextIteration();
+
+  // All of this happens before the client reads again.
+  peer.write(head(1, 200, END));
+  peer.destroy();
+  for (let i = 0; i < 2; i++) connection.socket.write(http2Frame(FrameType.PING, 0, 0, Buffer.alloc(8)));
+
+  await until(() => events.includes('close'));
+  assert.deepEqual(events, ['end', 'close']);
 });
 
 test('a GOAWAY refuses only the later streams, and the connection closes after the others', async (t) => {

@@ -10,6 +10,9 @@ import { Http2Code, Setting, UINT31_MAX } from './protocol.ts';
 const BLOCKED_MS = 100;
 /** A connection is replaced after this many resets. Servers guard against more by closing it, with the calls of all who share it. */
 const RESETS_MAX = 500;
+const CLOSED_BY_PEER: readonly unknown[] = ['EPIPE', 'ECONNRESET'];
+
+type WriteCallback = (error?: NodeJS.ErrnoException | null) => void;
 
 /** The client's side of one connection. It takes requests once it has emitted `ready`. */
 export class ClientConnection extends Http2Connection<ClientStream> {
@@ -19,6 +22,7 @@ export class ClientConnection extends Http2Connection<ClientStream> {
   /** The socket may still be connecting. */
   constructor(socket: Socket, options: ConnectionOptions) {
     super(socket, 'client', options, [Setting.ENABLE_PUSH, 0]);
+    this.#readOnAfterFailedWrites();
   }
 
   /** Whether `request` may be called. */
@@ -57,6 +61,25 @@ export class ClientConnection extends Http2Connection<ClientStream> {
     this.#resets++;
     if (this.#resets === RESETS_MAX) this.#isDraining = true;
     super.resetStream(id, code);
+  }
+
+  /**
+   * A server may close right after its last response, and a write such as a window update then fails. Node would destroy the socket
+   * with the end of that response unread. So the write is dropped, and the end of the input closes the connection.
+   */
+  #readOnAfterFailedWrites(): void {
+    const { socket } = this;
+    const excuse =
+      (done: WriteCallback): WriteCallback =>
+      (error) => {
+        const hasServerClosed = CLOSED_BY_PEER.includes(error?.code);
+        this.#isDraining ||= hasServerClosed;
+        done(hasServerClosed ? null : error);
+      };
+
+    const { _write: write, _writev: writeMany } = socket;
+    socket._write = (chunk, encoding, done) => write.call(socket, chunk, encoding, excuse(done));
+    if (writeMany) socket._writev = (chunks, done) => writeMany.call(socket, chunks, excuse(done));
   }
 
   protected get lastAcceptedId(): number {

@@ -43,6 +43,8 @@ export type ConnectionOptions = {
   readonly dataBytesMin: number;
   /** This many control frames on streams, such as resets, may come every 10 seconds beyond that rate. The default is 0. */
   readonly streamFrameBurst?: number;
+  /** Headers of more than 64 KiB fail their stream. Above this size on the wire, which is 64 KiB by default, they end the connection. */
+  readonly fieldBlockBytesMax?: number;
   /** Is charged for partial frames, unread bodies and output that the kernel has not taken. */
   readonly budget: MemoryBudget;
   /** Schedules work for single streams, thousands of which can resume or end at one moment. */
@@ -82,6 +84,8 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   violation: string | undefined;
   /** The first error of the socket, if any. */
   socketError: NodeJS.ErrnoException | undefined;
+  /** The peer's SETTINGS_MAX_HEADER_LIST_SIZE, in bytes. */
+  peerHeaderBytesMax = Number.POSITIVE_INFINITY;
   protected readonly writer: FrameWriter;
   protected readonly control: ControlFrameLimiter;
   protected readonly streams = new StreamTable<Stream>();
@@ -90,7 +94,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   /** The peer's SETTINGS_MAX_CONCURRENT_STREAMS. */
   protected peerStreamsMax = Number.POSITIVE_INFINITY;
   readonly #reader: FrameReader;
-  readonly #blocks = new FieldBlockReader();
+  readonly #blocks: FieldBlockReader;
   readonly #hpack = new HpackDecoder();
   readonly #share: BudgetShare;
   /** The callbacks of unacknowledged pings, by their payload. */
@@ -118,6 +122,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
     // The socket's buffers count apart from the streams, so that eviction tries single streams first.
     this.#share = this.budget.share(identifyClient(socket), () => this.destroy());
     this.#reader = new FrameReader(side);
+    this.#blocks = new FieldBlockReader(options.fieldBlockBytesMax);
     this.writer = new FrameWriter(socket, () => this.#outputChanged());
     this.sender = new Sender(this.writer);
     this.control = new ControlFrameLimiter({
@@ -354,7 +359,9 @@ export abstract class Http2Connection<Stream extends Http2Stream>
 
   #onSettings({ flags, payload }: Frame): void {
     if ((flags & Flag.ACK) !== 0) return;
-    const { initialWindowSize, headerTableSize, maxConcurrentStreams } = readSettings(payload);
+    const { initialWindowSize, headerTableSize, maxConcurrentStreams, maxHeaderListSize } =
+      readSettings(payload);
+    this.peerHeaderBytesMax = maxHeaderListSize ?? this.peerHeaderBytesMax;
     this.peerStreamsMax = maxConcurrentStreams ?? this.peerStreamsMax;
     if (headerTableSize !== undefined) this.writer.owesTableSize = true;
     this.writer.write(FrameType.SETTINGS, Flag.ACK, 0, NO_BYTES);

@@ -8,6 +8,8 @@ export const DEFAULT_LIMITS: Omit<ConnectionOptions, 'prefaceTimeoutMs'> = {
   dataBytesMin: 1,
   // Each of 10,000 calls may widen its window, and then reach a short deadline.
   streamFrameBurst: 20_000,
+  // One call's long stack trace must not end the other calls that share its connection.
+  fieldBlockBytesMax: 2 ** 20,
   budget: new MemoryBudget(512 * 2 ** 20),
   later(work) {
     const immediate = setImmediate(work);

@@ -2,7 +2,7 @@ import { Collector } from '@muster/base';
 import { PRIORITY_BYTES, protocolError, unpadded } from './frame-reader.ts';
 import { ConnectionError, Flag, type Frame, FrameType, Http2Code, NO_BYTES, UINT31_MAX } from './protocol.ts';
 
-/** The most that a message's headers may take, both on the wire and decoded, where each field counts 32 bytes more. */
+/** The most that a message's headers may take when decoded, where each field counts 32 bytes more. */
 const HEADER_LIST_BYTES_MAX = 64 * 1024;
 /** Twice HPACK's table is more than a request can get from it, unless it repeats the same fields. */
 const FROM_TABLE_BYTES = 8 * 1024;
@@ -24,7 +24,13 @@ export function listBytesMax({ bytes }: FieldBlock): number {
 
 /** Joins a HEADERS frame with its CONTINUATION frames. */
 export class FieldBlockReader {
+  readonly #bytesMax: number;
   #open: { readonly first: FieldBlock; readonly collector: Collector } | undefined;
+
+  /** A block of more than `bytesMax` ends the connection, because HPACK cannot go on without decoding that block. */
+  constructor(bytesMax = HEADER_LIST_BYTES_MAX) {
+    this.#bytesMax = bytesMax;
+  }
 
   /** The length of an incomplete block. */
   get heldBytes(): number {
@@ -44,15 +50,15 @@ export class FieldBlockReader {
     if (this.#open === undefined) {
       const first = beginFieldBlock(frame);
       if (isLast) return first;
-      const collector = new Collector(HEADER_LIST_BYTES_MAX);
+      const collector = new Collector(this.#bytesMax);
       // A view would keep the whole read buffer alive.
       collector.push(new Uint8Array(first.bytes));
       this.#open = { first: { ...first, bytes: NO_BYTES }, collector };
       return undefined;
     }
     const { first, collector } = this.#open;
-    if (collector.length + frame.payload.length > HEADER_LIST_BYTES_MAX) {
-      throw new ConnectionError(Http2Code.ENHANCE_YOUR_CALM, `headers exceed ${HEADER_LIST_BYTES_MAX} bytes`);
+    if (collector.length + frame.payload.length > this.#bytesMax) {
+      throw new ConnectionError(Http2Code.ENHANCE_YOUR_CALM, `headers exceed ${this.#bytesMax} bytes`);
     }
     collector.push(frame.payload);
     if (!isLast) return undefined;

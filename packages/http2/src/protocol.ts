@@ -26,6 +26,7 @@ export const Setting = {
   MAX_CONCURRENT_STREAMS: 3,
   INITIAL_WINDOW_SIZE: 4,
   MAX_FRAME_SIZE: 5,
+  MAX_HEADER_LIST_SIZE: 6,
 } as const;
 
 /** The error codes of RST_STREAM and GOAWAY that Muster sends (RFC 9113, section 7). */

@@ -5,7 +5,12 @@ import { ConnectionError, Http2Code, PAYLOAD_BYTES_MAX, Setting, UINT31_MAX } fr
 const FRAME_SIZE_MAX = 2 ** 24 - 1;
 
 /** The peer's settings that change what this side sends. */
-type PeerSettings = { initialWindowSize?: number; headerTableSize?: number; maxConcurrentStreams?: number };
+type PeerSettings = {
+  initialWindowSize?: number;
+  headerTableSize?: number;
+  maxConcurrentStreams?: number;
+  maxHeaderListSize?: number;
+};
 
 /** Throws `ConnectionError` for a value that is out of range. */
 export function readSettings(payload: Buffer): PeerSettings {
@@ -15,6 +20,7 @@ export function readSettings(payload: Buffer): PeerSettings {
     const value = payload.readUInt32BE(at + 2);
     if (id === Setting.HEADER_TABLE_SIZE) settings.headerTableSize = value;
     if (id === Setting.MAX_CONCURRENT_STREAMS) settings.maxConcurrentStreams = value;
+    if (id === Setting.MAX_HEADER_LIST_SIZE) settings.maxHeaderListSize = value;
     if (id === Setting.ENABLE_PUSH && value > 1) throw protocolError('SETTINGS_ENABLE_PUSH must be 0 or 1');
     if (id === Setting.MAX_FRAME_SIZE && (value < PAYLOAD_BYTES_MAX || value > FRAME_SIZE_MAX))
       throw protocolError('SETTINGS_MAX_FRAME_SIZE is out of range');

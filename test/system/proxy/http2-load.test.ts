@@ -179,6 +179,50 @@ test('a connection that has reached a limit of its instance gets no further call
   assert.ok((await awaitStream(1)).session !== session);
 });
 
+test(
+  "a download whose reader has stopped fails no other GET at Node's default limit on memory",
+  BOUNDED,
+  async (t) => {
+    const { post, awaitStream } = await setUp(t, { maxSessionMemory: 10 });
+    post().end().pause();
+    const download = await awaitStream(0);
+    await new Promise((resolve) => download.write('begun', resolve));
+    download.end(Buffer.alloc(20 * MIB));
+
+    const answers = repeat(3, () => text(post({ ':method': 'GET', ':path': '/ping' })));
+    assert.deepEqual(await Promise.all(answers), ['pong', 'pong', 'pong']);
+  },
+);
+
+test('a response with oversized headers ends no other call', BOUNDED, async (t) => {
+  const { post, awaitStream } = await setUp(t, { maxSendHeaderBlockLength: MIB });
+  const bystander = text(post().end());
+  const waiting = await awaitStream(0);
+
+  const refused = once(post().end(), 'response');
+  (await awaitStream(1)).respond({ 'stack-trace': repeat(3, () => '~'.repeat(30 * KIB)) });
+  assert.equal((await refused)[0][':status'], 502);
+
+  waiting.end('done');
+  assert.equal(await bystander, 'done');
+});
+
+test(
+  "headers above an instance's announced limit do not go over the shared connection",
+  BOUNDED,
+  async (t) => {
+    const { post, awaitStream } = await setUp(t);
+    post();
+    const { session } = await awaitStream(0);
+    await new Promise((resolve) => session?.settings({ maxHeaderListSize: 8 * KIB }, resolve));
+
+    post({ metadata: 'm'.repeat(9 * KIB) });
+    assert.ok((await awaitStream(1)).session !== session);
+    post();
+    assert.ok((await awaitStream(2)).session === session);
+  },
+);
+
 const frameRequest = (id: number, host: string, path = '/') => {
   const fields = { ':method': 'POST', ':scheme': 'http', ':authority': host, ':path': path };
   return http2Frame(FrameType.HEADERS, Flag.END_HEADERS, id, http2Fields(Object.entries(fields)));

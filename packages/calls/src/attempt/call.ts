@@ -17,7 +17,7 @@ import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
 import type { DedicatedConnection } from './dedicated-connection.ts';
 import type { DrainListener, Drains } from './drains.ts';
-import { getErrorCode, mayBeIdleClose, type Retry } from './failure.ts';
+import { getErrorCode, isConnectionFull, mayBeIdleClose, type Retry } from './failure.ts';
 import { isAssetMissing, isFingerprinted } from './pages.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
@@ -338,8 +338,9 @@ export abstract class Call implements RoutedRequest {
   }
 
   #repeatAfterPause(failed: Attempt, error: Error): void {
-    // A healthy instance that has only closed an idle connection is a better choice than a draining or critical instance.
-    if (!failed.wasCutOff && mayBeIdleClose(error) && !this.#hasServingLeft(failed.target)) {
+    // A healthy instance that only needs a new connection is a better choice than a draining or critical instance.
+    const needsNewConnection = mayBeIdleClose(error) || isConnectionFull(error);
+    if (!failed.wasCutOff && needsNewConnection && !this.#hasServingLeft(failed.target)) {
       this.#tried = this.#tried.filter((target) => target !== failed.target);
       this.#hungUp = failed.target;
     }

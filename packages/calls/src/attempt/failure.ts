@@ -4,6 +4,7 @@
  * failures before the headers of a response. `ResponseProgress.incomplete` judges those that come later, such as a reset within the body.
  */
 import type { CallStatus } from '@muster/contract';
+import { Http2Code } from '@muster/http2';
 import type { Ending } from './response-progress.ts';
 
 /** These errors mean that the request is invalid, so a retry on another instance would fail too. */
@@ -163,6 +164,10 @@ export function getErrorCode(error: unknown): unknown {
     codes.find((addressCode) => addressCode !== 'ECONNREFUSED' && addressCode !== 'EADDRNOTAVAIL') ?? code
   );
 }
+
+/** Whether an HTTP/2 connection has reached a limit of its server, as with Node's `maxSessionMemory` during another's large download. */
+export const isConnectionFull = (error: unknown): boolean =>
+  (error as { rstCode?: unknown } | null | undefined)?.rstCode === Http2Code.ENHANCE_YOUR_CALM;
 
 /** Whether the server may have closed the connection as idle just as the request arrived. undici's error shows if the connection was new. */
 export function mayBeIdleClose(error: unknown): boolean {

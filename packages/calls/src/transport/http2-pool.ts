@@ -56,10 +56,21 @@ export class Http2Pool extends Dispatcher {
   }
 
   #send(request: Http2Request): void {
-    for (const connection of this.#connections) if (connection.hasRoom) return request.send(connection);
+    for (const connection of this.#connections) {
+      if (!connection.hasRoom) continue;
+      const isOversized = request.headerBytes > connection.peerHeaderBytesMax;
+      return isOversized && !this.#isClosed ? this.#sendApart(request) : request.send(connection);
+    }
 
     this.#waiting.push(request);
     if (this.#waiting.length === 1) this.#connect();
+  }
+
+  /** A server such as grpc-go ends the connection at headers above its limit, so such a request gets a connection for itself. */
+  #sendApart(request: Http2Request): void {
+    const own = new Http2Pool(this.#url, this.#endpoint.tls);
+    own.#isClosed = true;
+    own.#send(request);
   }
 
   #connect(): void {

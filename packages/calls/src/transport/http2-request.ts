@@ -34,6 +34,11 @@ export class Http2Request implements ResponseListener, BodySink {
     this.#handler = handler;
   }
 
+  /** The size of the encoded headers. */
+  get headerBytes(): number {
+    return this.#fields.length;
+  }
+
   /** Encodes the headers at once, because the call's next attempt changes their list. Returns false if the request has failed. */
   prepare({ scheme, authority }: Origin): boolean {
     const { method, path } = this.#options;
