@@ -785,6 +785,9 @@ importers:
       '@muster/http-server':
         specifier: workspace:*
         version: link:../packages/http-server
+      '@muster/http2':
+        specifier: workspace:*
+        version: link:../packages/http2
       '@muster/kv':
         specifier: workspace:*
         version: link:../packages/kv
