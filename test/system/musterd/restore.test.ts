@@ -5,10 +5,25 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { backupStatus, editBackup } from '@muster/disk';
 import { prepareBackup, refuseNewerFiles } from '../../../apps/musterd/src/installer/cluster/backup.ts';
+import { refuseSplit } from '../../../apps/musterd/src/installer/cluster/host.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { runDoctor, runMusterd } from '../../support/doctor.ts';
 import { startMuster } from '../../support/muster.ts';
 import { until } from '../../support/until.ts';
+
+test('no member is recovered while another runs, although its settings do not list that one', async (t) => {
+  const cluster = await startMuster(4);
+  t.after(() => cluster.close());
+  const [own, addedLater, ...lost] = cluster.members;
+  assert.ok(own && addedLater);
+  const env = { ETCD_NAME: own.name, ETCD_LISTEN_METRICS_URLS: own.clientUrl };
+
+  await Promise.all(lost.map((member) => member.stop('SIGKILL')));
+  await until(() => assert.rejects(refuseSplit(env), /another member still runs/));
+
+  await addedLater.stop('SIGKILL');
+  await until(() => refuseSplit(env));
+});
 
 test('two of three members are lost after a user was removed', async (t) => {
   const cluster = await startMuster(3);

@@ -218,6 +218,11 @@ export async function recover(): Promise<void> {
     throw new Failure(
       "this host has no member's data: run this on a host that has, or restore a backup if none has",
     );
+  if (!isActive()) {
+    // Only a running member knows all of its peers.
+    run('systemctl', ['start', 'muster']);
+    await delay(POLLS_ALONE * POLL_MS);
+  }
   await refuseSplit(env);
 
   run('systemctl', ['stop', 'muster']);
@@ -227,8 +232,8 @@ export async function recover(): Promise<void> {
   say('Add each of them anew, from your workstation: musterd cluster add HOST');
 }
 
-/** Members that still run could go on as a second cluster. */
-async function refuseSplit(env: Environment): Promise<void> {
+/** Members that still run could go on as a second cluster, and may have writes that this one lacks. */
+export async function refuseSplit(env: Environment): Promise<void> {
   const remedy =
     'While most members run, use `musterd cluster replace`. Otherwise stop all but the one with the newest data.';
   if ((await askMember(env, '/readyz/linearizable_read'))?.ok)
@@ -237,6 +242,12 @@ async function refuseSplit(env: Environment): Promise<void> {
   for (const [, name, url = ''] of (env.ETCD_INITIAL_CLUSTER ?? '').matchAll(/([^,=]+)=([^,]+)/g))
     if (name !== env.ETCD_NAME && (await isListening(url)))
       throw new Failure(`Nothing was changed, because the member ${name} still runs.\n${remedy}`);
+
+  // The file lacks the members that were added later.
+  if ((await readMetric(env, 'etcd_network_active_peers')) > 0)
+    throw new Failure(
+      `Nothing was changed, because another member still runs, which \`musterd doctor\` names.\n${remedy}`,
+    );
 }
 
 async function isListening(url: string): Promise<boolean> {
