@@ -16,3 +16,12 @@ for (const [name, state, drainMs, silentMs, isAnswered, expected] of [
   ['an endless answer ends at last', 'finishing', 7_000, 0, true, 'closed'],
 ] as const)
   test(name, () => assert.equal(findNextState(state, { drainMs, silentMs, isAnswered }), expected));
+
+for (const [name, state, drainMs, silentMs, expected] of [
+  ['waits for a pause between two queries', 'open', 2_000, 10, 'open'],
+  ['ends in such a pause', 'open', 2_000, 100, 'finishing'],
+  ['ends after an answer if it never pauses', 'open', 3_000, 0, 'finishing'],
+  ['is closed as soon as its queries would be dropped', 'finishing', 2_000, 0, 'halfClosed'],
+] as const)
+  test(`a connection to PostgreSQL ${name}`, () =>
+    assert.equal(findNextState(state, { drainMs, silentMs, isAnswered: true, marksEnds: true }), expected));

@@ -6,6 +6,8 @@ import { STREAMS_MS } from '@muster/calls';
 const STAGE_MS = {
   /** A busy connection ends after its next answer. */
   busy: STREAMS_MS,
+  /** Until then, a busy connection whose protocol marks the end of an answer waits for a pause, in which it loses no request. */
+  restless: STREAMS_MS + 1_000,
   /** A request without an answer is taken for a blocking read, and a transaction has had its time. */
   unanswered: 5_000,
   /** The connection ends whatever it carries. */
@@ -41,20 +43,29 @@ type Activity = {
   readonly silentMs: number;
   /** Whether the instance has spoken last, and is not known to be in the middle of an answer or a transaction. */
   readonly isAnswered: boolean;
+  /** Whether the protocol shows where an answer ends, so that no silence has to prove that. */
+  readonly marksEnds?: boolean;
 };
 
 /** Returns the state that follows, or the same state if the moment has not come. */
-export function findNextState(state: TcpState, { drainMs, silentMs, isAnswered }: Activity): TcpState {
+export function findNextState(
+  state: TcpState,
+  { drainMs, silentMs, isAnswered, marksEnds }: Activity,
+): TcpState {
   const isIdle = isAnswered && silentMs >= IDLE_MS;
   const isLate = drainMs >= STAGE_MS.unanswered;
   if (drainMs >= STAGE_MS.last) return state === 'open' ? 'finishing' : 'closed';
 
   if (state === 'open') {
-    const hasHadLastAnswer = isAnswered && drainMs >= STAGE_MS.busy;
+    const awaitsPause = marksEnds && silentMs < PAUSE_MS && drainMs < STAGE_MS.restless;
+    const hasHadLastAnswer = isAnswered && drainMs >= STAGE_MS.busy && !awaitsPause;
     if (isIdle || hasHadLastAnswer || isLate) return 'finishing';
   }
 
   if (state === 'finishing') {
+    // The sooner a pool sees the end, the less likely it is to send a request that would be dropped.
+    if (isAnswered && marksEnds) return 'halfClosed';
+
     // A client that asks again has got its whole answer.
     const isPauseEnough = !isAnswered || isLate;
     if (silentMs >= (isPauseEnough ? PAUSE_MS : IDLE_MS)) return 'halfClosed';
@@ -118,6 +129,7 @@ export class TcpDrain {
       drainMs: nowMs - this.#sinceMs,
       silentMs: this.#client.writableNeedDrain ? 0 : nowMs - this.#heardAtMs,
       isAnswered: this.#isAnswered,
+      marksEnds: this.#isPostgres,
     });
     if (next === this.#state) return;
 
