@@ -1,7 +1,7 @@
 /**
  * Says what kind of failure has ended an attempt, and what follows from each kind. `Attempt.failed` carries that out. A status that
  * is recorded goes on to `pick/outlier-detection.ts`, which says when an instance is avoided or ejected for it. The table is for
- * failures before the headers of a response. `ResponseProgress.incomplete` judges those that come later, such as a reset within the body.
+ * failures before the headers of a response. `ResponseProgress.incomplete` classifies those that come later, such as a reset within the body.
  */
 import type { CallStatus } from '@muster/contract';
 import { Http2Code } from '@muster/http2';

@@ -63,8 +63,7 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
         onOpen: () => {
           opened = true;
           clock.cancel(timer);
-          this.refusing.delete(endpoint);
-          this.#patience = 1;
+          this.#noteUpgrade(endpoint);
           handlers.onOpen();
         },
         onMessage: handlers.onMessage,
@@ -115,6 +114,11 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
         current.close(code, reason);
       },
     };
+  }
+
+  #noteUpgrade(endpoint: string): void {
+    this.refusing.delete(endpoint);
+    this.#patience = 1;
   }
 
   #noteRefusal(endpoint: string, cause: string): void {
