@@ -3392,6 +3392,10 @@ components:
           type: integer
           description: The seconds beyond `every` after which a step that cannot progress is rolled back. The default is 600.
         accept: { type: array, items: { type: string }, description: The operations that are meant to change }
+        earlierRollbacks:
+          type: array
+          items: { type: string }
+          description: The latest 16 other versions whose last rollout was rolled back, oldest first. A deploy refuses them.
         capacity:
           type: number
           description: The version's part of the weight of the serving instances when this step began, in per cent. Instances in their warm-up do not count.

@@ -69,6 +69,15 @@ describe('a service on three hosts', { skip: skipWithoutHosts() }, () => {
     await expectOnly('2.0');
   });
 
+  test('keeps that version if the deploy is repeated without a host, or names one version twice', async () => {
+    const { failures } = await runUnderLoad(async () => {
+      await refuse('admin', 'HOSTS="$HOSTS nobody@10.0.0.11" sh deploy.sh 1.0 2.0', /denied/);
+      await refuse('admin', 'sh deploy.sh 2.0 2.0', /cannot replace itself/);
+    });
+    assert.deepEqual(failures, []);
+    await expectOnly('2.0');
+  });
+
   test("keeps the good version if the next fails its calls, and only that version's share fails", async (t) => {
     const { failures, calls } = await runUnderLoad(async () => {
       await refuse('admin', 'sh deploy.sh 2.0 3.0', /3\.0, rolled-back, 0 %, 3\.0 fails more often/);

@@ -1,15 +1,16 @@
 /** Deploys under `musterd up`: to several hosts, and behind a link to the newest release. */
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { servicesPrefix } from '@muster/contract';
 import { connect } from '@muster/sdk';
-import { getRollout, patchRollout, send } from '@muster/sdk/admin';
+import { getRollout, patchRollout, send, startRollout } from '@muster/sdk/admin';
 import { COMMAND, Project } from '../../support/application.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
+import { until } from '../../support/until.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
 
 describe('a deploy', { concurrency: 2 }, () => {
@@ -63,6 +64,13 @@ describe('a deploy', { concurrency: 2 }, () => {
     await awaitOutput(accepting, /^3, running/m);
     const { body } = await send(root, getRollout({ service: 'web' }));
     assert.deepEqual(body.accept, ['GET /']);
+
+    // The rollout of a later version does not make the registry forget a rollback.
+    await send(root, patchRollout({ service: 'web' }, { state: 'rolled-back' }));
+    await send(root, startRollout({ service: 'web' }, { version: '4' }));
+    const forgotten = await second.command('restart', 'web');
+    assert.match(forgotten.output, /3 was rolled back \(before the rollout of 4\)/);
+    assert.equal(forgotten.status, 6);
   });
 
   test('repairs a version that crashes at every start, and no rollback stops the only instance that works', async (t) => {
@@ -128,6 +136,33 @@ describe('a deploy', { concurrency: 2 }, () => {
       assert.deepEqual([cwd, MUSTER_VERSION], [join(top, 'releases', version), version]);
       rmSync(join(top, 'releases', '1'), { recursive: true, force: true });
     }
+  });
+
+  test("extends its unit's start while the registry is away, and reports readiness once it is back", async (t) => {
+    const cluster = await startMuster(1);
+    t.after(() => cluster.close());
+    await cluster.members[0]?.stop('SIGKILL');
+
+    const tools = temporaryDirectory('notify');
+    const notices = join(tools, 'notices');
+    writeFileSync(join(tools, 'systemd-notify'), '#!/bin/sh\necho "$@" >> "$NOTIFY_SOCKET"\n', {
+      mode: 0o755,
+    });
+    const underSystemd = {
+      MUSTER_ENDPOINTS: `${cluster.endpoints}`,
+      NOTIFY_SOCKET: notices,
+      PATH: `${tools}:${process.env.PATH}`,
+    };
+    using project = await Project.create(underSystemd);
+    project.write({ web: {} });
+    project.spawn('up');
+    project.spawn('run', 'single', '--', 'sh', '-c', COMMAND);
+    const count = (pattern: RegExp) => readFileSync(notices, 'utf8').match(pattern)?.length ?? 0;
+
+    await until(() => count(/EXTEND_TIMEOUT_USEC/g) >= 2);
+    assert.equal(count(/--ready/g), 0);
+    await cluster.members[0]?.start();
+    await until(() => count(/--ready/g) === 2);
   });
 
   test('starts no open registry for services that are meant for another', async () => {

@@ -250,7 +250,17 @@ function formatConsoleLine([first]: readonly ServiceSpec[]): string {
  * fail the unit, which would end all other services.
  */
 async function reportToSystemd({ loop, supervisor }: Application, systemd: Systemd): Promise<void> {
-  await loop.waitUntil(() => supervisor.replicas.every(hasSettled));
+  systemd.extendStartWhile(() => supervisor.replicas.some(({ instance }) => instance.awaitsRegistry));
+
+  // A registry refuses a revoked certificate by hanging up. That differs from an outage only in that other services are registered.
+  const patientUntilMs = loop.nowMs + DEADLINES.start.limitMs;
+  const isRegistered = ({ spec, isUp }: Replica) => isUp && spec.kind === 'server';
+  const isShutOut = ({ instance }: Replica) =>
+    loop.hasReached(patientUntilMs) && instance.awaitsRegistry && supervisor.replicas.some(isRegistered);
+  await loop.waitUntil(() =>
+    supervisor.replicas.every((replica) => hasSettled(replica) || isShutOut(replica)),
+  );
+
   const { replicas } = supervisor;
   const missing = replicas.filter(({ isUp }) => !isUp);
   const hasFailed = missing.some(({ status }) => status === 'failed') || missing.length === replicas.length;

@@ -19,7 +19,7 @@ import { type LaunchPlan, planLaunch } from './launch.ts';
 import { createListing } from './listing.ts';
 import { ProgramProbe } from './probe.ts';
 import { ProcessGroup, type Streams } from './program.ts';
-import { readRollout, rollBack } from './rollouts.ts';
+import { readProgress, rollBack } from './rollouts.ts';
 import { MachinePorts } from './sockets.ts';
 
 /** An id has at most 128 characters, of which its random part takes nine. */
@@ -103,7 +103,7 @@ class SdkRegistry implements Registry {
   }
 
   readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined> {
-    return readRollout(this.#getClient(spec), spec.name);
+    return readProgress(this.#getClient(spec), spec.name, spec.fields.version);
   }
 
   rollBack(spec: ServiceSpec, reason: string): Promise<void> {

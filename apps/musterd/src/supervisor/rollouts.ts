@@ -3,6 +3,7 @@ import { Failure } from '@muster/cli/command-line';
 import { isServing, type Rollout } from '@muster/contract';
 import type { Client, MusterError } from '@muster/sdk';
 import { getRollout, listInstances, patchRollout, send } from '@muster/sdk/admin';
+import type { RolloutProgress } from '@muster/supervisor';
 
 const BRIEFLY = { timeout: '10s' } as const;
 
@@ -16,6 +17,19 @@ export async function readRollout(muster: Client, service: string): Promise<Roll
     if (status === 401 || status === 403 || status === 404) return undefined;
     throw new Failure(`cannot find out whether ${service} has a rollout: ${message}`);
   }
+}
+
+/** Works like `readRollout`, but tells of `version` if a rollout before the latest has rolled that version back. */
+export async function readProgress(
+  muster: Client,
+  service: string,
+  version = '',
+): Promise<RolloutProgress | undefined> {
+  const latest = await readRollout(muster, service);
+  if (!latest?.earlierRollbacks?.includes(version)) return latest;
+
+  const reason = `before the rollout of ${latest.version}`;
+  return { version, state: 'rolled-back', share: 0, reason, changedAt: latest.startedAt };
 }
 
 /** Rolls a version back if its rollout still runs, and the login may. It never rejects, because the rollout's deadline does the same later. */

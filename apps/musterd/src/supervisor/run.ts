@@ -11,7 +11,7 @@ import { Agent } from './agent.ts';
 import { convertToFailure } from './failure.ts';
 import { awaitEnding, exitLike, passSignals, say } from './foreground.ts';
 import { createHost } from './host.ts';
-import { countOtherVersions, readRollout } from './rollouts.ts';
+import { countOtherVersions, readProgress } from './rollouts.ts';
 import { parseRunOptions, RUN_DEFINITION } from './run-options.ts';
 
 export const RUN: CommandBody = { ...RUN_DEFINITION, run };
@@ -44,6 +44,7 @@ async function run(invocation: Invocation): Promise<void> {
   const instance = new Instance(loop, host, spec);
   passSignals(instance);
   instance.start();
+  systemd?.extendStartWhile(() => instance.awaitsRegistry);
   void loop
     .waitUntil(() => instance.isReady)
     .then(() => systemd?.reportReady(`${instance.id} serves at ${instance.url}`));
@@ -62,7 +63,7 @@ async function refuseIfRolledBack(agent: Agent, { name, fields }: ServiceSpec): 
   const { muster } = agent.registry;
   if (!fields.version || fields.lane || !(await agent.isRegistryReachable())) return;
 
-  const rollout = await readRollout(muster, name).catch(() => undefined);
+  const rollout = await readProgress(muster, name, fields.version).catch(() => undefined);
   if (rollout?.state !== 'rolled-back' || rollout.version !== fields.version) return;
   if ((await countOtherVersions(muster, name, fields.version)) === 0) return;
   throw new Failure(`${name} was not started, because ${describeRollback(name, rollout)}`, Exit.ROLLED_BACK);

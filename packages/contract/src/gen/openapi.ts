@@ -1649,6 +1649,8 @@ export interface components {
             deadline?: number;
             /** @description The operations that are meant to change */
             accept?: string[];
+            /** @description The latest 16 other versions whose last rollout was rolled back, oldest first. A deploy refuses them. */
+            earlierRollbacks?: string[];
             /** @description The version's part of the weight of the serving instances when this step began, in per cent. Instances in their warm-up do not count. */
             capacity?: number;
             /** @enum {string} */

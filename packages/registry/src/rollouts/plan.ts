@@ -23,6 +23,7 @@ import type { Verdict } from './verdict.ts';
 const DEFAULTS = { steps: [5, 25, 50], every: 60 };
 /** A route has at most eight targets. The new version needs one target, and all unlisted versions need another. */
 const KEPT_TARGETS_MAX = 6;
+const ROLLBACKS_KEPT = 16;
 
 /** Returns the rules with which a rollout begins. Throws a `FieldError`. */
 export function planStart(
@@ -30,6 +31,7 @@ export function planStart(
   start: RolloutStart,
   instances: readonly Instance[],
   time: string,
+  previous?: Rollout,
 ) {
   const {
     version,
@@ -46,12 +48,14 @@ export function planStart(
   const steps = parseSteps(given);
 
   const old = listKeptTargets(routes, version, instances);
+  const earlierRollbacks = listRollbacks(previous).filter((other) => other !== version);
   const share = steps[0] as number;
   const rollout = { version, steps, every: parseSeconds(every) as number, startedAt: time };
   const reason = `started at ${share} %`;
   return planShare(replaceCatchAll(routes, old), {
     ...rollout,
     ...(accept.length > 0 && { accept }),
+    ...(earlierRollbacks.length > 0 && { earlierRollbacks }),
     deadline: parseSeconds(deadline) as number,
     capacity: measureCapacity(version, instances, Date.parse(time)).percent,
     state: 'running',
@@ -59,6 +63,11 @@ export function planStart(
     reason,
     changedAt: time,
   });
+}
+
+function listRollbacks(rollout: Rollout | undefined): string[] {
+  const own = rollout?.state === 'rolled-back' ? [rollout.version] : [];
+  return [...(rollout?.earlierRollbacks ?? []), ...own].slice(-ROLLBACKS_KEPT);
 }
 
 function checkOperation(operation: string): void {

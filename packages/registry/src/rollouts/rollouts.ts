@@ -124,7 +124,7 @@ export class Rollouts {
     const instances = await this.#listInstances(name, call).catch((error) => explainRulesDenial(error, name));
     return this.#change(name, call, undefined, (before) => {
       refuseIfRunning(before);
-      return planStart(before.routes, start, instances, this.#now());
+      return planStart(before.routes, start, instances, this.#now(), before.rollout);
     });
   }
 

@@ -19,6 +19,8 @@ type MonitorState =
 export class HealthMonitor {
   /** The URL at which callers reach the program, once it listens. */
   url: string | undefined;
+  /** Whether that URL is unknown only because no registry answers, whose route decides the address. */
+  lacksRegistry = false;
 
   readonly #loop: MainLoop;
   readonly #spec: ServiceSpec;
@@ -91,6 +93,7 @@ export class HealthMonitor {
     const location = this.#locations.readLatest(DEADLINES.pollMs);
     if (!location) return false;
 
+    this.lacksRegistry = 'obstacle' in location && location.obstacle === 'registry';
     if ('obstacle' in location) {
       this.#explainWait(location.obstacle, location.reason);
       return false;

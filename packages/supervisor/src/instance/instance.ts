@@ -151,6 +151,12 @@ export class Instance {
     return this.isRunning && this.state === 'serving' && !this.isUnhealthy;
   }
 
+  /** Whether the program has done its part of the start, and the registry does not answer. */
+  get awaitsRegistry(): boolean {
+    if (this.state !== 'starting' || !this.#monitor) return false;
+    return this.#monitor.lacksRegistry || (this.#monitor.hasBeenReady && !this.#registration.isAnswered);
+  }
+
   /** Why a running program is not ready. */
   get problem(): string | undefined {
     return this.#monitor?.problem ?? this.#registration.refusal;
