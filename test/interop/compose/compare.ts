@@ -42,12 +42,14 @@ function judge(ours: Outcome, theirs: Outcome) {
  * errors. A refusal is of that kind if Muster gives it too, once it has those variables beforehand.
  */
 function judgeSecondReading(compose: string, project: Project, ours: Outcome, theirs: Outcome) {
-  const [, name] = /\/\.env: required variable (\w+)/.exec(theirs.message) ?? [];
-  if (!ours.values || !name) return undefined;
+  const [isOfDotEnv, name] =
+    /\/\.env: (?:required variable (\w+)|Invalid template)/.exec(theirs.message) ?? [];
+  if (!ours.values || !isOfDotEnv) return undefined;
 
   const dotEnv = project.files['.env'];
   const twice = askBoth(compose, { ...project, files: { ...project.files, '.env': `${dotEnv}\n${dotEnv}` } });
-  return twice.ours.message.includes(`the variable ${name}`) ? 'secondReading' : undefined;
+  const expected = name ? `the variable ${name}` : 'or $$ for a dollar sign';
+  return twice.ours.message.includes(expected) ? 'secondReading' : undefined;
 }
 
 /** docs/reference/application.md lists these. */
