@@ -10,8 +10,24 @@ import { COMMAND, Project } from '../../support/application.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
+import { freePorts } from '../../support/ports.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
+
+/** Returns the variables with which `musterd` believes that systemd has started it, and a function that counts its notifications. */
+function recordNotifications() {
+  const tools = temporaryDirectory('notify');
+  const notices = join(tools, 'notices');
+  writeFileSync(notices, '');
+  writeFileSync(join(tools, 'systemd-notify'), '#!/bin/sh\necho "$@" >> "$NOTIFY_SOCKET"\n', {
+    mode: 0o755,
+  });
+  return {
+    env: { NOTIFY_SOCKET: notices, PATH: `${tools}:${process.env.PATH}` },
+    count: (pattern: RegExp) => readFileSync(notices, 'utf8').match(pattern)?.length ?? 0,
+  };
+}
 
 describe('a deploy', { concurrency: 2 }, () => {
   test("joins the rollout of its version with the user's login, and never installs a version that was rolled back", async (t) => {
@@ -143,26 +159,31 @@ describe('a deploy', { concurrency: 2 }, () => {
     t.after(() => cluster.close());
     await cluster.members[0]?.stop('SIGKILL');
 
-    const tools = temporaryDirectory('notify');
-    const notices = join(tools, 'notices');
-    writeFileSync(join(tools, 'systemd-notify'), '#!/bin/sh\necho "$@" >> "$NOTIFY_SOCKET"\n', {
-      mode: 0o755,
-    });
-    const underSystemd = {
-      MUSTER_ENDPOINTS: `${cluster.endpoints}`,
-      NOTIFY_SOCKET: notices,
-      PATH: `${tools}:${process.env.PATH}`,
-    };
-    using project = await Project.create(underSystemd);
+    const { env, count } = recordNotifications();
+    using project = await Project.create({ ...env, MUSTER_ENDPOINTS: `${cluster.endpoints}` });
     project.write({ web: {} });
     project.spawn('up');
     project.spawn('run', 'single', '--', 'sh', '-c', COMMAND);
-    const count = (pattern: RegExp) => readFileSync(notices, 'utf8').match(pattern)?.length ?? 0;
 
     await until(() => count(/EXTEND_TIMEOUT_USEC/g) >= 2);
     assert.equal(count(/--ready/g), 0);
     await cluster.members[0]?.start();
     await until(() => count(/--ready/g) === 2);
+  });
+
+  stressTest('reports readiness, and names the one service that no registry answers', async (t) => {
+    const cluster = await startMuster(1);
+    t.after(() => cluster.close());
+    const [closedPort] = await freePorts(1);
+    const { env, count } = recordNotifications();
+    using project = await Project.create({ ...env, MUSTER_ENDPOINTS: `${cluster.endpoints}` });
+    project.write({ web: {}, lonely: { environment: { MUSTER_ENDPOINTS: `127.0.0.1:${closedPort}` } } });
+    project.spawn('up');
+
+    // The unit first waits a minute for that service, and extends its start every five seconds.
+    await until(() => count(/EXTEND_TIMEOUT_USEC/g) >= 6);
+    assert.equal(count(/--ready/g), 0);
+    await until(() => count(/--ready --status=Not started: lonely/g) === 1);
   });
 
   test('starts no open registry for services that are meant for another', async () => {

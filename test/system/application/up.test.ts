@@ -123,8 +123,8 @@ describe('an application with a registry of its own', async () => {
       /a canary needs calls to compare, and job takes none/,
     );
     assert.match(
-      (await project.command('restart', 'cart', '--canary')).output,
-      /give cart a new version in the file/,
+      (await project.command('restart', 'front', '--canary')).output,
+      /give front a new version in the file/,
     );
     project.write({ ...services, cart: { replica: 2 } });
     assert.match(
