@@ -12,6 +12,7 @@ import { debianProgram } from '../support/debian.ts';
 import { readEnvFile } from '../support/env-file.ts';
 import { freePorts } from '../support/ports.ts';
 import { MUSTERCTL, SERVER } from '../support/programs.ts';
+import { sampleCases } from '../support/stress.ts';
 
 const etcdctl = debianProgram('etcdctl');
 
@@ -175,7 +176,7 @@ describe('a cluster out of /etc/etcd.env', () => {
     ['etcdctl', etcdctl === undefined ? undefined : [etcdctl]],
     ['musterctl', [MUSTERCTL]],
   ] as const;
-  for (const [name, command] of programs) {
+  for (const [name, command] of sampleCases(programs)) {
     it(`answers ${name} as an operator expects`, {
       skip: command === undefined && 'not installed',
     }, async () => {

@@ -267,7 +267,7 @@ for (const kind of KINDS) {
 const newest = goProgram('etcdctl-3.7.5');
 
 describe('musterctl and etcdctl 3.7.5', { skip: newest === undefined }, () => {
-  test('print the same of what is new', async () => {
+  stressTest('print the same of what is new', async () => {
     const servers = await startServers('muster');
     const on = (program: string, line: string) =>
       runProgram(program, [`--endpoints=${servers.addresses[0]}`, ...line.split(' ')]);

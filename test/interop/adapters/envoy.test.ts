@@ -163,7 +163,7 @@ describe('Envoy', { skip: program === undefined }, () => {
     },
   );
 
-  test('it follows traffic rules, and loses no call while they change', async (t) => {
+  stressTest('it follows traffic rules, and loses no call while they change', async (t) => {
     await using world = await World.start({ flags });
     const instances = await addVersions(world);
     await using envoy = await startEnvoy(toUrl(world.ports[1]));

@@ -19,7 +19,7 @@ import { debianProgram, skipWithout } from '../../support/debian.ts';
 import { addInstance, listen, register, startProxy } from '../../support/musterd-proxy.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
-import { IS_STRESS, stressTest } from '../../support/stress.ts';
+import { stressTest } from '../../support/stress.ts';
 import { startSite, visitSite } from './helmet-site.ts';
 
 const VITE = join(dirname(createRequire(DASHBOARD).resolve('vite/package.json')), 'bin/vite.js');
@@ -213,26 +213,27 @@ describe("a project's proxy in a browser", { skip: skipWithout('chromium') }, ()
     await page.getByRole('heading', { name: 'ordered' }).waitFor();
   });
 
-  test("changes nothing about the forms, logins and cookies of a site with helmet's headers", async (t) => {
-    const site = await startSite(FOREIGN);
-    const registration = await register(muster, 'site', `http://127.0.0.1:${site.port}`);
-    t.after(() => registration.close());
-    const proxy = await startProxy(`http://127.0.0.1:${port}`, ['--upstream', 'site']);
-    t.after(() => proxy.child.stop('SIGKILL'));
-    const visit = async (host: string, options = {}) => {
-      await using context = await browser.newContext(options);
-      return await visitSite(context, host, site.requests);
-    };
-    const direct = await visit(`localhost:${site.port}`);
-    assert.deepEqual(await visit(`site.localhost:${port + 2}`), direct);
-    if (IS_STRESS) {
+  stressTest(
+    "changes nothing about the forms, logins and cookies of a site with helmet's headers",
+    async (t) => {
+      const site = await startSite(FOREIGN);
+      const registration = await register(muster, 'site', `http://127.0.0.1:${site.port}`);
+      t.after(() => registration.close());
+      const proxy = await startProxy(`http://127.0.0.1:${port}`, ['--upstream', 'site']);
+      t.after(() => proxy.child.stop('SIGKILL'));
+      const visit = async (host: string, options = {}) => {
+        await using context = await browser.newContext(options);
+        return await visitSite(context, host, site.requests);
+      };
+      const direct = await visit(`localhost:${site.port}`);
+      assert.deepEqual(await visit(`site.localhost:${port + 2}`), direct);
       // The browser has the proxy in its settings. The second host is relayed.
       const settings = { proxy: { server: `127.0.0.1:${proxy.port}`, bypass: `<-loopback>,${FOREIGN}` } };
       for (const host of [`site.localhost:${proxy.port}`, `localhost:${site.port}`])
         assert.deepEqual(await visit(host, settings), direct);
-    }
-    assert.deepEqual(await visit(`localhost:${proxy.findUpstream('site')}`), direct);
-  });
+      assert.deepEqual(await visit(`localhost:${proxy.findUpstream('site')}`), direct);
+    },
+  );
 
   stressTest("follows the console's links, which only the proxy's namespace has", async () => {
     const page = await open(`http://127.0.0.1:${port}/ui/`);

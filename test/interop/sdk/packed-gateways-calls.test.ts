@@ -43,5 +43,7 @@ test('no call fails while instances come and drain, and one gateway and the lead
 });
 
 describeOnPackedGateways('calls by name', callsSuite);
-describeOnPackedGateways('failing calls', callsFailingSuite);
-if (IS_STRESS) describeOnPackedGateways('gRPC calls', grpcNamesSuite);
+if (IS_STRESS) {
+  describeOnPackedGateways('failing calls', callsFailingSuite);
+  describeOnPackedGateways('gRPC calls', grpcNamesSuite);
+}

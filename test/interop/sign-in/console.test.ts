@@ -136,7 +136,7 @@ describe('single sign-on in the console', NEEDS_CHROMIUM, () => {
     assert.equal(await page.getByRole('button', { name: /Drain|Resume/ }).count(), 0);
   });
 
-  test('a sign-in that fails says why, and the password still works', async () => {
+  stressTest('a sign-in that fails says why, and the password still works', async () => {
     const page = await open();
     const alert = page.getByRole('dialog').getByRole('alert');
     await signIn(page, 'cancel');

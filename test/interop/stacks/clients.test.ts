@@ -9,7 +9,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { nodeOf } from '../../support/npm.ts';
-import { IS_STRESS } from '../../support/stress.ts';
+import { IS_STRESS, sampleCases } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { envOf, installExample, rollingRestart, spawnInstance } from './stack.ts';
 
@@ -78,7 +78,7 @@ describe('calls by name through node:http', () => {
   }
 
   const apps = { axios: ordering('axios.js'), got: ordering('got.js'), 'http-proxy-middleware': PROXY };
-  for (const [name, app] of Object.entries(apps)) {
+  for (const [name, app] of sampleCases(Object.entries(apps))) {
     test(`a rolling restart fails no call through ${name}`, async (t) => {
       const spawn = () => spawnInstance(cwd, cluster.endpoints, 'orders');
       await rollingRestart({ muster, service: 'orders', spawn, call: await startCaller(t, app) });

@@ -1,4 +1,4 @@
-/** The guide's table of stacks says what the examples do, and the interop tier runs each of them. */
+/** The guide's table of stacks says what the examples do, and the interop or the stress tier runs each of them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { files, read } from '../../../apps/dev/src/repository.ts';
@@ -15,7 +15,7 @@ for (const row of rows) {
   test(`the guide's row for ${stack} agrees with its example`, () => {
     assert.ok(folder, 'expected a link to an example, a version and the lines');
     const sources = below(folder).map(read).join('\n');
-    const tests = below('test/interop/stacks').map(read).join('\n');
+    const tests = ['test/interop/stacks', 'test/stress/stacks'].flatMap(below).map(read).join('\n');
     assert.ok(tests.includes(`installExample('${example}'`), 'no test installs the example');
     for (const [version] of versions.matchAll(/\d+\.\d+\.\d+/g))
       assert.ok(sources.includes(version), `the example does not pin ${version}`);

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { connect } from '@muster/sdk';
+import { envOf, installExample } from '../../interop/stacks/stack.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { startMuster } from '../../support/muster.ts';
 import { until } from '../../support/until.ts';
-import { envOf, installExample } from './stack.ts';
 
 const PM2 = 'node_modules/pm2/bin/pm2';
 

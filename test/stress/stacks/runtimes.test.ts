@@ -7,12 +7,11 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { type Client, connect } from '@muster/sdk';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
+import { envOf, installExample, rollingRestart } from '../../interop/stacks/stack.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { install } from '../../support/npm.ts';
-import { stressTest } from '../../support/stress.ts';
-import { envOf, installExample, rollingRestart } from './stack.ts';
 
 const QUIET = { DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
 const PACKAGES = [NAMES.sdk, NAMES.musterd, NAMES.test];
@@ -73,7 +72,7 @@ for (const { name, command, installed, withAllRights } of RUNTIMES) {
       );
     });
 
-    stressTest('a rolling restart of three instances fails no call', async (t) => {
+    test('a rolling restart of three instances fails no call', async (t) => {
       const storefront = start('storefront');
       t.after(() => storefront.stop());
       await using view = await muster.services.discover('storefront');

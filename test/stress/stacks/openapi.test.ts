@@ -7,12 +7,12 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
+import { envOf, installExample } from '../../interop/stacks/stack.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { installed, packed } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
 import { pythonProgram } from '../../support/python.ts';
-import { envOf, installExample } from './stack.ts';
 
 const GENERATOR = pythonProgram('openapi-python-client');
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
@@ -91,7 +91,7 @@ test('openapi-fetch with openapi-typescript puts, gets, registers and filters', 
 test('openapi-python-client generates every operation, and each works', { skip: !GENERATOR }, async (t) => {
   const url = await startRegistry(t);
   const cwd = await installExample('openapi-python-client', []);
-  cpSync(here('../python/generated_client.py'), join(cwd, 'more.py'));
+  cpSync(here('../../interop/python/generated_client.py'), join(cwd, 'more.py'));
   const PATH = [dirname(GENERATOR as string), process.env.PATH].join(delimiter);
   const env = { ...process.env, PATH, MUSTER_URL: url };
   const generate = ['generate', '--url', `${url}/openapi.json`, '--meta', 'none', '--fail-on-warning'];
