@@ -135,8 +135,7 @@ export class DispatcherCall extends Call {
 
     if (needsNode(options) && !attempt.isHttp2) return dispatchWithNode(options, handler, connections.tls);
     const pool = connections.getPool(attempt.isHttp2);
-    // Requests over HTTP/2 do not pass through undici.
-    if (this.#laneTracing && !attempt.isHttp2)
+    if (this.#laneTracing)
       this.#laneTracing.dispatch(options, (traced) => this.#dispatch(pool, traced, handler));
     else this.#dispatch(pool, options, handler);
   }

@@ -7,6 +7,7 @@ import {
   InvalidHeaderError,
   type ResponseListener,
 } from '@muster/http2';
+import { AnnouncedRequest } from './announced-request.ts';
 import type { LegacyHandler } from './handler.ts';
 import { readHeader, toBuffers } from './headers.ts';
 import { createError, explainStreamFailure } from './http2-errors.ts';
@@ -20,6 +21,8 @@ export type Origin = { readonly scheme: string; readonly authority: string };
 export class Http2Request implements ResponseListener, BodySink {
   readonly #options: ProxyOptions;
   readonly #handler: LegacyHandler;
+  /** The request as tracers see it, if the process has any. */
+  readonly #announced: AnnouncedRequest | undefined;
   #fields!: Buffer;
   #connection!: ClientConnection;
   #stream: ClientStream | undefined;
@@ -32,6 +35,7 @@ export class Http2Request implements ResponseListener, BodySink {
   constructor(options: ProxyOptions, handler: LegacyHandler) {
     this.#options = options;
     this.#handler = handler;
+    this.#announced = AnnouncedRequest.announce(options);
   }
 
   /** The size of the encoded headers. */
@@ -42,7 +46,7 @@ export class Http2Request implements ResponseListener, BodySink {
   /** Encodes the headers at once, because the call's next attempt changes their list. Returns false if the request has failed. */
   prepare({ scheme, authority }: Origin): boolean {
     const { method, path } = this.#options;
-    const headers = this.#options.headers as string[];
+    const headers = this.#announced?.headers ?? (this.#options.headers as string[]);
     const host = readHeader(headers, 'host') || authority;
     try {
       this.#fields = encodeHeaders(
@@ -78,6 +82,7 @@ export class Http2Request implements ResponseListener, BodySink {
     this.#stopUpload();
     this.#stream?.reset(Http2Code.CANCEL);
 
+    this.#announced?.announceFailure(error);
     const isInvalid = error instanceof InvalidHeaderError;
     this.#handler.onError(isInvalid ? createError('UND_ERR_INVALID_ARG', error.message) : (error as Error));
   }
@@ -133,6 +138,7 @@ export class Http2Request implements ResponseListener, BodySink {
 
   onHead(status: number, headers: string[]): void {
     const stream = this.#stream as ClientStream;
+    this.#announced?.announceHead(status, headers);
     try {
       const hasRoom = this.#handler.onHeaders(status, this.#present(headers), () => stream.resume(), '');
       if (hasRoom === false && status >= 200) stream.pause();
@@ -156,6 +162,7 @@ export class Http2Request implements ResponseListener, BodySink {
   }
 
   onEnd(): void {
+    this.#announced?.announceEnd(this.#trailers ?? []);
     try {
       this.#handler.onComplete(this.#present(this.#trailers ?? []) as never);
     } catch (error) {
