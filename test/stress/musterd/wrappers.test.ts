@@ -78,6 +78,20 @@ describe('a long request finishes', { concurrency: true }, () => {
     });
   }
 
+  it('under a wrapper, on a machine that is slow to list the connections', async (t) => {
+    const tools = temporaryDirectory('slow');
+    writeFileSync(join(tools, 'ss'), '#!/bin/sh\nexec sleep 5\n', { mode: 0o755 });
+    const env = { MUSTER_ENDPOINTS: cluster.endpoints.join(), PATH: `${tools}:${process.env.PATH}` };
+    const command = [process.execPath, 'wrapper.cjs', 'SIGTERM'];
+    const run = new Child(process.execPath, [MUSTERD, 'run', 'orders', ...AT_ONCE, ...command], { cwd, env });
+    t.after(() => run.stop());
+    const response = await fetch(
+      await until(() => /is registered at (\S+)\n/.exec(run.output)?.[1] ?? false),
+    );
+    void run.stop();
+    assert.equal(await response.text(), 'begun, finished');
+  });
+
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     it(`before a server without a handler gets ${signal}, which a stream does not hold back for ever`, async (t) => {
       const env = { MUSTER_ENDPOINTS: cluster.endpoints.join() };

@@ -335,14 +335,22 @@ export class Instance {
     const group = this.#inspectGroup();
     if (group !== 'running') return 'ended';
 
-    const usage = takesCalls(this.spec) ? this.#usage.readLatest(DEADLINES.pollMs) : undefined;
-    if (usage && isFinishingRequests(usage)) this.#finishingAtMs = this.#loop.nowMs;
     this.#explainWait(this.#nameLeftovers());
-
-    const quietSinceMs = Math.max(this.#machine.sinceMs, this.#finishingAtMs);
-    const isQuiet = this.#loop.hasReached(quietSinceMs + DEADLINES.stop.leftoversMs);
+    const isQuiet = this.#areLeftoversQuiet();
     const isOverdue = this.#machine.hasLasted(chooseLeftoversGraceMs(this.spec, this.#stop));
     return isQuiet || isOverdue || this.#skipsWaits ? 'terminatingLeftovers' : undefined;
+  }
+
+  #areLeftoversQuiet(): boolean {
+    if (takesCalls(this.spec)) {
+      // A busy machine is slow to inspect a port, and the lack of an answer says nothing about the requests.
+      const usage = this.#usage.takeNew(DEADLINES.pollMs);
+      if (!usage) return false;
+      if (isFinishingRequests(usage)) this.#finishingAtMs = this.#loop.nowMs;
+    }
+
+    const quietSinceMs = Math.max(this.#machine.sinceMs, this.#finishingAtMs);
+    return this.#loop.hasReached(quietSinceMs + DEADLINES.stop.leftoversMs);
   }
 
   #signalLeftovers(): void {
