@@ -1,6 +1,6 @@
 /**
  * Tracers learn of a `fetch` through undici's diagnostics channels. A request over HTTP/2 does not pass through undici, so it is
- * announced on those channels here. The messages have the shapes of undici's `docs/api/DiagnosticsChannel.md`.
+ * announced on those channels here. The messages have the shapes that undici documents under "Diagnostics Channel Support".
  */
 import { channel } from 'node:diagnostics_channel';
 import type { Dispatcher } from 'undici';
