@@ -1,4 +1,5 @@
 import { testRollouts, testVisitors } from '../../tools/sim/rollouts/suite.ts';
 
 testRollouts(15);
-testVisitors([9, 16]);
+// In the world 47, one visitor makes half of the calls, which overloads the new version.
+testVisitors([9, 16, 47]);

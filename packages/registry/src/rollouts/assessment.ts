@@ -4,7 +4,7 @@ import type { Rollout } from '@muster/contract';
 import type { Findings, Sample } from './analysis.ts';
 import { type BaselineFault, findBaselineFault, omitRepairedOperations } from './baseline.ts';
 import type { Capacity } from './capacity.ts';
-import { type Comparison, compare, compareAnswers, countCalls, sum } from './comparison.ts';
+import { type Comparison, compare, compareAnswers, countByCohort, countCalls, sum } from './comparison.ts';
 import { boundExcess, computeRate, type Table, weighEvidence } from './sequential-test.ts';
 
 /** The default, as for `progressDeadlineSeconds` in Kubernetes. */
@@ -101,7 +101,7 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
     isLate,
     capacity,
     percentBefore: rollout.capacity ?? 100,
-    load: (oldPerNew * share) / (100 - share),
+    load: ((oldPerNew * share) / (100 - share)) * measureVisitorLoad(present),
     nextLoad: (oldPerNew * nextShare) / 100,
     baselineFault: findBaselineFault(
       rollout,
@@ -134,6 +134,15 @@ function isWorse({ evidence, isClear, table, aspect }: Comparison, tests: number
 function hasKeptFailing(table: Table): boolean {
   const excess = computeRate(table.canary) - computeRate(table.baseline);
   return excess >= MARGIN && Math.exp(weighEvidence(table)) >= EVIDENCE.strong;
+}
+
+/** A very busy visitor stays with one version, whatever the share. Returns the factor by which such visitors raise the new version's load. */
+function measureVisitorLoad(present: readonly Sample[]): number {
+  const measureSide = (side: 'canary' | 'baseline') => {
+    const calls = countByCohort(present, side, () => 0);
+    return calls.all / calls.trim().all || 1;
+  };
+  return Math.max(1, measureSide('canary') / measureSide('baseline'));
 }
 
 /** Returns the part of the new version's calls that go to operations which it is proven to answer in another way. */
