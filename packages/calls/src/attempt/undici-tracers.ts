@@ -3,15 +3,13 @@
  * has a `traceparent` by then, Elastic APM adds none, and New Relic adds a second. So the tracers go first, and the lane has the last word.
  */
 import { AsyncResource } from 'node:async_hooks';
-import { channel } from 'node:diagnostics_channel';
 import type { Dispatcher } from 'undici';
 import { buildLaneHeaders, readTraceContext } from '../route/lane-headers.ts';
+import { requestCreated } from '../transport/announced-request.ts';
 import { readHeader, replaceHeaders } from '../transport/headers.ts';
 
 /** `headers` is a list of alternating names and values. */
 type Request = Dispatcher.DispatchOptions & { headers: string[] };
-
-const requestCreated = channel('undici:request:create');
 
 /** Whether something in this process may add headers to undici's requests. */
 export const isUndiciTraced = (): boolean => requestCreated.hasSubscribers;

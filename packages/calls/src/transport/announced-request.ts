@@ -6,7 +6,8 @@ import { channel } from 'node:diagnostics_channel';
 import type { Dispatcher } from 'undici';
 import { toBuffers } from './headers.ts';
 
-const requestCreated = channel('undici:request:create');
+/** Its message is `{ request }`, to which a subscriber may add headers. */
+export const requestCreated = channel('undici:request:create');
 const responseBegun = channel('undici:request:headers');
 const responseEnded = channel('undici:request:trailers');
 const requestFailed = channel('undici:request:error');

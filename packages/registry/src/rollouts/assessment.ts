@@ -75,6 +75,7 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
   const nextShare = findNextShare(rollout);
   const isLastStep = nextShare === 100;
   const oldPerNew = 100 / capacity.percent - 1;
+  const loadByShare = (oldPerNew * share) / (100 - share);
 
   // Servers that have all restarted have lost their figures, so the step's time begins again too.
   const overtimeSeconds = Math.max(0, ...findings.map(({ elapsedMs }) => elapsedMs / 1000)) - every;
@@ -101,7 +102,7 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
     isLate,
     capacity,
     percentBefore: rollout.capacity ?? 100,
-    load: ((oldPerNew * share) / (100 - share)) * measureVisitorLoad(present),
+    load: loadByShare * measureVisitorLoad(present),
     nextLoad: (oldPerNew * nextShare) / 100,
     baselineFault: findBaselineFault(
       rollout,
