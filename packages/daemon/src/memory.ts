@@ -4,6 +4,7 @@
  */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { LoadMeter } from './load-meter.ts';
 
 const MIB = 2 ** 20;
 /** V8 prints an error for a flag that it does not know. */
@@ -45,10 +46,6 @@ export const SIDECAR_POLICY: MemoryPolicy = {
 /** The policy of `musterd up`, of plain `musterd` and of their members, which are idle most of the time. */
 export const PROJECT_POLICY: MemoryPolicy = { ...SIDECAR_POLICY, growthPercent: 50, delaysCompilers: true };
 
-/** The CPU time of a start, which does not count as load. */
-const START_CPU_MS = 1500;
-/** The load is measured whenever the process has used this much more CPU time. */
-const SAMPLE_CPU_MS = 250;
 /** The share of one core from which compiled code is worth its memory. */
 const BUSY_CPU_SHARE = 0.1;
 /** The rate of garbage collections from which a larger young generation is worth its memory. */
@@ -94,7 +91,8 @@ export function limitMemory(policy: MemoryPolicy): void {
 
   const load = new LoadMeter();
   new PerformanceObserver((collections) => {
-    load.recordCollections(collections.getEntries().length);
+    const { user, system } = process.cpuUsage();
+    load.recordCollections(collections.getEntries().length, (user + system) / 1000, performance.now());
 
     if (policy.delaysCompilers && load.cpuShare >= BUSY_CPU_SHARE) allowCompilers(true);
     limitHeap(policy, !policy.startsSmall || load.collectionsPerSecond >= BUSY_COLLECTIONS_PER_SECOND);
@@ -152,29 +150,4 @@ function setFlag(flag: Flag, value: number | string | false): void {
 
   if (OVERRIDDEN_BY[flag].test(operatorFlags)) return;
   setFlagsFromString(value === false ? `--no-${flag}` : `--${flag}=${value}`);
-}
-
-/** Measures the load of the process at its garbage collections, so that an idle process needs no timer. */
-class LoadMeter {
-  /** The share of one core that the process used in the last sample. */
-  cpuShare = 0;
-  /** The rate of garbage collections in the last sample. */
-  collectionsPerSecond = 0;
-  #sample = { startMs: 0, startCpuMs: 0, collections: 0 };
-
-  recordCollections(count: number): void {
-    const sample = this.#sample;
-    sample.collections += count;
-
-    const { user, system } = process.cpuUsage();
-    const cpuMs = (user + system) / 1000;
-    if (cpuMs - sample.startCpuMs < SAMPLE_CPU_MS) return;
-
-    const nowMs = performance.now();
-    this.#sample = { startMs: nowMs, startCpuMs: cpuMs, collections: 0 };
-    if (cpuMs < START_CPU_MS) return;
-
-    this.cpuShare = (cpuMs - sample.startCpuMs) / (nowMs - sample.startMs);
-    this.collectionsPerSecond = (1000 * sample.collections) / (nowMs - sample.startMs);
-  }
 }
