@@ -14,6 +14,8 @@ import {
 export class FakeSocket implements Socket {
   readonly url: string;
   readonly sent: ClientFrame[] = [];
+  /** The subscriptions asked for on this socket. */
+  readonly subs: Extract<ClientFrame, { t: 'sub' }>[] = [];
   closed: number | undefined;
   readonly #handlers: SocketHandlers;
 
@@ -27,7 +29,9 @@ export class FakeSocket implements Socket {
   }
 
   send(text: string): void {
-    this.sent.push(JSON.parse(text) as ClientFrame);
+    const frame = JSON.parse(text) as ClientFrame;
+    this.sent.push(frame);
+    if (frame.t === 'sub') this.subs.push(frame);
   }
 
   close(code = 1000): void {
@@ -57,11 +61,6 @@ export class FakeSocket implements Socket {
   /** Fails as when nothing listens. */
   refuse(): void {
     this.#handlers.onClose(1006, 'refused', new TransportError('refused', false));
-  }
-
-  /** The subscriptions asked for on this socket. */
-  get subs(): Extract<ClientFrame, { t: 'sub' }>[] {
-    return this.sent.filter((frame) => frame.t === 'sub');
   }
 }
 
