@@ -126,7 +126,10 @@ describe('the server process', () => {
     assert.equal((await help?.exited)?.code, 0);
     assert.match(help?.stdout ?? '', /--initial-cluster-token 'etcd-cluster'/);
     assert.equal((await version?.exited)?.code, 0);
-    assert.match(version?.stdout ?? '', /^etcd Version: 3\.7\.\d+\nMuster Version: \d\S+\nGit SHA: \w+\n/);
+    assert.match(
+      version?.stdout ?? '',
+      /^etcd Version: 3\.7\.\d+\nMuster Version: \d\S+\nGit SHA: \w+(-dirty)?\n/,
+    );
     assert.equal((await unknown?.exited)?.code, 2);
     assert.match(unknown?.stderr ?? '', /^flag provided but not defined: -bogus\nUsage:/);
     assert.equal((await bad?.exited)?.code, 1);
