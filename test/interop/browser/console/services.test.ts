@@ -243,7 +243,7 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
   );
 
   const size = IS_STRESS ? 20_000 : 5_000;
-  const [all, allButOne] = [size, size - 1].map((count) => count.toLocaleString('en'));
+  const all = size.toLocaleString('en');
 
   stressTest(`three clicks drain the one sick instance among ${all}, and nobody calls it`, async (t) => {
     await world.admin.call('DELETE', '/v1/kv?prefix=/muster/');
@@ -252,7 +252,8 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     t.after(() => muster.close());
     await muster.services.discover(SICK.service);
     await goTo('#/');
-    await page.getByText(`${allButOne} of ${all} instances`).waitFor();
+    await page.getByText('1,000 of them can be called').waitFor();
+    await page.getByText('1 service needs attention').waitFor();
     await checkView(page, 'overview-20000');
     assert.ok((await page.locator('*').count()) < 1000);
     await page.getByRole('searchbox').fill('zone=eu-a');
