@@ -36,7 +36,10 @@ type Outage = {
   readonly freezes?: boolean;
 };
 
-/** One instance of each service dies during the outage. It must be gone two TTLs afterwards, and no other may be. */
+/**
+ * One instance of each service dies during the outage. It must be gone two TTLs after the fleet's recovery, and no other may be.
+ * The time counts from the recovery, because the leader keeps all overdue instances while many are still returning (decision 0048).
+ */
 async function checkRecovery(t: TestContext, outage: Outage): Promise<void> {
   const { connection, servers, failing = servers, seconds = SHORT_OUTAGE_SECONDS, freezes } = outage;
   const sumCpu = () => servers.reduce((sum, { pid }) => sum + (pid ? cpuSeconds(pid) : 0), 0);
@@ -62,8 +65,9 @@ async function checkRecovery(t: TestContext, outage: Outage): Promise<void> {
   const servingSeconds = readSeconds();
   t.diagnostic(`the servers were back after ${servingSeconds.toFixed(1)} s`);
   await fleet.awaitRecovery();
+  const recoverySeconds = readSeconds();
   t.diagnostic(
-    `recovered after ${readSeconds().toFixed(1)} s, for ${(sumCpu() - startCpu).toFixed(1)} s of CPU`,
+    `recovered after ${recoverySeconds.toFixed(1)} s, for ${(sumCpu() - startCpu).toFixed(1)} s of CPU`,
   );
   await fleet.awaitExpiries();
   const expirySeconds = readSeconds() - servingSeconds;
@@ -73,7 +77,11 @@ async function checkRecovery(t: TestContext, outage: Outage): Promise<void> {
   t.diagnostic(
     `${sent} snapshots, and ${(await fleet.countRevisions()) - revisions} revisions with the expiries`,
   );
-  assert.ok(expirySeconds <= 2 * TTL_SECONDS, `dead instances stayed for ${expirySeconds.toFixed(1)} s`);
+  const keptSeconds = servingSeconds + expirySeconds - recoverySeconds;
+  assert.ok(
+    keptSeconds <= 2 * TTL_SECONDS,
+    `dead instances outlasted the recovery by ${keptSeconds.toFixed(1)} s`,
+  );
 }
 
 async function startMembers(t: TestContext, options?: Parameters<typeof startMuster>[1]) {
