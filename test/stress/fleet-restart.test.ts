@@ -37,8 +37,9 @@ type Outage = {
 };
 
 /**
- * One instance of each service dies during the outage. It must be gone two TTLs after the fleet's recovery, and no other may be.
- * The time counts from the recovery, because the leader keeps all overdue instances while many are still returning (decision 0048).
+ * The fleet must return within two TTLs. One instance of each service dies during the outage. It must be gone two TTLs after the
+ * fleet's return, and no other may be. That time counts from the return, because the leader keeps all overdue instances while many
+ * are still returning (decision 0048).
  */
 async function checkRecovery(t: TestContext, outage: Outage): Promise<void> {
   const { connection, servers, failing = servers, seconds = SHORT_OUTAGE_SECONDS, freezes } = outage;
@@ -77,6 +78,8 @@ async function checkRecovery(t: TestContext, outage: Outage): Promise<void> {
   t.diagnostic(
     `${sent} snapshots, and ${(await fleet.countRevisions()) - revisions} revisions with the expiries`,
   );
+  const returnSeconds = recoverySeconds - servingSeconds;
+  assert.ok(returnSeconds <= 2 * TTL_SECONDS, `the fleet took ${returnSeconds.toFixed(1)} s to return`);
   const keptSeconds = servingSeconds + expirySeconds - recoverySeconds;
   assert.ok(
     keptSeconds <= 2 * TTL_SECONDS,
