@@ -69,6 +69,8 @@ const STEP_MS = 250;
 const TIMEOUT_MS = 2_500;
 /** A bad instance may get so many calls in a window, besides those that begin before the first of them can have failed. */
 const BOUND = { windowMs: 30_000, hung: 12, failing: 20, flaky: 70 } as const;
+/** A healthy instance that has failed a bad request looks no better than a bad instance, until the caller has had this long to compare them. */
+const COMPARISON_MS = 2_000;
 /** A caller has learned of an instance after `listedMs`, and has found its way back to the registry after `reconnectMs`. */
 const NEWS = { listedMs: 1_100, reconnectMs: 20_000 } as const;
 /** A probe has finished after `takesMs`, and the next begins within `pauseMs`. */
@@ -110,6 +112,8 @@ class Run {
   readonly #badCalls = new Map<string, number[]>();
   readonly #badOperations = new Set<string>();
   readonly #resetters = new Set<Server>();
+  /** The time at which each server last got a request that fails everywhere. */
+  readonly #badRequestAtMs = new Map<Server, number>();
   /** The times at which the caller was told of revoked logins. */
   readonly #revoked = new Map<string, number>();
   /** When the caller was refused its list, and when it got a list again. */
@@ -296,8 +300,9 @@ class Run {
       this.#fail('deregistered', `${server.id} got ${path}`);
     if (call.kills !== undefined) return this.#kill(call, server as SimInstance);
     if (readFault(path) === 'reset') this.#resetters.add(server);
+    if (readFault(path)) this.#badRequestAtMs.set(server, nowMs);
     const { behaviour } = server;
-    const hasChoice = call.healthy.some((one) => isHealthy(one) && one.changedAtMs === undefined);
+    const hasChoice = call.healthy.some((one) => this.#looksHealthy(one, nowMs));
     if (behaviour === 'healthy' || behaviour === 'unready' || !hasChoice || readFault(path)) return;
     const sinceMs = Math.max(nowMs - BOUND.windowMs, (server as SimInstance).changedAtMs ?? 0);
     const times = [...(this.#badCalls.get(server.id) ?? []).filter((atMs) => atMs >= sinceMs), nowMs];
@@ -306,6 +311,13 @@ class Run {
     const unnoticedMs = behaviour !== 'hung' ? 0 : this.#hasAffinity ? 2 * TIMEOUT_MS : 1_000;
     if (times.length > BOUND[behaviour] + (this.#perSecond * unnoticedMs) / 1000)
       this.#fail('unbounded', `${server.id} is ${behaviour}, and got ${times.length} calls`);
+  }
+
+  #looksHealthy(instance: SimInstance, nowMs: number): boolean {
+    const badRequestAtMs = this.#badRequestAtMs.get(instance) ?? Number.NEGATIVE_INFINITY;
+    return (
+      isHealthy(instance) && instance.changedAtMs === undefined && nowMs - badRequestAtMs > COMPARISON_MS
+    );
   }
 
   #checkLogins({ beganMs, listed }: SimCall, { id, url, loginId }: SimInstance): void {
