@@ -55,6 +55,12 @@ function start(t: TestContext, ...args: ConstructorParameters<typeof Child>): Ch
   return child;
 }
 
+/** Copies a proxy's output to the journal, which then tells why the proxy missed a change. */
+function noteOutput(name: string, { process: { stdout, stderr } }: Child): void {
+  for (const stream of [stdout, stderr])
+    createInterface(stream as Readable).on('line', (line) => note(`${name} says: ${line}`));
+}
+
 /** HAProxy follows DNS, and also balances the connections of xDS and Consul's API over the members. */
 async function startProxies(t: TestContext, ports: Ports) {
   const [viaDns, viaConsul, consul, xds] = (await freePorts(4)) as [number, number, number, number];
@@ -86,11 +92,10 @@ async function startProxies(t: TestContext, ports: Ports) {
   writeFileSync(join(cwd, 'haproxy.cfg'), [web, balance('xds', xds), balance('consul', consul)].join('\n'));
   writeFileSync(
     join(cwd, 'traefik.yml'),
-    `global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\n${routes}`,
+    `global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\nlog:\n  level: WARN\n${routes}`,
   );
-  start(t, haproxy as string, ['-db', '-f', 'haproxy.cfg'], { cwd });
-  const { stdout } = start(t, traefik as string, ['--configFile=traefik.yml'], { cwd }).process;
-  createInterface(stdout as Readable).on('line', (line) => note(`Traefik says: ${line}`));
+  noteOutput('HAProxy', start(t, haproxy as string, ['-db', '-f', 'haproxy.cfg'], { cwd }));
+  noteOutput('Traefik', start(t, traefik as string, ['--configFile=traefik.yml'], { cwd }));
   const urls = { viaDns: `http://127.0.0.1:${viaDns}/`, viaConsul: `http://127.0.0.1:${viaConsul}/` };
   for (const url of Object.values(urls)) await until(async () => (await fetch(url)).ok);
   return { ...urls, xds: `http://127.0.0.1:${xds}` };
@@ -199,7 +204,9 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
 
   const deploy = async () => {
     web.push(await startWeb());
+    const drainMs = Date.now();
     await instances.stop(web.shift() as Child, 'SIGTERM');
+    note(`an instance of web has ended, ${Date.now() - drainMs} ms after SIGTERM`);
   };
   const collectGrpcFailures = () => {
     for (const { name, failures } of grpc) for (const text of failures.splice(0)) faults.add(name, text);
