@@ -1,6 +1,6 @@
 /** Tells from a process's garbage collections how busy the process is, so that an idle process needs no timer. */
 
-/** The CPU time of a start, which does not count as load. A member needs up to 2 s of it on a slow virtual machine. */
+/** The CPU time of a start, which does not count as load. A member needs about half of it on a slow virtual machine. */
 const START_CPU_MS = 3000;
 /** The load is measured whenever the process has used this much more CPU time. */
 const SAMPLE_CPU_MS = 250;

@@ -92,7 +92,8 @@ export function limitMemory(policy: MemoryPolicy): void {
   const load = new LoadMeter();
   new PerformanceObserver((collections) => {
     const { user, system } = process.cpuUsage();
-    load.recordCollections(collections.getEntries().length, (user + system) / 1000, performance.now());
+    const cpuMs = (user + system) / 1000;
+    load.recordCollections(collections.getEntries().length, cpuMs, performance.now());
 
     if (policy.delaysCompilers && load.cpuShare >= BUSY_CPU_SHARE) allowCompilers(true);
     limitHeap(policy, !policy.startsSmall || load.collectionsPerSecond >= BUSY_COLLECTIONS_PER_SECOND);

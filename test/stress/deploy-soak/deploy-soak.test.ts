@@ -55,7 +55,7 @@ function start(t: TestContext, ...args: ConstructorParameters<typeof Child>): Ch
   return child;
 }
 
-/** Copies a proxy's output to the journal, which then tells why the proxy missed a change. */
+/** Copies a proxy's output to the journal, where it can be read beside the faults. */
 function noteOutput(name: string, { process: { stdout, stderr } }: Child): void {
   for (const stream of [stdout, stderr])
     createInterface(stream as Readable).on('line', (line) => note(`${name} says: ${line}`));
@@ -204,9 +204,9 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
 
   const deploy = async () => {
     web.push(await startWeb());
-    const drainMs = Date.now();
+    const signalledAtMs = Date.now();
     await instances.stop(web.shift() as Child, 'SIGTERM');
-    note(`an instance of web has ended, ${Date.now() - drainMs} ms after SIGTERM`);
+    note(`an instance of web has ended, ${Date.now() - signalledAtMs} ms after SIGTERM`);
   };
   const collectGrpcFailures = () => {
     for (const { name, failures } of grpc) for (const text of failures.splice(0)) faults.add(name, text);
