@@ -1,8 +1,11 @@
 /** Traefik, npm's `consul` and Java's consul-client on Consul's API, configured as the guide has it. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { createServer, get } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { after, before, describe, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import Consul from 'consul';
 import { request } from 'undici';
@@ -17,6 +20,7 @@ import { javaProgram } from '../../support/java.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { configOf } from '../../support/proxies.ts';
+import { Link } from '../../support/sync.ts';
 import { until } from '../../support/until.ts';
 import { addUser, enableAuth } from '../../support/users.ts';
 import { type Consumer, World } from './world.ts';
@@ -53,6 +57,21 @@ async function startTraefik(consulPort: number) {
     return ids.flat();
   };
   return { name: 'Traefik', ask, sees, stop: () => child.stop('SIGKILL') };
+}
+
+/** A load balancer may give any request to any server. This one separates blocking queries from plain reads, and resolves with its port. */
+async function startBalancer(t: TestContext, ports: { readonly blocking: number; readonly plain: number }) {
+  const server = createServer(({ url: path = '' }, response) => {
+    const port = path.includes('index=') ? ports.blocking : ports.plain;
+    const forwarded = get({ host: '127.0.0.1', port, path }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode as number, answer.headers)),
+    );
+    forwarded.on('error', () => response.destroy());
+    response.on('close', () => forwarded.destroy());
+  });
+  t.after(() => server.close().closeAllConnections());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return (server.address() as AddressInfo).port;
 }
 
 /** Runs the guide's program, which prints the addresses at each change. */
@@ -115,6 +134,27 @@ describe('three members', { skip: !(traefikProgram && javaWatcher) && 'Traefik o
       await child.stop();
     }
     await world.untilSeen([traefik], []);
+  });
+
+  // Traefik 3.7.1 reads the instances once after each answer to its watch (`loadConfiguration` in consul_catalog.go).
+  test('Traefik misses no change if it watches at one server and reads at a slower one', async (t) => {
+    const link = new Link(50);
+    const [port, plain] = (await freePorts(2)) as [number, number];
+    const flags = [`--listen-consul-urls=http://127.0.0.1:${plain}`];
+    const gateway = makeGateway(port, [await link.expose(world.member.clientUrl)], flags);
+    t.after(() => gateway.stop('SIGKILL').finally(() => link.close()));
+    await gateway.start();
+    const balanced = await startTraefik(await startBalancer(t, { blocking: world.port, plain }));
+    t.after(balanced.stop);
+    const staying = await world.add('staying');
+    for (const id of ['first', 'second']) {
+      const leaving = await world.add(id);
+      await world.untilSeen([balanced], [staying, leaving]);
+      await leaving.registration.close();
+      await world.untilSeen([balanced], [staying]);
+    }
+    await staying.registration.close();
+    await world.untilSeen([balanced, traefik], []);
   });
 
   test('a rolling restart fails no request through Traefik', () =>

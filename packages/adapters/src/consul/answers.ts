@@ -40,7 +40,7 @@ export class Answers {
     this.#bodies = new Bodies(clock, budget);
   }
 
-  /** Answers at once if nothing has changed. Throws or rejects with a `KvError`. */
+  /** Answers at once if a stale answer will do and nothing has changed. Throws or rejects with a `KvError`. */
   answer(question: Question, client?: ClientId): Answer | Promise<Answer> {
     if (question.service === '*') return this.#list(question, client);
     return then(this.#read(question, client), (first) => {
@@ -55,14 +55,17 @@ export class Answers {
 
   /** Covers the services of the namespace that the user may read. */
   #list(question: Question, client: ClientId | undefined): Answer | Promise<Answer> {
-    return then(this.#services.listReadable(question, question.isConsistent), ({ names, changedAt }) =>
-      then(this.#readEach(question, names), (reads) => {
+    return then(this.#services.listReadable(question, question.isConsistent), ({ names, changedAt }) => {
+      const isWhole = names[0] === '*';
+      // A part of a namespace would cost the store a read for each of its services.
+      const isStale = question.isStale || !isWhole;
+      return then(this.#readEach({ ...question, isStale }, names), (reads) => {
         // A list that lacked a service for any other reason would say that it has no instances.
         for (const read of reads)
-          if (!isKnown(read) && (read.code !== 'PERMISSION_DENIED' || names[0] === '*')) throw read;
+          if (!isKnown(read) && (read.code !== 'PERMISSION_DENIED' || isWhole)) throw read;
         return this.#merge(question, names, reads, client, changedAt);
-      }),
-    );
+      });
+    });
   }
 
   #read(question: Question, client: ClientId | undefined): Answer | Promise<Answer> {
@@ -88,13 +91,18 @@ export class Answers {
     });
   }
 
-  #readOne(
-    { ns, credentials, source, mayLag = false, calls, isConsistent }: Question,
-    service: string,
-  ): Read | Promise<Read> {
-    const query = { ns, service, credentials, source, mayLag, calls };
-    const read = isConsistent ? this.#services.readConsistent(query) : this.#services.read(query);
+  #readOne(question: Question, service: string): Read | Promise<Read> {
+    const read = this.#readFromCache(question, service);
     return read instanceof Promise ? read.catch(KvError.from) : read;
+  }
+
+  #readFromCache(
+    { ns, credentials, source, mayLag = false, calls, isConsistent, isStale }: Question,
+    service: string,
+  ): KnownService | Promise<KnownService> {
+    const query = { ns, service, credentials, source, mayLag, calls };
+    if (isConsistent) return this.#services.readConsistent(query);
+    return isStale ? this.#services.read(query) : this.#services.readLatest(query);
   }
 
   #merge(

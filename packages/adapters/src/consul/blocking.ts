@@ -114,7 +114,7 @@ class Watch {
   constructor(context: Context, answers: Answers, question: Question) {
     this.#context = context;
     this.#answers = answers;
-    this.#question = { ...question, index: 0, isConsistent: false };
+    this.#question = { ...question, index: 0, isConsistent: false, isStale: true };
   }
 
   add(waiter: Waiter): void {

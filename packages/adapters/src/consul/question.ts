@@ -24,6 +24,11 @@ export type Question = ServiceQuery & {
   readonly cluster: string | undefined;
   /** The answer must be confirmed by a quorum. */
   readonly isConsistent: boolean;
+  /**
+   * The answer may be older than one from another server. That does no harm to a blocking query, whose client will ask again. Traefik
+   * makes one plain read after each change, and keeps that answer until the next change.
+   */
+  readonly isStale: boolean;
   /** The index of the answer that the client has. Unless it is 0, the query blocks. */
   readonly index: number;
   readonly waitMs: number;
@@ -94,8 +99,8 @@ export function parseQuestion(
   const partition = query.get('partition') || headers['x-consul-partition'] || 'default';
   if (partition !== 'default') throw bad('Muster has no admin partitions: use a namespace, with ns');
   const isConsistent = query.has('consistent');
-  if (isConsistent && (query.has('stale') || query.has('cached')))
-    throw bad('consistent excludes stale and cached: give only one of them');
+  const allowsStale = query.has('stale') || query.has('cached');
+  if (isConsistent && allowsStale) throw bad('consistent excludes stale and cached: give only one of them');
   const index = query.get('index') || '0';
   const wait = query.get('wait') || '0';
   if (!/^\d{1,20}$/.test(index))
@@ -113,6 +118,7 @@ export function parseQuestion(
     ...((isPrometheus(headers) || NAMES_ONLY.test(path)) && { calls: false }),
     view,
     isConsistent,
+    isStale: allowsStale || Number(index) > 0,
     index: Number(index),
     mayLag: Number(index) > 0,
     waitMs: waitMs > 0 ? Math.min(waitMs, WAIT_MAX_MS) : WAIT_MS,

@@ -144,11 +144,15 @@ export class CachedService {
     return isOutdated ? undefined : known;
   }
 
-  /** Reads the service from the store, after any read that began earlier has ended. */
+  /** See `ServiceCache.readLatest`. */
+  readLatest(reader: Reader): KnownService | Promise<KnownService> {
+    if (!this.#known?.isCurrent) return this.read(undefined, reader);
+    return this.#awaitRefresh(this.#refreshAnew(reader.source));
+  }
+
+  /** See `ServiceCache.readConsistent`. */
   readConsistent(source: string | undefined): Promise<KnownService> {
-    const earlier = this.#refreshing;
-    const refreshed = earlier ? earlier.then(() => this.#refresh(source)) : this.#refresh(source);
-    return refreshed.then(() => this.#result());
+    return this.#refreshAnew(source).then(() => this.#result());
   }
 
   /** The state or the error that the listeners were last given. */
@@ -217,6 +221,12 @@ export class CachedService {
     await this.#refresh(source);
     if (this.#known?.isCurrent && (this.#revision < reported || this.#appliedNews < news))
       await this.#refresh(source);
+  }
+
+  /** Reads the service from the store, after any read that began earlier has ended. Readers that come meanwhile share the next read. */
+  #refreshAnew(source: string | undefined): Promise<void> {
+    const earlier = this.#refreshing;
+    return earlier ? earlier.then(() => this.#refresh(source)) : this.#refresh(source);
   }
 
   async #awaitRefresh(refreshed: Promise<void>): Promise<KnownService> {

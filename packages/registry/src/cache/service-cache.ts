@@ -81,6 +81,14 @@ export class ServiceCache {
     return service?.peek(maxAgeMs, query);
   }
 
+  /**
+   * Like `read`, but also includes the writes of which this server has not heard yet, so that the result is not older than what another
+   * server has answered. It waits less than a second for the store, and not at all once an outage is known.
+   */
+  readLatest(query: ServiceQuery): KnownService | Promise<KnownService> {
+    return this.#findService(query)?.readLatest(query) ?? Promise.reject(full());
+  }
+
   /** Like `read`, but asks the store first. The result includes all acknowledged writes if it `isCurrent`. */
   readConsistent(query: ServiceQuery): Promise<KnownService> {
     return this.#findService(query)?.readConsistent(query.source) ?? Promise.reject(full());
