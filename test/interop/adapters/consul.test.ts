@@ -1,7 +1,7 @@
 /** Traefik, npm's `consul` and Java's consul-client on Consul's API, configured as the guide has it. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -29,6 +29,10 @@ const GUIDE = new URL('../../../docs/guide/consul.md', import.meta.url);
 const [traefikProgram, etcdProgram] = [condaProgram('traefik'), debianProgram('etcd')];
 const javaWatcher = javaProgram('ConsulWatcher');
 const TAGS = ['traefik.enable=true', 'traefik.http.routers.orders.rule=Host(`orders.example.com`)'];
+/** The guide's tags, unlike `TAGS`, make Traefik retry. That would hide an outdated list from the other tests. */
+const GUIDE_TAGS = [...readFileSync(GUIDE, 'utf8').matchAll(/^ {2}--tag '?([^\s']+)/gm)].map(
+  ([, tag = '']) => tag,
+);
 
 async function startTraefik(consulPort: number) {
   const [port] = await freePorts(1);
@@ -41,15 +45,16 @@ async function startTraefik(consulPort: number) {
   writeFileSync(file, quiet + configOf('yaml', changes, GUIDE));
   const child = new Child(traefikProgram as string, [`--configFile=${file}`]);
   /** Resolves with the instance's answer, or with `undefined` if there is no route. */
-  const ask = async (): Promise<string | undefined> => {
+  const ask = async (method: 'GET' | 'POST' = 'GET'): Promise<string | undefined> => {
     const { statusCode, body } = await request(`http://127.0.0.1:${port}`, {
+      method,
       headers: { host: 'orders.example.com' },
     });
     const text = await body.text();
     assert.ok(statusCode === 200 || statusCode === 404, `${statusCode} ${text}`);
     return statusCode === 200 ? text : undefined;
   };
-  await child.ready(ask, 60_000);
+  await child.ready(() => ask(), 60_000);
   // Traefik takes the instances in turn, and there are never more than three.
   const sees = async () => {
     const ids = [];
@@ -155,6 +160,16 @@ describe('three members', { skip: !(traefikProgram && javaWatcher) && 'Traefik o
     }
     await staying.registration.close();
     await world.untilSeen([balanced, traefik], []);
+  });
+
+  test("with the guide's tags, Traefik gets past an instance that is listed but has stopped", async () => {
+    const stopped = await world.add('stopped', { tags: GUIDE_TAGS });
+    await stopped.stop();
+    const running = await world.add('running', { tags: GUIDE_TAGS });
+    await until(async () => (await traefik.ask()) === 'running');
+    for (let i = 0; i < 6; i++) assert.equal(await traefik.ask('POST'), 'running');
+    for (const { registration } of [stopped, running]) await registration.close();
+    await world.untilSeen([traefik], []);
   });
 
   test('a rolling restart fails no request through Traefik', () =>

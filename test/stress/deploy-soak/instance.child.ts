@@ -14,7 +14,12 @@ const server = createServer(async (request, response) => {
 }).listen(0, host);
 await once(server, 'listening');
 const grpc = await serveGrpc(id, host);
-const tags = ['traefik.enable=true', 'traefik.http.routers.web.rule=PathPrefix(`/`)'];
+const tags = [
+  'traefik.enable=true',
+  'traefik.http.routers.web.rule=PathPrefix(`/`)',
+  'traefik.http.routers.web.middlewares=retry',
+  'traefik.http.middlewares.retry.retry.attempts=3',
+];
 await services.register({ name: 'web', id, server, tags });
 await services.register({
   name: 'orders',
