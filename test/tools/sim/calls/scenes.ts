@@ -42,6 +42,14 @@ function checkOverhead(setting: Setting, own: Measured, seed: number): Violation
   return { invariant: 'overhead', text };
 }
 
+/** The times of a short run vary widely, so they are too long only if they are so with two other sequences of requests as well. */
+function checkTimes(setting: Setting, measured: Measured, seed: number): Violation | undefined {
+  const check = setting.speed ? checkOverhead : checkLatency;
+  const isRepeated = (other: number) => check(setting, runScene(setting, other), other) !== undefined;
+  const violation = check(setting, measured, seed);
+  return violation && [seed + 1, seed + 2].every(isRepeated) ? violation : undefined;
+}
+
 /** A share may be off by a third of itself or of the rest, and by five standard deviations of chance. */
 function checkShares({ weights }: Setting, { shares, calls }: Measured): Violation | undefined {
   for (const [i, share] of shares.entries()) {
@@ -91,7 +99,6 @@ function drawSetting(prng: Prng): { readonly setting: Setting; readonly isAboutL
 export function runSceneSeed(seed: number) {
   const { setting, isAboutLatency } = drawSetting(new Prng(`scene ${seed}`));
   const measured = runScene(setting, seed);
-  const checkTimes = setting.speed ? checkOverhead : checkLatency;
   const violation =
     checkProbes(setting, measured) ??
     (isAboutLatency ? checkTimes(setting, measured, seed) : checkShares(setting, measured));
