@@ -15,8 +15,14 @@ const LATENCY_MS = 2;
 /** The caller must not need heartbeats to notice a frozen member. They are the subject of the connection's own tests. */
 const HEARTBEAT_MS = 1e8;
 
-/** `id` names the subscription to the service. */
-type Session = { readonly member: string; readonly handlers: SocketHandlers; id?: string | undefined };
+type Session = {
+  readonly member: string;
+  readonly handlers: SocketHandlers;
+  /** The id of the subscription to the service. */
+  id?: string | undefined;
+  /** The last revision that the subscription was sent, and the last that it has acknowledged. They differ by at most `credit`. */
+  window: { sent: number; acked: number; credit: number };
+};
 type Refusal = 'PERMISSION_DENIED' | 'INVALID_AUTH_TOKEN';
 
 export class SimRegistry {
@@ -132,7 +138,11 @@ export class SimRegistry {
   }
 
   openSocket(url: string, _headers: unknown, handlers: SocketHandlers): Socket {
-    const session: Session = { member: new URL(url).host, handlers };
+    const session: Session = {
+      member: new URL(url).host,
+      handlers,
+      window: { sent: 0, acked: 0, credit: 0 },
+    };
     let isClosed = false;
     this.#deliver(session, () => {
       if (isClosed) return;
@@ -151,8 +161,13 @@ export class SimRegistry {
   }
 
   #receive(session: Session, frame: ClientFrame): void {
+    if (frame.t === 'ack' && frame.id === session.id) {
+      session.window.acked = Math.max(session.window.acked, frame.rev);
+      session.window.credit = frame.credit ?? session.window.credit;
+      this.#sendEvents(session);
+    }
     if (frame.t !== 'sub') return;
-    const { id, from, sel } = frame;
+    const { id, from, sel, credit = 1 } = frame;
     const rev = this.#history.length;
     const isService = 'service' in sel;
     if (isService) session.id = id;
@@ -162,11 +177,11 @@ export class SimRegistry {
     if (epoch === `e${this.#wipes}`) {
       this.#say(session, { t: 'subd', id, mode: 'resume', rev: Number(seen) });
       this.#sayRevoked(session);
-      for (const [i, event] of this.#history.entries())
-        if (i >= Number(seen)) this.#say(session, { t: 'ev', id, rev: i + 1, events: [event] });
-      this.#say(session, { t: 'bm', id, rev });
+      session.window = { sent: Number(seen), acked: Number(seen), credit };
+      this.#sendEvents(session);
       return;
     }
+    if (isService) session.window = { sent: rev, acked: rev, credit };
     this.#say(session, { t: 'subd', id, mode: 'snapshot', rev });
     if (isService) this.#sayRevoked(session);
     if (from) this.#say(session, { t: 'gap', id, reason: 'epoch', from, to: 0 });
@@ -175,9 +190,17 @@ export class SimRegistry {
   }
 
   #publish(event: ServiceEvent): void {
-    const rev = this.#history.push(event);
-    for (const session of this.#sessions)
-      if (session.id !== undefined) this.#say(session, { t: 'ev', id: session.id, rev, events: [event] });
+    this.#history.push(event);
+    for (const session of this.#sessions) this.#sendEvents(session);
+  }
+
+  /** Sends the events for which the subscription has credit. */
+  #sendEvents(session: Session): void {
+    const { id, window } = session;
+    if (id === undefined) return;
+
+    for (const event of this.#history.slice(window.sent, window.acked + window.credit))
+      this.#say(session, { t: 'ev', id, rev: ++window.sent, events: [event] });
   }
 
   #say(session: Session, frame: ServerFrame): void {
