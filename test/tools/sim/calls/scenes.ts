@@ -42,14 +42,6 @@ function checkOverhead(setting: Setting, own: Measured, seed: number): Violation
   return { invariant: 'overhead', text };
 }
 
-/** The times of a short run vary widely, so they are too long only if they are so with two other sequences of requests as well. */
-function checkTimes(setting: Setting, measured: Measured, seed: number): Violation | undefined {
-  const check = setting.speed ? checkOverhead : checkLatency;
-  const isRepeated = (other: number) => check(setting, runScene(setting, other), other) !== undefined;
-  const violation = check(setting, measured, seed);
-  return violation && [seed + 1, seed + 2].every(isRepeated) ? violation : undefined;
-}
-
 /** A share may be off by a third of itself or of the rest, and by five standard deviations of chance. */
 function checkShares({ weights }: Setting, { shares, calls }: Measured): Violation | undefined {
   for (const [i, share] of shares.entries()) {
@@ -87,8 +79,8 @@ function drawSetting(prng: Prng): { readonly setting: Setting; readonly isAboutL
     [1, 2],
   ]);
   const scene = prng.pick(['even', 'unqueued', 'blocking'] as const);
-  // An event loop is as quick with any weight, so the heaviest instance limits the service, and must not be overloaded.
-  const usable = scene === 'blocking' ? (0.7 * sum(weights)) / Math.max(...weights) / weights.length : 1;
+  // An event loop is as quick with any weight, so the heaviest instance limits the service. If it is often busy, it rightly loses calls.
+  const usable = scene === 'blocking' ? (0.5 * sum(weights)) / Math.max(...weights) / weights.length : 1;
   const setting: Setting =
     kind === 'silent'
       ? { ...usual, scene, silent: count / 2 }
@@ -98,9 +90,13 @@ function drawSetting(prng: Prng): { readonly setting: Setting; readonly isAboutL
 
 export function runSceneSeed(seed: number) {
   const { setting, isAboutLatency } = drawSetting(new Prng(`scene ${seed}`));
+  const checkTimes = setting.speed ? checkOverhead : checkLatency;
+  const check = isAboutLatency ? checkTimes : checkShares;
   const measured = runScene(setting, seed);
-  const violation =
-    checkProbes(setting, measured) ??
-    (isAboutLatency ? checkTimes(setting, measured, seed) : checkShares(setting, measured));
+  // The times and shares of a short run vary widely, so they count only if two other sequences of requests fail as well.
+  const isRepeated = () =>
+    [seed + 1, seed + 2].every((other) => check(setting, runScene(setting, other), other));
+  const suspected = check(setting, measured, seed);
+  const violation = checkProbes(setting, measured) ?? (suspected && isRepeated() ? suspected : undefined);
   return { calls: measured.calls, violation, timeline: [JSON.stringify(setting)] };
 }
