@@ -114,6 +114,8 @@ class Run {
   readonly #resetters = new Set<Server>();
   /** The time at which each server last got a request that fails everywhere. */
   readonly #badRequestAtMs = new Map<Server, number>();
+  /** The logins of the registrations that the caller has seen. It cannot know whose server any other login stands for. */
+  readonly #seenLogins = new Set<string | undefined>();
   /** The times at which the caller was told of revoked logins. */
   readonly #revoked = new Map<string, number>();
   /** When the caller was refused its list, and when it got a list again. */
@@ -326,7 +328,8 @@ class Run {
 
     // The registration of a dead instance leads to whichever server has its port now.
     const isHeir = this.#fleet.instances.find((instance) => instance.url === url)?.id !== id;
-    const isRevoked = (this.#revoked.get(loginId) ?? Number.POSITIVE_INFINITY) < beganMs;
+    const isRevoked =
+      this.#seenLogins.has(loginId) && (this.#revoked.get(loginId) ?? Number.POSITIVE_INFINITY) < beganMs;
     // A caller that has never seen the heir's registration cannot know that the port has changed hands.
     const isMistaken = isHeir && (listed.includes(url) || !this.#known.has(id));
     // What a member sends when it resumes is a burst, of which a view may take the deletion late.
@@ -351,8 +354,9 @@ class Run {
 
   #onChange({ added, changed, removed }: Diff): void {
     // A new registration may be a new process, which gets a fresh start.
-    for (const { id, status } of [...added, ...changed.map(({ after }) => after)]) {
+    for (const { id, status, loginId } of [...added, ...changed.map(({ after }) => after)]) {
       this.#badCalls.delete(id);
+      this.#seenLogins.add(loginId);
       if (status === 'up') this.#known.add(id);
     }
     for (const { instance, reason } of removed)
