@@ -197,7 +197,9 @@ export class RetainingSource implements Source {
   /** Returns the instance whose server answers at this instance's URL, which is the one that was last written. */
   #findOwner(instance: Instance): Instance {
     const sharer = this.#sharers.get(instance.url ?? '');
-    return sharer && sharer.modRevision > instance.modRevision ? sharer : instance;
+    // After a wipe, an instance's own earlier registration may have the higher revision.
+    if (!sharer || sharer.id === instance.id) return instance;
+    return sharer.modRevision > instance.modRevision ? sharer : instance;
   }
 
   #isRevoked(instance: Instance): boolean {
