@@ -83,8 +83,8 @@ ${lines.join('\n')}
 
 dnsperf (UDP with EDNS) and wrk keep ${IN_FLIGHT} questions in flight, and ask for the services in turn. Each figure is the median of
 ${ROUNDS} alternating rounds of ${SECONDS} s, during which no instance changes. Consul has its default settings, under which it builds each answer
-anew, and its HTTP answers have more fields. Muster keeps an encoded answer until the service changes. For small services the system call that sends it is the
-largest cost, and a bare socket server in Node that sends a constant is less than twice as fast.
+anew, and its HTTP answers have more fields. Muster keeps an encoded answer until the service changes. Both confirm an HTTP answer with their store first.
+For DNS, the system call that sends an answer is the largest cost, and a bare socket server in Node that sends a constant is less than twice as fast.
 `;
 if (process.argv.includes('--write')) writePart('adapters', text);
 else console.log(text);
