@@ -28,3 +28,6 @@ export function assertAllSeen(
   const lost = unknown.filter((text) => losesServer && /did not report|may still be reconnecting/.test(text));
   assert.deepEqual({ allSeen, waiting, unknown }, { allSeen: lost.length === 0, waiting: 0, unknown: lost });
 }
+
+/** Returns the time limit of a drain whose callers are awake. A drain waits its default 5 s for the callers of a killed server. */
+export const getDrainLimitMs = ({ losesServer }: TestCluster): number => (losesServer ? 6_000 : 1_000);

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, connect } from '@muster/sdk';
 import { stressTimeLimit } from '../../support/stress.ts';
 import { names, startCaller, stopCallers } from './callers.ts';
-import { assertAllSeen, type StartCluster, type TestCluster } from './cluster.ts';
+import { assertAllSeen, getDrainLimitMs, type StartCluster, type TestCluster } from './cluster.ts';
 
 export function drainsSuite(startCluster: StartCluster): void {
   let cluster: TestCluster;
@@ -63,6 +63,6 @@ export function drainsSuite(startCluster: StartCluster): void {
     t.diagnostic(`${Math.round(tookMs)} ms`);
     assertAllSeen(cluster, report);
     assert.equal(report.seen, 3);
-    stressTimeLimit(tookMs, 1_000);
+    stressTimeLimit(tookMs, getDrainLimitMs(cluster));
   });
 }

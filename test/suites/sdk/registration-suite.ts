@@ -16,7 +16,7 @@ import {
   type ServiceView,
 } from '@muster/sdk';
 import { stressTimeLimit } from '../../support/stress.ts';
-import type { StartCluster, TestCluster } from './cluster.ts';
+import { getDrainLimitMs, type StartCluster, type TestCluster } from './cluster.ts';
 
 export function registrationSuite(startCluster: StartCluster): void {
   let cluster: TestCluster;
@@ -143,7 +143,7 @@ export function registrationSuite(startCluster: StartCluster): void {
     const gone = until(view, lacks('p1'));
     const exit = once(stopped, 'exit');
     stopped.kill('SIGTERM');
-    stressTimeLimit(await gone, 1000);
+    stressTimeLimit(await gone, getDrainLimitMs(cluster));
     assert.deepEqual(await exit, [null, 'SIGTERM'], 'ends as the signal would have ended it');
     const killed = await startSample('proc', '2s');
     await until(view, has('p1'));
