@@ -83,7 +83,8 @@ export class ServiceCache {
 
   /**
    * Like `read`, but also includes the writes of which this server has not heard yet, so that the result is not older than what another
-   * server has answered. It waits less than a second for the store, and not at all once an outage is known.
+   * server has answered. It waits less than a second for the store, and not at all once an outage is known. The result is
+   * then the last known state. It rejects as `read` does.
    */
   readLatest(query: ServiceQuery): KnownService | Promise<KnownService> {
     return this.#findService(query)?.readLatest(query) ?? Promise.reject(full());

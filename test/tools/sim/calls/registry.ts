@@ -161,11 +161,7 @@ export class SimRegistry {
   }
 
   #receive(session: Session, frame: ClientFrame): void {
-    if (frame.t === 'ack' && frame.id === session.id) {
-      session.window.acked = Math.max(session.window.acked, frame.rev);
-      session.window.credit = frame.credit ?? session.window.credit;
-      this.#sendEvents(session);
-    }
+    if (frame.t === 'ack' && frame.id === session.id) this.#takeAck(session, frame);
     if (frame.t !== 'sub') return;
     const { id, from, sel, credit = 1 } = frame;
     const rev = this.#history.length;
@@ -189,6 +185,13 @@ export class SimRegistry {
     this.#say(session, { t: 'snap', id, rev, items, more: false });
   }
 
+  #takeAck(session: Session, { rev, credit }: Extract<ClientFrame, { t: 'ack' }>): void {
+    const { window } = session;
+    window.acked = Math.max(window.acked, rev);
+    window.credit = credit ?? window.credit;
+    this.#sendEvents(session);
+  }
+
   #publish(event: ServiceEvent): void {
     this.#history.push(event);
     for (const session of this.#sessions) this.#sendEvents(session);
@@ -199,8 +202,10 @@ export class SimRegistry {
     const { id, window } = session;
     if (id === undefined) return;
 
-    for (const event of this.#history.slice(window.sent, window.acked + window.credit))
-      this.#say(session, { t: 'ev', id, rev: ++window.sent, events: [event] });
+    for (const event of this.#history.slice(window.sent, window.acked + window.credit)) {
+      window.sent++;
+      this.#say(session, { t: 'ev', id, rev: window.sent, events: [event] });
+    }
   }
 
   #say(session: Session, frame: ServerFrame): void {

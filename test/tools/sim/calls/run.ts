@@ -328,8 +328,8 @@ class Run {
 
     // The registration of a dead instance leads to whichever server has its port now.
     const isHeir = this.#fleet.instances.find((instance) => instance.url === url)?.id !== id;
-    const isRevoked =
-      this.#seenLogins.has(loginId) && (this.#revoked.get(loginId) ?? Number.POSITIVE_INFINITY) < beganMs;
+    const toldAtMs = this.#revoked.get(loginId) ?? Number.POSITIVE_INFINITY;
+    const isRevoked = this.#seenLogins.has(loginId) && toldAtMs < beganMs;
     // A caller that has never seen the heir's registration cannot know that the port has changed hands.
     const isMistaken = isHeir && (listed.includes(url) || !this.#known.has(id));
     // What a member sends when it resumes is a burst, of which a view may take the deletion late.
