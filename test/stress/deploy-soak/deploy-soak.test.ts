@@ -90,10 +90,10 @@ async function startProxies(t: TestContext, ports: Ports) {
   );
   const cwd = temporaryDirectory('soak');
   writeFileSync(join(cwd, 'haproxy.cfg'), [web, balance('xds', xds), balance('consul', consul)].join('\n'));
-  const quiet = 'global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\n';
-  // A retry shows that Traefik's list of instances was outdated.
-  const logs = 'log:\n  level: WARN\naccessLog:\n  filters:\n    retryAttempts: true\n';
-  writeFileSync(join(cwd, 'traefik.yml'), quiet + logs + routes);
+  writeFileSync(
+    join(cwd, 'traefik.yml'),
+    `global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\nlog:\n  level: WARN\n${routes}`,
+  );
   noteOutput('HAProxy', start(t, haproxy as string, ['-db', '-f', 'haproxy.cfg'], { cwd }));
   noteOutput('Traefik', start(t, traefik as string, ['--configFile=traefik.yml'], { cwd }));
   const urls = { viaDns: `http://127.0.0.1:${viaDns}/`, viaConsul: `http://127.0.0.1:${viaConsul}/` };

@@ -14,12 +14,8 @@ const server = createServer(async (request, response) => {
 }).listen(0, host);
 await once(server, 'listening');
 const grpc = await serveGrpc(id, host);
-const tags = [
-  'traefik.enable=true',
-  'traefik.http.routers.web.rule=PathPrefix(`/`)',
-  'traefik.http.routers.web.middlewares=retry',
-  'traefik.http.middlewares.retry.retry.attempts=3',
-];
+// The guide's retry is left out, because it would hide an outdated list, and Traefik 3.7.1 logs no retries.
+const tags = ['traefik.enable=true', 'traefik.http.routers.web.rule=PathPrefix(`/`)'];
 await services.register({ name: 'web', id, server, tags });
 await services.register({
   name: 'orders',
