@@ -4,7 +4,7 @@
  */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { LoadMeter } from './load-meter.ts';
+import { ActivityMeter } from './activity-meter.ts';
 
 const MIB = 2 ** 20;
 /** V8 prints an error for a flag that it does not know. */
@@ -89,14 +89,14 @@ export function limitMemory(policy: MemoryPolicy): void {
   if (policy.startsSmall) limitMemoryOutsideHeap();
   limitHeap(policy, !policy.startsSmall);
 
-  const load = new LoadMeter();
+  const activity = new ActivityMeter();
   new PerformanceObserver((collections) => {
     const { user, system } = process.cpuUsage();
     const cpuMs = (user + system) / 1000;
-    load.recordCollections(collections.getEntries().length, cpuMs, performance.now());
+    activity.recordCollections(collections.getEntries().length, cpuMs, performance.now());
 
-    if (policy.delaysCompilers && load.cpuShare >= BUSY_CPU_SHARE) allowCompilers(true);
-    limitHeap(policy, !policy.startsSmall || load.collectionsPerSecond >= BUSY_COLLECTIONS_PER_SECOND);
+    if (policy.delaysCompilers && activity.cpuShare >= BUSY_CPU_SHARE) allowCompilers(true);
+    limitHeap(policy, !policy.startsSmall || activity.collectionsPerSecond >= BUSY_COLLECTIONS_PER_SECOND);
   }).observe({ type: 'gc' });
 }
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LoadMeter } from './load-meter.ts';
+import { ActivityMeter } from './activity-meter.ts';
 
 /** Returns a meter of a process that has used a whole core since its start, with a collection every 10 ms. */
-function measureBusyProcess(ageMs: number): LoadMeter {
-  const meter = new LoadMeter();
+function measureBusyProcess(ageMs: number): ActivityMeter {
+  const meter = new ActivityMeter();
   for (let nowMs = 10; nowMs <= ageMs; nowMs += 10) meter.recordCollections(1, nowMs, nowMs);
   return meter;
 }

@@ -6,7 +6,7 @@ const START_CPU_MS = 3000;
 const SAMPLE_CPU_MS = 250;
 
 /** Holds the load of the last sample after the process's start. Both rates are 0 until there is such a sample. */
-export class LoadMeter {
+export class ActivityMeter {
   /** The share of one core that the process used in the last sample. */
   cpuShare = 0;
   /** The rate of garbage collections in the last sample. */
