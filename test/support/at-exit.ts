@@ -25,14 +25,16 @@ function listen(): void {
   }
 }
 
+/** Undoes the newest first, so that a program has been killed before the directory in which it writes is removed. */
 function cleanUp(): void {
-  for (const clean of cleanups) clean();
+  for (const clean of [...cleanups].reverse()) clean();
   cleanups.clear();
 }
 
 /** Creates an empty directory `muster-<name>-...` in `under`, which is removed when the process ends. */
 export function temporaryDirectory(name: string, under: string = tmpdir()): string {
   const path = mkdtempSync(join(under, `muster-${name}-`));
-  atExit(() => rmSync(path, { recursive: true, force: true }));
+  // A program that was just killed may still finish creating a file.
+  atExit(() => rmSync(path, { recursive: true, force: true, maxRetries: 3 }));
   return path;
 }
