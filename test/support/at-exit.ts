@@ -19,8 +19,8 @@ function listen(): void {
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const) {
     process.once(signal, () => {
       cleanUp();
-      // If there is another listener, leave it to end the process.
-      if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+      // An open client of the SDK listens too, and leaves the end of the process to this listener.
+      process.kill(process.pid, signal);
     });
   }
 }
