@@ -69,6 +69,8 @@ export class CachedService {
   readonly #routed: RoutedSnapshots;
   #known: KnownService | undefined;
   #failure: KvError | undefined;
+  /** Whether the last refresh got no state at all. A single slow answer of the quorum is no outage, because the member's own state is read then. */
+  #isInOutage = false;
   #epoch = '';
   #revision = 0;
   #checkedAtMs = Number.NEGATIVE_INFINITY;
@@ -146,7 +148,7 @@ export class CachedService {
 
   /** See `ServiceCache.readLatest`. */
   readLatest(reader: Reader): KnownService | Promise<KnownService> {
-    if (!this.#known?.isCurrent) return this.read(undefined, reader);
+    if (!this.#known || this.#isInOutage) return this.read(undefined, reader);
     return this.#awaitRefresh(this.#refreshAnew(reader.source));
   }
 
@@ -299,6 +301,7 @@ export class CachedService {
     this.#epoch = epoch;
     this.#revision = revision;
     this.#failure = undefined;
+    this.#isInOutage = false;
     this.#startWatch(call);
     const isEmpty = snapshot.services.entries.length === 0;
     const sinceReplacedMs = this.#context.clock.nowMs() - (this.#replacedAtMs ?? Number.NEGATIVE_INFINITY);
@@ -330,6 +333,7 @@ export class CachedService {
   }
 
   async #fail(error: KvError): Promise<void> {
+    this.#isInOutage = true;
     if (isRefusal(error)) {
       this.#known = undefined;
       this.#revision = this.#reported = 0;

@@ -65,6 +65,37 @@ test('a service is answered without the store until it changes, and its revision
   assert.deepEqual([listIds(second), second.changedAt], [['a'], header.revision]);
 });
 
+test('one slow answer of the quorum is no outage, so the next read of the latest state asks the store', async (t) => {
+  const { cluster, member, cache, put, read } = await setup();
+  const readLatest = () =>
+    cluster.wait(Promise.resolve(cache.readLatest({ ns: 'default', service: 'orders' })));
+  await put('orders', 'a');
+  await read('orders');
+  const range = t.mock.method(member.api, 'range');
+  range.mock.mockImplementationOnce(() => Promise.reject(new KvError('DEADLINE')));
+  assert.equal((await readLatest()).isCurrent, false);
+
+  await put('orders', 'b');
+  const latest = await readLatest();
+  assert.deepEqual([listIds(latest), latest.isCurrent], [['a', 'b'], true]);
+});
+
+test('a read of the latest state does not wait once an outage is known, and asks the store again after it', async (t) => {
+  const { cluster, member, cache, put, read } = await setup();
+  const askLatest = () => cache.readLatest({ ns: 'default', service: 'orders' });
+  await put('orders', 'a');
+  await read('orders');
+  const range = t.mock.method(member.api, 'range', () => Promise.reject(new KvError('DEADLINE')));
+  const lastKnown = await cluster.wait(Promise.resolve(askLatest()));
+  assert.equal(askLatest(), lastKnown);
+
+  range.mock.restore();
+  await cluster.run(2000);
+  await read('orders');
+  await put('orders', 'b');
+  assert.deepEqual(listIds(await cluster.wait(Promise.resolve(askLatest()))), ['a', 'b']);
+});
+
 test('a burst of changes in a large service is merged, except for readers that may not lag', async () => {
   const { cluster, member, cache, put, read, follow } = await setup();
   const value = utf8('{"url":"http://a"}');
