@@ -1,15 +1,14 @@
 /** Traefik, npm's `consul` and Java's consul-client on Consul's API, configured as the guide has it. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
+import { connect as connectTls } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import Consul from 'consul';
 import { request } from 'undici';
-import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { condaProgram } from '../../support/conda.ts';
 import { debianProgram } from '../../support/debian.ts';
@@ -21,29 +20,23 @@ import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { configOf } from '../../support/proxies.ts';
 import { Link } from '../../support/sync.ts';
+import { CONSUL_GUIDE, prepareTraefik } from '../../support/traefik.ts';
 import { until } from '../../support/until.ts';
 import { addUser, enableAuth } from '../../support/users.ts';
 import { type Consumer, World } from './world.ts';
 
-const GUIDE = new URL('../../../docs/guide/consul.md', import.meta.url);
 const [traefikProgram, etcdProgram] = [condaProgram('traefik'), debianProgram('etcd')];
 const javaWatcher = javaProgram('ConsulWatcher');
 const TAGS = ['traefik.enable=true', 'traefik.http.routers.orders.rule=Host(`orders.example.com`)'];
 /** The guide's tags, unlike `TAGS`, make Traefik retry. That would hide an outdated list from the other tests. */
-const GUIDE_TAGS = [...readFileSync(GUIDE, 'utf8').matchAll(/^ {2}--tag '?([^\s']+)/gm)].map(
+const GUIDE_TAGS = [...readFileSync(CONSUL_GUIDE, 'utf8').matchAll(/^ {2}--tag '?([^\s']+)/gm)].map(
   ([, tag = '']) => tag,
 );
 
 async function startTraefik(consulPort: number) {
-  const [port] = await freePorts(1);
-  const changes = [
-    [':80"', `127.0.0.1:${port}"`],
-    [':8500', `:${consulPort}`],
-  ] as const;
-  const file = join(temporaryDirectory('traefik'), 'traefik.yml');
-  const quiet = 'global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\n';
-  writeFileSync(file, quiet + configOf('yaml', changes, GUIDE));
-  const child = new Child(traefikProgram as string, [`--configFile=${file}`]);
+  const [port] = (await freePorts(1)) as [number];
+  const cwd = prepareTraefik(port, consulPort);
+  const child = new Child(traefikProgram as string, ['--configFile=traefik.yml'], { cwd });
   /** Resolves with the instance's answer, or with `undefined` if there is no route. */
   const ask = async (method: 'GET' | 'POST' = 'GET'): Promise<string | undefined> => {
     const { statusCode, body } = await request(`http://127.0.0.1:${port}`, {
@@ -61,7 +54,18 @@ async function startTraefik(consulPort: number) {
     for (let i = 0; i < 6; i++) ids.push((await ask()) ?? []);
     return ids.flat();
   };
-  return { name: 'Traefik', ask, sees, stop: () => child.stop('SIGKILL') };
+  return { name: 'Traefik', port, ask, sees, stop: () => child.stop('SIGKILL') };
+}
+
+/** Resolves with the fingerprint of the certificate that a server presents. */
+async function readFingerprint(port: number): Promise<string> {
+  const socket = connectTls({ host: '127.0.0.1', port, rejectUnauthorized: false });
+  try {
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(30_000) });
+    return socket.getPeerCertificate().fingerprint256;
+  } finally {
+    socket.destroy();
+  }
 }
 
 /** A load balancer may give any request to any server. This one separates blocking queries from plain reads, and resolves with its port. */
@@ -81,7 +85,7 @@ async function startBalancer(t: TestContext, ports: { readonly blocking: number;
 
 /** Runs the guide's program, which prints the addresses at each change. */
 function startWatcher(consulPort: number): Consumer & { readonly child: Child } {
-  const program = configOf('js', [['8500', String(consulPort)]], GUIDE);
+  const program = configOf('js', [['8500', String(consulPort)]], CONSUL_GUIDE);
   const cwd = fileURLToPath(new URL('.', import.meta.url));
   const child = new Child(process.execPath, ['--input-type=module', '--eval', program], {
     cwd,
@@ -160,6 +164,16 @@ describe('three members', { skip: !(traefikProgram && javaWatcher) && 'Traefik o
     }
     await staying.registration.close();
     await world.untilSeen([balanced, traefik], []);
+  });
+
+  // Without a default certificate, Traefik 3.7.1 generates a key before each switch of its routers (`UpdateConfigs` in tlsmanager.go).
+  test("with the guide's files, Traefik applies a change without generating a certificate", async () => {
+    const instance = await world.add('passing');
+    await world.untilSeen([traefik], [instance]);
+    const fingerprint = await readFingerprint(traefik.port);
+    await instance.registration.close();
+    await world.untilSeen([traefik], []);
+    assert.equal(await readFingerprint(traefik.port), fingerprint);
   });
 
   test("with the guide's tags, Traefik gets past an instance that is listed but has stopped", async () => {

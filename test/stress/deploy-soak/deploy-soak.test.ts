@@ -25,6 +25,7 @@ import { startProxy } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
 import { configOf } from '../../support/proxies.ts';
+import { prepareTraefik } from '../../support/traefik.ts';
 import { until } from '../../support/until.ts';
 import { fillHistoryRing, Instances, locate, makeLeader, putKey, Rollouts } from './changes.ts';
 import { Samples } from './samples.ts';
@@ -80,22 +81,11 @@ async function startProxies(t: TestContext, ports: Ports) {
     [...servers, ['bind :80', `bind 127.0.0.1:${viaDns}`], ['orders', 'web']],
     locateGuide('dns'),
   );
-  const routes = configOf(
-    'yaml',
-    [
-      [':80"', `127.0.0.1:${viaConsul}"`],
-      [':8500', `:${consul}`],
-    ],
-    locateGuide('consul'),
-  );
   const cwd = temporaryDirectory('soak');
   writeFileSync(join(cwd, 'haproxy.cfg'), [web, balance('xds', xds), balance('consul', consul)].join('\n'));
-  writeFileSync(
-    join(cwd, 'traefik.yml'),
-    `global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\nlog:\n  level: WARN\n${routes}`,
-  );
   noteOutput('HAProxy', start(t, haproxy as string, ['-db', '-f', 'haproxy.cfg'], { cwd }));
-  noteOutput('Traefik', start(t, traefik as string, ['--configFile=traefik.yml'], { cwd }));
+  const inTraefikFolder = { cwd: prepareTraefik(viaConsul, consul) };
+  noteOutput('Traefik', start(t, traefik as string, ['--configFile=traefik.yml'], inTraefikFolder));
   const urls = { viaDns: `http://127.0.0.1:${viaDns}/`, viaConsul: `http://127.0.0.1:${viaConsul}/` };
   for (const url of Object.values(urls)) await until(async () => (await fetch(url)).ok);
   return { ...urls, xds: `http://127.0.0.1:${xds}` };

@@ -1,0 +1,29 @@
+/** Traefik, configured as the guide to Consul's API has it. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { temporaryDirectory } from './at-exit.ts';
+import { configOf } from './proxies.ts';
+
+export const CONSUL_GUIDE = new URL('../../docs/guide/consul.md', import.meta.url);
+
+/** These settings keep Traefik from calling its makers, and let it log its warnings. */
+const TEST_SETTINGS = 'global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\nlog:\n  level: WARN\n';
+
+/**
+ * Creates the guide's files for a Traefik that listens at `port` and follows Consul's API at `consulPort`, both on 127.0.0.1. Returns
+ * the directory in which to run `traefik --configFile=traefik.yml`. It needs the program `openssl`.
+ */
+export function prepareTraefik(port: number, consulPort: number): string {
+  const cwd = temporaryDirectory('traefik');
+  const addresses = [
+    [':80"', `127.0.0.1:${port}"`],
+    [':8500', `:${consulPort}`],
+  ] as const;
+  writeFileSync(join(cwd, 'traefik.yml'), TEST_SETTINGS + configOf('yaml', addresses, CONSUL_GUIDE));
+
+  const [, commands] = /^```sh\n(openssl [\s\S]*?)^```/m.exec(readFileSync(CONSUL_GUIDE, 'utf8')) ?? [];
+  if (commands === undefined) throw new Error(`${CONSUL_GUIDE}: no block creates a certificate with openssl`);
+  execFileSync('sh', ['-ec', commands], { cwd, stdio: 'pipe', timeout: 30_000 });
+  return cwd;
+}
