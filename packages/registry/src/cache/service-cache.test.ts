@@ -92,6 +92,9 @@ test('a read of the latest state does not wait once an outage is known, and asks
   range.mock.restore();
   await cluster.run(2000);
   await read('orders');
+  const afterOutage = askLatest();
+  assert.ok(afterOutage instanceof Promise, 'an unchanged service is not answered from memory');
+  assert.equal((await cluster.wait(afterOutage)).isCurrent, true);
   await put('orders', 'b');
   assert.deepEqual(listIds(await cluster.wait(Promise.resolve(askLatest()))), ['a', 'b']);
 });
