@@ -16,6 +16,7 @@ import { cpuSeconds } from '../tools/bench/servers.ts';
 
 const CLIENTS = Number(process.env.FLEET_CLIENTS ?? 2000);
 const TTL_SECONDS = 15;
+const RETURN_SECONDS_MAX = 30;
 const SHORT_OUTAGE_SECONDS = 5;
 const etcd = goProgram('etcd-3.7.5');
 
@@ -34,21 +35,24 @@ type Outage = {
   readonly seconds?: number;
   /** The servers are frozen and thawed, instead of killed and started. */
   readonly freezes?: boolean;
+  /** The TTL of the instances. Default: `TTL_SECONDS`. */
+  readonly ttlSeconds?: number;
 };
 
 /**
- * The fleet must return within two TTLs. One instance of each service dies during the outage. It must be gone two TTLs after the
- * fleet's return, and no other may be. That time counts from the return, because the leader keeps all overdue instances while many
- * are still returning (decision 0048).
+ * The fleet must return within `RETURN_SECONDS_MAX`. One instance of each service dies during the outage. It must be gone two TTLs
+ * after the fleet's return, and no other may be. That time counts from the return, because the leader keeps all overdue instances
+ * while many are still returning (decision 0048).
  */
 async function checkRecovery(t: TestContext, outage: Outage): Promise<void> {
   const { connection, servers, failing = servers, seconds = SHORT_OUTAGE_SECONDS, freezes } = outage;
+  const { ttlSeconds = TTL_SECONDS } = outage;
   const sumCpu = () => servers.reduce((sum, { pid }) => sum + (pid ? cpuSeconds(pid) : 0), 0);
   const signal = ({ pid }: Server, name: NodeJS.Signals) => process.kill(pid as number, name);
   await using fleet = await forkFleet({
     connection,
     clients: CLIENTS,
-    ttlSeconds: TTL_SECONDS,
+    ttlSeconds,
     doomedPerService: 1,
   });
   const emptyCpu = sumCpu();
@@ -73,16 +77,16 @@ async function checkRecovery(t: TestContext, outage: Outage): Promise<void> {
   await fleet.awaitExpiries();
   const expirySeconds = readSeconds() - servingSeconds;
   t.diagnostic(`the dead instances were gone ${expirySeconds.toFixed(1)} s after the outage`);
-  await sleep(Math.max(TTL_SECONDS, 2 * TTL_SECONDS - expirySeconds) * 1000);
+  await sleep(Math.max(ttlSeconds, 2 * ttlSeconds - expirySeconds) * 1000);
   const sent = (await fleet.check()).snapshots - snapshots;
   t.diagnostic(
     `${sent} snapshots, and ${(await fleet.countRevisions()) - revisions} revisions with the expiries`,
   );
   const returnSeconds = recoverySeconds - servingSeconds;
-  assert.ok(returnSeconds <= 2 * TTL_SECONDS, `the fleet took ${returnSeconds.toFixed(1)} s to return`);
+  assert.ok(returnSeconds <= RETURN_SECONDS_MAX, `the fleet took ${returnSeconds.toFixed(1)} s to return`);
   const keptSeconds = servingSeconds + expirySeconds - recoverySeconds;
   assert.ok(
-    keptSeconds <= 2 * TTL_SECONDS,
+    keptSeconds <= 2 * ttlSeconds,
     `dead instances outlasted the recovery by ${keptSeconds.toFixed(1)} s`,
   );
 }
@@ -145,5 +149,6 @@ test('a fleet recovers through two gateways after etcd alone restarts', { skip: 
 });
 
 test('a fleet recovers through two gateways after they and etcd restart', { skip: !etcd }, async (t) => {
-  await checkRecovery(t, await startGateways(t));
+  // etcd waits only one TTL for a holder, so the TTL must cover the fleet's return (docs/operating/sizing.md).
+  await checkRecovery(t, { ...(await startGateways(t)), ttlSeconds: RETURN_SECONDS_MAX });
 });
