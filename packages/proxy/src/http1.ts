@@ -9,6 +9,7 @@ import {
   type ParsedHeaders,
   Refusal,
   removeHeader,
+  splitHeaders,
 } from './exchange.ts';
 import { formatHead, formatStatus, Http1Exchange } from './http1-exchange.ts';
 import { sendRefusal } from './responses.ts';
@@ -268,6 +269,7 @@ class Http1Connection implements ClientConnection {
     const bodyMode = chooseBodyMode(exchange.parsedHeaders);
     if (bodyMode === 'buffered') return this.#handleAfterBody(request, exchange);
     if (bodyMode === 'streamed') exchange.streamBody();
+    else continueWithoutBody(exchange);
     this.#handle(exchange);
   }
 
@@ -325,6 +327,12 @@ function chooseBodyMode(headers: ParsedHeaders): 'none' | 'buffered' | 'streamed
   // With `Expect`, the instance decides whether the client sends its body.
   const bufferedBytesMax = headers.expect ? 0 : REPLAY_BYTES_MAX;
   return length > bufferedBytesMax ? 'streamed' : 'buffered';
+}
+
+/** Without a body, the instance gets no `Expect`. Node would close the connection after a response that no 100 has preceded. */
+function continueWithoutBody(exchange: Http1Exchange): void {
+  const { expect } = exchange.parsedHeaders;
+  if (expect && /100-continue/i.test(expect)) exchange.respond(100, splitHeaders([]));
 }
 
 /** Returns a refusal for a version or a transfer coding that Node's parser accepts, but that the proxy cannot pass on. */

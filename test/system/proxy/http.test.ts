@@ -300,6 +300,17 @@ test('pipelined requests are answered in order, also after an upload whose rest 
   assert.deepEqual((await ended).match(/<.*?>/g), ['</1>', '</2>', '</3>', '</4>']);
 });
 
+test('a request that expects 100 Continue for an empty body gets it, and keeps its connection', async () => {
+  const host = await stage.serve(createServer((request, response) => response.end(`<${request.url}>`)));
+  const { socket, ended } = openSocket(stage.proxy.port);
+  const format = (path: string, header: string) =>
+    `PUT ${path} HTTP/1.1\r\nhost: ${host}\r\ncontent-length: 0\r\n${header}\r\n\r\n`;
+
+  socket.write(format('/1', 'expect: 100-Continue') + format('/2', 'connection: close'));
+
+  assert.deepEqual((await ended).match(/100 Continue|<.*?>/g), ['100 Continue', '</1>', '</2>']);
+});
+
 test('pipelined requests reach the instance one at a time, also around upgrades and before a malformed request', async () => {
   let [running, runningMax] = [0, 0];
   const server = createServer(async (request, response) => {
