@@ -16,10 +16,12 @@ import {
   TOKEN,
 } from './proxy-instances.ts';
 import { openProxyTarget } from './proxy-target.ts';
-import { answered, checkWords, type Open, Violation } from './target.ts';
+import { ANSWER_MS, answered, checkWords, type Open, Violation } from './target.ts';
 
 /** A mutated request may be incomplete, so its connection is left after this much silence. */
 const SILENCE_MS = 150;
+/** A request that all instances refuse waits this long for them to return (docs/reference/sdk.md), and pipelined requests wait in turn. */
+const REFUSED_WAIT_MS = 5_000;
 const SIZES = [0, 1, 30, 30, 30, 700, 700, 4096, 4097, 20_000, 65_536, 65_537, 300_000];
 
 type Request = ReturnType<typeof createRequest>;
@@ -218,7 +220,8 @@ export const openProxy: Open = (member) => {
       await once(socket, 'connect');
       const ends = prng.pick([runHttp1, runHttp1, runMutated, runHttp2])(prng, socket, requests);
       const what = requests.map((request) => `${request.method} ${request.service}${request.path}`).join();
-      const words = await answered(ends, what);
+      const refused = requests.filter(({ fault }) => fault === 'refused');
+      const words = await answered(ends, what, ANSWER_MS + refused.length * REFUSED_WAIT_MS);
       if (reports.length > 0) throw new Violation(reports.join());
       return words;
     } finally {

@@ -48,11 +48,11 @@ export function checkWords(text: string, echoed: string, what: string): void {
 /** An answer to what is complete must come within this. */
 export const ANSWER_MS = 10_000;
 
-/** Rejects with a `Violation` when `promise` takes too long. */
-export async function answered<T>(promise: Promise<T>, what: string): Promise<T> {
+/** Rejects with a `Violation` when `promise` takes longer than `limitMs`. */
+export async function answered<T>(promise: Promise<T>, what: string, limitMs = ANSWER_MS): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Violation(`no answer in ${ANSWER_MS} ms: ${what}`)), ANSWER_MS);
+    timer = setTimeout(() => reject(new Violation(`no answer in ${limitMs} ms: ${what}`)), limitMs);
   });
   try {
     return await Promise.race([promise, late]);
