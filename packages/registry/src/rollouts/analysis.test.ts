@@ -45,6 +45,7 @@ function createRig(step = ROLLOUT, { isIdle = false } = {}) {
       warming: 0,
       percent: 50,
       uptimeSeconds: 60,
+      newestUptimeSeconds: 60,
       baselineUptimeSeconds: 60,
       ...capacity,
     });
@@ -105,6 +106,7 @@ test('slowness counts unless it is one pause, a warm-up, or the load of too few 
   assert.match(judge(), /^roll back: 2 is slower: GET \/a from shop took over/);
   assert.match(judge(0, { warming: 1 }), /^wait: .*warming up/);
   assert.match(judge(0, { percent: 20 }), /^wait: .*2 needs 4 instances for 50 % of the calls, and has 1/);
+  assert.match(judge(0, { percent: 60, newestUptimeSeconds: 1 }), /^wait: .*callers are spreading/);
   assert.match(judge(0, { percent: 60 }), /^repeat/);
 });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { InstancePut } from '@muster/contract';
+import type { Instance, InstancePut } from '@muster/contract';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { startRecording } from '../../test/recording-server.ts';
 import { measureCapacity } from './capacity.ts';
@@ -25,4 +25,19 @@ test('an instance without an address is no capacity, and the time of its start i
   const instances = listing.entries.map(({ value }) => value);
   const { warm, percent, uptimeSeconds } = measureCapacity('2', instances, registry.context.clock.wallMs());
   assert.deepEqual([warm, percent, Math.round(uptimeSeconds)], [1, 50, 5]);
+});
+
+test('the oldest and the newest instance each have their uptime', () => {
+  const startAt = (seconds: number) =>
+    ({
+      version: '2',
+      url: 'http://10.0.0.1',
+      status: 'up',
+      health: 'passing',
+      weight: 1,
+      servingSince: new Date(seconds * 1000).toISOString(),
+    }) as Instance;
+
+  const { uptimeSeconds, newestUptimeSeconds } = measureCapacity('2', [40, 97, 70].map(startAt), 100_000);
+  assert.deepEqual([uptimeSeconds, newestUptimeSeconds], [60, 3]);
 });

@@ -9,7 +9,9 @@ export type Capacity = {
   readonly warming: number;
   /** The time since the oldest warm instance began to serve. */
   readonly uptimeSeconds: number;
-  /** The same for the serving instances of the other versions, or `undefined` if there is none. */
+  /** The time since the newest warm instance began to serve, or `Infinity` if there is none. */
+  readonly newestUptimeSeconds: number;
+  /** The time since the oldest serving instance of another version began to serve, or `undefined` if there is none. */
   readonly baselineUptimeSeconds: number | undefined;
   /** The warm instances' part of the weight, beside the instances of the other versions. */
   readonly percent: number;
@@ -23,14 +25,18 @@ export function measureCapacity(version: string, instances: readonly Instance[],
 
   const findStartMs = ({ servingSince, registeredAt }: Instance) =>
     Date.parse(servingSince ?? registeredAt ?? '') || 0;
-  const measureUptime = (some: readonly Instance[]) =>
-    some.reduce((ms, instance) => Math.max(ms, wallMs - findStartMs(instance)), 0) / 1000;
+  const measureUptime = (instance: Instance) => (wallMs - findStartMs(instance)) / 1000;
+  const findLongestUptime = (some: readonly Instance[]) =>
+    some.reduce((longest, instance) => Math.max(longest, measureUptime(instance)), 0);
+  const findShortestUptime = (some: readonly Instance[]) =>
+    some.reduce((shortest, instance) => Math.min(shortest, measureUptime(instance)), Infinity);
   const weigh = (some: readonly Instance[]) => sum(some, ({ weight }) => weight);
   return {
     warm: warm.length,
     warming: fresh.length - warm.length,
-    uptimeSeconds: measureUptime(warm),
-    baselineUptimeSeconds: old.length > 0 ? measureUptime(old) : undefined,
+    uptimeSeconds: findLongestUptime(warm),
+    newestUptimeSeconds: findShortestUptime(warm),
+    baselineUptimeSeconds: old.length > 0 ? findLongestUptime(old) : undefined,
     percent: (100 * weigh(warm)) / (weigh([...warm, ...old]) || 1),
   };
 }

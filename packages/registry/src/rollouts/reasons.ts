@@ -17,6 +17,8 @@ export const REASONS = {
   answersDifferently: ({ version, changed }) => `${version} answers differently: ${changed?.describe()}`,
   warmingUp: ({ version }) => `instances of ${version} are warming up`,
   noInstance: ({ version }) => `no instance of ${version} is serving`,
+  rebalancing: ({ version }) =>
+    `waiting, because callers are spreading their calls over the added instances of ${version}`,
   capacityHasGrown: ({ version }) =>
     `the step begins again, because instances of ${version} have become ready`,
   overloaded: (step) => `${askForInstances(step, step.load, step.share)}: ${step.slow?.describe()}`,

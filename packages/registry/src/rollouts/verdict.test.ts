@@ -3,7 +3,14 @@ import { test } from 'node:test';
 import type { Assessment } from './assessment.ts';
 import { applyRules } from './verdict.ts';
 
-const capacity = { warm: 2, warming: 0, uptimeSeconds: 60, baselineUptimeSeconds: 60, percent: 50 };
+const capacity = {
+  warm: 2,
+  warming: 0,
+  uptimeSeconds: 60,
+  newestUptimeSeconds: 60,
+  baselineUptimeSeconds: 60,
+  percent: 50,
+};
 const GOOD: Assessment = {
   version: 'v2',
   share: 25,
@@ -48,6 +55,7 @@ const ROWS: [added: Partial<Assessment>, verdict: RegExp, atDeadline: string][] 
   [{ slow: comparison, percentBefore: 100 }, /^roll back: v2 is slower: details/, 'roll back'],
   [{ load: 2 }, /^wait: .*needs 4 instances for 25 %.*: details/, 'roll back'],
   [{ percentBefore: 10 }, /^repeat: the step begins again/, 'repeat'],
+  [{ capacity: { ...capacity, newestUptimeSeconds: 9 } }, /^wait: .*callers are spreading/, 'repeat'],
   [{ capacity: { ...capacity, warm: 0 } }, /^wait: .*no instance of v2 is serving/, 'roll back'],
   [{ capacity: { ...capacity, warm: 0, warming: 1 } }, /^wait: .*warming up/, 'roll back'],
   [{ changed: comparison }, /^roll back: v2 answers differently: details/, 'roll back'],

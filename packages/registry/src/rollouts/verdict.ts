@@ -10,6 +10,8 @@ import { adviseAccepting, appendFigures, describeHold, REASONS } from './reasons
 const OVERLOAD = 1.2;
 /** No new instance is to get more calls than an old one would have without the rollout. The fraction allows for rounding errors. */
 const NEXT_LOAD_MAX = 1 + 1e-8;
+/** Callers avoid an instance that was slow until its latency has decayed, and that takes up to this long. */
+const REBALANCING_SECONDS = 10;
 
 export type Verdict = Required<Pick<Rollout, 'reason' | 'canary' | 'baseline' | 'capacity'>> & {
   /** `wait` lets the present step go on, and `repeat` begins it again. */
@@ -48,6 +50,7 @@ const RULES: readonly Rule[] = [
     applies: ({ capacity, slow }) => capacity.warming > 0 && (Boolean(slow) || capacity.warm === 0),
   },
   { name: 'noInstance', action: 'hold', applies: ({ capacity }) => capacity.warm === 0 },
+  { name: 'rebalancing', action: 'wait', applies: isRebalancing },
   {
     name: 'capacityHasGrown',
     action: 'repeat',
@@ -80,6 +83,15 @@ function isRepairDue({ baselineFault, isLate, overtimeSeconds, capacity, every }
   if (!baselineFault?.isCanaryBetter) return false;
   if (isLate) return true;
   return baselineFault.isProven && overtimeSeconds >= 0 && capacity.uptimeSeconds >= every;
+}
+
+/**
+ * After instances are added, callers still avoid those that were overloaded, and so overload the added ones. A step that began again
+ * at once would count that against the version.
+ */
+function isRebalancing({ slow, capacity, percentBefore, isLate }: Assessment): boolean {
+  const wereInstancesAdded = percentBefore > 0 && capacity.percent > percentBefore;
+  return Boolean(slow) && wereInstancesAdded && capacity.newestUptimeSeconds < REBALANCING_SECONDS && !isLate;
 }
 
 export function decide(rollout: Rollout, findings: readonly Findings[], capacity: Capacity): Verdict {
