@@ -1551,6 +1551,7 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
@@ -1715,6 +1716,7 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }

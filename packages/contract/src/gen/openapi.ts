@@ -4288,6 +4288,7 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
@@ -4485,6 +4486,7 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];

@@ -152,8 +152,8 @@ test('whatever is asked, the answer is one the document allows and never a 500',
       const init = { method, headers: { 'content-type': type }, ...(method === 'GET' ? {} : { body }) };
       const url = new URL(`http://test${filled}?${asked}`);
       if (!url.pathname.startsWith('/v1/')) return;
-      const response = await v1.app.request(url, init);
-      assert.ok(response.status < 500 || response.status === 503, `${response.status} ${method} ${url}`);
+      const response = await ask(`${url.pathname}${url.search}`, init);
+      assert.notEqual(response.status, 500, `${method} ${url}`);
     }),
     { numRuns: scaleRuns(600) },
   );
