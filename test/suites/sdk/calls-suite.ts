@@ -497,12 +497,11 @@ export function callsSuite(startCluster: StartCluster): void {
       assert.deepEqual([why, inFlight], ['serving', 0]);
   });
 
-  test('keep a response and a WebSocket open after their instance has left', async () => {
+  test('finish a response, and close a WebSocket in order, after their instance has drained', async () => {
     const { server, registration } = await instance('feeds', 'a', (_, response) => response.write('one'));
-    new WebSocketServer({ server }).on('connection', (peer) =>
-      peer.on('message', (data) => peer.send(String(data))),
-    );
+    new WebSocketServer({ server });
     const socket = new WebSocket('ws://feeds.muster/', { dispatcher: muster.dispatcher } as never);
+    const closed = once(socket, 'close') as Promise<[CloseEvent]>;
     await once(socket, 'open');
     const [[, open], response] = await Promise.all([
       once(server, 'request'),
@@ -511,9 +510,8 @@ export function callsSuite(startCluster: StartCluster): void {
     assertAllSeen(cluster, await registration.drain({ waitForObservers: true }));
     open.end('two');
     assert.equal(await response.text(), 'onetwo');
-    socket.send('still here');
-    assert.equal((await once(socket, 'message'))[0].data, 'still here');
-    socket.close();
+    const [{ code }] = await closed;
+    assert.equal(code, 1001);
   });
 
   stressTest('reach more services than a member would let one client watch', async () => {
