@@ -1043,8 +1043,8 @@ paths:
       tags: [services]
       summary: Deregister an instance
       description: |
-        Deletes the instance's key, and revokes its lease unless other keys are attached. In a service of three or more,
-        an instance that is `up` is set to `draining` first, so that callers do not take its removal for an expiry.
+        Deletes the instance's key, and revokes its lease unless other keys are attached.
+        An instance that is `up` is set to `draining` first, so that callers do not take its removal for an expiry.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/lane"

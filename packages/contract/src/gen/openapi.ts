@@ -358,8 +358,8 @@ export interface paths {
         post: operations["putInstanceByPost"];
         /**
          * Deregister an instance
-         * @description Deletes the instance's key, and revokes its lease unless other keys are attached. In a service of three or more,
-         *     an instance that is `up` is set to `draining` first, so that callers do not take its removal for an expiry.
+         * @description Deletes the instance's key, and revokes its lease unless other keys are attached.
+         *     An instance that is `up` is set to `draining` first, so that callers do not take its removal for an expiry.
          */
         delete: operations["deleteInstance"];
         options?: never;
