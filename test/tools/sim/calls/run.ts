@@ -7,6 +7,7 @@ import { RetainingSource, ServicePool } from '@muster/calls';
 import type { ServerFrame } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
+import { CONSECUTIVE_FAILURES } from '../../../../packages/calls/src/pick/outlier-detection.ts';
 import { SILENT_LOGGER } from '../../../../packages/sdk/src/core/events.ts';
 import { BURST_PAUSE_MS } from '../../../../packages/sdk/src/core/limits.ts';
 import { MemberCheck } from '../../../../packages/sdk/src/node/discovery/member-check.ts';
@@ -69,6 +70,11 @@ const STEP_MS = 250;
 const TIMEOUT_MS = 2_500;
 /** A bad instance may get so many calls in a window, besides those that begin before the first of them can have failed. */
 const BOUND = { windowMs: 30_000, hung: 12, failing: 20, flaky: 70 } as const;
+/**
+ * While nothing succeeds, a caller tries one more instance after each round of failures. `BOUND` covers that search among `covered` bad
+ * instances, and each further one may cost another round.
+ */
+const SEARCH = { covered: 3, callsPerRound: CONSECUTIVE_FAILURES + 1 } as const;
 /** A healthy instance that has failed a bad request looks no better than a bad instance, until the caller has had this long to compare them. */
 const COMPARISON_MS = 2_000;
 /** A caller has learned of an instance after `listedMs`, and has found its way back to the registry after `reconnectMs`. */
@@ -103,8 +109,9 @@ class Run {
   readonly #service: ServicePool;
   readonly #hasAffinity: boolean;
   readonly #perSecond: number;
-  /** The ids that the caller has seen as up, and the times at which it saw ids deregister. */
-  readonly #known = new Set<string>();
+  /** The ids that the caller has seen as up, each with the login that it had then. */
+  readonly #known = new Map<string, string | undefined>();
+  /** The times at which the caller saw ids deregister. */
   readonly #deregistered = new Map<string, number>();
   /** The times at which the caller saw the instances at URLs expire. */
   readonly #expired = new Map<string | undefined, number>();
@@ -250,7 +257,9 @@ class Run {
   #onFailure({ received, healthy, findable, beganMs }: SimCall, error: Error): void {
     if (received > 0 || beganMs <= this.#refused.toMs) return;
     const isStillHealthy = (one: SimInstance) => isHealthy(one) && (one.changedAtMs ?? 0) <= beganMs;
-    const missed = healthy.find(isStillHealthy);
+    // A caller that has missed an instance's new key knows that instance only by the revoked one.
+    const seemsRevoked = ({ id }: SimInstance) => this.#revoked.has(this.#known.get(id) ?? '');
+    const missed = healthy.find((one) => isStillHealthy(one) && !seemsRevoked(one));
     if (missed) this.#fail('unsent', `${error.message}, although ${missed.id} is healthy`);
     const { isReachable, refusal, interruptedAtMs, resumedAtMs } = this.#registry;
     if (!isReachable || refusal || interruptedAtMs > beganMs - NEWS.reconnectMs) return;
@@ -295,10 +304,7 @@ class Run {
     if (server.service !== SERVICE) this.#fail('misdirected', `${server.service} got ${path}`);
     if (++call.received > 1 && call.method === 'POST')
       this.#fail('duplicate', `${server.id} got ${path} too`);
-    if (
-      (this.#deregistered.get(server.id) ?? Number.POSITIVE_INFINITY) < call.beganMs &&
-      !call.listed.includes((server as SimInstance).url)
-    )
+    if (this.#isKnownToHaveLeft(call, server as SimInstance))
       this.#fail('deregistered', `${server.id} got ${path}`);
     if (call.kills !== undefined) return this.#kill(call, server as SimInstance);
     if (readFault(path) === 'reset') this.#resetters.add(server);
@@ -311,8 +317,21 @@ class Run {
     this.#badCalls.set(server.id, times);
     // A key stays with its instance until that is ejected, whereas other calls avoid one that is stalled.
     const unnoticedMs = behaviour !== 'hung' ? 0 : this.#hasAffinity ? 2 * TIMEOUT_MS : 1_000;
-    if (times.length > BOUND[behaviour] + (this.#perSecond * unnoticedMs) / 1000)
+    const unnoticedCalls = (this.#perSecond * unnoticedMs) / 1000;
+    if (times.length > BOUND[behaviour] + unnoticedCalls + this.#countSearchCalls())
       this.#fail('unbounded', `${server.id} is ${behaviour}, and got ${times.length} calls`);
+  }
+
+  #isKnownToHaveLeft({ beganMs, listed }: SimCall, { id, url }: SimInstance): boolean {
+    const leftAtMs = this.#deregistered.get(id) ?? Number.POSITIVE_INFINITY;
+    // The registration of a dead instance may outlast the heir of its port, and then the heir's answers keep it as a suspect.
+    const isOutlasted = listed.includes(url) || (this.#expired.get(url) ?? 0) > leftAtMs;
+    return leftAtMs < beganMs && !isOutlasted;
+  }
+
+  #countSearchCalls(): number {
+    const bad = this.#fleet.instances.filter((one) => one.state === 'up' && one.behaviour !== 'healthy');
+    return Math.max(0, bad.length - SEARCH.covered) * SEARCH.callsPerRound;
   }
 
   #looksHealthy(instance: SimInstance, nowMs: number): boolean {
@@ -357,7 +376,7 @@ class Run {
     for (const { id, status, loginId } of [...added, ...changed.map(({ after }) => after)]) {
       this.#badCalls.delete(id);
       this.#seenLogins.add(loginId);
-      if (status === 'up') this.#known.add(id);
+      if (status === 'up') this.#known.set(id, loginId);
     }
     for (const { instance, reason } of removed)
       if (reason === 'deregistered') this.#deregistered.set(instance.id, this.#clock.nowMs());
