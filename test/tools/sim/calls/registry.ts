@@ -31,6 +31,8 @@ export class SimRegistry {
   isReachable = true;
   /** The time at which a frozen member last resumed. */
   resumedAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether a frozen member has kept a new socket waiting, and has welcomed it in the end. */
+  hasWelcomedLate = false;
   /** The code with which the caller's subscriptions are refused. */
   refusal: Refusal | undefined;
   /** Gets each frame of the socket or of the service's subscription, just before the caller does. */
@@ -48,6 +50,10 @@ export class SimRegistry {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  get hasFrozenMember(): boolean {
+    return this.#frozen !== undefined;
   }
 
   has(id: string): boolean {
@@ -143,10 +149,12 @@ export class SimRegistry {
       handlers,
       window: { sent: 0, acked: 0, credit: 0 },
     };
+    const dialledAtMs = this.#clock.nowMs();
     let isClosed = false;
     this.#deliver(session, () => {
       if (isClosed) return;
       if (!this.isReachable) return handlers.onClose(1006, '');
+      this.hasWelcomedLate ||= this.resumedAtMs > dialledAtMs;
       this.#sessions.add(session);
       handlers.onOpen();
       const limits = { subs: 10, frameBytes: 65_536, credit: 1000 };

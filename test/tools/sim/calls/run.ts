@@ -265,6 +265,8 @@ class Run {
     if (!isReachable || refusal || interruptedAtMs > beganMs - NEWS.reconnectMs) return;
     // What a member sends when it resumes is a burst, of which a view may take a part late.
     if (resumedAtMs > beganMs - 2 * BURST_PAUSE_MS) return;
+    // After a slow welcome a caller is patient with its member, so that a fleet does not add connections to an overloaded registry.
+    if (this.#registry.hasWelcomedLate && this.#registry.hasFrozenMember) return;
     // Each host that is gone takes a tenth of the call's time, and so does the wait for their load.
     const goneMax = this.#fleet.instances[0]?.waitMs ? 4 : 5;
     if ([...this.#network.ports.values()].filter((port) => port === 'vanished').length > goneMax) return;
