@@ -18,6 +18,7 @@ for (const [seed, what] of [
   [3533, 'three failing instances do not excuse each other while a fourth has only failed long ago'],
   [4379, 'an idle instance is not ejected for separate spells of requests that fail everywhere'],
   [2313, 'a revoked server gets no calls by the expired registration of the instance that had its port'],
+  [1663317, 'a revoked server gets no calls after a wipe by the registration that had its port'],
   [800021571, 'an instance that has a new key and has outlived a wipe is retained when it expires'],
   [5763, 'a caller whose login had expired leaves a member that has frozen meanwhile'],
 ] as const)

@@ -124,6 +124,7 @@ export class RetainingSource implements Source {
       for (const { instance } of removed) this.#setRegistered(instance, false);
     }
 
+    if (removed.length > 1) this.#noteSharersAmong(removed);
     for (const { instance, reason } of removed) {
       if (reason === 'deregistered') this.#vacate(instance);
       else if (reason === 'expired') this.#retain(instance);
@@ -188,6 +189,19 @@ export class RetainingSource implements Source {
     this.#urls.set(identity, url);
     this.#touched.set(identity, instance);
     this.#probe(probe, url, retained);
+  }
+
+  /** Instances that expire in one change, as all do at a wipe, cannot find each other among the registered ones. */
+  #noteSharersAmong(removed: Change['removed']): void {
+    const byUrl = new Map<string, Instance>();
+    for (const { instance, reason } of removed) {
+      const { url, cluster } = instance;
+      if (reason !== 'expired' || url === undefined || cluster !== undefined) continue;
+
+      const other = byUrl.get(url);
+      if (other) for (const sharer of [other, instance]) this.#noteSharer(url, sharer);
+      byUrl.set(url, instance);
+    }
   }
 
   #noteSharer(url: string, instance: Instance): void {
