@@ -501,7 +501,7 @@ export function callsSuite(startCluster: StartCluster): void {
     const { server, registration } = await instance('feeds', 'a', (_, response) => response.write('one'));
     new WebSocketServer({ server });
     const socket = new WebSocket('ws://feeds.muster/', { dispatcher: muster.dispatcher } as never);
-    const closed = once(socket, 'close') as Promise<[CloseEvent]>;
+    const closed = once(socket, 'close', { signal: AbortSignal.timeout(50_000) }) as Promise<[CloseEvent]>;
     await once(socket, 'open');
     const [[, open], response] = await Promise.all([
       once(server, 'request'),

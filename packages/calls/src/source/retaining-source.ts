@@ -199,8 +199,11 @@ export class RetainingSource implements Source {
       if (reason !== 'expired' || url === undefined || cluster !== undefined) continue;
 
       const other = byUrl.get(url);
-      if (other) for (const sharer of [other, instance]) this.#noteSharer(url, sharer);
       byUrl.set(url, instance);
+      if (!other) continue;
+
+      this.#noteSharer(url, other);
+      this.#noteSharer(url, instance);
     }
   }
 
