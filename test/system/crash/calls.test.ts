@@ -62,20 +62,24 @@ async function end(shop: Shop, signal: NodeJS.Signals): Promise<void> {
 type Failure = { readonly text: string; readonly sentAtMs: number; readonly failedAtMs: number };
 type Tally = { calls: number; readonly failures: Failure[]; readonly byShop: Map<string, number> };
 
-/** Calls the shop at an even pace while `happens` runs, whether answers come or not. */
-async function callWhile(init: () => RequestInit, happens: () => Promise<void>) {
+type Send = (init: RequestInit) => Promise<Response>;
+
+const sendByName: Send = (init) => muster.fetch('http://shop.muster/', init);
+
+/** Calls the shop at an even pace while `happens` runs, whether answers come or not. Half of the calls are POSTs. */
+async function callWhile(send: Send, happens: () => Promise<void>) {
   const tally: Tally = { calls: 0, failures: [], byShop: new Map() };
   const pending = new Set<Promise<void>>();
   const call = async () => {
-    const one = init();
+    const init: RequestInit = Math.random() < 0.5 ? {} : { method: 'POST', body: 'x' };
     const sentAtMs = performance.now();
     try {
-      const answer = await muster.fetch('http://shop.muster/', one);
+      const answer = await send(init);
       const pid = await answer.text();
       tally.byShop.set(pid, (tally.byShop.get(pid) ?? 0) + 1);
     } catch (error) {
       const { message, cause } = error as Error;
-      const text = `${one.method ?? 'GET'}: ${message} (${cause})`;
+      const text = `${init.method ?? 'GET'}: ${message} (${cause})`;
       tally.failures.push({ text, sentAtMs, failedAtMs: performance.now() });
     }
   };
@@ -95,13 +99,11 @@ async function callWhile(init: () => RequestInit, happens: () => Promise<void>) 
   return { ...tally, perSecond };
 }
 
-const halfPosts = () => (Math.random() < 0.5 ? {} : { method: 'POST', body: 'x' });
-
 for (let round = 1; round <= ROUNDS; round++)
   test(`rolling restart ${round} of three instances fails no call`, async (t) => {
     const stalls = monitorEventLoopDelay({ resolution: 5 });
     stalls.enable();
-    const { calls, perSecond, failures, byShop } = await callWhile(halfPosts, async () => {
+    const { calls, perSecond, failures, byShop } = await callWhile(sendByName, async () => {
       for (const [i, shop] of [...shops].entries()) {
         // Each is restarted twice: the second time it has a way of its own to end.
         const heir = await open(i === 1 ? 'client' : 'server');
@@ -122,7 +124,7 @@ for (let round = 1; round <= ROUNDS; round++)
 
 test('calls go on while the registry is away', async (t) => {
   const [member] = cluster.members as [MusterMember];
-  const { calls, perSecond, failures } = await callWhile(halfPosts, async () => {
+  const { calls, perSecond, failures } = await callWhile(sendByName, async () => {
     await member.stop('SIGKILL');
     await delay(AWAY_MS);
     await member.start();
@@ -132,16 +134,25 @@ test('calls go on while the registry is away', async (t) => {
   assert.deepEqual(failures, []);
 });
 
-test('of an instance that is killed only calls that must not be repeated fail, and nobody asks it again', async (t) => {
+test('a killed instance fails only calls that must not be repeated, and gets none once it is ejected', async (t) => {
   const [killed] = shops as [Shop];
+  const view = await muster.services.discover('shop');
+  t.after(() => view.close());
+  const sendByView: Send = (init) => view.fetch('/', init);
+  const listCalledUrls = () =>
+    view.explain().instances.flatMap(({ instance, called }) => (called ? [instance.url] : []));
+  const killedUrl = `http://127.0.0.1:${killed.port}`;
+  await until(() => listCalledUrls().includes(killedUrl));
   const asked: string[] = [];
   let [killedAtMs, goneAtMs] = [0, 0];
-  const { calls, perSecond, failures } = await callWhile(halfPosts, async () => {
+  const { calls, perSecond, failures } = await callWhile(sendByView, async () => {
     await delay(1_000);
     killedAtMs = performance.now();
     await end(killed, 'SIGKILL');
     goneAtMs = performance.now();
-    await delay(200);
+    // Connections that break together count as one failure, so the caller may only avoid the instance at first.
+    // The caller ejects the instance when it tries the instance again and is refused.
+    await until(() => !listCalledUrls().includes(killedUrl));
     const ghost = createServer(({ method, url }, response) => {
       asked.push(`${method} ${url}`);
       response.end();
@@ -153,6 +164,7 @@ test('of an instance that is killed only calls that must not be repeated fail, a
   t.diagnostic(
     `${calls} calls, ${perSecond} a second, ${failures.length} were under way and must not be repeated`,
   );
+  assert.deepEqual(asked, []);
   // How many requests are in flight depends on the machine's load, so each failure is checked by its times.
   const wasInFlight = ({ sentAtMs, failedAtMs }: Failure) => sentAtMs < goneAtMs && failedAtMs > killedAtMs;
   assert.deepEqual(
@@ -160,7 +172,6 @@ test('of an instance that is killed only calls that must not be repeated fail, a
     [],
   );
   assert.ok(failures.length > 0, 'the kill interrupted a POST');
-  assert.deepEqual(asked, []);
 });
 
 test("a deploy while the callers' member is frozen does not wait for a missed heartbeat", async (t) => {

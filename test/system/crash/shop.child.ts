@@ -19,5 +19,6 @@ await once(server, 'listening');
 const [, , closes] = process.argv;
 if (closes === 'server') process.on('SIGTERM', () => server.close(() => process.exit(0)));
 if (closes === 'client') process.on('SIGTERM', () => muster.close().then(() => process.exit(0)));
-await muster.services.register({ name: 'shop', server });
+// The lease outlasts the tests, so that callers must notice a killed instance without the registry.
+await muster.services.register({ name: 'shop', server, ttl: '5m' });
 console.log(Object(server.address()).port);
