@@ -145,7 +145,7 @@ export const LIMITS = /* @__PURE__ */ named({
     clientConcurrency: 256,
   },
   upstreamRenewals: { counts: 'renewals', clientConcurrency: 256 },
-  // They share a stream, whose responses keep their order, so more would delay other addresses. Fewer would starve a
+  // They share streams, whose responses keep their order, so more would delay other addresses. Fewer would starve a
   // fleet behind one address when round trips are slow.
   upstreamTokenRenewals: { counts: 'the same, by address and token', clientConcurrency: 128 },
   // A member checks this many passwords in about a second.

@@ -3,8 +3,10 @@ import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
 import type { CallOptions } from '@muster/kv';
+import { startGrpc } from '../../etcd/test/grpc-harness.ts';
 import { KeepAlives } from './lease-keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+import { connectEtcd } from './remote-etcd.ts';
 
 test("streams that are open for many tokens do not fail another token's renewal", async () => {
   const channel = {
@@ -21,4 +23,35 @@ test("streams that are open for many tokens do not fail another token's renewal"
       void keepAlives.renew(1n, { token: `${i}` });
     assert.equal((await keepAlives.renew(1n, { token: 'another' })).ttlSeconds, 7);
   }
+});
+
+/** Runs `work` while each iteration of the event loop takes 5 ms, as in a busy gateway. Returns the number of iterations. */
+async function countBusyIterations(work: () => Promise<unknown>): Promise<number> {
+  const neverChanges = new Int32Array(new SharedArrayBuffer(4));
+  let iterations = 0;
+  const block = (): void => {
+    iterations++;
+    Atomics.wait(neverChanges, 0, 0, 5);
+    next = setImmediate(block);
+  };
+  let next = setImmediate(block);
+  await work().finally(() => clearImmediate(next));
+  return iterations;
+}
+
+// grpc-js 1.14.7 writes a stream's next message only after the previous write has completed (`RetryingCall.sendNextChildMessage`).
+test('a busy process sends several renewals in each iteration of its event loop', async (t) => {
+  const rig = await startGrpc();
+  const remote = connectEtcd({ endpoints: [`127.0.0.1:${rig.port}`] });
+  t.after(async () => {
+    remote.close();
+    await rig.close();
+  });
+  await rig.api.leaseGrant({ id: 1n, ttlSeconds: 60 });
+  const renew = () => remote.api.leaseKeepAlive({ id: 1n });
+  await renew();
+
+  const renewals = 256;
+  const iterations = await countBusyIterations(() => Promise.all(Array.from({ length: renewals }, renew)));
+  assert.ok(iterations < renewals / 4, `${renewals} renewals took ${iterations} iterations`);
 });

@@ -17,10 +17,15 @@ import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
 type Renewal = WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>;
 type Call = ClientDuplexStream<{ readonly id: bigint }, Renewal>;
 
-/** Sends the keepalives of all leases over one stream per endpoint and credential. */
+/**
+ * Sends the keepalives of all leases over a few streams per endpoint and credential. One stream is enough until keepalives queue
+ * on it: grpc-js writes only one or two messages of a stream in each iteration of the event loop, and etcd serves a stream's requests in turn.
+ */
 export class KeepAlives {
   readonly #sender: CallSender;
-  readonly #streams = new Map<string, KeepAliveStream>();
+  /** The open streams by endpoint and credential, oldest first. */
+  readonly #groups = new Map<string, Set<KeepAliveStream>>();
+  #streamCount = 0;
   readonly #streamsMax: number;
 
   constructor(sender: CallSender, counts: ClientCounts = CLIENT_LIMITS) {
@@ -36,7 +41,7 @@ export class KeepAlives {
   }
 
   close(): void {
-    for (const stream of [...this.#streams.values()]) stream.close();
+    for (const group of this.#groups.values()) for (const stream of group) stream.close();
   }
 
   /**
@@ -46,7 +51,7 @@ export class KeepAlives {
   async #renewOn(channel: EndpointChannel, id: bigint, sending: Sending): Promise<Renewal> {
     const { clock } = this.#sender;
     const startMs = clock.nowMs();
-    const stream = this.#stream(channel, sending);
+    const stream = this.#chooseStream(channel, sending);
     if (stream === undefined) return channel.unary(METHODS.leaseKeepAlive, { id }, sending);
     try {
       return await channel.awaitRenewal(stream.renew(id, sending));
@@ -57,16 +62,33 @@ export class KeepAlives {
     }
   }
 
-  /** Returns `undefined` if too many other credentials have streams. */
-  #stream(channel: EndpointChannel, sending: Sending): KeepAliveStream | undefined {
+  /** Prefers the oldest stream, so that the others become idle after a burst. Returns `undefined` if other credentials have all streams. */
+  #chooseStream(channel: EndpointChannel, sending: Sending): KeepAliveStream | undefined {
     const { token, impersonate, requireLeader } = sending;
     const key = `${channel.endpoint.url} ${requireLeader} ${JSON.stringify(impersonate)} ${token ?? ''}`;
-    const open = this.#streams.get(key);
-    if (open) return open;
-    if (this.#streams.size >= this.#streamsMax) return undefined;
+    const group = this.#groups.get(key) ?? new Set();
+
+    let shortest: KeepAliveStream | undefined;
+    for (const stream of group) {
+      if (stream.size < CLIENT_LIMITS.keepAliveBacklog) return stream;
+      if (!shortest || stream.size < shortest.size) shortest = stream;
+    }
+
+    const hasRoom = group.size < CLIENT_LIMITS.keepAliveStreams && this.#streamCount < this.#streamsMax;
+    if (!hasRoom) return shortest;
     const call = channel.duplex(METHODS.leaseKeepAlive, { token, impersonate, requireLeader });
-    const stream = new KeepAliveStream(call, this.#sender.clock, () => this.#streams.delete(key));
-    this.#streams.set(key, stream);
+    return this.#addStream(key, group, call);
+  }
+
+  #addStream(key: string, group: Set<KeepAliveStream>, call: Call): KeepAliveStream {
+    const stream = new KeepAliveStream(call, this.#sender.clock, () => {
+      this.#streamCount--;
+      group.delete(stream);
+      if (group.size === 0) this.#groups.delete(key);
+    });
+    this.#streamCount++;
+    group.add(stream);
+    this.#groups.set(key, group);
     return stream;
   }
 }
@@ -88,6 +110,11 @@ class KeepAliveStream {
     stream.on('data', (answer: Renewal) => this.#take(answer));
     stream.on('error', (error: ServiceError) => this.#end(classifyFailure(error)));
     stream.on('end', () => this.#end(connectionDropped()));
+  }
+
+  /** The number of keepalives that await their responses. */
+  get size(): number {
+    return this.#size;
   }
 
   renew(id: bigint, { timeoutMs, signal }: Sending): Promise<Renewal> {

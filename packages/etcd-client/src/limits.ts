@@ -74,9 +74,12 @@ export const CLIENT_LIMITS = {
   catchUpPauseMs: 1_000,
   /** A keepalive stream is closed after this long without a request. */
   keepAliveIdleMs: 60_000,
+  /** When this many keepalives await a response on each stream of a credential, it gets another, up to `keepAliveStreams`. */
+  keepAliveBacklog: 8,
+  keepAliveStreams: 16,
   /** The most keepalives that can await a response on one stream. */
   keepAlivesInFlight: 50_000,
-  /** The most credentials that can have streams open at the same time. */
+  /** The most credentials that can have streams of watches at the same time, and the most streams of keepalives. */
   streamGroups: LIMITS.upstreamTokens.capacity,
 } as const;
 
