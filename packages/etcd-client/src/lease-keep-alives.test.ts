@@ -5,20 +5,41 @@ import { ManualClock } from '@muster/base/testing';
 import type { CallOptions } from '@muster/kv';
 import { startGrpc } from '../../etcd/test/grpc-harness.ts';
 import { KeepAlives } from './lease-keep-alives.ts';
-import { CLIENT_LIMITS } from './limits.ts';
+import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
 import { connectEtcd } from './remote-etcd.ts';
 
-test("streams that are open for many tokens do not fail another token's renewal", async () => {
+/** The member behind these keepalives answers single calls, but nothing on a stream. `streams` lists what each stream was sent. */
+function connectSilentMember(counts?: ClientCounts) {
+  const streams: unknown[][] = [];
   const channel = {
     endpoint: { url: 'http://member' },
-    duplex: () => Object.assign(new EventEmitter(), { write() {} }),
+    duplex() {
+      const sent: unknown[] = [];
+      streams.push(sent);
+      return Object.assign(new EventEmitter(), { write: (request: unknown) => sent.push(request) });
+    },
     unary: async () => ({ ttlSeconds: 7 }),
     awaitRenewal: (answer: unknown) => answer,
   };
   const attempt = (_: boolean, options: CallOptions, call: (...args: unknown[]) => unknown) =>
     call(channel, options);
+  return { keepAlives: new KeepAlives({ clock: new ManualClock(), attempt } as never, counts), streams };
+}
+
+test("one token's unanswered renewals spread evenly over a bounded number of streams", () => {
+  const { keepAlives, streams } = connectSilentMember();
+  const { keepAliveStreams } = CLIENT_LIMITS;
+  for (let i = 0; i < 100 * keepAliveStreams; i++) void keepAlives.renew(1n, { token: 'busy' });
+
+  assert.deepEqual(
+    streams.map((sent) => sent.length),
+    Array(keepAliveStreams).fill(100),
+  );
+});
+
+test("streams that are open for many tokens do not fail another token's renewal", async () => {
   for (const counts of [undefined, { watches: 1, streamGroups: 3 }]) {
-    const keepAlives = new KeepAlives({ clock: new ManualClock(), attempt } as never, counts);
+    const { keepAlives } = connectSilentMember(counts);
     for (let i = 0; i < (counts ?? CLIENT_LIMITS).streamGroups; i++)
       void keepAlives.renew(1n, { token: `${i}` });
     assert.equal((await keepAlives.renew(1n, { token: 'another' })).ttlSeconds, 7);

@@ -74,8 +74,9 @@ export const CLIENT_LIMITS = {
   catchUpPauseMs: 1_000,
   /** A keepalive stream is closed after this long without a request. */
   keepAliveIdleMs: 60_000,
-  /** When this many keepalives await a response on each stream of a credential, it gets another, up to `keepAliveStreams`. */
+  /** When this many keepalives await a response on each stream of a credential, the credential gets another stream. */
   keepAliveBacklog: 8,
+  /** The most keepalive streams that one credential has to one endpoint. */
   keepAliveStreams: 16,
   /** The most keepalives that can await a response on one stream. */
   keepAlivesInFlight: 50_000,
