@@ -191,15 +191,21 @@ describe('with users on', { concurrency: true }, () => {
     const service = 'rotated';
     Object.assign(process.env, listVariables(service));
     await using owner = connect({ logger });
+    // A gateway learns of a revocation later than a member does.
+    process.env.MUSTER_ENDPOINTS = gatewayUrl;
+    await using ownerAtGateway = connect({ logger });
     for (const name of Object.keys(listVariables(service))) delete process.env[name];
     await using shop = logIn('shop');
-    await owner.services.register({ name: service, id: 'a', url: await serve('a') });
+    await owner.services.register({ name: service, id: 'a', url: await serve('served') });
+    await ownerAtGateway.services.register({ name: service, id: 'c', url: await serve('served') });
 
     const declaration = putInstance({ service, id: 'b' }, { permanent: true });
     const { modRevision } = (await send(owner, declaration)).body;
     assert.equal((await send(owner, declaration)).body.modRevision, modRevision);
     const [{ loginId } = assert.fail()] = await list(service);
 
+    // This leaves an idle connection with the old key, as the other owner has.
+    await send(ownerAtGateway, listInstances({ service }));
     await musterd(`cert renew ${service} --new-key`);
     await using renewed = logIn(service);
     await send(renewed, declaration);
@@ -210,10 +216,10 @@ describe('with users on', { concurrency: true }, () => {
       answers.add(await call(shop, service));
       return (await admin.kv.get(`/muster/~logins/default/${service}/${loginId}`))?.value === '';
     });
-    assert.deepEqual([...answers], ['a']);
+    assert.deepEqual([...answers], ['served']);
     assert.deepEqual(
-      (await list(service)).map(({ status }) => status),
-      ['up', 'up'],
+      (await list(service)).map(({ id, status }) => `${id} ${status}`),
+      ['a up', 'b up', 'c up'],
     );
   });
 

@@ -28,6 +28,11 @@ export type Registrants = {
 const REVIEW_MS = 500;
 /** An owner with a new key has this long to register again before callers drop it. By default it renews every 5 s. */
 const GRACE_MS = 6000;
+/**
+ * Leased instances are deleted this many times during the grace period. Other servers learn of a revocation up to a second
+ * after the leader, and until then an owner's open connection registers again with the old key.
+ */
+const GRACE_ROUNDS = 2;
 const WRITES_AT_A_TIME = 32;
 const UNSAVED_MAX = 10_000;
 const DOWN = {
@@ -102,9 +107,11 @@ export class Revocations {
     if (ended.length === 0) return;
 
     // To callers this is an expiry, so an owner that has a new key registers again without losing a call.
-    for (const record of ended) await this.#withdrawAll(record, ({ lease }) => lease !== 0n);
-    await sleep(this.#context.clock, GRACE_MS, signal);
-    if (signal.aborted) return;
+    for (let round = 0; round < GRACE_ROUNDS; round++) {
+      for (const record of ended.filter(hasEnded)) await this.#withdrawAll(record, isLeased);
+      await sleep(this.#context.clock, GRACE_MS / GRACE_ROUNDS, signal);
+      if (signal.aborted) return;
+    }
 
     for (const { registrant, ...record } of ended.filter(hasEnded)) {
       await this.#withdrawAll(record, () => true);
@@ -128,7 +135,7 @@ export class Revocations {
   /** Deletes a leased instance. Nobody would bring a permanent instance back, so that stays listed as `down`. */
   async #withdraw(kv: KeyValue): Promise<void> {
     const { key } = kv;
-    if (kv.lease !== 0n) return this.#writeIfUnchanged(kv, toDelete(key));
+    if (isLeased(kv)) return this.#writeIfUnchanged(kv, toDelete(key));
 
     try {
       const put = { key, value: withMembers(kv.value, DOWN), ignoreLease: true };
@@ -164,4 +171,5 @@ export class Revocations {
   }
 }
 
+const isLeased = ({ lease }: KeyValue): boolean => lease !== 0n;
 const toDelete = (key: Uint8Array): RequestOp => ({ type: 'deleteRange', deleteRange: { key } });
