@@ -7,8 +7,16 @@ import { configOf } from './proxies.ts';
 
 export const CONSUL_GUIDE = new URL('../../docs/guide/consul.md', import.meta.url);
 
-/** These settings keep Traefik from calling its makers, and let it log its warnings. */
-const TEST_SETTINGS = 'global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\nlog:\n  level: WARN\n';
+/** These settings keep Traefik from calling its makers. It logs its warnings, and each failed request with the server that it chose. */
+const TEST_SETTINGS = `global:
+  checkNewVersion: false
+  sendAnonymousUsage: false
+log:
+  level: WARN
+accessLog:
+  filters:
+    statusCodes: ["500-599"]
+`;
 
 /**
  * Creates the guide's files for a Traefik that listens at `port` and follows Consul's API at `consulPort`, both on 127.0.0.1. Returns
