@@ -19,11 +19,12 @@ import { javaProgram } from '../../support/java.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { configOf } from '../../support/proxies.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 import { Link } from '../../support/sync.ts';
 import { CONSUL_GUIDE, prepareTraefik } from '../../support/traefik.ts';
 import { until } from '../../support/until.ts';
 import { addUser, enableAuth } from '../../support/users.ts';
-import { type Consumer, World } from './world.ts';
+import { type Consumer, SERVER_IDLE_MS, World } from './world.ts';
 
 const [traefikProgram, etcdProgram] = [condaProgram('traefik'), debianProgram('etcd')];
 const javaWatcher = javaProgram('ConsulWatcher');
@@ -184,6 +185,11 @@ describe('three members', { skip: !(traefikProgram && javaWatcher) && 'Traefik o
     for (let i = 0; i < 6; i++) assert.equal(await traefik.ask('POST'), 'running');
     for (const { registration } of [stopped, running]) await registration.close();
     await world.untilSeen([traefik], []);
+  });
+
+  // By default Traefik 3.7.1 keeps an idle connection for 90 s (`forwardingTimeouts.idleConnTimeout`).
+  test("with the guide's files, Traefik closes an idle connection before an instance would", async () => {
+    stressTimeLimit(await world.measureIdleTimeout(traefik), SERVER_IDLE_MS);
   });
 
   test('a rolling restart fails no request through Traefik', () =>

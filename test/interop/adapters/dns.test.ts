@@ -16,9 +16,10 @@ import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
 import { freePorts } from '../../support/ports.ts';
 import { configOf } from '../../support/proxies.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUser, enableAuth } from '../../support/users.ts';
-import { type Consumer, World } from './world.ts';
+import { type Consumer, SERVER_IDLE_MS, World } from './world.ts';
 
 const GUIDE = new URL('../../../docs/guide/dns.md', import.meta.url);
 const HOST = '127.0.0.1';
@@ -112,6 +113,13 @@ describe('DNS', { concurrency: true }, () => {
     await using world = await World.start({ flags });
     const calls = (await startProxies(t, world)).map(({ call }) => call);
     await world.rollingRestart(calls);
+  });
+
+  // By default HAProxy 2.6 keeps idle connections for many seconds (`pool-purge-delay`), and Caddy 2 for 2 minutes (`keepalive`).
+  test('HAProxy and Caddy close an idle connection before an instance would', { skip }, async (t) => {
+    await using world = await World.start({ flags });
+    for (const proxy of await startProxies(t, world))
+      stressTimeLimit(await world.measureIdleTimeout(proxy), SERVER_IDLE_MS);
   });
 
   const lacks = skipWithout('dig') || (etcd === undefined && 'needs etcd');

@@ -44,6 +44,8 @@ type Options = {
   readonly register?: Partial<RegisterOptions>;
 };
 
+/** gunicorn closes an idle connection after this time, and Node after 6 s. A POST that a proxy sends just then fails. */
+export const SERVER_IDLE_MS = 2000;
 const QUIET = { info() {}, warn() {} };
 const CALLERS = 4;
 const CALLS_PER_STEP = 50;
@@ -103,6 +105,25 @@ export class World implements AsyncDisposable {
   /** Waits until every consumer uses exactly these instances. */
   async untilSeen(consumers: readonly Consumer[], expected: readonly Instance[]): Promise<void> {
     await Promise.all(consumers.map((consumer) => until(() => this.#assertSees(consumer, expected))));
+  }
+
+  /** Resolves with the milliseconds for which a proxy keeps its idle connections to an instance. Rejects if it keeps them for long. */
+  async measureIdleTimeout(proxy: Consumer): Promise<number> {
+    await using server = createServer({ keepAliveTimeout: 0 }, (_, response) => response.end('idle'));
+    const open = new Set<Socket>();
+    server.on('connection', (socket) => open.add(socket.once('close', () => open.delete(socket))));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const { registration } = await this.add('idle', { url });
+
+    await until(async () => (await proxy.sees()).includes('idle'));
+    const idleSinceMs = performance.now();
+    await until(() => assert.equal(open.size, 0, `${proxy.name} keeps its idle connections`));
+    const idleMs = performance.now() - idleSinceMs;
+
+    await registration.close();
+    await this.untilSeen([proxy], []);
+    return idleMs;
   }
 
   /** Instances come, drain, die, reach zero and return, and the leader is killed on the way. It leaves none, and three members. */
