@@ -317,9 +317,7 @@ class Run {
     const sinceMs = Math.max(nowMs - BOUND.windowMs, (server as SimInstance).changedAtMs ?? 0);
     const times = [...(this.#badCalls.get(server.id) ?? []).filter((atMs) => atMs >= sinceMs), nowMs];
     this.#badCalls.set(server.id, times);
-    // A key stays with its instance until that is ejected, whereas other calls avoid one that is stalled.
-    const unnoticedMs = behaviour !== 'hung' ? 0 : this.#hasAffinity ? 2 * TIMEOUT_MS : 1_000;
-    const unnoticedCalls = (this.#perSecond * unnoticedMs) / 1000;
+    const unnoticedCalls = behaviour === 'hung' ? this.#countUnnoticedCalls(times) : 0;
     if (times.length > BOUND[behaviour] + unnoticedCalls + this.#countSearchCalls())
       this.#fail('unbounded', `${server.id} is ${behaviour}, and got ${times.length} calls`);
   }
@@ -329,6 +327,18 @@ class Run {
     // The registration of a dead instance may outlast the heir of its port, and then the heir's answers keep it as a suspect.
     const isOutlasted = listed.includes(url) || (this.#expired.get(url) ?? 0) > leftAtMs;
     return leftAtMs < beganMs && !isOutlasted;
+  }
+
+  /**
+   * Returns how many of the calls at `times` a hung instance may get before the caller can tell. Calls avoid a stalled instance after a
+   * second. But a key stays with its instance until that is ejected, which takes two timeouts, and calls come in bursts.
+   */
+  #countUnnoticedCalls(times: readonly number[]): number {
+    if (!this.#hasAffinity) return this.#perSecond;
+
+    const countWithinTimeout = (fromMs: number) =>
+      times.filter((atMs) => atMs >= fromMs && atMs < fromMs + TIMEOUT_MS).length;
+    return 2 * Math.max(...times.map(countWithinTimeout));
   }
 
   #countSearchCalls(): number {
