@@ -9,7 +9,7 @@ import type { Dispatcher } from 'undici';
 import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
 import { CONSECUTIVE_FAILURES } from '../../../../packages/calls/src/pick/outlier-detection.ts';
 import { SILENT_LOGGER } from '../../../../packages/sdk/src/core/events.ts';
-import { BURST_PAUSE_MS } from '../../../../packages/sdk/src/core/limits.ts';
+import { BURST_PAUSE_MS, SUBSCRIBE_BACKOFF } from '../../../../packages/sdk/src/core/limits.ts';
 import { MemberCheck } from '../../../../packages/sdk/src/node/discovery/member-check.ts';
 import {
   createWithdrawalTest,
@@ -127,6 +127,8 @@ class Run {
   readonly #revoked = new Map<string, number>();
   /** When the caller was refused its list, and when it got a list again. */
   #refused = { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.NEGATIVE_INFINITY };
+  /** The time at which the caller last heard that its subscription has ended. */
+  #endedAtMs = Number.NEGATIVE_INFINITY;
   /** The store of the caller's latest socket. */
   #epoch = '';
   readonly #view: PermittedView;
@@ -265,6 +267,8 @@ class Run {
     if (!isReachable || refusal || interruptedAtMs > beganMs - NEWS.reconnectMs) return;
     // What a member sends when it resumes is a burst, of which a view may take a part late.
     if (resumedAtMs > beganMs - 2 * BURST_PAUSE_MS) return;
+    // A frozen member may deliver a refusal long after it has been lifted, and the caller then backs off.
+    if (this.#endedAtMs > beganMs - SUBSCRIBE_BACKOFF.maxMs) return;
     // After a slow welcome a caller is patient with its member, so that a fleet does not add connections to an overloaded registry.
     if (this.#registry.hasWelcomedLate && this.#registry.hasFrozenMember) return;
     // Each host that is gone takes a tenth of the call's time, and so does the wait for their load.
@@ -371,6 +375,7 @@ class Run {
   #onFrame(frame: ServerFrame): void {
     const nowMs = this.#clock.nowMs();
     if (frame.t === 'welcome') this.#epoch = frame.epoch;
+    if (frame.t === 'end') this.#endedAtMs = nowMs;
     if (frame.t === 'subd') this.#refused.toMs = Math.min(this.#refused.toMs, nowMs);
     if (frame.t === 'routing')
       for (const loginId of frame.services[0]?.revoked?.logins ?? [])
