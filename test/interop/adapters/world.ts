@@ -14,7 +14,13 @@ import { callRest } from '../../support/reports.ts';
 import { until } from '../../support/until.ts';
 
 /** The server of one instance. `stop` lets running calls finish, and `kill` does not. */
-export type Served = { readonly port: number; stop(): Promise<void>; kill(): void };
+export type Served = {
+  readonly port: number;
+  stop(): Promise<void>;
+  kill(): void;
+  /** Returns the number of open connections. */
+  countConnections?(): number;
+};
 
 export type Instance = Served & {
   readonly id: string;
@@ -107,18 +113,14 @@ export class World implements AsyncDisposable {
     await Promise.all(consumers.map((consumer) => until(() => this.#assertSees(consumer, expected))));
   }
 
-  /** Resolves with the milliseconds for which a proxy keeps its idle connections to an instance. Rejects if it keeps them for long. */
+  /** Resolves with the milliseconds for which a proxy keeps its idle connections to an instance. Rejects after the time limit of `until`. */
   async measureIdleTimeout(proxy: Consumer): Promise<number> {
-    await using server = createServer({ keepAliveTimeout: 0 }, (_, response) => response.end('idle'));
-    const open = new Set<Socket>();
-    server.on('connection', (socket) => open.add(socket.once('close', () => open.delete(socket))));
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const { registration } = await this.add('idle', { url });
+    const { registration, countConnections } = await this.add('idle');
+    assert.ok(countConnections, 'only the default server counts its connections');
 
     await until(async () => (await proxy.sees()).includes('idle'));
     const idleSinceMs = performance.now();
-    await until(() => assert.equal(open.size, 0, `${proxy.name} keeps its idle connections`));
+    await until(() => assert.equal(countConnections(), 0, `${proxy.name} keeps its idle connections`));
     const idleMs = performance.now() - idleSinceMs;
 
     await registration.close();
@@ -310,5 +312,6 @@ async function serveId(id: string, host: string): Promise<Served> {
       await once(server.close(), 'close');
     },
     kill: () => server.close().closeAllConnections(),
+    countConnections: () => sockets.filter((socket) => !socket.closed).length,
   };
 }

@@ -31,7 +31,9 @@ function setup(t: TestContext) {
   });
 
   let hasDroppedLogin = false;
-  const warn = (_: unknown, message: string) => (hasDroppedLogin ||= message.startsWith('a login has ended'));
+  const warn = (_: unknown, message: string): void => {
+    if (message.startsWith('a login has ended')) hasDroppedLogin = true;
+  };
   const log = { debug() {}, info() {}, warn };
   const registry: Registry = new Registry({ api, clock, prng: new Prng(1), log, registrants });
   registry.routing.follow(t.signal);
