@@ -196,7 +196,7 @@ export class Balancer {
     return target;
   }
 
-  /** Gives one call of an instance that keeps failing to the nearest instance that is not known to fail too. */
+  /** Gives one call of an instance that keeps failing to the nearest instance that is not known to fail too, or else to an ejected one. */
   #compare(failing: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
     failing.detector.needsComparison = false;
     const tests: Accepts[] = [
@@ -204,7 +204,16 @@ export class Balancer {
       (other) => other.detector.isUntriedBeside(failing.detector, 'success'),
       (other) => other.detector.isUntriedBeside(failing.detector, 'comparison'),
     ];
-    return this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs) ?? failing;
+    // An ejected instance may have recovered, and its ejection can last minutes.
+    const testsIfEjected = tests.map((test) => (other: Target) => test(other) && !other.isStalled(nowMs));
+    const target =
+      this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs) ??
+      this.#search(subset, testsIfEjected, ['failing'], affinity, nowMs);
+    if (!target) return failing;
+
+    // This choice has no `candidates`, so that load probes cannot give the call back to a failing instance.
+    this.last = { target, why: () => `a comparison with ${failing.instance.id}, which keeps failing` };
+    return target;
   }
 
   /** Chooses the instance that has issued a session, whatever its weight and its errors, unless it is out of service or ejected as down. */

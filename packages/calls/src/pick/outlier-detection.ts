@@ -69,6 +69,8 @@ export class OutlierDetector {
   /** The moving average of errors per request, now and at the last error. It holds for the `kind` of the recent errors. */
   #errorRate = 0;
   readonly #lastError = { rate: 0, atMs: 0, kind: {} as RequestKind };
+  /** The time at which the latest request with an error was sent. A timeout ends long after that. */
+  #lastErrorSentMs = 0;
   /** The number of requests in a row that have failed without good headers. */
   #failures = 0;
   /** Broken responses are counted separately, because the good headers of the next response reset `#failures`. */
@@ -96,6 +98,7 @@ export class OutlierDetector {
     // An earlier spell of requests that failed everywhere does not add up with the next.
     if (this.#wasExcused && nowMs - this.#lastError.atMs > ERROR_DECAY_MS) this.#ownFailures = 0;
     this.#updateErrorRate(weighError(outcome), nowMs, kind, isOwn);
+    if (outcome !== 'success') this.#lastErrorSentMs = Math.max(this.#lastErrorSentMs, sinceMs);
     if (!isError(outcome) || isThrottled(status)) return this.#recover(sinceMs, nowMs);
 
     this.lastFailure = status;
@@ -142,9 +145,9 @@ export class OutlierDetector {
     return rate && rate * Math.exp((atMs - nowMs) / ERROR_DECAY_MS);
   }
 
-  /** Whether this instance has had no error while `other` was failing, since the last success or comparison of `other`. */
+  /** Whether this instance has failed no request that was sent while `other` was failing, since the last success or comparison of `other`. */
   isUntriedBeside(other: OutlierDetector, since: 'success' | 'comparison'): boolean {
-    return this.#lastError.atMs < other.#failingSinceMs[since];
+    return this.#lastErrorSentMs < other.#failingSinceMs[since];
   }
 
   #updateErrorRate(error: number, nowMs: number, kind: RequestKind, isOwn: boolean): void {
