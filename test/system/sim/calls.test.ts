@@ -21,6 +21,7 @@ for (const [seed, what] of [
   [1663317, 'a revoked server gets no calls after a wipe by the registration that had its port'],
   [800021571, 'an instance that has a new key and has outlived a wipe is retained when it expires'],
   [5763, 'a caller whose login had expired leaves a member that has frozen meanwhile'],
+  [700054678, 'load probes do not move calls to an idle instance that fails all of them'],
 ] as const)
   test(what, async () => assert.equal((await runCallsSeed(seed)).violation, undefined));
 

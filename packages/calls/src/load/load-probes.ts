@@ -166,8 +166,10 @@ export class LoadProbes {
     const errorRateMax = chosen.errorRate(nowMs) * ERRORS_TOLERATED.times + ERRORS_TOLERATED.plus;
     const drawn: Target[] = [];
     const asked: Probed[] = [];
+    // An instance that fails every call at once reports the least load.
     const accepts = (target: Target) =>
       target.instance.loadProbes === true &&
+      !target.detector.isFailing &&
       !drawn.includes(target) &&
       target.errorRate(nowMs) <= errorRateMax;
     // If the subset is full, an idle member of it replaces the drawn instance. A member that this caller keeps busy would be a poor choice.
