@@ -129,6 +129,8 @@ class Run {
   #refused = { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.NEGATIVE_INFINITY };
   /** The time at which the caller last heard that its subscription has ended. */
   #endedAtMs = Number.NEGATIVE_INFINITY;
+  /** The time at which the caller's latest subscription was accepted. */
+  #subscribedAtMs = Number.NEGATIVE_INFINITY;
   /** The store of the caller's latest socket. */
   #epoch = '';
   readonly #view: PermittedView;
@@ -220,6 +222,7 @@ class Run {
     const kills = isKiller ? 0 : undefined;
     const call: SimCall = { method, beganMs, healthy, listed, findable, received: 0, kills };
     const path = `/${this.calls.push(call) - 1}${fault ? `/${fault}` : ''}`;
+    if (fault) this.#badOperations.add(`${method} ${fault}`);
     const late = () => Object.assign(new Error('the call timed out'), { name: 'TimeoutError' });
     let abort: ((reason: Error) => void) | undefined;
     let state: 'open' | 'late' | 'ended' = 'open';
@@ -234,7 +237,7 @@ class Run {
       state = 'ended';
       clock.cancel(timer);
       // An instance that is the first to fail three operations, and gets no others, cannot be told from a bad one.
-      if (fault && this.#badOperations.add(`${method} ${fault}`).size < 3) this.#checkBlame();
+      if (fault && this.#badOperations.size < 3) this.#checkBlame();
     };
     const handler = {
       onConnect: (given: (reason: Error) => void) => (state === 'late' ? given(late()) : (abort = given)),
@@ -271,6 +274,8 @@ class Run {
     if (this.#endedAtMs > beganMs - SUBSCRIBE_BACKOFF.maxMs) return;
     // After a slow welcome a caller is patient with its member, so that a fleet does not add connections to an overloaded registry.
     if (this.#registry.hasWelcomedLate && this.#registry.hasFrozenMember) return;
+    // For the same reason, only heartbeats notice a member that freezes between its welcome and its snapshot.
+    if (isCatchingUp(this.#view) && this.#registry.hasFrozenMember) return;
     // Each host that is gone takes a tenth of the call's time, and so does the wait for their load.
     const goneMax = this.#fleet.instances[0]?.waitMs ? 4 : 5;
     if ([...this.#network.ports.values()].filter((port) => port === 'vanished').length > goneMax) return;
@@ -367,8 +372,9 @@ class Run {
     const isRevoked = this.#seenLogins.has(loginId) && toldAtMs < beganMs;
     // A caller that has never seen the heir's registration cannot know that the port has changed hands.
     const isMistaken = isHeir && (listed.includes(url) || !this.#known.has(id));
-    // What a member sends when it resumes is a burst, of which a view may take the deletion late.
-    const isInBurst = this.#registry.resumedAtMs > beganMs - 2 * BURST_PAUSE_MS;
+    // What a member or a subscription sends when it resumes is a burst, of which a view may take the deletion late.
+    const burstAtMs = Math.max(this.#registry.resumedAtMs, this.#subscribedAtMs);
+    const isInBurst = burstAtMs > beganMs - 2 * BURST_PAUSE_MS;
     if (isRevoked && !isMistaken && !isInBurst) this.#fail('revoked', `${id} got a call`);
   }
 
@@ -376,6 +382,7 @@ class Run {
     const nowMs = this.#clock.nowMs();
     if (frame.t === 'welcome') this.#epoch = frame.epoch;
     if (frame.t === 'end') this.#endedAtMs = nowMs;
+    if (frame.t === 'subd') this.#subscribedAtMs = nowMs;
     if (frame.t === 'subd') this.#refused.toMs = Math.min(this.#refused.toMs, nowMs);
     if (frame.t === 'routing')
       for (const loginId of frame.services[0]?.revoked?.logins ?? [])
