@@ -124,7 +124,9 @@ test('a route handler recognizes the error for a missing service', async () => {
 
 test('a server component calls by name for each request', async (t) => {
   let calls = 0;
-  await instance(t, 'orders', (seen) => `${seen} ${++calls}`);
+  await instance(t, 'orders', (seen) => (seen.startsWith('GET') ? `${seen} ${++calls}` : seen));
+  // The server has just found the service empty, and trusts that view until its watch reports the instance.
+  await until(async () => (await order()).ok);
   for (const expected of [/GET \/cart 1/, /GET \/cart 2/])
     assert.match(await (await fetch(`${web.url}/cart`)).text(), expected);
 });
