@@ -170,7 +170,8 @@ export class Balancer {
     // A failing instance now and then yields a call, which shows whether the others fail too.
     const isDown = first.isDown(nowMs, kind);
     const mayCompare = first.detector.needsComparison && !(isDown && first.wasEjected);
-    if (mayCompare && first.errorRate(nowMs, kind) > 0) return this.#compare(first, subset, affinity, nowMs);
+    if (mayCompare && first.errorRate(nowMs, kind) > 0)
+      return this.#compare(first, subset, affinity, kind, nowMs);
 
     // An instance that is down is replaced from a wider subset, except for a trial of whether it has recovered.
     const target = isDown ? this.#widen(first, subset, affinity, nowMs) : first;
@@ -197,18 +198,25 @@ export class Balancer {
   }
 
   /** Gives one call of an instance that keeps failing to the nearest instance that is not known to fail too, or else to an ejected one. */
-  #compare(failing: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
+  #compare(
+    failing: Target,
+    subset: Subset,
+    affinity: string | undefined,
+    kind: RequestKind | undefined,
+    nowMs: number,
+  ): Target {
     failing.detector.needsComparison = false;
-    const tests: Accepts[] = [
+    const preferences: Accepts[] = [
       (other) => !other.detector.lastFailure,
       (other) => other.detector.isUntriedBeside(failing.detector, 'success'),
       (other) => other.detector.isUntriedBeside(failing.detector, 'comparison'),
     ];
-    // An ejected instance may have recovered, and its ejection can last minutes.
-    const testsIfEjected = tests.map((test) => (other: Target) => test(other) && !other.isStalled(nowMs));
+    // An instance that hangs has no failure until its first timeout.
+    const tests = preferences.map((test) => (other: Target) => test(other) && !other.isStalled(nowMs, kind));
     const target =
       this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs) ??
-      this.#search(subset, testsIfEjected, ['failing'], affinity, nowMs);
+      // An ejected instance may have recovered, and its ejection can last minutes.
+      this.#search(subset, tests, ['failing'], affinity, nowMs);
     if (!target) return failing;
 
     // This choice has no `candidates`, so that load probes cannot give the call back to a failing instance.
