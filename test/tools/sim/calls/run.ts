@@ -262,9 +262,7 @@ class Run {
   #onFailure({ received, healthy, findable, beganMs }: SimCall, error: Error): void {
     if (received > 0 || beganMs <= this.#refused.toMs) return;
     const isStillHealthy = (one: SimInstance) => isHealthy(one) && (one.changedAtMs ?? 0) <= beganMs;
-    // A caller that has missed an instance's new key knows that instance only by the revoked one.
-    const seemsRevoked = ({ id }: SimInstance) => this.#revoked.has(this.#known.get(id) ?? '');
-    const missed = healthy.find((one) => isStillHealthy(one) && !seemsRevoked(one));
+    const missed = healthy.find((one) => isStillHealthy(one) && !this.#seemsRevoked(one));
     if (missed) this.#fail('unsent', `${error.message}, although ${missed.id} is healthy`);
     const { isReachable, refusal, interruptedAtMs, resumedAtMs } = this.#registry;
     if (!isReachable || refusal || interruptedAtMs > beganMs - NEWS.reconnectMs) return;
@@ -321,7 +319,7 @@ class Run {
     if (readFault(path) === 'reset') this.#resetters.add(server);
     if (readFault(path)) this.#badRequestAtMs.set(server, nowMs);
     const { behaviour } = server;
-    const hasChoice = call.healthy.some((one) => this.#looksHealthy(one, nowMs));
+    const hasChoice = call.healthy.some((one) => this.#looksHealthy(one, nowMs) && !this.#seemsRevoked(one));
     if (behaviour === 'healthy' || behaviour === 'unready' || !hasChoice || readFault(path)) return;
     const sinceMs = Math.max(nowMs - BOUND.windowMs, (server as SimInstance).changedAtMs ?? 0);
     const times = [...(this.#badCalls.get(server.id) ?? []).filter((atMs) => atMs >= sinceMs), nowMs];
@@ -360,6 +358,11 @@ class Run {
     return (
       isHealthy(instance) && instance.changedAtMs === undefined && nowMs - badRequestAtMs > COMPARISON_MS
     );
+  }
+
+  /** A caller that has missed an instance's new key knows that instance only by the revoked one. */
+  #seemsRevoked({ id }: SimInstance): boolean {
+    return this.#revoked.has(this.#known.get(id) ?? '');
   }
 
   #checkLogins({ beganMs, listed }: SimCall, { id, url, loginId }: SimInstance): void {
