@@ -95,8 +95,9 @@ export class OutlierDetector {
   ): boolean {
     if (outcome === 'unfinished') return false;
 
-    // An earlier spell of requests that failed everywhere does not add up with the next.
-    if (this.#wasExcused && nowMs - this.#lastError.atMs > ERROR_DECAY_MS) this.#ownFailures = 0;
+    // An earlier spell of requests that failed everywhere does not add up with the next. A spell that led to an ejection does.
+    const isNewSpell = this.#wasExcused && nowMs - this.#lastError.atMs > ERROR_DECAY_MS;
+    if (isNewSpell && this.#ejection.count === 0) this.#ownFailures = 0;
     this.#updateErrorRate(weighError(outcome), nowMs, kind, isOwn);
     if (outcome !== 'success') this.#lastErrorSentMs = Math.max(this.#lastErrorSentMs, sinceMs);
     if (!isError(outcome) || isThrottled(status)) return this.#recover(sinceMs, nowMs);
