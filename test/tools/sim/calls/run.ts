@@ -325,7 +325,9 @@ class Run {
     const times = [...(this.#badCalls.get(server.id) ?? []).filter((atMs) => atMs >= sinceMs), nowMs];
     this.#badCalls.set(server.id, times);
     const unnoticedCalls = behaviour === 'hung' ? this.#countUnnoticedCalls(times) : 0;
-    if (times.length > BOUND[behaviour] + unnoticedCalls + this.#countSearchCalls())
+    // The caller judges a server that has inherited a port once for its own registration, and once for its predecessor's.
+    const registrations = Math.max(1, call.listed.filter((listedUrl) => listedUrl === url).length);
+    if (times.length > registrations * BOUND[behaviour] + unnoticedCalls + this.#countSearchCalls())
       this.#fail('unbounded', `${server.id} is ${behaviour}, and got ${times.length} calls`);
   }
 
