@@ -136,7 +136,12 @@ test('a lagging subscription whose history is compacted away gets a snapshot', a
   const watcher = await Watcher.open(server.port);
   watcher.send({ t: 'sub', id: 'x', sel: kv('k'), credit: 2 });
   await watcher.next('subd');
-  for (let i = 0; i < 9000; i++) await put(server, 'k', String(i));
+  // The credit is used up first. A feed that held the rest of a batch would send that before the gap.
+  for (let i = 0; i < 2; i++) {
+    await put(server, 'k', String(i));
+    await watcher.next('ev');
+  }
+  for (let i = 2; i < 9000; i++) await put(server, 'k', String(i));
   await watcher.find('lag');
   await server.api.compact({ revision: 8990 });
   watcher.send({ t: 'ack', id: 'x', rev: 3 });
