@@ -60,7 +60,6 @@ const OVERRIDDEN_BY = {
   'maglev-filter': /maglev/,
   'maglev-inlining': /maglev/,
   'maglev-destroy-on-background': /maglev/,
-  'maglev-build-code-on-background': /maglev/,
   'max-inlined-bytecode-size-cumulative': /inlin/,
   'concurrent-maglev-max-threads': /maglev/,
   'turbo-filter': /-turbo/,
@@ -117,7 +116,6 @@ function limitCompilers(): void {
   setFlag('concurrent-maglev-max-threads', 1);
   setFlag('concurrent-turbofan-max-threads', 1);
   setFlag('maglev-destroy-on-background', false);
-  setFlag('maglev-build-code-on-background', false);
 
   // A compilation needs memory for all the code that it inlines.
   setFlag('maglev-inlining', false);
