@@ -153,6 +153,9 @@ test('a killed instance fails only calls that must not be repeated, and gets non
     // Connections that break together count as one failure, so the caller may only avoid the instance at first.
     // The caller ejects the instance when it tries the instance again and is refused.
     await until(() => !listCalledUrls().includes(killedUrl));
+    // Calls that picked the instance before its ejection may still be connecting.
+    const findKilled = () => view.explain().instances.find(({ instance }) => instance.url === killedUrl);
+    await until(() => !findKilled()?.inFlight);
     const ghost = createServer(({ method, url }, response) => {
       asked.push(`${method} ${url}`);
       response.end();
