@@ -213,10 +213,9 @@ export class Balancer {
     ];
     // An instance that hangs has no failure until its first timeout.
     const tests = preferences.map((test) => (other: Target) => test(other) && !other.isStalled(nowMs, kind));
-    const target =
-      this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs) ??
-      // An ejected instance may have recovered, and its ejection can last minutes.
-      this.#search(subset, tests, ['failing'], affinity, nowMs);
+    const standIn = this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs);
+    // An ejected instance may have recovered, and its ejection can last minutes.
+    const target = standIn ?? this.#search(subset, tests, ['failing'], affinity, nowMs);
     if (!target) return failing;
 
     // This choice has no `candidates`, so that load probes cannot give the call back to a failing instance.

@@ -387,8 +387,10 @@ class Run {
     const nowMs = this.#clock.nowMs();
     if (frame.t === 'welcome') this.#epoch = frame.epoch;
     if (frame.t === 'end') this.#endedAtMs = nowMs;
-    if (frame.t === 'subd') this.#subscribedAtMs = nowMs;
-    if (frame.t === 'subd') this.#refused.toMs = Math.min(this.#refused.toMs, nowMs);
+    if (frame.t === 'subd') {
+      this.#subscribedAtMs = nowMs;
+      this.#refused.toMs = Math.min(this.#refused.toMs, nowMs);
+    }
     if (frame.t === 'routing')
       for (const loginId of frame.services[0]?.revoked?.logins ?? [])
         this.#revoked.set(loginId, this.#revoked.get(loginId) ?? nowMs);

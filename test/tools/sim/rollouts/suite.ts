@@ -36,7 +36,7 @@ export function testRollouts(count: number): void {
     t.diagnostic(`${missed.length} of ${count} were promoted`);
 
     // Calls that hang on the old version can hide the smallest defect, which slows a tenth of an operation's bodies.
-    // That happens in about one world of a thousand. The limit leaves room for chance, since any change of the balancer draws anew.
+    // That happens in about one world of a thousand. The limit leaves room for chance, because a change of the balancer changes the random numbers.
     const areSmallest = missed.every(({ seed }) => drawChange(seed).defect?.part === 0.1);
     assert.ok(areSmallest && missed.length <= count / 400, JSON.stringify(missed, null, 2));
   });
