@@ -24,6 +24,11 @@ for (const [seed, what] of [
   [700054678, 'load probes do not move calls to an idle instance that fails all of them'],
   [900061401, 'a failing instance is compared with a healthy one, and not again and again with a hung one'],
   [300040448, 'an instance that still hangs after its ejection is ejected again, and loses its keys'],
+  [
+    900051265,
+    'a call that connects to a vanished host goes on looking while only draining instances are left',
+  ],
+  [900086438, 'a call that connects to a vanished host goes on looking when the retry budget is spent'],
 ] as const)
   test(what, async () => assert.equal((await runCallsSeed(seed)).violation, undefined));
 

@@ -129,7 +129,7 @@ export abstract class Call implements RoutedRequest {
   /** The instances that were last tried again, for another protocol and for another check of their certificate. */
   #secondChances: { protocol?: Target; trust?: Target } | undefined;
   #wait: Wait | undefined;
-  /** An attempt that is slow to connect. If the source reports another instance, the call connects to that instance too. */
+  /** An attempt that is slow to connect, while the call looks for another instance to connect to. */
   #slow: Attempt | undefined;
 
   constructor(scheme: Scheme, method: string, path: string, affinity: string | undefined) {
@@ -432,32 +432,52 @@ export abstract class Call implements RoutedRequest {
     if (!next || (wasSent && !this.#service.budget.spend()))
       next = this.#leaveCluster() ? this.#next() : undefined;
     if (!next) return false;
-    this.#send(next);
+    this.#sendNext(next);
     return true;
   }
 
+  /** Sends the request to an instance that `#next` has returned. */
+  #sendNext(next: Target): void {
+    if (next.isEjected(this.#service.clock.nowMs())) this.#ejectedTried++;
+    this.#send(next);
+  }
+
   /**
-   * Starts a second attempt beside an attempt that is slow to connect, because a host that is gone ignores attempts to connect. The
-   * second attempt goes to an instance that is not serving only if the slow instance is in another cluster, whose link may be cut.
+   * Starts a second attempt beside an attempt that is slow to connect, because a host that is gone ignores attempts to connect. If no
+   * instance can take the second attempt yet, or the retry budget is spent, the call keeps looking while the slow attempt lasts.
    */
   connectToAnother(): void {
     const slow = this.#attempts.at(-1);
     // Another instance would not know the session, so its issuer gets the full time to connect.
     if (!slow || (slow.target.hash === this.session?.issuer && !slow.target.wasEjected)) return;
 
-    this.#service.refresh();
+    const isFirstLook = this.#slow !== slow;
+    if (isFirstLook) this.#service.refresh();
+    if (this.#sendBeside(slow)) return;
+
+    this.#slow = slow;
+    this.#wait = this.#service.connectTimer.start(this, this.#service.clock.nowMs());
+    if (isFirstLook) this.#awaitInstances(() => this.#slow === slow && this.#sendBeside(slow));
+  }
+
+  /**
+   * Returns whether a second attempt has begun. The second attempt goes to an instance that is not serving only if the slow instance is
+   * in another cluster, whose link may be cut.
+   */
+  #sendBeside({ target: slow }: Attempt): boolean {
     const next = this.#next();
+    if (!next) return false;
+
     const nowMs = this.#service.clock.nowMs();
-    const { isRemote } = slow.target;
-    if (!next || (isRemote && !next.isRemote ? next.isEjected(nowMs) : !isServing(next.instance))) {
-      this.#slow = slow;
-      this.#awaitInstances(() => this.#slow === slow && this.connectToAnother());
-      return;
-    }
+    const isSuitable = slow.isRemote && !next.isRemote ? !next.isEjected(nowMs) : isServing(next.instance);
+    if (!isSuitable) return false;
 
     // The budget protects a service that is slow to accept connections. A slow connection to an ejected or stalled instance is no sign of that.
-    const isFree = slow.target.errorRate(nowMs) === 1 || (isRemote && this.#tried.length <= REMOTE_TRIES);
-    if (isFree || this.#service.budget.spend()) this.#send(next);
+    const isFree = slow.errorRate(nowMs) === 1 || (slow.isRemote && this.#tried.length <= REMOTE_TRIES);
+    if (!isFree && !this.#service.budget.spend()) return false;
+
+    this.#sendNext(next);
+    return true;
   }
 
   #hasServingLeft(failed: Target): boolean {
@@ -478,10 +498,8 @@ export abstract class Call implements RoutedRequest {
   #next(): Target | undefined {
     if (this.isBodyLost) return undefined;
     const next = this.#choose(this.#onlyRemote);
-    if (!next?.isEjected(this.#service.clock.nowMs())) return next;
-
-    this.#ejectedTried++;
-    return this.#ejectedTried <= EJECTED_TRIED_MAX ? next : undefined;
+    const mayTryEjected = this.#ejectedTried < EJECTED_TRIED_MAX;
+    return mayTryEjected || !next?.isEjected(this.#service.clock.nowMs()) ? next : undefined;
   }
 }
 
