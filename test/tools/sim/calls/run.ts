@@ -117,6 +117,8 @@ class Run {
   readonly #expired = new Map<string | undefined, number>();
   /** The times of the recent calls to each instance while it was bad. */
   readonly #badCalls = new Map<string, number[]>();
+  /** The revision at which each id has registered, as the caller last heard it. */
+  readonly #createRevisions = new Map<string, number>();
   readonly #badOperations = new Set<string>();
   readonly #resetters = new Set<Server>();
   /** The time at which each server last got a request that fails everywhere. */
@@ -404,14 +406,19 @@ class Run {
 
   #onChange({ added, changed, removed }: Diff): void {
     // A new registration may be a new process, which gets a fresh start.
-    for (const { id, status, loginId } of [...added, ...changed.map(({ after }) => after)]) {
+    for (const { id, status, loginId, createRevision } of [...added, ...changed.map(({ after }) => after)]) {
       this.#badCalls.delete(id);
+      this.#createRevisions.set(id, createRevision);
       this.#seenLogins.add(loginId);
       if (status === 'up') this.#known.set(id, loginId);
     }
-    for (const { instance, reason } of removed)
+    for (const { instance, reason } of removed) {
+      // A view reports no change if a wiped store has the same instance again, so only its removal shows the new registration.
+      if (instance.createRevision !== this.#createRevisions.get(instance.id))
+        this.#badCalls.delete(instance.id);
       if (reason === 'deregistered') this.#deregistered.set(instance.id, this.#clock.nowMs());
       else if (reason === 'expired') this.#expired.set(instance.url, this.#clock.nowMs());
+    }
   }
 
   #fail(invariant: Invariant, text: string): void {
