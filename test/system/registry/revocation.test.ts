@@ -98,6 +98,14 @@ const call = (client: Client, service: string): Promise<string> =>
 const awaitAnswer = (client: Client, service: string, expected: string) =>
   until(async () => assert.equal(await call(client, service), expected));
 
+/** A member begins to follow expiries about a second after its start, and does not learn of earlier ones. */
+const awaitExpiriesFollowed = () =>
+  until(async () => {
+    await register(admin, 'first', 'a');
+    await expire('first', 'a');
+    assert.equal(await countInDns('first'), 1);
+  });
+
 before(async () => {
   await musterd('init cluster --hosts 127.0.0.1');
   const [dnsPort, plainPort, tlsPort] = await freePorts(3);
@@ -130,6 +138,7 @@ before(async () => {
     `--token-key=${toFile('admin', 'client-key.pem')}`,
   ]);
   await gateway.start();
+  await awaitExpiriesFollowed();
 });
 
 after(() => Promise.all([admin?.close(), cluster?.close(), gateway?.stop('SIGKILL')]));
