@@ -382,7 +382,9 @@ class Run {
     // What a member or a subscription sends when it resumes is a burst, of which a view may take the deletion late.
     const burstAtMs = Math.max(this.#registry.resumedAtMs, this.#subscribedAtMs);
     const isInBurst = burstAtMs > beganMs - 2 * BURST_PAUSE_MS;
-    if (isRevoked && !isMistaken && !isInBurst) this.#fail('revoked', `${id} got a call`);
+    // A subscription that ends in the middle of such a burst never brings the deletion.
+    const lacksDeletion = isInBurst || (this.#endedAtMs > this.#subscribedAtMs && listed.includes(url));
+    if (isRevoked && !isMistaken && !lacksDeletion) this.#fail('revoked', `${id} got a call`);
   }
 
   #onFrame(frame: ServerFrame): void {
