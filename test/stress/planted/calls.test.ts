@@ -10,7 +10,7 @@ const script = fileURLToPath(new URL('../../tools/sim/calls/main.ts', import.met
 /** These bugs show late, so their search begins at the seed that found them. If the simulator changes, it only takes longer. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'blocked-loop-goes-unnoticed': 380,
-  'call-does-not-wait-for-news': 100,
+  'call-does-not-wait-for-news': 1259,
   'small-instance-takes-all': 440,
   'timeout-is-no-failure': 174,
 };
