@@ -127,6 +127,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
     this.sender = new Sender(this.writer);
     this.control = new ControlFrameLimiter({
       bytesSent: () => this.writer.totalBytes,
+      dataFramesSent: () => this.sender.dataFrames,
       nowMs: () => performance.now(),
       dataBytesMin: options.dataBytesMin,
       streamFrameBurst: options.streamFrameBurst,

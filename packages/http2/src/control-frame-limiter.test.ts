@@ -15,11 +15,16 @@ const ENHANCE_YOUR_CALM = 11;
 function send(
   times: number,
   frames: readonly Buffer[],
-  next: (on: { sent: number; ms: number }) => void,
+  next: (on: { sent: number; dataFrames: number; ms: number }) => void,
   openedMs?: number,
 ) {
-  const on = { sent: 0, ms: 0 };
-  const control = new ControlFrameLimiter({ dataBytesMin: 5, bytesSent: () => on.sent, nowMs: () => on.ms });
+  const on = { sent: 0, dataFrames: 0, ms: 0 };
+  const control = new ControlFrameLimiter({
+    dataBytesMin: 5,
+    bytesSent: () => on.sent,
+    dataFramesSent: () => on.dataFrames,
+    nowMs: () => on.ms,
+  });
   const reader = new FrameReader('server');
   reader.push(HTTP2_PREFACE);
   try {
@@ -68,12 +73,23 @@ describe('frames that only manage a connection', () => {
     assert.deepEqual(leaving, [], 'thousands of watches that end together');
   });
 
+  it('may answer each DATA frame, however short, but only a few times', () => {
+    const sendOneByte = (on: { sent: number; dataFrames: number }) => {
+      on.sent += http2Frame(TYPE.data, 0, 1, Buffer.alloc(1)).length;
+      on.dataFrames++;
+    };
+
+    assert.deepEqual(send(5000, [WIDEN, WIDEN, PING], sendOneByte), []);
+    assert.deepEqual(send(5000, Array(5).fill(PING), sendOneByte), [ENHANCE_YOUR_CALM]);
+  });
+
   it('may come on streams in one burst every ten seconds, where that is allowed', () => {
     let nowMs = 0;
     const control = new ControlFrameLimiter({
       dataBytesMin: 1,
       streamFrameBurst: 5000,
       bytesSent: () => 0,
+      dataFramesSent: () => 0,
       nowMs: () => nowMs,
     });
     const reset = { type: TYPE.reset, flags: 0, streamId: 1, payload: Buffer.alloc(4) };

@@ -4,13 +4,12 @@ import { ConnectionError, Flag, FRAME_HEADER_BYTES, type Frame, FrameType, Http2
 const FRAMES_MAX = 1000;
 /** More frames are allowed if each burst takes at least this long. */
 const WITHIN_MS = 1000;
-/**
- * A peer also earns one frame for this many bytes that it receives. Some clients answer each DATA frame with two
- * window updates and a ping, and the shortest watch event has about 40 bytes.
- */
+/** A peer earns this many frames for each DATA frame, however short, because it may answer with two window updates and a ping. */
+const FRAMES_PER_DATA = 3;
+/** A peer also earns one frame for this many bytes that it receives, because it may widen its windows for each piece that it reads. */
 const RECEIVED_BYTES = 8;
-/** This much credit carries over, because a peer's frames may lag or cancel thousands of streams at once. */
-const CREDIT_BYTES_MAX = 128 * 1024;
+/** This many earned frames carry over, because a peer's frames may lag or cancel thousands of streams at once. */
+const CREDIT_MAX = 16 * 1024;
 /** Settings weigh more, because a normal peer sends only a few, and each may concern every open stream. */
 const SETTINGS_WEIGHT = 20;
 const STREAMS_PER_WEIGHT = 250;
@@ -25,6 +24,7 @@ type LimitedConnection = {
   /** This many frames on streams are not counted in each period. The default is 0. */
   readonly streamFrameBurst?: number | undefined;
   bytesSent(): number;
+  dataFramesSent(): number;
   nowMs(): number;
 };
 
@@ -37,8 +37,8 @@ export class ControlFrameLimiter {
   #frames = 0;
   #answerBytes = 0;
   #sinceMs: number;
-  #sentBefore = 0;
-  #creditBytes = 0;
+  #earnedBefore = 0;
+  #credit = 0;
   #burstFramesLeft = 0;
   #burstSinceMs = Number.NEGATIVE_INFINITY;
 
@@ -95,16 +95,24 @@ export class ControlFrameLimiter {
     this.#frames += frames;
     this.#answerBytes += answerBytes;
     if (this.#frames < FRAMES_MAX) return;
+
     const nowMs = this.#connection.nowMs();
-    const sent = this.#connection.bytesSent();
-    const received = this.#creditBytes + sent - this.#sentBefore - this.#answerBytes;
-    const left = received - this.#frames * RECEIVED_BYTES;
+    const earned = this.#countEarnedFrames();
+    const newlyEarned = earned - this.#earnedBefore - this.#answerBytes / RECEIVED_BYTES;
+    const left = this.#credit + newlyEarned - this.#frames;
     if (nowMs - this.#sinceMs < WITHIN_MS && left < 0)
       throw new ConnectionError(Http2Code.ENHANCE_YOUR_CALM, 'too many control frames or malformed requests');
+
     this.#frames = 0;
     this.#answerBytes = 0;
     this.#sinceMs = nowMs;
-    this.#sentBefore = sent;
-    this.#creditBytes = Math.min(Math.max(left, 0), CREDIT_BYTES_MAX);
+    this.#earnedBefore = earned;
+    this.#credit = Math.min(Math.max(left, 0), CREDIT_MAX);
+  }
+
+  /** Returns how many frames the peer has earned by all that this side has sent. */
+  #countEarnedFrames(): number {
+    const connection = this.#connection;
+    return connection.dataFramesSent() * FRAMES_PER_DATA + connection.bytesSent() / RECEIVED_BYTES;
   }
 }

@@ -13,6 +13,8 @@ export class Sender {
   window = WINDOW_DEFAULT;
   /** The peer's SETTINGS_INITIAL_WINDOW_SIZE. */
   initialStreamWindow = WINDOW_DEFAULT;
+  /** The number of frames so far that have carried a piece of a body. */
+  dataFrames = 0;
   readonly writer: FrameWriter;
   readonly #waiting = new Set<Waiter>();
   #scheduled = false;
@@ -37,6 +39,7 @@ export class Sender {
     const length = Math.min(data.length, streamWindow, this.window, PAYLOAD_BYTES_MAX);
     this.window -= length;
     if (this.window === 0) this.#blockedAtMs = performance.now();
+    this.dataFrames++;
     this.writer.write(FrameType.DATA, 0, streamId, length === data.length ? data : data.subarray(0, length));
     return length;
   }

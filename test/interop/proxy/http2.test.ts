@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { Child } from '../../support/child.ts';
 import { goProgram } from '../../support/go.ts';
 import { runH2spec } from '../../support/h2spec.ts';
@@ -40,15 +40,21 @@ const ORCA_CONFIG = '{"loadBalancingConfig":[{"test_backend_metrics_load_balance
 const stage = setUpStage(['--upstream', 'interop', '--upstream', 'pages']);
 const client = goProgram('grpc-interop-client-1.83.2');
 const server = goProgram('grpc-interop-server-1.83.2');
+const caller = goProgram('proxy-caller');
 const h2spec = goProgram('h2spec');
 
-test("grpc-go's interoperability cases pass", { skip: !client || !server, timeout: 120_000 }, async (t) => {
+/** Starts grpc-go's server as the instance of `interop`, and resolves once the proxy reaches that server. */
+async function startInteropServer(t: TestContext): Promise<void> {
   const [port] = (await freePorts(1)) as [number];
   const instance = new Child(server as string, [`--port=${port}`]);
   t.after(() => instance.stop('SIGKILL'));
   await instance.ready(() => once(connect(port, '127.0.0.1').resume().end(), 'close'));
   await register(stage.muster, 'interop', `grpc://127.0.0.1:${port}`);
   await instance.ready(async () => assert.equal((await stage.call('HTTP/2', 'interop.muster')).status, 415));
+}
+
+test("grpc-go's interoperability cases pass", { skip: !client || !server, timeout: 120_000 }, async (t) => {
+  await startInteropServer(t);
 
   const address = ['--server_host=127.0.0.1', `--server_port=${stage.proxy.findUpstream('interop')}`];
   for (const name of IS_STRESS ? [...CASES, ...TIMED_CASES] : CASES) {
@@ -60,6 +66,16 @@ test("grpc-go's interoperability cases pass", { skip: !client || !server, timeou
       assert.equal(await run.exited, 'exit code 0', run.output);
     });
   }
+});
+
+// On both sides, grpc-go 1.83.2 answers data with a window update and a ping (`handleData` in its package `internal/transport`).
+test('the pings of grpc-go during tiny messages are no flood', { skip: !caller || !server }, async (t) => {
+  await startInteropServer(t);
+
+  const run = new Child(caller as string, [], { env: NO_PROXY_VARIABLES, stdin: 'pipe' });
+  run.process.stdin?.end(`grpc-go-ping-pong 127.0.0.1:${stage.proxy.findUpstream('interop')}\n`);
+  await once(run.process, 'close');
+  assert.equal(run.output, '3000 rounds\n');
 });
 
 // h2spec opens all 10,000 streams that the proxy allows, and waits only a few seconds for each answer.

@@ -40,8 +40,37 @@ func callGRPC(target string) (answer string, err error) {
 	return answer, err
 }
 
+// Exchanges messages of two bytes with grpc-go's interoperability server, each after the answer to the one before.
+func playPingPong(target string) (string, error) {
+	const rounds = 3000
+	// This is a StreamingOutputCallRequest for one response without a payload.
+	request := "\x12\x00"
+
+	channel, err := grpc.NewClient(target, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		return "", err
+	}
+	defer channel.Close()
+
+	duplex := &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
+	method := "/grpc.testing.TestService/FullDuplexCall"
+	stream, err := channel.NewStream(context.Background(), duplex, method, grpc.ForceCodec(text{}), grpc.CallContentSubtype("proto"))
+	if err != nil {
+		return "", err
+	}
+
+	for i := 0; i < rounds; i++ {
+		// If sending fails, receiving gives the reason.
+		_ = stream.SendMsg(&request)
+		if err := stream.RecvMsg(new(string)); err != nil {
+			return "", err
+		}
+	}
+	return fmt.Sprint(rounds, " rounds"), nil
+}
+
 func main() {
-	clients := map[string]func(string) (string, error){"net/http": callHTTP, "grpc-go": callGRPC}
+	clients := map[string]func(string) (string, error){"net/http": callHTTP, "grpc-go": callGRPC, "grpc-go-ping-pong": playPingPong}
 	for {
 		var client, target string
 		if _, err := fmt.Scanln(&client, &target); err != nil {
