@@ -22,7 +22,6 @@ for (const [seed, what] of [
   [800021571, 'an instance that has a new key and has outlived a wipe is retained when it expires'],
   [5763, 'a caller whose login had expired leaves a member that has frozen meanwhile'],
   [700054678, 'load probes do not move calls to an idle instance that fails all of them'],
-  [900061401, 'a failing instance is compared with a healthy one, and not again and again with a hung one'],
   [300040448, 'an instance that still hangs after its ejection is ejected again, and loses its keys'],
   [
     900051265,

@@ -64,3 +64,22 @@ test('load probes have no other instance to which they could move a comparison',
   assert.equal(balancer.last?.why(), 'a comparison with broken, which keeps failing');
   assert.equal(balancer.last?.candidates, undefined);
 });
+
+test('a failing instance is not compared with a stalled one, although that has had no failure yet', () => {
+  const { clock, balancer, healthy, broken } = createPair();
+  balancer.set({ ...broken.instance, id: 'hung', url: 'http://hung' });
+  const hung = balancer.get('s/hung') as Target;
+  balancer.record(healthy, { status: '500', sinceMs: 0 });
+  clock.advance(1);
+  for (let i = 0; i <= CONSECUTIVE_FAILURES; i++) balancer.record(broken, { status: '500', sinceMs: 1 });
+  clock.advance(60_000);
+
+  for (let i = 0; i < 3; i++) {
+    clock.advance(200);
+    hung.requestStarted(clock.nowMs());
+  }
+
+  for (let i = 0; i < 100 && broken.detector.needsComparison; i++) balancer.choose();
+  assert.equal(balancer.last?.why(), 'a comparison with broken, which keeps failing');
+  assert.equal(balancer.last?.target.instance.id, 'healthy');
+});

@@ -72,9 +72,10 @@ const TIMEOUT_MS = 2_500;
 const BOUND = { windowMs: 30_000, hung: 12, failing: 20, flaky: 70 } as const;
 /**
  * While nothing succeeds, a caller tries one more instance after each round of failures. `BOUND` covers that search among `covered` bad
- * instances, and each further one may cost another round.
+ * instances, and each further one may cost another round. A hung instance looks merely slow until it is stalled, which may take
+ * `hungRounds` more.
  */
-const SEARCH = { covered: 3, callsPerRound: CONSECUTIVE_FAILURES + 1 } as const;
+const SEARCH = { covered: 3, hungRounds: 2, callsPerRound: CONSECUTIVE_FAILURES + 1 } as const;
 /** A healthy instance that has failed a bad request looks no better than a bad instance, until the caller has had this long to compare them. */
 const COMPARISON_MS = 2_000;
 /** A caller has learned of an instance after `listedMs`, and has found its way back to the registry after `reconnectMs`. */
@@ -117,6 +118,8 @@ class Run {
   readonly #expired = new Map<string | undefined, number>();
   /** The times of the recent calls to each instance while it was bad. */
   readonly #badCalls = new Map<string, number[]>();
+  /** The times at which the caller compared a failing instance with one that hung. */
+  readonly #hungComparisons: number[] = [];
   /** The revision at which each id has registered, as the caller last heard it. */
   readonly #createRevisions = new Map<string, number>();
   readonly #badOperations = new Set<string>();
@@ -321,6 +324,7 @@ class Run {
     if (readFault(path) === 'reset') this.#resetters.add(server);
     if (readFault(path)) this.#badRequestAtMs.set(server, nowMs);
     const { behaviour } = server;
+    if (behaviour === 'hung' && this.#isComparing()) this.#hungComparisons.push(nowMs);
     const hasChoice = call.healthy.some((one) => this.#looksHealthy(one, nowMs) && !this.#seemsRevoked(one));
     if (behaviour === 'healthy' || behaviour === 'unready' || !hasChoice || readFault(path)) return;
     const sinceMs = Math.max(nowMs - BOUND.windowMs, (server as SimInstance).changedAtMs ?? 0);
@@ -329,7 +333,7 @@ class Run {
     const unnoticedCalls = behaviour === 'hung' ? this.#countUnnoticedCalls(times) : 0;
     // The caller judges a server that has inherited a port once for its own registration, and once for its predecessor's.
     const registrations = Math.max(1, call.listed.filter((listedUrl) => listedUrl === url).length);
-    if (times.length > registrations * BOUND[behaviour] + unnoticedCalls + this.#countSearchCalls())
+    if (times.length > registrations * BOUND[behaviour] + unnoticedCalls + this.#countSearchCalls(sinceMs))
       this.#fail('unbounded', `${server.id} is ${behaviour}, and got ${times.length} calls`);
   }
 
@@ -352,9 +356,16 @@ class Run {
     return 2 * Math.max(...times.map(countWithinTimeout));
   }
 
-  #countSearchCalls(): number {
+  #isComparing(): boolean {
+    return this.#service.explain().last?.why.startsWith('a comparison') === true;
+  }
+
+  #countSearchCalls(sinceMs: number): number {
     const bad = this.#fleet.instances.filter((one) => one.state === 'up' && one.behaviour !== 'healthy');
-    return Math.max(0, bad.length - SEARCH.covered) * SEARCH.callsPerRound;
+    const furtherRounds = Math.max(0, bad.length - SEARCH.covered);
+    const unanswered = this.#hungComparisons.filter((atMs) => atMs >= sinceMs);
+    const hungRounds = Math.min(unanswered.length, SEARCH.hungRounds);
+    return (furtherRounds + hungRounds) * SEARCH.callsPerRound;
   }
 
   #looksHealthy(instance: SimInstance, nowMs: number): boolean {
