@@ -5,7 +5,7 @@ export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-error
 export { DedicatedConnection } from './attempt/dedicated-connection.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
 export { closeAfterGrace, type DrainListener, STREAMS_MS } from './attempt/drains.ts';
-export { getErrorCode, mayBeIdleClose } from './attempt/failure.ts';
+export { getErrorCode, isConnectionLost } from './attempt/failure.ts';
 export { TrafficMeter } from './attempt/traffic-meter.ts';
 export { isUndiciTraced } from './attempt/undici-tracers.ts';
 export { closeWebSockets, GOING_AWAY } from './attempt/websockets.ts';

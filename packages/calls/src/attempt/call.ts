@@ -17,7 +17,7 @@ import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
 import type { DedicatedConnection } from './dedicated-connection.ts';
 import type { DrainListener, Drains } from './drains.ts';
-import { getErrorCode, isConnectionFull, mayBeIdleClose, type Retry } from './failure.ts';
+import { getErrorCode, isConnectionFull, isConnectionLost, type Retry } from './failure.ts';
 import { isAssetMissing, isFingerprinted } from './pages.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
@@ -124,7 +124,7 @@ export abstract class Call implements RoutedRequest {
   #search: 'running' | 'over' | undefined;
   /** The value of `isRandom` at the first attempt. */
   #wasRandom = false;
-  /** An instance that closed an idle connection under this request. It may get the request again, over a new connection. */
+  /** An instance that closed the connection under this request. It may get the request again, over a new connection. */
   #hungUp: Target | undefined;
   /** The instances that were last tried again, for another protocol and for another check of their certificate. */
   #secondChances: { protocol?: Target; trust?: Target } | undefined;
@@ -339,7 +339,7 @@ export abstract class Call implements RoutedRequest {
 
   #repeatAfterPause(failed: Attempt, error: Error): void {
     // A healthy instance that only needs a new connection is a better choice than a draining or critical instance.
-    const needsNewConnection = mayBeIdleClose(error) || isConnectionFull(error);
+    const needsNewConnection = isConnectionLost(error) || isConnectionFull(error);
     if (!failed.wasCutOff && needsNewConnection && !this.#hasServingLeft(failed.target)) {
       this.#tried = this.#tried.filter((target) => target !== failed.target);
       this.#hungUp = failed.target;
@@ -365,7 +365,9 @@ export abstract class Call implements RoutedRequest {
     const giveUp = (remark: string) =>
       this.#giveUp(Object.assign(new Error(`${error.message || getErrorCode(error)}${remark}`), error));
 
-    const mayWait = !wasSent && !this.isBodyLost && !(error instanceof MusterError);
+    // A retry waits only if a new request would wait too, as after the crash of the only instance.
+    const lacksInstance = !wasSent || this.#isServiceEmpty();
+    const mayWait = lacksInstance && !this.isBodyLost && !(error instanceof MusterError);
     const isQueued = mayWait && this.#service.waitQueue.add(this, this.#refused.length > 0, retry, giveUp);
     return this.#awaitInstances(() => isQueued || resume()) || isQueued;
   }
@@ -483,6 +485,11 @@ export abstract class Call implements RoutedRequest {
   #hasServingLeft(failed: Target): boolean {
     const next = failed.hash === this.session?.issuer ? undefined : this.#next();
     return next !== undefined && isServing(next.instance) && (failed.isRemote || !next.isRemote);
+  }
+
+  /** Whether no instance can be called, not even one that the request has tried. */
+  #isServiceEmpty(): boolean {
+    return this.#service.choose({ scheme: this.scheme, subset: this.#subset, not: NONE }) === undefined;
   }
 
   #choose(onlyRemote: boolean): Target | undefined {

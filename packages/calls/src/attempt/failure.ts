@@ -20,6 +20,8 @@ const INVALID_BODY_NAMES: ReadonlySet<unknown> = new Set(['TypeError', 'NotReada
  * EADDRNOTAVAIL does count, because it depends on the destination: there is no local address or port for it.
  */
 const LOCAL_RESOURCE_CODES: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOBUFS']);
+/** These errors mean that the server has closed or reset the connection. */
+const LOST_CONNECTION_CODES: ReadonlySet<unknown> = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET']);
 /** The codes of undici's `bodyTimeout`, and of the timeouts of libraries such as axios. */
 const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDOUT']);
 
@@ -169,10 +171,6 @@ export function getErrorCode(error: unknown): unknown {
 export const isConnectionFull = (error: unknown): boolean =>
   (error as { rstCode?: unknown } | null | undefined)?.rstCode === Http2Code.ENHANCE_YOUR_CALM;
 
-/** Whether the server may have closed the connection as idle just as the request arrived. undici's error shows if the connection was new. */
-export function mayBeIdleClose(error: unknown): boolean {
-  const { code, socket } = (error ?? {}) as { code?: unknown; socket?: { bytesRead?: number } };
-  return (
-    code === 'ECONNRESET' || code === 'EPIPE' || (code === 'UND_ERR_SOCKET' && Boolean(socket?.bytesRead))
-  );
-}
+/** Whether the server has closed or reset the connection. It may have found the connection idle just as the request arrived, or it may have crashed. */
+export const isConnectionLost = (error: unknown): boolean =>
+  LOST_CONNECTION_CODES.has((error as { code?: unknown } | null | undefined)?.code);

@@ -71,6 +71,54 @@ test('calls wait for an instance that has just gone down, but not for one that s
   assert.match(String(await call(1, 0)), /its status is down\)$/);
 });
 
+/** The only instance closes the connection under the first request, and then refuses connections. Its successor answers. */
+function createCrashingPool(bytesRead: number) {
+  const clock = new ManualClock();
+  const source = createFixedSource('orders', [{ url: 'http://crashing', id: 'a' }]);
+  const closed = Object.assign(new Error('closed'), { code: 'UND_ERR_SOCKET', socket: { bytesRead } });
+  const refusal = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
+  const outcomes: string[] = [];
+  let hasCrashed = false;
+  const respond = (origin: string, handler: LegacyHandler) => {
+    if (origin === 'http://crashing' && hasCrashed) return handler.onError(refusal);
+    handler.onConnect?.(() => {});
+    if (hasCrashed) return void outcomes.push('received by the successor');
+    hasCrashed = true;
+    handler.onError(closed);
+  };
+  const openPool = (origin: string) => ({
+    dispatch: (_: unknown, handler: unknown) => {
+      clock.schedule(1, () => respond(origin, handler as LegacyHandler));
+      return true;
+    },
+    close() {},
+  });
+  const pool = new ServicePool('orders', source, { clock, waits: true, openPool });
+  const [crashing] = source.all as [Instance];
+
+  /** Sends a request, lets the supervisor report the crash after `reportMs`, and returns what became of the request. */
+  return async (method: string, reportMs: number) => {
+    pool.dispatch(
+      { method, path: '/' },
+      { onConnect() {}, onError: ({ message }) => outcomes.push(message) },
+    );
+    clock.advance(reportMs);
+    source.apply({ changed: [{ after: { ...crashing, status: 'down' } }] });
+    clock.advance(1_000);
+    source.apply({ added: [{ ...crashing, id: 'b', url: 'http://successor' }] });
+    clock.advance(100);
+    await undefined;
+    return outcomes;
+  };
+}
+
+for (const [connection, bytesRead] of Object.entries({ new: 0, reused: 100 }))
+  for (const reportMs of [5, 200])
+    test(`a GET on a ${connection} connection waits for the successor of the only instance, whose crash is known after ${reportMs} ms`, async () => {
+      assert.deepEqual(await createCrashingPool(bytesRead)('GET', reportMs), ['received by the successor']);
+      assert.deepEqual(await createCrashingPool(bytesRead)('POST', reportMs), ['closed']);
+    });
+
 test('calls wait a minute for an instance whose check never passes, and then fail at once', async () => {
   const { call, list } = createPool();
   list({ url: 'http://a', health: 'critical' });

@@ -1,7 +1,7 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
-import { type Attempt, Call, isIdempotent, mayBeIdleClose, readHeader, type Scheme } from '@muster/calls';
+import { type Attempt, Call, isConnectionLost, isIdempotent, readHeader, type Scheme } from '@muster/calls';
 import { abridgeForCloseReason } from '../../calls/close-reason.ts';
 import { bindToLane } from '../../process/lane-context.ts';
 import { failRequest } from '../../process/private-names.ts';
@@ -97,7 +97,7 @@ export class AgentCall extends Call {
   /** Returns whether a copy has taken the request's place, which reports the error if it cannot be sent. */
   #retry(attempt: Attempt, error: Error): boolean {
     const { reusedSocket, socket, destroyed } = this.#request;
-    const isHangUp = !destroyed && isCausedByPeer(socket, error) && mayBeIdleClose(error);
+    const isHangUp = !destroyed && isCausedByPeer(socket, error) && isConnectionLost(error);
     const copy =
       isHangUp &&
       (reusedSocket || this.canLeaveCluster()) &&
