@@ -20,6 +20,7 @@ const NEWEST_LACKS: Target['lacks'] = {
 const LACKS: Target['lacks'] = {
   'watch-negative-start-refused': '3.4 creates the watch, then cancels it with compact_revision -1',
   'watch-back-pressure': 'the server and the sockets between buffer: when the sink is full is not seen there',
+  'progress-behind-events': '3.4 up to 3.4.24 can tell progress before the events that it covers',
   'watch-future-progress': '3.4 tells progress below a future start',
   'tombstone-kept-at-compaction': '3.4 up to 3.4.33 removes a delete at the compact revision at once',
   hashkv: '3.4 has no /v3/maintenance/hashkv',

@@ -16,6 +16,7 @@ import type {
 /** What some target cannot do; a case that needs it is skipped there, with the target's reason. */
 type Feature =
   | 'progress-request'
+  | 'progress-behind-events'
   | 'watch-back-pressure'
   | 'watch-nothing-held'
   | 'one-member'

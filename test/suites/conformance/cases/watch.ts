@@ -306,7 +306,7 @@ add('watches end one by one', async (c) => {
 
 add(
   'progress on request comes behind all events up to its revision',
-  { needs: ['progress-request'] },
+  { needs: ['progress-request', 'progress-behind-events'] },
   async (c) => {
     const watched = await c.watch(c.all);
     watched.handle.requestProgress();
