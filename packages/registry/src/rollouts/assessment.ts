@@ -5,7 +5,7 @@ import type { Findings, Sample } from './analysis.ts';
 import { type BaselineFault, findBaselineFault, omitRepairedOperations } from './baseline.ts';
 import type { Capacity } from './capacity.ts';
 import { type Comparison, compare, compareAnswers, countByCohort, countCalls, sum } from './comparison.ts';
-import { boundExcess, computeRate, type Table, weighEvidence } from './sequential-test.ts';
+import { boundExcess, type Table, weighEvidence } from './sequential-test.ts';
 
 /** The default, as for `progressDeadlineSeconds` in Kubernetes. */
 export const DEADLINE_SECONDS = 600;
@@ -133,8 +133,7 @@ function isWorse({ evidence, isClear, table, aspect }: Comparison, tests: number
 
 /** A comparison's `evidence` excuses an ejection that may be left over from a common outage. That excuse ends at the deadline. */
 function hasKeptFailing(table: Table): boolean {
-  const excess = computeRate(table.canary) - computeRate(table.baseline);
-  return excess >= MARGIN && Math.exp(weighEvidence(table)) >= EVIDENCE.strong;
+  return boundExcess(table) >= MARGIN && Math.exp(weighEvidence(table)) >= EVIDENCE.strong;
 }
 
 /** A very busy visitor stays with one version, whatever the share. Returns the factor by which such visitors raise the new version's load. */

@@ -30,6 +30,10 @@ export function testRollouts(count: number): void {
     );
   });
 
+  test('a version is rolled back at the deadline if its defect has struck a little less than a tenth', () => {
+    assert.equal(simulateRollout(drawWorld(763, true), 763).state, 'rolled-back');
+  });
+
   test('a version that has slow bodies or answers differently is rolled back', (t) => {
     const runs = Array.from({ length: count }, (_, i) => simulateRollout(drawChange(i + 1), i + 1));
     const missed = runs.filter(({ state, calls }) => state === 'promoted' && calls >= CALLS_MIN);
