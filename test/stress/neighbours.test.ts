@@ -6,7 +6,12 @@ import { after, before, describe, test } from 'node:test';
 import { portsInARow } from '../support/ports.ts';
 import { type Cluster, startCluster } from '../tools/bench/servers.ts';
 import { SHORT } from '../tools/neighbours/data.ts';
-import { MEASURED, measuredMuster, takeLongestTurn } from '../tools/neighbours/iterations.ts';
+import {
+  type LongestTurn,
+  MEASURED,
+  measuredMuster,
+  takeLongestTurn,
+} from '../tools/neighbours/iterations.ts';
 import { SCENARIOS } from '../tools/neighbours/scenarios.ts';
 import { Stage } from '../tools/neighbours/stage.ts';
 
@@ -14,32 +19,38 @@ const TURN_MS_MAX = 50;
 const PLAY_MS = 600;
 /** A leader and one follower run all the code that three members do. */
 const MEMBERS = 2;
-/** A long step of the product comes back in every attempt, while an unlucky garbage collection does not. */
+/** A long step of the product comes back in every attempt, while a hiccup of the machine does not. */
 const ATTEMPTS = 3;
 
-test('a turn that computes for too long is seen, and one that waits is not', async (t) => {
+test('a turn that computes for too long is seen, and one that waits or collects garbage is not', async (t) => {
   const script = `
     const cpuMs = () => (process.threadCpuUsage().user + process.threadCpuUsage().system) / 1000;
+    globalThis.objects = Array.from({ length: 3_000_000 }, (_, index) => ({ index }));
+    gc();
     process.on('message', (what) => {
+      if (what === 'collect') for (const end = cpuMs() + ${2 * TURN_MS_MAX}; cpuMs() < end; ) gc();
       if (what === 'wait') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${2 * TURN_MS_MAX});
-      if (what === 'compute') for (const end = cpuMs() + ${TURN_MS_MAX + 1}; cpuMs() < end; );
+      if (what === 'compute') for (const end = cpuMs() + ${1.5 * TURN_MS_MAX}; cpuMs() < end; );
       process.send('done');
     });`;
-  const child = spawn(process.execPath, [MEASURED, '-e', script], {
+  const child = spawn(process.execPath, [MEASURED, '--expose-gc', '-e', script], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
   t.after(() => child.kill());
-  const turnOf = async (what: string): Promise<number> => {
+  const turnOf = async (what: string): Promise<LongestTurn> => {
     child.send(what);
     await once(child, 'message');
     return takeLongestTurn(child.pid as number);
   };
   await turnOf('start');
-  assert.ok((await turnOf('compute')) > TURN_MS_MAX);
-  assert.ok((await turnOf('wait')) < TURN_MS_MAX);
+  assert.ok((await turnOf('compute')).workMs > TURN_MS_MAX);
+  assert.ok((await turnOf('wait')).cpuMs < TURN_MS_MAX);
+  const collecting = await turnOf('collect');
+  assert.ok(collecting.cpuMs > TURN_MS_MAX);
+  assert.ok(collecting.workMs < TURN_MS_MAX);
 });
 
-describe(`no turn takes more than ${TURN_MS_MAX} ms of CPU time`, () => {
+describe(`no turn works for more than ${TURN_MS_MAX} ms of CPU time`, () => {
   let cluster: Cluster;
   let stage: Stage;
   before(async () => {
@@ -53,11 +64,11 @@ describe(`no turn takes more than ${TURN_MS_MAX} ms of CPU time`, () => {
       const turns: number[] = [];
       while (turns.length < ATTEMPTS && turns.every((ms) => ms > TURN_MS_MAX)) {
         await stage.prepare(scenario);
-        turns.push(Math.ceil((await stage.play(scenario, PLAY_MS)) as number));
+        const { cpuMs, workMs } = (await stage.play(scenario, PLAY_MS)) as LongestTurn;
+        turns.push(Math.ceil(workMs));
+        t.diagnostic(`the longest turn took ${Math.ceil(cpuMs)} ms, and the longest work ${turns.at(-1)} ms`);
       }
-      const said = `the longest turn took ${turns.join(', then ')} ms`;
-      assert.ok(Math.min(...turns) <= TURN_MS_MAX, said);
-      t.diagnostic(said);
+      assert.ok(Math.min(...turns) <= TURN_MS_MAX, `the longest work took ${turns.join(', then ')} ms`);
     });
   }
 });

@@ -12,7 +12,15 @@ export function measuredMuster(): Program {
   return { ...program, args: [MEASURED, ...program.args] };
 }
 
-/** Returns the member's longest iteration since the previous call, in ms of CPU time. Rejects if the member has ended. */
-export async function takeLongestTurn(pid: number): Promise<number> {
-  return JSON.parse(await text(connect(`\0muster-turns-${pid}`))) as number;
+/** The longest iteration of an event loop, by two measures of its thread's CPU time. */
+export type LongestTurn = {
+  /** All CPU time, which is what other clients wait for. */
+  readonly cpuMs: number;
+  /** The CPU time without full garbage collections and page faults, which no slicing of work can shorten. */
+  readonly workMs: number;
+};
+
+/** Returns the member's longest iteration since the previous call. Rejects if the member has ended. */
+export async function takeLongestTurn(pid: number): Promise<LongestTurn> {
+  return JSON.parse(await text(connect(`\0muster-turns-${pid}`))) as LongestTurn;
 }

@@ -83,7 +83,7 @@ async function measure(program: Program, scenario: Scenario, options: Options): 
     const peakBytes = stopWatching();
     const waits = await stopVictim();
     if (played.status === 'rejected') throw played.reason;
-    const turnMs = played.value;
+    const turnMs = played.value?.cpuMs;
     return { waits, turnMs, peakBytes, leaderChanges: (await leaderChanges(cluster)) - changesBefore };
   } finally {
     await cluster.close();

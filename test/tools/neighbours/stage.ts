@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Cluster, leaderOf } from '../bench/servers.ts';
 import { Neighbour } from './client.ts';
 import { type Data, type Size, users } from './data.ts';
-import { takeLongestTurn } from './iterations.ts';
+import { type LongestTurn, takeLongestTurn } from './iterations.ts';
 import type { Scenario } from './scenarios.ts';
 
 /** A scenario that has not been served after this many ms fails. */
@@ -36,9 +36,9 @@ export class Stage {
 
   /**
    * Plays the scenario against the leader for `ms`, and further until it has been served. Rejects if it never is. Returns
-   * the longest iteration of any member meanwhile, in ms of CPU time, or `undefined` if the members are etcd's.
+   * the longest iteration of any member meanwhile, or `undefined` if the members are etcd's.
    */
-  async play(scenario: Scenario, ms: number): Promise<number | undefined> {
+  async play(scenario: Scenario, ms: number): Promise<LongestTurn | undefined> {
     await this.#takeLongestTurn();
     const client = new Neighbour(this.#port);
     const failed = scenario.run(client, this.#size).then(() => new Promise<never>(() => {}));
@@ -53,8 +53,12 @@ export class Stage {
     }
   }
 
-  async #takeLongestTurn(): Promise<number | undefined> {
+  async #takeLongestTurn(): Promise<LongestTurn | undefined> {
     if (!this.#cluster.program.hasV1) return undefined;
-    return Math.max(...(await Promise.all(this.#cluster.nodes.map(({ pid }) => takeLongestTurn(pid)))));
+    const turns = await Promise.all(this.#cluster.nodes.map(({ pid }) => takeLongestTurn(pid)));
+    return {
+      cpuMs: Math.max(...turns.map(({ cpuMs }) => cpuMs)),
+      workMs: Math.max(...turns.map(({ workMs }) => workMs)),
+    };
   }
 }
