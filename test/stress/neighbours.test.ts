@@ -16,11 +16,21 @@ import { SCENARIOS } from '../tools/neighbours/scenarios.ts';
 import { Stage } from '../tools/neighbours/stage.ts';
 
 const TURN_MS_MAX = 50;
+/** The limit with collections and page faults, so that a long step cannot hide in a collection. */
+const WHOLE_TURN_MS_MAX = 150;
 const PLAY_MS = 600;
 /** A leader and one follower run all the code that three members do. */
 const MEMBERS = 2;
 /** A long step of the product comes back in every attempt, while a hiccup of the machine does not. */
 const ATTEMPTS = 3;
+
+function isShort({ cpuMs, workMs }: LongestTurn): boolean {
+  return workMs <= TURN_MS_MAX && cpuMs <= WHOLE_TURN_MS_MAX;
+}
+
+function formatTurn({ cpuMs, workMs }: LongestTurn): string {
+  return `${Math.ceil(cpuMs)} ms (${Math.ceil(workMs)} ms of work)`;
+}
 
 test('a turn that computes for too long is seen, and one that waits or collects garbage is not', async (t) => {
   const script = `
@@ -61,14 +71,14 @@ describe(`no turn works for more than ${TURN_MS_MAX} ms of CPU time`, () => {
 
   for (const scenario of SCENARIOS) {
     test(scenario.name, async (t) => {
-      const turns: number[] = [];
-      while (turns.length < ATTEMPTS && turns.every((ms) => ms > TURN_MS_MAX)) {
+      const turns: LongestTurn[] = [];
+      while (turns.length < ATTEMPTS && !turns.some(isShort)) {
         await stage.prepare(scenario);
-        const { cpuMs, workMs } = (await stage.play(scenario, PLAY_MS)) as LongestTurn;
-        turns.push(Math.ceil(workMs));
-        t.diagnostic(`the longest turn took ${Math.ceil(cpuMs)} ms, and the longest work ${turns.at(-1)} ms`);
+        turns.push((await stage.play(scenario, PLAY_MS)) as LongestTurn);
       }
-      assert.ok(Math.min(...turns) <= TURN_MS_MAX, `the longest work took ${turns.join(', then ')} ms`);
+      const said = `the longest turn took ${turns.map(formatTurn).join(', then ')}`;
+      assert.ok(turns.some(isShort), said);
+      t.diagnostic(said);
     });
   }
 });

@@ -16,7 +16,7 @@ export function measuredMuster(): Program {
 export type LongestTurn = {
   /** All CPU time, which is what other clients wait for. */
   readonly cpuMs: number;
-  /** The CPU time without full garbage collections and page faults, which no slicing of work can shorten. */
+  /** The CPU time without page faults, and without all that runs between the start and the end of a full garbage collection. */
   readonly workMs: number;
 };
 
