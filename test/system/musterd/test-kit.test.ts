@@ -110,7 +110,9 @@ describe('a registry for tests', () => {
     });
     await muster.expire('green/orders/o2');
     await assert.rejects(muster.register('o1', O1), /expected the names of a service and an instance/);
-    await assert.rejects(muster.advance('soon' as '1s'), /expected milliseconds or text such as .*"soon"/);
+    await assert.rejects(muster.advance('soon' as '1s'), /expected a time with its unit, .*"soon"/);
+    await assert.rejects(muster.advance(600 as 0), /advance: expected a time with its unit, .*got 600/);
+    await assert.rejects(muster.register('orders/o1', { ...O1, ttl: 600 as 0 }), /ttl: expected a time with/);
   });
 
   test('lets time pass for leases, in steps too', async (t) => {
@@ -120,7 +122,7 @@ describe('a registry for tests', () => {
     const instances = async () => idsOf(await muster.client.services.discover('orders'));
     await muster.advance('20s');
     assert.deepEqual(await instances(), ['o1', 'o2']);
-    await muster.advance(20_000);
+    await muster.advance('20000ms');
     assert.deepEqual(await instances(), ['o2']);
     await muster.advance('1m');
     assert.deepEqual(await instances(), []);

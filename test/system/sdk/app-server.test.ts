@@ -149,7 +149,7 @@ test('what would be taken for something else is refused, and what was expected i
     await assert.rejects(muster.services.register(given), message);
   };
   const seconds = (option: string) =>
-    new RegExp(`${option}: expected at least 100, .*milliseconds, got 5: for seconds write '5s'`);
+    new RegExp(`${option}: expected a time with its unit, such as '5ms' or '5s'; got 5`);
   await refused({ check: { http: '/h', interval: 5 } }, seconds('interval'));
   await refused({ check: { http: '/h', interval: 0 } }, /interval: expected a time such as '5s', got 0/);
   await refused({ health: () => 'passing', healthInterval: 5 }, seconds('healthInterval'));

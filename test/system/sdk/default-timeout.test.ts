@@ -27,6 +27,6 @@ test('the timeout of connect is the default of calls to a registry that does not
 
 test('a timeout that cannot be meant is refused at once', () => {
   // @ts-expect-error: only plain JavaScript can leave the unit out.
-  assert.throws(() => connect({ timeout: 5 }), /timeout: .*for seconds write '5s'/);
+  assert.throws(() => connect({ timeout: 5 }), /timeout: expected a time with its unit, .*'5s'/);
   assert.throws(() => connect({ timeout: 0 }), /timeout: expected a time/);
 });

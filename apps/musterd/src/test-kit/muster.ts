@@ -80,7 +80,7 @@ export class Muster implements AsyncDisposable {
   }
 
   /** Advances the time for all leases, so that those due within it expire. Running programs register again. */
-  advance(time: Duration | number): Promise<void> {
+  advance(time: Duration): Promise<void> {
     return this.#call('advance', time);
   }
 

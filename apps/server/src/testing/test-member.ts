@@ -195,10 +195,11 @@ function listed(instances: readonly string[]): string {
   return `registered are ${instances.slice(0, SHOWN_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
+/** Refuses a bare number as the SDK does, because JavaScript reads it as milliseconds and REST as seconds. */
 function toMilliseconds(what: string, time: number | string): number {
-  const ms = typeof time === 'number' ? time : goDurationMs(time);
+  const ms = goDurationMs(String(time));
   if (ms !== undefined && ms >= 0) return ms;
   throw new Error(
-    `${what}: expected milliseconds or text such as 500ms, 30s or 2m; got ${JSON.stringify(time)}`,
+    `${what}: expected a time with its unit, such as '500ms', '30s' or '2m'; got ${JSON.stringify(time)}`,
   );
 }

@@ -6,22 +6,21 @@ export type Duration = `${number}${'ms' | 's' | 'm' | 'h'}` | 0;
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
 /**
- * Converts a duration to milliseconds. A bare number, which plain JavaScript can pass, counts milliseconds. An invalid value
- * throws `BAD_REQUEST` with the name of the option.
+ * Converts a duration to milliseconds. An invalid value throws `BAD_REQUEST` with the name of the option. So does a bare
+ * number, which JavaScript reads as milliseconds and REST as seconds.
  */
-export function durationMs(value: Duration | number, option: string): number {
-  if (typeof value === 'number') {
-    if (Number.isFinite(value) && value >= 0) return value;
-  } else {
-    const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(value);
-    if (match) return Number(match[1]) * (UNIT_MS[match[2] as string] as number);
-  }
+export function durationMs(value: Duration, option: string): number {
+  if (value === 0) return 0;
+  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(value);
+  if (match) return Number(match[1]) * (UNIT_MS[match[2] as string] as number);
+  const count = Number.isFinite(value) && Number(value) > 0 ? value : 15;
+  const got = typeof value === 'string' ? JSON.stringify(value) : value;
   throw new MusterError(
     'BAD_REQUEST',
-    `${option}: expected milliseconds or text such as 500ms, 15s or 2m; got ${JSON.stringify(value)}`,
+    `${option}: expected a time with its unit, such as '${count}ms' or '${count}s'; got ${got}`,
   );
 }
 
-/** Writes a number of milliseconds as text, because REST would take it for seconds. */
-export const formatDuration = <T>(value: T | number): T | string =>
-  typeof value === 'number' ? `${Math.ceil(value)}ms` : value;
+/** Prepares a duration for REST, which would take a bare number for seconds. Text is left to REST's own checks. */
+export const formatDuration = (value: Duration | undefined, option = 'warmup'): string | undefined =>
+  typeof value === 'number' ? `${durationMs(value, option)}ms` : value;

@@ -1,8 +1,6 @@
 import { assert } from '@muster/base';
 import { CALLER_RETURN_MS, REGISTRATION_TTL_MS } from '@muster/contract';
 
-export { REGISTRATION_TTL_MS };
-
 /** This file holds the limits and timeouts of the SDK. Times are in milliseconds. */
 
 /** The default deadline of a call, including its retries. */
@@ -55,6 +53,9 @@ export const VIEW_CREDIT = 4;
 export const BURST_CHANGES = 8;
 export const BURST_PAUSE_MS = 100;
 
+/** The default ttl of an instance. */
+export const REGISTRATION_TTL = `${REGISTRATION_TTL_MS}ms` as const;
+export { REGISTRATION_TTL as REGISTRATION_TTL_MS };
 /** The shortest ttl of any lease. */
 export const LEASE_TTL_MIN_MS = 1_000;
 /** A lease is renewed when this fraction of its ttl has passed. */
@@ -132,7 +133,7 @@ export const PROBE_CONCURRENCY = 32;
 export const ADDRESS_REUSE_CHECK = { urls: 32, pauseMs: 1_000 } as const;
 
 /** The default ttl of a lock, which bounds how long a dead holder blocks others. */
-export const LOCK_TTL_MS = 15_000;
+export const LOCK_TTL = '15s';
 /** A holder gives up this fraction of the ttl early, because clocks drift and its work takes a moment to stop. */
 export const LOCK_MARGIN = 1 / 10;
 /** Holders check the clock at this interval, because timers do not count the time that a machine sleeps. */

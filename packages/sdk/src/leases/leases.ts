@@ -47,7 +47,7 @@ export function createLeases(options: LeasesOptions): Leases {
 }
 
 /** Converts a ttl to the whole seconds that the server uses. */
-export function ttlSeconds(ttl: Duration | number): number {
+export function ttlSeconds(ttl: Duration): number {
   const ms = durationMs(ttl, 'ttl');
   if (ms < LEASE_TTL_MIN_MS) {
     throw new MusterError('BAD_REQUEST', `ttl: expected at least ${LEASE_TTL_MIN_MS} ms, got ${ms} ms`);
@@ -91,7 +91,7 @@ export type Grant = { readonly id: string; readonly ttlMs: number; readonly sent
 /** The client chooses the id, so that it can safely retry a grant whose response was lost. */
 export async function requestLease(
   { restClient, clock, randomId }: Omit<LeasesOptions, 'keepAlive'>,
-  ttl: Duration | number,
+  ttl: Duration,
   callOptions: CallOptions,
 ): Promise<Grant> {
   const id = idToHex(randomId());

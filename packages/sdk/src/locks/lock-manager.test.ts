@@ -141,3 +141,16 @@ test('a call that is aborted at once leaves the lock to the next', async (t) => 
   await settle();
   assert.equal(isHeld, true);
 });
+
+test('a lock and a leader refuse a number as a time, and send nothing', async () => {
+  const { transport, manager } = setup();
+  const locks = createLocks(manager);
+  const bare = 6000 as 0;
+  await assert.rejects(locks.lock('job', { ttl: bare }), /ttl: expected a time with its unit/);
+  await assert.rejects(locks.lock('job', { wait: bare }), /wait: expected a time with its unit/);
+  await assert.rejects(
+    locks.leader('job', { ttl: bare }, () => {}),
+    /ttl: expected a time with its unit/,
+  );
+  assert.deepEqual(transport.requests, []);
+});

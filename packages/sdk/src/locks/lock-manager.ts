@@ -15,7 +15,7 @@ import {
   LOCK_CALL_MS,
   LOCK_RELEASE_MS,
   LOCK_TICK_MS,
-  LOCK_TTL_MS,
+  LOCK_TTL,
   QUEUE_BACKOFF,
   WAIT_REPEAT_MS,
   WAIT_WARN_MS,
@@ -207,7 +207,7 @@ export class LockManager {
   }
 
   async #begin(request: LockRequest, deadlineMs: number, over: AbortSignal): Promise<LockAttempt> {
-    const { name, places, ttl = LOCK_TTL_MS } = request;
+    const { name, places, ttl = LOCK_TTL } = request;
     const { clock, self } = this.options;
     const value = request.value ?? `${self}, since ${new Date(clock.wallMs()).toISOString()}`;
     const lease = await requestLease(this.options, ttl, { signal: over }).catch((error) => {

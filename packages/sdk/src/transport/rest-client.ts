@@ -129,10 +129,12 @@ export class RestClient {
   readonly #options: RestClientOptions;
   /** Each call in flight has a controller here, so that `close` can abort it. */
   readonly #active = new Set<AbortController>();
+  readonly #defaultTimeoutMs: number;
   #closed = false;
 
   constructor(options: RestClientOptions) {
     this.#options = options;
+    this.#defaultTimeoutMs = durationMs(options.timeout ?? `${CALL_TIMEOUT_MS}ms`, 'timeout');
   }
 
   get endpoints(): Endpoints {
@@ -168,7 +170,9 @@ export class RestClient {
 
   /** Returns the time that a call with these options is allowed. */
   timeoutMs(options: CallOptions): number {
-    return durationMs(options.timeout ?? this.#options.timeout ?? CALL_TIMEOUT_MS, 'timeout');
+    const timeout = options.timeout ?? this.#defaultTimeoutMs;
+    const isMs = typeof timeout === 'number' && timeout >= 0 && timeout < Infinity;
+    return isMs ? timeout : durationMs(timeout as Duration, 'timeout');
   }
 
   /** Starts a deadline for an operation made of several calls. The returned function tells whether it has passed. */

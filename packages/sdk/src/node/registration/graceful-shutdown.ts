@@ -19,7 +19,6 @@ import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import type { AppServer } from './app-server.ts';
 import { computeLingerMs, createEmptyReport, type DrainReport, pollObservers } from './observers.ts';
 import type { RegisterContext } from './register.ts';
-import { settingMs } from './validation.ts';
 
 export type DrainOptions = {
   /** Waits until all callers of the service have seen the drain, or until `timeout`. Default: false. */
@@ -75,10 +74,10 @@ type ShutdownSettings = ReturnType<typeof parseShutdownOptions>;
 /** Fills in the defaults. Throws `BAD_REQUEST` for an unknown option or a bad time. */
 export function parseShutdownOptions(options: ShutdownOptions) {
   checkOptions('shutdown', options, { signals: 1, drain: 1, linger: 1, finish: 1, stop: 1 });
-  const { signals = SIGNALS, drain = DRAIN_MS, linger, finish, stop } = options;
-  const observersMs = settingMs(drain, 'drain');
-  const lingerMs = linger === undefined ? undefined : settingMs(linger, 'linger');
-  const finishMs = finish === undefined ? undefined : settingMs(finish, 'finish');
+  const { signals = SIGNALS, drain = `${DRAIN_MS}ms`, linger, finish, stop } = options;
+  const observersMs = durationMs(drain, 'drain');
+  const lingerMs = linger === undefined ? undefined : durationMs(linger, 'linger');
+  const finishMs = finish === undefined ? undefined : durationMs(finish, 'finish');
   return { signals, stop, observersMs, lingerMs, finishMs };
 }
 
@@ -138,13 +137,13 @@ export class GracefulShutdown {
     checkOptions('drain', options, { waitForObservers: 1, timeout: 1, linger: 1, stop: 1, signal: 1 });
     const {
       waitForObservers = false,
-      timeout = DRAIN_MS,
+      timeout = `${DRAIN_MS}ms`,
       linger = waitForObservers ? undefined : 0,
       stop,
       signal,
     } = options;
     const timeoutMs = durationMs(timeout, 'timeout');
-    const lingerMs = linger === undefined ? undefined : settingMs(linger, 'linger');
+    const lingerMs = linger === undefined ? undefined : durationMs(linger, 'linger');
     const wait = { observersMs: waitForObservers ? timeoutMs : 0, lingerMs, hasWork: stop !== undefined };
     this.#left ??= this.#drainAndDeregister((closed) =>
       withAnySignal(closed, signal, async (cut) => {

@@ -133,7 +133,7 @@ async function probe(
   const target = {
     host: hostname as string,
     port: check.port ?? (parseUrlPort(url.href) as number),
-    timeoutMs: durationMs(check.timeout ?? CHECK_TIMEOUT_MS, 'timeout'),
+    timeoutMs: durationMs(check.timeout ?? `${CHECK_TIMEOUT_MS}ms`, 'timeout'),
     headers: {
       ...unsampledHeaders(),
       ...(auth && { authorization: `Basic ${Buffer.from(auth).toString('base64')}` }),

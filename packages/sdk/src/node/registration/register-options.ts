@@ -10,7 +10,7 @@ import {
   REGISTRATION_FIELDS,
   readVariables,
 } from '@muster/contract';
-import { type Duration, formatDuration } from '../../core/duration.ts';
+import { formatDuration } from '../../core/duration.ts';
 import { checkOptions, omitUndefined } from '../../core/options.ts';
 import { REGISTER_OPTIONS } from '../../services/services.ts';
 import type { AppServer } from './app-server.ts';
@@ -78,19 +78,15 @@ function checkFields(options: RegisterOptions): void {
     ...(server && { url: 'http://localhost' }),
     ...fields,
     health: typeof health === 'function' ? undefined : health,
-    ttl: formatDuration(ttl),
-    warmup: formatDuration(fields.warmup),
+    ttl: formatDuration(ttl, 'ttl'),
+    warmup: formatDuration(fields.warmup, 'warmup'),
     check: isFrequent ? { ...sent, interval: '1s' } : sent,
   });
 }
 
-/** Writes the times of a check as text, since REST knows no milliseconds. */
-export function toRestCheck({ interval, timeout, ...others }: Check): HealthCheck {
-  const format = (time: Duration | undefined, option: string) =>
-    typeof time === 'number' ? `${Math.ceil(intervalMs(time, option))}ms` : time;
-  return omitUndefined({
-    ...others,
-    interval: format(interval, 'interval'),
-    timeout: format(timeout, 'timeout'),
-  });
+/** Returns a check as REST takes it. Throws `BAD_REQUEST` if one of its times is a number. */
+export function toRestCheck(check: Check): HealthCheck {
+  for (const option of ['interval', 'timeout'] as const)
+    if (typeof check[option] === 'number') intervalMs(check[option], option);
+  return omitUndefined(check) as HealthCheck;
 }
