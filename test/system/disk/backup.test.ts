@@ -310,7 +310,7 @@ test('a member starts from a restored directory: its log begins behind the snaps
   await directory.close();
   await assert.rejects(restoreBackup(options), {
     name: 'BackupRefused',
-    message: `data-dir "${options.dataDir}" not empty or could not be read`,
+    message: `data-dir "${options.dataDir}" not empty or could not be read: stop its member and move it aside, or choose another --data-dir`,
   });
 });
 

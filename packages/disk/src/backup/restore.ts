@@ -121,7 +121,9 @@ function claim(flag: string, path: string): () => void {
   } catch {
     // The error below covers this case.
   }
-  throw new BackupRefused(`${flag} "${path}" not empty or could not be read`);
+  throw new BackupRefused(
+    `${flag} "${path}" not empty or could not be read: stop its member and move it aside, or choose another --${flag}`,
+  );
 }
 
 type Plan = RestoreOptions & {

@@ -1,7 +1,11 @@
 /**
- * Ids as etcd computes them (docs/internals/etcd-behaviour.md#members), so that an operator's notes stay true.
+ * What a member and a restore must both derive from the flags. Ids are as etcd computes them
+ * (docs/internals/etcd-behaviour.md#members), so that an operator's notes stay true.
  */
 import { createHash } from 'node:crypto';
+
+/** The data directory without `--data-dir`. It is not etcd's, because neither program reads the other's files. */
+export const defaultDataDir = (name: string): string => `${name}.muster`;
 
 /** The first 8 bytes (big-endian) of SHA-1 over the sorted peer URLs and `token`: the cluster token, or a time. */
 export function computeMemberId(peerUrls: readonly string[], token: string): bigint {

@@ -1,6 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
+import { defaultDataDir } from '@muster/disk/member-ids';
 import type { SnapshotChunk } from '@muster/kv';
 import { type EtcdClient, fileErrorText } from '../../client/connect.ts';
 import { bool, filePath, int, string } from '../../flags/flag.ts';
@@ -74,6 +75,12 @@ function readStatus<T>(read: (path: string) => T, path: string): T {
   }
 }
 
+function describeStart(name: string, dataDir: string, walDir: string | undefined): string {
+  const flags = [`--name=${name}`, `--data-dir=${resolve(dataDir)}`];
+  if (walDir !== undefined) flags.push(`--wal-dir=${resolve(walDir)}`);
+  return `Snapshot restored to ${dataDir}\nStart \`musterd server\` with the flags for the member's URLs, and ${flags.join(' ')}\n`;
+}
+
 export const SNAPSHOT_VERBS = [
   verb({
     name: 'restore',
@@ -81,7 +88,7 @@ export const SNAPSHOT_VERBS = [
     usage: 'FILE',
     flags: {
       'bump-revision': int('How much to increase the latest revision after restore'),
-      'data-dir': filePath('Path to the output data directory'),
+      'data-dir': filePath(`Path to the output data directory (${defaultDataDir('NAME')} if none given)`),
       'initial-advertise-peer-urls': string(
         "List of this member's peer URLs to advertise to the rest of the cluster",
         'http://localhost:2380',
@@ -105,7 +112,8 @@ export const SNAPSHOT_VERBS = [
     async run(call) {
       const { args, flags } = call;
       const path = onlyArg(args, 'snapshot restore requires exactly one argument');
-      const dataDir = flags['data-dir'] === '' ? `${flags.name}.etcd` : flags['data-dir'];
+      const dataDir = flags['data-dir'] || defaultDataDir(flags.name);
+      const walDir = flags['wal-dir'] || undefined;
       if (flags['bump-revision'] < 0) throw badArgs('--bump-revision: expected a positive number');
       if (flags['bump-revision'] > 0 !== flags['mark-compacted']) {
         throw badArgs('--mark-compacted required if --revision-bump');
@@ -120,7 +128,7 @@ export const SNAPSHOT_VERBS = [
           initialClusterToken: flags['initial-cluster-token'],
           initialAdvertisePeerUrls: flags['initial-advertise-peer-urls'].split(','),
           dataDir,
-          walDir: flags['wal-dir'] === '' ? undefined : flags['wal-dir'],
+          walDir,
           skipHashCheck: flags['skip-hash-check'],
           ...(flags['bump-revision'] > 0 && { bumpRevision: flags['bump-revision'], markCompacted: true }),
           onProgress: (records) => progress.update(`${records} records restored`),
@@ -130,6 +138,7 @@ export const SNAPSHOT_VERBS = [
       } finally {
         progress.done();
       }
+      call.io.out(describeStart(flags.name, dataDir, walDir));
     },
   }),
   verb({

@@ -1,0 +1,67 @@
+/** `musterd ctl snapshot restore` without any flag that it does not need, followed by a start. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { renameSync } from 'node:fs';
+import { before, test } from 'node:test';
+import { promisify } from 'node:util';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { type MusterMember, makeMember, startMuster } from '../../support/muster.ts';
+import { freePorts } from '../../support/ports.ts';
+import { MUSTERCTL } from '../../support/programs.ts';
+
+const ctl = async (...args: string[]) =>
+  (await promisify(execFile)(MUSTERCTL, ['--dial-timeout=60s', '--command-timeout=60s', ...args])).stdout;
+
+const ask = ({ clientUrl }: MusterMember, ...args: string[]) => ctl(`--endpoints=${clientUrl}`, ...args);
+
+/** Members that keep their data in the default directories, and the function that restores one of them. */
+async function planCluster(size: number) {
+  const urls = (await freePorts(2 * size)).map((port) => `http://127.0.0.1:${port}`);
+  const plans = Array.from({ length: size }, (_, i) => ({
+    name: `m${i}`,
+    clientUrl: urls[i] as string,
+    peerUrl: urls[size + i] as string,
+  }));
+  const initialCluster = plans.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
+  const members = plans.map((plan) =>
+    makeMember({ ...plan, initialCluster, dataDir: '', flags: [], env: {} }),
+  );
+  const restore = ({ name, peerUrl }: MusterMember, ...more: string[]) =>
+    ctl(
+      'snapshot',
+      'restore',
+      backup,
+      `--name=${name}`,
+      `--initial-cluster=${initialCluster}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      ...more,
+    );
+  process.chdir(temporaryDirectory('restored'));
+  return { members, restore };
+}
+
+const backup = `${temporaryDirectory('backup')}/backup.db`;
+
+before(async () => {
+  const { members, close } = await startMuster(1);
+  try {
+    await ask(members[0] as MusterMember, 'put', 'key', 'value');
+    await ask(members[0] as MusterMember, 'snapshot', 'save', backup);
+  } finally {
+    await close();
+  }
+});
+
+test('a member finds the data that was restored under its name', async (t) => {
+  const { members, restore } = await planCluster(1);
+  const member = members[0] as MusterMember;
+  t.after(() => member.stop('SIGKILL'));
+  assert.match(await restore(member), /musterd server.* --name=m0 --data-dir=\/\S+\/m0\.muster\n/);
+
+  renameSync('m0.muster', 'm0.etcd');
+  await assert.rejects(member.start(), /start with --data-dir=m0\.etcd/);
+  renameSync('m0.etcd', 'm0.muster');
+
+  await member.start();
+  assert.equal(await ask(member, 'get', 'key'), 'key\nvalue\n');
+});
