@@ -3338,6 +3338,12 @@ components:
               type: string
               pattern: "^[A-Za-z0-9_.-]{1,128}$"
               description: The name of the header, such as `Mcp-Session-Id`. There is no default.
+        canary:
+          type: string
+          description: |
+            A version that never gets more than its share while another target serves. It must be the only filter of a target of the
+            first route without conditions. Rollouts and the console set it. By default all targets inherit the share of one that
+            has no serving instance.
     RolloutStart:
       type: object
       additionalProperties: false

@@ -68,6 +68,16 @@ test('what cannot be read is refused, and says where it came from', () => {
   }
 });
 
+test('a gateway that requires certificates has no plain URL for other machines', () => {
+  const flags = (plain: string) => [`--listen-urls=https://0.0.0.0:1,${plain}`, '--trusted-ca-file=ca'];
+  assert.throws(
+    () => readCommandLine(flags('http://0.0.0.0:2'), {}),
+    /other machines reach http:..0.0.0.0:2/,
+  );
+  assert.equal(readCommandLine(flags('http://127.0.0.1:2'), {}).action, 'run');
+  assert.equal(readCommandLine([...flags('http://0.0.0.0:2'), '--client-cert-optional'], {}).action, 'run');
+});
+
 test('a password in what is refused is not shown', () => {
   for (const url of [
     'http://:secret@127.0.0.1:6379',

@@ -21,7 +21,7 @@ import {
   parsePositiveDuration,
   parseText,
 } from '@muster/daemon/flag-values';
-import { CLIENT_FLAGS } from '@muster/daemon/flags';
+import { CLIENT_FLAGS, findExposedUrl } from '@muster/daemon/flags';
 import { formatHelp } from '@muster/daemon/help';
 
 const duration = (text: string): number => (parseDuration(text) === 0 ? 0 : parsePositiveDuration(text));
@@ -165,6 +165,7 @@ export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv)
     );
   }
   refuseUnusedTlsFlags(values as FlagValues);
+  refuseUncheckedUrl(values as FlagValues);
   return { action: 'run', values: values as FlagValues };
 }
 
@@ -180,6 +181,16 @@ function refuseUnusedTlsFlags(values: FlagValues): void {
   for (const name of Object.keys(TLS) as (keyof typeof TLS)[]) {
     if (values[name]) throw misused(`--${name} has no effect without an https URL in --listen-urls`);
   }
+}
+
+/** A plain URL on loopback may stay beside one that requires certificates, because no other machine reaches it. */
+function refuseUncheckedUrl(values: FlagValues): void {
+  const exposed = findExposedUrl(values['listen-urls']);
+  if (exposed === undefined || values['trusted-ca-file'] === '' || values['client-cert-optional']) return;
+  throw misused(
+    `--trusted-ca-file would keep nobody out, because other machines reach ${exposed} without a certificate: use https or a ` +
+      'loopback address, or admit clients without a certificate with --client-cert-optional',
+  );
 }
 
 export function helpText(): string {

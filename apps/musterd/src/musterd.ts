@@ -142,9 +142,10 @@ export const ROOT: Group<Branch> = {
   description: `Without a command, it serves one member with its console and a proxy, until Ctrl-C. The data is in .muster/.
 It then takes the flags below, and any flag of \`musterd server\`. \`musterd help COMMAND\` explains a command.
 
-Commands use the registry in MUSTER_ENDPOINTS, or else this project's, or else http://127.0.0.1:2379. To log in,
-set MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE), or MUSTER_TOKEN (or MUSTER_TOKEN_FILE). For TLS, set
-MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY. Programs started by \`musterd run\` inherit all of these.`,
+Commands use the registry in MUSTER_ENDPOINTS, or else this project's, or else http://127.0.0.1:2379 unless that is
+another project's. To log in, set MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE), or MUSTER_TOKEN (or
+MUSTER_TOKEN_FILE). For TLS, set MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY. Programs started by
+\`musterd run\` inherit all of these.`,
   examples: ['musterd', 'musterd up', 'musterd run orders -- node server.js', 'musterd ctl service list'],
   flags: PROJECT_FLAGS,
   children: COMMANDS,

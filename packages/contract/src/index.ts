@@ -159,13 +159,13 @@ export {
   compileConditions,
   describeRoutes,
   describeTarget,
+  findVersionTarget,
   isCatchAll,
+  isRemoteTarget,
   parseRules,
   type RequestHead,
   type RouteConditions,
-  replaceCatchAll,
-  setVersionShare,
-  splitCatchAll,
+  sumWeights,
 } from './rules.ts';
 export {
   DEFAULT_NAMESPACE,
@@ -202,6 +202,7 @@ export {
   preferLocal,
   REGISTRATION_TTL_MS,
 } from './serving.ts';
+export { clearShares, replaceCatchAll, type Shares, setVersionShare, splitCatchAll } from './shares.ts';
 
 export {
   CALLER_RETURN_MS,

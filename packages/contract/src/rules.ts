@@ -66,14 +66,14 @@ export const ROUTE_CONDITIONS: { [Name in keyof RouteConditions]: Condition<Rout
 const UNKNOWN: Omit<Condition<unknown>, 'parse'> = { compile: () => [() => false], describe: () => ['?'] };
 
 /**
- * Checks `{ routes, affinity }`, and returns them with the names of headers in lowercase. Throws a `FieldError` whose field is the
+ * Checks `{ routes, affinity, canary }`, and returns them with the names of headers in lowercase. Throws a `FieldError` whose field is the
  * place, such as `routes/1/to/0/version`.
  *
  * @example
  * parseRules({ routes: [{ headers: { 'X-Beta': '1' }, to: [{ version: '2.4.0' }] }] });
  */
 export function parseRules(rules: unknown): Rules {
-  const { routes, affinity } = checkMembers('', rules, ['routes', 'affinity']);
+  const { routes, affinity, canary } = checkMembers('', rules, ['routes', 'affinity', 'canary']);
   const parsed = checkList('routes', routes, 0, RULES_MAX.routes).map((route, at) =>
     parseRoute(`routes/${at}`, route),
   );
@@ -87,7 +87,21 @@ export function parseRules(rules: unknown): Rules {
       'routes',
       `at most ${RULES_MAX.bytes} bytes and ${DOCUMENT_BOUNDS.parts / 2} values`,
     );
-  return { routes: parsed, ...(affinity !== undefined && { affinity: parseAffinity(affinity) }) };
+  return {
+    routes: parsed,
+    ...(affinity !== undefined && { affinity: parseAffinity(affinity) }),
+    ...(canary !== undefined && { canary: parseCanary(canary, parsed) }),
+  };
+}
+
+function parseCanary(canary: unknown, routes: readonly RouteRule[]): string {
+  const targets = routes.find(isCatchAll)?.to ?? [];
+  const isExact = typeof canary === 'string' && !canary.startsWith('^');
+  if (isExact && findVersionTarget(targets, canary)) return canary;
+  throw new FieldError(
+    'canary',
+    'an exact version that is the only filter of a target of the first route without conditions',
+  );
 }
 
 function parseAffinity(affinity: unknown): NonNullable<Rules['affinity']> {
@@ -175,46 +189,17 @@ export function compileConditions(route: RouteRule): Matcher | undefined {
 /** Whether a route takes every request. */
 export const isCatchAll = (route: RouteRule): boolean => compileConditions(route) === undefined;
 
-/** Returns the targets of the route that takes every request. Among the local ones, `cluster: local` alone becomes the rest. */
-export function splitCatchAll(routes: readonly RouteRule[]): Record<'local' | 'remote', RouteTarget[]> {
-  const to = routes.find(isCatchAll)?.to ?? [];
-  const remote = to.filter(({ cluster = LOCAL_CLUSTER }) => cluster !== LOCAL_CLUSTER);
-  const local = to
-    .filter((candidate) => !remote.includes(candidate))
-    .map(({ cluster: _, ...target }) => target);
-  return { local: [...new Map(local.map((target) => [describeTarget(target), target])).values()], remote };
+export const isRemoteTarget = ({ cluster = LOCAL_CLUSTER }: RouteTarget): boolean =>
+  cluster !== LOCAL_CLUSTER;
+
+/** Returns the target that selects all local instances of a version, and no others. */
+export function findVersionTarget(targets: readonly RouteTarget[], version: string): RouteTarget | undefined {
+  const key = describeTarget({ version });
+  return targets.find((target) => describeTarget(target) === key);
 }
 
-const sumWeights = (targets: readonly RouteTarget[]) =>
+export const sumWeights = (targets: readonly Pick<RouteTarget, 'weight'>[]): number =>
   targets.reduce((sum, { weight = 1 }) => sum + weight, 0);
-
-/** Makes the weights add up to `share`. */
-const scaleWeights = (targets: readonly RouteTarget[], share: number): RouteTarget[] =>
-  targets.map(({ weight = 1, ...filter }) => ({
-    ...filter,
-    weight: weight && Number(((share * weight) / sumWeights(targets)).toPrecision(6)),
-  }));
-
-/** Gives a version `share` per cent of the local calls, and the other local targets the rest in their old proportions. */
-export function setVersionShare(routes: readonly RouteRule[], version: string, share: number): RouteRule[] {
-  const others = splitCatchAll(routes).local.filter((target) => target.version !== version);
-  const old = others.some(({ weight }) => weight !== 0)
-    ? others
-    : [...others.filter((target) => target.version), {}];
-  // Without other targets, the old instances get calls only while the new version has none.
-  const to = share === 100 ? [{ version }] : [...scaleWeights(old, 100 - share), { version, weight: share }];
-  return replaceCatchAll(routes, to);
-}
-
-/** Gives other local targets to the route that takes every request, or adds such a route. Other clusters keep their shares. */
-export function replaceCatchAll(routes: readonly RouteRule[], local: RouteTarget[]): RouteRule[] {
-  const at = routes.findIndex(isCatchAll);
-  const { remote } = splitCatchAll(routes);
-  const share = 100 * (sumWeights(remote) / sumWeights(routes[at]?.to ?? [{}]));
-  const to =
-    remote.length > 0 ? [...scaleWeights(local, 100 - share), ...scaleWeights(remote, share)] : local;
-  return at < 0 ? [...routes, { to }] : routes.with(at, { ...routes[at], to });
-}
 
 /** Says which instances a target selects, such as `version=2.4.0`. */
 export function describeTarget({ weight: _, metadata = {}, ...filter }: RouteTarget): string {

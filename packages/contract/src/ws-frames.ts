@@ -179,6 +179,7 @@ export type Routing = {
   readonly service: string;
   readonly routes: readonly RouteRule[];
   readonly affinity?: Rules['affinity'];
+  readonly canary?: Rules['canary'];
   /** The instances that are in a lane. No other frame and no list has them. */
   readonly lanes: readonly Instance[];
   readonly revoked?: Revoked;

@@ -142,6 +142,10 @@ export const CLIENT_FLAGS = {
   ),
 };
 
+/** Returns a URL at which other machines can connect without TLS, and so without a certificate. */
+export const findExposedUrl = (listenUrls: readonly string[]): string | undefined =>
+  listenUrls.find((url) => url.startsWith('http:') && !listensOnLoopback([url]));
+
 /** Which web pages may call, how often a client may call, how many bytes all clients may have buffered, and what is kept of their doings. */
 export type ClientPolicy = Readonly<ReturnType<typeof readClientPolicy>>;
 

@@ -13,11 +13,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { beforeEach, it } from 'node:test';
+import { beforeEach, it, type TestContext } from 'node:test';
 import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
 import { findRegistry, holderFile } from '@muster/sdk/project';
-import { endpoints, Project } from '../../../apps/musterd/src/client/project.ts';
+import { describeForeign, endpoints, Project } from '../../../apps/musterd/src/client/project.ts';
+import { openRegistry } from '../../../apps/musterd/src/client/registry-client.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
@@ -155,24 +156,48 @@ it('a program finds the registry of its project again where that comes back else
   await second.close();
 });
 
-it('says whose registry is used by a project that never had one', () => {
+/** Records that another project's `musterd` has the usual port. Nothing listens there. */
+function giveUsualPortAway(t: TestContext): Project {
   process.env.XDG_CACHE_HOME = temporaryDirectory('caches');
-  const other = realpathSync(temporaryDirectory('other'));
-  const said: string[] = [];
-  const connected = () => connect({ logger: { info() {}, warn: (text) => said.push(text) } }).close();
-  new Project(other).write({ pid: process.pid, urls: [USUAL] });
-  connected();
-  assert.match(
-    said.join('\n'),
-    new RegExp(`^Muster: ${USUAL} is the registry of another project, ${other}\\. .*$`),
-  );
-  process.env.MUSTER_ENDPOINTS = USUAL;
-  connected();
-  delete process.env.MUSTER_ENDPOINTS;
-  new Project(other).leave();
-  connected();
-  assert.equal(said.length, 1);
-  delete process.env.XDG_CACHE_HOME;
+  t.after(() => delete process.env.XDG_CACHE_HOME);
+  const other = new Project(realpathSync(temporaryDirectory('other')));
+  other.write({ pid: process.pid, urls: [USUAL] });
+  return other;
+}
+
+const FOREIGN = /is the registry of another project, \S+other\S*, and this project has not started its own/;
+
+it("a project that never had a registry uses another project's only if that is named", async (t) => {
+  const other = giveUsualPortAway(t);
+  assert.match(describeForeign(findRegistry({})) ?? '', FOREIGN);
+  assert.equal(describeForeign(findRegistry({ MUSTER_ENDPOINTS: USUAL })), undefined);
+
+  await using muster = connect({ logger: { info() {}, warn() {} } });
+  await assert.rejects(muster.kv.put('k', 'v', { timeout: '500ms' }), FOREIGN);
+  const commands = [
+    ['ctl', 'put', 'k', 'v'],
+    ['url', 'orders'],
+  ].map((args) => new Child(process.execPath, [MUSTERD, ...args]));
+  for (const command of commands) {
+    assert.equal(await command.exited, 'exit code 1');
+    assert.match(command.output, FOREIGN);
+  }
+
+  // A member that belongs to no project, as in a container, may have the port next.
+  other.leave();
+  assert.equal(describeForeign(findRegistry({})), undefined);
+});
+
+it('the usual port that `musterd run` hands on does not count as named', async (t) => {
+  const other = giveUsualPortAway(t);
+  other.leave();
+  const { muster, env } = await openRegistry({}, {}, {});
+  await muster.close();
+  assert.equal(env.MUSTER_ENDPOINTS, USUAL);
+
+  other.write({ pid: process.pid, urls: [USUAL] });
+  assert.match(describeForeign(findRegistry(env)) ?? '', FOREIGN);
+  assert.equal(findRegistry({ ...env, MUSTER_ENDPOINTS: OURS }).members(), OURS);
 });
 
 it('a program that reads the note or the record of its port while they are written gets a whole one', () => {

@@ -11,6 +11,27 @@ const bug = (id: string, invariant: Invariant, file: string, find: string, repla
 
 export const CALL_BUGS = [
   bug(
+    'canary-inherits-an-empty-share',
+    'canary',
+    'route/rules.ts',
+    'if (!target.isCanary || serving.length === 1) return target.weight;',
+    'return target.weight;',
+  ),
+  bug(
+    'canary-stands-in-for-the-dead',
+    'canary',
+    'route/rules.ts',
+    'if (!canary) return subset;',
+    'return subset;',
+  ),
+  bug(
+    'canary-gets-the-calls-of-its-zone-too',
+    'canary',
+    'route/rules.ts',
+    'version === canary?.version || isRolledBack(version)',
+    'isRolledBack(version)',
+  ),
+  bug(
     'expired-instances-are-dropped',
     'unsent',
     'source/retaining-source.ts',

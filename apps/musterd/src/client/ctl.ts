@@ -59,11 +59,10 @@ async function findLogin(members: readonly string[]) {
 const secret = (name: string, env = process.env, exitCode = 2) =>
   reloading(() => readPassword(env, name, readFileSync, (text) => new Failure(text, exitCode)));
 
-/** Refuses to use another project's registry that has taken over this project's port. */
+/** Refuses to use another project's registry, unless the user has named it. */
 function checkOwner(registry: Registry): void {
   const foreign = describeForeign(registry);
   if (foreign) throw new Error(foreign);
-  if (registry.notice) process.stderr.write(`warning: ${registry.notice}\n`);
 }
 
 function isNamed(name: string, args: readonly string[], env: NodeJS.ProcessEnv): boolean {

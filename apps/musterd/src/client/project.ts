@@ -131,7 +131,7 @@ export function endpoints(registry: Registry = findRegistry(process.env)): reado
     .map((endpoint) => (/^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`));
 }
 
-/** Returns an error message if another project has taken the registry's port. */
+/** Returns an error message if another project has the registry's port. */
 export function describeForeign(registry: Registry, urls = endpoints(registry)): string | undefined {
   for (const url of urls) {
     const text = URL.canParse(url) && registry.refusal(new URL(url).port);

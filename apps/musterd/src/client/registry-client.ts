@@ -63,13 +63,19 @@ export async function openRegistry(
   if (file) env.MUSTER_TOKEN_FILE = file;
   try {
     const client = connectIn(env, options);
-    // If the port is another project's, leave child programs to find the registry themselves.
-    if (!describeForeign(registry)) env.MUSTER_ENDPOINTS = endpoints(registry).join(',');
+    handOnEndpoints(registry, env);
     return { ...registry, ...client, env };
   } catch (error) {
     if (error instanceof MusterError) throw new Failure(error.message, 2);
     throw error;
   }
+}
+
+/** Tells child programs where the registry is. If the port is another project's, they must find the registry themselves. */
+function handOnEndpoints(registry: Registry, env: NodeJS.ProcessEnv): void {
+  if (describeForeign(registry)) return;
+  env.MUSTER_ENDPOINTS = endpoints(registry).join(',');
+  if (registry.isGuessed) env.MUSTER_GUESSED_ENDPOINTS = env.MUSTER_ENDPOINTS;
 }
 
 /** Creates a client, which reads the variables only once, as if the process had the environment `env`. */

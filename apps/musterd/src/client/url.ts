@@ -39,9 +39,8 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
   // Silence the SDK's warnings: this command reports errors itself.
   const logger = { info() {}, warn() {} };
   const registry = await openRegistry(flags, { ...scope, logger });
-  const { notice, muster } = registry;
+  const { muster } = registry;
   const members = endpoints(registry);
-  if (notice) process.stderr.write(`${notice}\n`);
   try {
     const elsewhere = describeForeign(registry);
     if (elsewhere) throw new Failure(elsewhere);
@@ -54,7 +53,7 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
     const rules = await send(muster, getRules({ service: name }), { timeout: TIMEOUT_MS }).catch((error) =>
       error.code === 'NOT_FOUND' ? undefined : Promise.reject(error),
     );
-    const chosen = pickServing(safe, filter, rules?.body.routes ?? [], Math.random());
+    const chosen = pickServing(safe, filter, rules?.body ?? { routes: [] }, Math.random());
     if (chosen === undefined) {
       if (view.all.length === 0 && Object.keys(filter).length > 0)
         throw new Failure(`no instance of ${name} at ${members.join(', ')} passes the filters`);

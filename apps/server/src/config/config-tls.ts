@@ -1,7 +1,8 @@
 /** Derives the TLS settings of the client port or the peer port from the flags. */
-import { isLoopback } from '@muster/contract';
+import { findExposedUrl } from '@muster/daemon/flags';
 import type { TlsIdentityOptions } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
+import type { CommandLine } from './command-line.ts';
 import { CLIENT_URL_FLAGS, type FlagValues } from './flag-table.ts';
 import { flagsRefused } from './help.ts';
 
@@ -16,17 +17,17 @@ type Port = 'client' | 'peer';
 
 const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
 
-/** Whether a listener is meant for more than this machine. One without TLS on the loopback interface is not. */
-const seemsShared = (url: string): boolean => isSecure(url) || (url.startsWith('http:') && !isLoopback(url));
-
 /** Returns `undefined` if the port does not use TLS. Throws `StartRefused`. */
-export function readTlsConfig(values: FlagValues, port: Port, warnings: string[]): TlsConfig | undefined {
+export function readTlsConfig(line: CommandLine, port: Port, warnings: string[]): TlsConfig | undefined {
+  const { values } = line;
   const versions = readVersions(values);
   const settings = readSettings(values, port);
   const urls = settings.urls.filter(isSecure);
   const hasFiles = settings.files.cert !== undefined && settings.files.key !== undefined;
   const { prefix } = settings;
-  warnIfUnchecked(port, settings, hasFiles || settings.auto, warnings);
+  // Unless it is given, the peer URL is on loopback, and the member has no peers that a certificate could tell apart.
+  if (port === 'client' || line.given.has('listen-peer-urls')) refuseUnchecked(values, port, settings);
+  if (port === 'peer') warnOfOpenPeerPort(settings, warnings);
   if (!hasFiles && !settings.auto) {
     refuseHttps(port, settings.own, values['listen-metrics-urls']);
     if (settings.files.cert !== undefined || settings.files.key !== undefined) {
@@ -68,24 +69,42 @@ export function readTlsConfig(values: FlagValues, port: Port, warnings: string[]
   };
 }
 
-/** etcd starts with these flags too, but an operator must learn that they keep nobody out. */
-function warnIfUnchecked(port: Port, settings: Settings, hasTls: boolean, warnings: string[]): void {
-  const { requireCertificate, names, hosts, files, prefix } = settings;
-  const open = `no ${port} is asked for a certificate, so anybody may connect`;
-  if (requireCertificate && !hasTls) {
-    warnings.push(
-      `${open}: checking certificates needs https URLs, --${prefix}cert-file and --${prefix}key-file`,
-    );
-  } else if (!requireCertificate && names.length + hosts.length > 0) {
-    warnings.push(`${open}: the allowed names keep others out only with --${prefix}trusted-ca-file`);
-  } else if (!requireCertificate && files.crl !== undefined) {
-    warnings.push(`${open}: --${port}-crl-file keeps others out only with --${prefix}trusted-ca-file`);
-  } else if (!requireCertificate && port === 'peer' && settings.own.some(seemsShared)) {
-    warnings.push(
-      `${open} and write anything: use https peer URLs with --peer-cert-file, --peer-key-file and a ` +
-        '--peer-trusted-ca-file that signs only for members, or let only members reach the peer port',
+/** Refuses flags that promise to keep others out and would not. etcd starts with them, and serves everybody. */
+function refuseUnchecked(values: FlagValues, port: Port, settings: Settings): void {
+  const { prefix, own, urls, guarded } = settings;
+  const flag = settings.checks.find((name) => isSet(values[name]));
+  if (flag === undefined) return;
+  // Alone, this flag also verifies the peers that are dialled, which a cluster needs while it moves to TLS member by member.
+  if (flag === 'peer-trusted-ca-file' && urls.some(isSecure)) return;
+
+  const refuse = (reason: string) => new StartRefused(`--${flag} would keep nobody out, because ${reason}`);
+  if (!own.some(isSecure)) {
+    throw refuse(
+      `no ${port} is asked for a certificate at ${guarded.join(',')}: use https URLs with --${prefix}cert-file and --${prefix}key-file, or leave the flag out`,
     );
   }
+  if (!settings.requireCertificate) {
+    throw refuse(`no ${port} is asked for a certificate without --${prefix}trusted-ca-file`);
+  }
+  const exposed = findExposedUrl(guarded);
+  if (exposed === undefined || (port === 'client' && values['client-cert-optional'])) return;
+  const optional =
+    port === 'client' ? ', or admit clients without a certificate with --client-cert-optional' : '';
+  throw refuse(
+    `other machines reach ${exposed} without a certificate: use https or a loopback address${optional}`,
+  );
+}
+
+const isSet = (value: boolean | string | readonly string[]): boolean =>
+  typeof value === 'boolean' ? value : value.length > 0;
+
+function warnOfOpenPeerPort({ requireCertificate, own }: Settings, warnings: string[]): void {
+  if (requireCertificate || !(own.some(isSecure) || findExposedUrl(own))) return;
+  warnings.push(
+    'no peer is asked for a certificate, so anybody may connect and write anything: use https peer URLs with ' +
+      '--peer-cert-file, --peer-key-file and a --peer-trusted-ca-file that signs only for members, or let only members ' +
+      'reach the peer port',
+  );
 }
 
 type Settings = ReturnType<typeof readSettings>;
@@ -110,6 +129,16 @@ function readSettings(values: FlagValues, port: Port) {
     urls: isPeer ? [...own, ...peers] : own,
     /** The URLs that this member listens on. */
     own,
+    /** Those of `own` that serve the store. Metrics and adapters have ports of their own for clients without certificates. */
+    guarded: isPeer ? own : [...values['listen-client-urls'], ...values['listen-client-http-urls']],
+    /** The flags that check the certificates of those who connect. */
+    checks: [
+      `${prefix}client-cert-auth`,
+      `${port}-cert-allowed-cn`,
+      `${port}-cert-allowed-hostname`,
+      `${prefix}trusted-ca-file`,
+      `${port}-crl-file`,
+    ] as const,
     files,
     auto: values[`${prefix}auto-tls`],
     requireCertificate: values[`${prefix}client-cert-auth`] || files.ca !== undefined,

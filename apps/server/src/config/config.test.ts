@@ -396,18 +396,52 @@ describe('TLS in the flags', () => {
     }
   });
 
-  it('warns of flags that seem to require certificates while none is asked for', () => {
-    const peers = '--listen-peer-urls=https://127.0.0.1:2 --peer-cert-file=c --peer-key-file=k';
+  const clientsAt = (urls: string) => `--listen-client-urls=${urls} --advertise-client-urls=${urls} ${pair}`;
+  const peersAt = (urls: string) => `--listen-peer-urls=${urls} --peer-cert-file=c --peer-key-file=k`;
+  const clientAuth = '--client-cert-auth --trusted-ca-file=ca';
+  const peerAuth = '--peer-client-cert-auth --peer-trusted-ca-file=ca';
+  const mixed = 'https://10.0.0.1:1,http://10.0.0.1:2';
+
+  it('refuses flags that check certificates while a port would serve everybody', () => {
+    const plain = 'http://127.0.0.1:1';
+    const secure = 'https://127.0.0.1:1';
     for (const [flags, expected] of [
-      ['--client-cert-auth --trusted-ca-file=ca', /^no client is asked for a certificate.*--cert-file/],
-      ['--peer-client-cert-auth', /^no peer is asked for a certificate.*--peer-cert-file/],
-      [`${peers} --peer-cert-allowed-cn=a`, /^no peer is asked for a certificate.*--peer-trusted-ca-file/],
-      [`${peers} --peer-crl-file=l`, /^no peer is asked.*--peer-crl-file .*--peer-trusted-ca-file/],
-      ['--client-crl-file=l', /^no client is asked.*--client-crl-file .*--trusted-ca-file/],
+      [clientAuth, /^--client-cert-auth would keep nobody out, .* at http:..localhost:2379: use https/],
+      [`${clientsAt(plain)} ${clientAuth}`, /^--client-cert-auth .* no client is asked/],
+      [`${clientsAt(plain)} --trusted-ca-file=ca`, /^--trusted-ca-file .* no client is asked/],
+      [`${clientsAt(mixed)} ${clientAuth}`, /other machines reach http:..10.0.0.1:2 /],
+      [`${clientsAt(secure)} ${clientAuth} --listen-client-http-urls=http://[::]:2`, /other machines reach/],
+      [
+        `${clientsAt('http://0.0.0.0:1')} ${clientAuth} --listen-metrics-urls=https://0.0.0.0:2`,
+        /other machines reach/,
+      ],
+      [`${clientsAt(secure)} --client-crl-file=l`, /^--client-crl-file .* without --trusted-ca-file/],
+      [`${clientsAt(secure)} --client-cert-allowed-hostname=h`, /^--client-cert-allowed-hostname .* without/],
+      [`${peersAt(plain)} ${peerAuth}`, /^--peer-client-cert-auth .* no peer is asked/],
+      [`${peersAt(plain)} --peer-trusted-ca-file=ca`, /^--peer-trusted-ca-file .* no peer is asked/],
+      [`${peersAt(mixed)} ${peerAuth}`, /^--peer-client-cert-auth .* other machines reach/],
+      [`${peersAt(secure)} --peer-cert-allowed-cn=a`, /^--peer-cert-allowed-cn .* without --peer-trusted/],
+      [`${peersAt(secure)} --peer-crl-file=l`, /^--peer-crl-file .* without --peer-trusted-ca-file/],
     ] as const) {
-      const warnings: string[] = [];
-      buildConfig(readCommandLine(flags.split(' '), {}), warnings);
-      assert.match(warnings.join(), expected);
+      assert.match(refusal(flags).message, expected);
+    }
+    assert.match(refusal('', { ETCD_CLIENT_CERT_AUTH: 'true' }).message, /would keep nobody out/);
+    const path = join(temporaryDirectory('config'), 'etcd.yaml');
+    writeFileSync(path, 'client-transport-security: {client-cert-auth: true}');
+    assert.match(refusal(`--config-file=${path}`).message, /would keep nobody out/);
+  });
+
+  it('accepts plain URLs that let in nobody whom the certificates are to keep out', () => {
+    for (const flags of [
+      `${clientsAt('https://10.0.0.1:1,http://127.0.0.1:1,unix://socket:1')} ${clientAuth}`,
+      `${clientsAt('https://10.0.0.1:1')} ${clientAuth} --listen-metrics-urls=http://0.0.0.0:2`,
+      `${clientsAt(mixed)} ${clientAuth} --client-cert-optional`,
+      `${peersAt('https://10.0.0.1:1,http://localhost:2')} ${peerAuth}`,
+      // A member without peers, and one that is moving to TLS.
+      `--peer-cert-file=c --peer-key-file=k ${peerAuth}`,
+      `${peersAt(mixed)} --peer-trusted-ca-file=ca`,
+    ]) {
+      assert.doesNotThrow(() => read(flags), flags);
     }
   });
 
@@ -483,7 +517,7 @@ client-transport-security:
   auto-tls: false
 peer-transport-security:
   cert-file:
-  allowed-cn: peer
+  allowed-cn:
 log-outputs: [stderr, /tmp/x]
 max-wals: 3
 heartbeat-intervall: 3

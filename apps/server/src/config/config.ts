@@ -50,8 +50,8 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
     listenMetricsUrls: values['listen-metrics-urls'],
     socketReusePort: values['socket-reuse-port'],
     /** `undefined` where no URL needs it. */
-    clientTls: readTlsConfig(values, 'client', warnings),
-    peerTls: readTlsConfig(values, 'peer', warnings),
+    clientTls: readTlsConfig(line, 'client', warnings),
+    peerTls: readTlsConfig(line, 'peer', warnings),
     advertiseClientUrls: values['advertise-client-urls'],
     advertisePeerUrls: values['initial-advertise-peer-urls'],
     /** Maps each member's name to its sorted peer URLs. */

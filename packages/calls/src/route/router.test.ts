@@ -96,16 +96,13 @@ test('a route that does not name a version follows its rollout, in callers and i
   ];
   for (const [to, expected] of cases) {
     const found = [0, 20, 100].map((share) => {
-      const routes = setVersionShare([{ pathPrefix: '/pay', to }], '1.1', share);
-      pool.setRouting({ routes, lanes: [] });
-      const shares = [...(computeShares(compileRoutes(routes)[0], source.all) ?? [])];
+      const rules = setVersionShare([{ pathPrefix: '/pay', to }], '1.1', share);
+      pool.setRouting({ ...rules, lanes: [] });
+      const shares = [...(computeShares(compileRoutes(rules)[0], source.all) ?? [])];
       const part = shares.reduce((sum, [{ version }, own]) => sum + (version === '1.1' ? own : 0), 0);
       const picks = Array.from({ length: 500 }, () => pool.pick({ path: '/pay' }).version);
       const { length } = picks.filter((version) => version === '1.1');
-      assert.ok(
-        Math.abs(length - 500 * part) <= (part && 35),
-        `${length} calls by ${JSON.stringify(routes)}`,
-      );
+      assert.ok(Math.abs(length - 500 * part) <= (part && 35), `${length} calls by ${JSON.stringify(rules)}`);
       return Math.round(100 * part);
     });
     assert.deepEqual(found, expected, JSON.stringify(to));

@@ -4,7 +4,7 @@ import type { Instance } from '../source/source.ts';
 import { hashText } from './hash.ts';
 import { readLane } from './lane-headers.ts';
 import { ORDINARY, type Route, type RoutedRequest, type Subset } from './route.ts';
-import { type CompiledRoute, type CompiledTarget, compileRoutes, findCatchAll } from './rules.ts';
+import { type CompiledRoute, type CompiledTarget, compileRoutes, findCatchAll, weighAmong } from './rules.ts';
 import { compileAffinity } from './session.ts';
 import { compileVisits } from './visit.ts';
 
@@ -20,11 +20,11 @@ export class Router {
   readonly #lanes = new Map<string, Subset>();
   readonly #otherVersions = new Map<string, Subset>();
 
-  constructor({ service, routes, affinity, lanes }: Routing, prng: Chance) {
+  constructor({ service, routes, canary, affinity, lanes }: Routing, prng: Chance) {
     // A newer server may name a kind of affinity that this client does not know.
     this.readSession = affinity?.cookie || affinity?.header ? compileAffinity(affinity) : undefined;
     this.#prng = prng;
-    this.#routes = compileRoutes(routes);
+    this.#routes = compileRoutes({ routes, canary });
 
     const catchAll = findCatchAll(this.#routes);
     const namesVersions = catchAll?.rule.to.some(({ version }) => version);
@@ -47,7 +47,7 @@ export class Router {
 
     const route = this.#routes.find(({ matches }) => matches(request));
     if (!route) return undefined;
-    const draw = (to?: readonly CompiledTarget[]) => this.#chooseTarget(to?.filter(isServing), request);
+    const draw = (to?: readonly CompiledTarget[]) => this.#chooseTarget(to, isServing, request);
     const target = draw(route.targets) ?? draw(route.fallback?.targets);
     return draw(target?.targets) ?? target;
   };
@@ -67,7 +67,7 @@ export class Router {
   /** Whether a session may stay at `issuer` if its request was routed to `subset`. Lanes, conditions and the weight 0 bind it, but shares do not. */
   allows(issuer: Instance, subset = ORDINARY): boolean {
     if (subset.includes(issuer)) return true;
-    const isChosen = (target: Subset) => target === subset || target === subset.fallback;
+    const isChosen = (target: Subset) => fallsBackTo(subset, target);
     const route = this.#routes.find(({ targets }) => targets.some(isChosen));
     if (!route || !ORDINARY.includes(issuer)) return false;
 
@@ -106,17 +106,25 @@ export class Router {
       const serving = route.targets.filter(isServing);
       if (serving.length === 0 && !route.fallback)
         return `${route.all.name}, whose targets have no serving instance`;
-      const total = serving.reduce((sum, { weight }) => sum + weight, 0);
+      const weigh = (target: CompiledTarget) => weighAmong(target, serving, route.targets);
+      const total = serving.reduce((sum, target) => sum + weigh(target), 0);
       return serving
         .filter((to) => (to.targets?.some(isServing) ? to.targets.some(hasInstance) : hasInstance(to)))
-        .map(({ name, weight }) => `${name}, with ${Number(((100 * weight) / total).toFixed(2))} %`);
+        .map((to) => `${to.name}, with ${Number(((100 * weigh(to)) / total).toFixed(2))} %`);
     });
     return last || ways.length > 0 ? ways : undefined;
   }
 
-  #chooseTarget(targets: readonly CompiledTarget[] | undefined, { affinity, visit }: RoutedRequest) {
-    const pinned = visit && targets?.find(({ key }) => key === visit.pin);
-    return pinned ?? this.#draw(targets, affinity ?? visit?.id.toString());
+  #chooseTarget(
+    targets: readonly CompiledTarget[] | undefined,
+    isServing: (subset: Subset) => boolean,
+    { affinity, visit }: RoutedRequest,
+  ): CompiledTarget | undefined {
+    if (!targets) return undefined;
+
+    const serving = targets.filter(isServing);
+    const pinned = visit && serving.find(({ key }) => key === visit.pin);
+    return pinned ?? this.#draw(serving, targets, affinity ?? visit?.id.toString());
   }
 
   /**
@@ -124,14 +132,18 @@ export class Router {
    * wins. With an affinity key, a hash replaces the random number (weighted rendezvous hashing). A key then moves only to a target
    * whose share has grown, whatever the order of the targets.
    */
-  #draw(targets: readonly CompiledTarget[] = [], affinity?: string): CompiledTarget | undefined {
-    if (targets.length < 2) return targets[0];
-    let first = targets[0];
+  #draw(
+    serving: readonly CompiledTarget[],
+    all: readonly CompiledTarget[],
+    affinity?: string,
+  ): CompiledTarget | undefined {
+    if (serving.length < 2) return serving[0];
+    let first = serving[0];
     let soonest = Number.POSITIVE_INFINITY;
-    for (const target of targets) {
+    for (const target of serving) {
       const draw =
         affinity === undefined ? this.#prng.float() : (hashText(`${target.key} ${affinity}`) >>> 0) / 2 ** 32;
-      const time = -Math.log1p(-draw) / target.weight;
+      const time = -Math.log1p(-draw) / weighAmong(target, serving, all);
       if (time < soonest) {
         first = target;
         soonest = time;
@@ -139,4 +151,9 @@ export class Router {
     }
     return first;
   }
+}
+
+/** Whether `target` is `subset`, or one of the subsets to which that falls back in turn. */
+function fallsBackTo(subset: Subset | undefined, target: Subset): boolean {
+  return subset !== undefined && (subset === target || fallsBackTo(subset.fallback, target));
 }

@@ -4,14 +4,18 @@ import {
   compileConditions,
   computeSlowStart,
   describeTarget,
+  findVersionTarget,
   INSTANCE_FILTERS,
   type InstanceFilter,
   isCatchAll,
+  isRemoteTarget,
   isServing,
   preferLocal,
   type RequestHead,
   type RouteRule,
   type RouteTarget,
+  type Shares,
+  sumWeights,
 } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
 import { instanceMatcher } from './instance-filter.ts';
@@ -21,6 +25,8 @@ import { ORDINARY, type Subset } from './route.ts';
 export type CompiledTarget = Subset & {
   readonly key: string;
   readonly weight: number;
+  /** Whether this is the catch-all route's target of the rules' `canary`, which inherits no share while another target serves. */
+  readonly isCanary: boolean;
   /** The targets of the route's `fallback`, narrowed to this target. They divide its calls among the versions, if any is serving. */
   targets?: readonly CompiledTarget[] | undefined;
 };
@@ -39,10 +45,41 @@ export type CompiledRoute = {
 };
 
 /** Compiles routes that `parseRules` has accepted. A target has remote instances only if the target names their cluster. */
-export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
-  const last = rules.findIndex(isCatchAll);
-  const fallback = rules[last]?.to.some((to) => to.version) ? compileRoute(rules[last], last) : undefined;
-  return rules.map((rule, at) => (at === last && fallback) || compileRoute(rule, at, fallback));
+export function compileRoutes(rules: Shares): CompiledRoute[] {
+  const { routes } = rules;
+  const last = routes.findIndex(isCatchAll);
+  const catchAll = routes[last];
+  if (!catchAll?.to.some((to) => to.version)) return routes.map((rule, at) => compileRoute(rule, at));
+
+  const canary = findCanary(catchAll, rules.canary);
+  const fallback = compileRoute(catchAll, last, canary);
+  return routes.map((rule, at) => (at === last ? fallback : compileRoute(rule, at, canary, fallback)));
+}
+
+/** The version whose share is a ceiling. */
+type Canary = {
+  readonly version: string;
+  /** Its target in the catch-all route. */
+  readonly target: RouteTarget;
+  /** Whether the other targets have more than half of the weight. */
+  readonly isMinority: boolean;
+};
+
+function findCanary({ to }: RouteRule, version: string | undefined): Canary | undefined {
+  const target = version === undefined ? undefined : findVersionTarget(to, version);
+  if (version === undefined || !target) return undefined;
+  return { version, target, isMinority: (target.weight ?? 1) < sumWeights(to) / 2 };
+}
+
+/** Returns a fallback that leads to `subset`, but first to those of its instances that are not the canary's. */
+function spareCanary(subset: Subset, canary: Canary | undefined): Subset {
+  if (!canary) return subset;
+  return {
+    name: subset.name,
+    includes: (instance) => instance.version !== canary.version && subset.includes(instance),
+    fallback: subset,
+    ...(canary.isMinority && { tolerates: 'stalls' as const }),
+  };
 }
 
 /**
@@ -58,71 +95,117 @@ function compileFilter({ weight: _, ...filter }: RouteTarget): ((instance: Insta
 
 const hasExactVersion = ({ version = '' }: RouteTarget) => version !== '' && !version.startsWith('^');
 
-function compileRoute(rule: RouteRule, index: number, fallback?: CompiledRoute): CompiledRoute {
+function compileRoute(
+  rule: RouteRule,
+  index: number,
+  canary?: Canary,
+  fallback?: CompiledRoute,
+): CompiledRoute {
   const name = `route ${rule.name ?? index + 1}`;
   const all: Subset = {
     name,
     includes: (instance) => targets.some((target) => target.includes(instance)),
-    fallback: fallback?.all ?? ORDINARY,
+    fallback: fallback ? spareCanary(fallback.all, canary) : ORDINARY,
     // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.
     tolerates: 'stalls',
   };
 
-  const listed = compileTargets(rule, all, listRolledBack(fallback));
+  const listed = compileTargets(rule, all, canary, fallback?.rule);
   const targets = listed.filter(({ weight }) => weight > 0);
   for (const target of targets) {
-    if (!target.isPinned) target.targets = fallback?.targets.map((share) => narrowShare(share, target));
+    if (!target.isPinned) target.targets = fallback && narrowShares(fallback.targets, target, canary);
   }
 
   const matches = compileConditions(rule) ?? (() => true);
   return { rule, matches, targets, listed, all, fallback };
 }
 
-/** Compiles every target of a route. Only a target that names a version of `rolledBack` has that version's instances. */
-function compileTargets(rule: RouteRule, all: Subset, rolledBack: readonly string[]): CompiledTarget[] {
+/** Compiles every target of a route. `catchAll` is given for the other routes, if it names versions. */
+function compileTargets(
+  rule: RouteRule,
+  all: Subset,
+  canary?: Canary,
+  catchAll?: RouteRule,
+): CompiledTarget[] {
   const filters = rule.to.map(compileFilter);
   const isLeftOver = (instance: Instance) => !filters.some((filter) => filter?.(instance));
-  const totalWeight = rule.to.reduce((sum, { weight = 1 }) => sum + weight, 0);
+  const totalWeight = sumWeights(rule.to);
   const canPin = !isCatchAll(rule) && rule.to.length === 1;
+  const fallback = spareCanary(all, canary);
 
   return rule.to.map((target, index) => {
     const key = describeTarget(target);
     const weight = target.weight ?? 1;
     const hasMostCalls = weight > totalWeight / 2;
     const passesFilter = filters[index] ?? isLeftOver;
+    const reserved = catchAll ? listRolledBack(catchAll) : listReserved(rule, target, canary);
     return {
       key,
       name: `${all.name}, to ${key}`,
       weight,
-      includes: (instance) => isEligible(instance, target, rolledBack) && passesFilter(instance),
-      fallback: all,
+      isCanary: target === canary?.target,
+      includes: (instance) => isEligible(instance, target, reserved) && passesFilter(instance),
+      fallback,
       isPinned: canPin && hasExactVersion(target),
       ...(hasMostCalls && { tolerates: 'stalls' as const }),
     };
   });
 }
 
-/** A remote instance needs a target that names a cluster, and one that was rolled back needs a target that names its version. */
-function isEligible(instance: Instance, target: RouteTarget, rolledBack: readonly string[]): boolean {
+/** A remote instance needs a target that names a cluster, and one of a `reserved` version needs a target that names its version. */
+function isEligible(instance: Instance, target: RouteTarget, reserved: readonly string[]): boolean {
   if (!ORDINARY.includes(instance)) return false;
   if (instance.cluster !== undefined && target.cluster === undefined) return false;
-  return instance.version === target.version || !rolledBack.includes(instance.version ?? '');
+  return instance.version === target.version || !reserved.includes(instance.version ?? '');
 }
 
 /** Returns the versions to which the catch-all route gives the weight 0. */
-function listRolledBack(catchAll: CompiledRoute | undefined): string[] {
-  const withoutCalls = catchAll?.rule.to.filter(({ weight }) => weight === 0) ?? [];
+function listRolledBack(catchAll: RouteRule): string[] {
+  const withoutCalls = catchAll.to.filter(({ weight }) => weight === 0);
   return withoutCalls.flatMap(({ version }) => version || []);
 }
 
-/** Returns the part of `target` that also belongs to `share`, which is a target of the catch-all route. */
-function narrowShare(share: CompiledTarget, target: CompiledTarget): CompiledTarget {
-  return {
+/**
+ * Returns the versions that a target of the catch-all route lacks unless it names them. A canary or a version that was rolled back
+ * would otherwise get further calls from a target such as a zone. Other clusters have rollouts of their own.
+ */
+function listReserved(rule: RouteRule, target: RouteTarget, canary: Canary | undefined): string[] {
+  if (!isCatchAll(rule) || isRemoteTarget(target)) return [];
+
+  const versions = rule.to.flatMap(({ version }) => version ?? []);
+  const isRolledBack = (version: string) => findVersionTarget(rule.to, version)?.weight === 0;
+  return versions.filter((version) => version === canary?.version || isRolledBack(version));
+}
+
+/** Returns the parts of `target` that belong to each of the `shares`, which are the targets of the catch-all route. */
+function narrowShares(
+  shares: readonly CompiledTarget[],
+  target: CompiledTarget,
+  canary?: Canary,
+): CompiledTarget[] {
+  const fallback = spareCanary(target, canary);
+  return shares.map((share) => ({
     ...share,
     name: target.name,
     includes: (instance) => target.includes(instance) && share.includes(instance),
-    fallback: target,
-  };
+    fallback,
+  }));
+}
+
+/**
+ * Returns the weight of a target among those of its route that are `serving`. The others inherit the share of a target that is not
+ * serving. The canary's weight shrinks instead, so that its share stays the same.
+ */
+export function weighAmong(
+  target: CompiledTarget,
+  serving: readonly CompiledTarget[],
+  all: readonly CompiledTarget[],
+): number {
+  if (!target.isCanary || serving.length === 1) return target.weight;
+
+  const servingOthers = sumWeights(serving) - target.weight;
+  const allOthers = sumWeights(all) - target.weight;
+  return (target.weight * servingOthers) / allOthers;
 }
 
 /** Returns the first route that takes every request. Adapters that see no requests, such as DNS, follow only this route. */
@@ -140,12 +223,16 @@ export function computeShares<T extends Instance>(
   weigh = (instance: T) => instance.weight,
 ): Map<T, number> | undefined {
   const serving = instances.filter(isServing);
-  const sides = (route?.targets ?? [])
-    .map(({ weight, includes, targets = [] }) => ({ weight, targets, members: serving.filter(includes) }))
-    .filter(({ members }) => members.length > 0);
-  if (sides.length === 0) return route?.fallback && computeShares(route.fallback, serving, weigh);
+  const all = route?.targets ?? [];
+  const served = all.filter(({ includes }) => serving.some(includes));
+  if (served.length === 0) return route?.fallback && computeShares(route.fallback, serving, weigh);
 
-  const total = sides.reduce((sum, { weight }) => sum + weight, 0);
+  const sides = served.map((target) => ({
+    weight: weighAmong(target, served, all),
+    targets: target.targets ?? [],
+    members: serving.filter(target.includes),
+  }));
+  const total = sumWeights(sides);
   const shares = new Map<T, number>();
   for (const { weight, targets, members } of sides) {
     const sum = members.reduce((sum, instance) => sum + weigh(instance), 0);
@@ -163,7 +250,7 @@ export function computeShares<T extends Instance>(
 export function pickServing<T extends Instance>(
   instances: readonly T[],
   filter: InstanceFilter,
-  rules: readonly RouteRule[],
+  rules: Shares,
   draw: number,
 ): T | undefined {
   const wallMs = Date.now();

@@ -1610,6 +1610,12 @@ export interface components {
                 /** @description The name of the header, such as `Mcp-Session-Id`. There is no default. */
                 header?: string;
             };
+            /**
+             * @description A version that never gets more than its share while another target serves. It must be the only filter of a target of the
+             *     first route without conditions. Rollouts and the console set it. By default all targets inherit the share of one that
+             *     has no serving instance.
+             */
+            canary?: string;
         };
         RolloutStart: {
             /** @description The new version */

@@ -1,11 +1,11 @@
 /** Computes how the steps of a rollout change a service's rules. */
 import {
   checkValue,
+  clearShares,
   FieldError,
   INSTANCE_FIELDS,
   INSTANCE_FILTERS,
   type Instance,
-  isCatchAll,
   parseSeconds,
   type Rollout,
   type RolloutStart,
@@ -52,7 +52,8 @@ export function planStart(
   const share = steps[0] as number;
   const rollout = { version, steps, every: parseSeconds(every) as number, startedAt: time };
   const reason = `started at ${share} %`;
-  return planShare(replaceCatchAll(routes, old), {
+  const first = setVersionShare(replaceCatchAll(routes, old), version, share, instances);
+  return planShare(first.routes, {
     ...rollout,
     ...(accept.length > 0 && { accept }),
     ...(earlierRollbacks.length > 0 && { earlierRollbacks }),
@@ -120,7 +121,7 @@ export function planNextStep(rollout: Rollout, { action, ...found }: Verdict, ti
 /** Returns the document in which the rollout's version has its `share`. */
 export function planShare(routes: readonly RouteRule[], rollout: Rollout): RulesDocument {
   return {
-    routes: setVersionShare(routes, rollout.version, rollout.share),
+    ...setVersionShare(routes, rollout.version, rollout.share),
     rollout,
     isPinned: rollout.state === 'promoted' || undefined,
   };
@@ -128,7 +129,5 @@ export function planShare(routes: readonly RouteRule[], rollout: Rollout): Rules
 
 /** Ends the preference for a promoted version. The preference would keep all calls on that version's last instance during the next deploy. */
 export function planUnpin({ routes, rollout }: RulesDocument): RulesDocument {
-  const isNeedless =
-    routes.findIndex(isCatchAll) === routes.length - 1 && splitCatchAll(routes).remote.length === 0;
-  return { routes: isNeedless ? routes.slice(0, -1) : replaceCatchAll(routes, [{}]), rollout };
+  return { ...clearShares(routes), rollout };
 }

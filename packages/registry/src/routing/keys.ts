@@ -9,8 +9,8 @@ import {
   parseRules,
   passedBound,
   type Rollout,
-  type RouteRule,
   type Rules,
+  type Shares,
 } from '@muster/contract';
 import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 
@@ -20,8 +20,7 @@ export const ROUTING_PREFIX = `${REGISTRY_PREFIX}~`;
 export type ServiceId = { readonly ns: string; readonly service: string };
 
 /** A rollout and the routes that it has set change in one write. */
-export type RulesDocument = {
-  readonly routes: readonly RouteRule[];
+export type RulesDocument = Shares & {
   readonly affinity?: Rules['affinity'];
   readonly rollout?: Rollout | undefined;
   /** A promotion has left the route that takes every request, and it is removed when no other version is left. */
@@ -56,11 +55,11 @@ export function parseRoutingKey(key: string): RoutingKey | undefined {
 /** Returns `undefined` unless the routes are valid: a client may write anything there. */
 export function decodeRules(value: Uint8Array): RulesDocument | undefined {
   return orElse(() => {
-    const { routes, affinity, rollout, isPinned } = JSON.parse(
+    const { routes, affinity, canary, rollout, isPinned } = JSON.parse(
       passedBound(value, DOCUMENT_BOUNDS) ? '' : utf8Text(value),
     );
     return {
-      ...parseRules({ routes, affinity }),
+      ...parseRules({ routes, affinity, canary }),
       rollout: isRollout(rollout) ? rollout : undefined,
       isPinned: isPinned === true || undefined,
     };

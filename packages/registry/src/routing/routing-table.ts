@@ -116,9 +116,9 @@ export class RoutingTable {
 
   /** Returns the same array until the rules are written again, or `undefined` if there are none. */
   getRoutes(name: ServiceId): readonly CompiledRoute[] | undefined {
-    const { routes = [], affinity } = this.get(name) ?? {};
+    const { routes = [], affinity, canary } = this.get(name) ?? {};
     if (routes.length === 0 && !affinity) return undefined;
-    if (!compiled.has(routes)) compiled.set(routes, compileRoutes(routes));
+    if (!compiled.has(routes)) compiled.set(routes, compileRoutes({ routes, canary }));
     return compiled.get(routes);
   }
 
@@ -241,10 +241,12 @@ export class RoutingTable {
         { ns, service, ...LANES_MAX },
         'the lanes of a service exceed their limits, so some get no calls',
       );
-    const { routes = [], affinity } = rules ?? {};
+    const { routes = [], affinity, canary } = rules ?? {};
     const revoked = this.revocations.findRevoked({ ns, service });
     const isNeeded = affinity || revoked || routes.length + lanes.length > 0;
-    const routing = isNeeded ? { service, routes, affinity, lanes, ...(revoked && { revoked }) } : undefined;
+    const routing = isNeeded
+      ? { service, routes, affinity, canary, lanes, ...(revoked && { revoked }) }
+      : undefined;
     if (!rules && !revoked && entry.lanes.size === 0) this.#entries.delete(`${ns}/${service}`);
     if (JSON.stringify(routing) === JSON.stringify(entry.routing)) return;
     entry.routing = routing;

@@ -250,7 +250,12 @@ export const getRules = (service: ServiceName): ApiRequest<Rules> => locate(serv
 
 /** Replaces a service's traffic rules. An empty list of routes without `affinity` removes them. */
 export function putRules(service: ServiceName, body: Rules): ApiRequest<Rules> {
-  return { method: 'PUT', ...locate(service, 'rules'), body, needs: { affinity: 'optional' } };
+  return {
+    method: 'PUT',
+    ...locate(service, 'rules'),
+    body,
+    needs: { affinity: 'optional', canary: 'optional' },
+  };
 }
 
 /** Reads a service's latest rollout. It is refused with `NOT_FOUND` if there was none. */

@@ -114,7 +114,6 @@ export function connectWithCalls(given: ConnectOptions): ClientWithCalls {
   const isNamed = options.endpoints !== undefined;
   const env = isNamed ? {} : process.env;
   const registry = isNamed ? undefined : findRegistry(env);
-  if (registry?.notice) logger.warn(`Muster: ${registry.notice}`);
   const auth = options.auth ?? readAuth(env);
   const tls = options.tls ? () => options.tls as Tls : createTlsReader(env);
   const core = createCoreClient(

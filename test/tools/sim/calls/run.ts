@@ -19,6 +19,7 @@ import { followRouting, isCatchingUp } from '../../../../packages/sdk/src/node/d
 import { type Diff, LiveServiceView } from '../../../../packages/sdk/src/services/service-view.ts';
 import { Connection } from '../../../../packages/sdk/src/transport/connection.ts';
 import { Endpoints } from '../../../../packages/sdk/src/transport/endpoints.ts';
+import { runCanarySeed } from './canaries.ts';
 import { Fleet, SERVICE, type SimInstance } from './fleet.ts';
 import { type Fault, type Forwarder, readFault, type Server, SimNetwork } from './network.ts';
 import { MEMBERS, SimRegistry } from './registry.ts';
@@ -37,6 +38,7 @@ import { runSceneSeed, type SceneInvariant } from './scenes.ts';
  * - `blamed`: an instance that had always been healthy was ejected for requests that fail everywhere.
  * - `revoked`: a call went to an instance after the caller was told that its login is revoked.
  * - `refused`: a call went out after the store that had listed the instances refused the caller.
+ * - `canary`: a canary got more than its step, or a version got less than the share that it was given. See `canaries.ts`.
  * - `unfinished`: a call ended twice, or still counts as in flight.
  */
 export type Invariant =
@@ -52,6 +54,7 @@ export type Invariant =
   | 'blamed'
   | 'revoked'
   | 'refused'
+  | 'canary'
   | 'unfinished'
   | SceneInvariant;
 export type Result = {
@@ -62,6 +65,8 @@ export type Result = {
 
 /** A scene with queues takes as long as fifty outages, so only one seed in so many also has one. */
 export const SCENE_EVERY = 20;
+/** One seed in so many also has a history of rules and rollouts. */
+const CANARY_EVERY = 4;
 /** One seed in so many also has revoked and refused logins. */
 const LOGINS_EVERY = 3;
 const RUN_MS = 120_000;
@@ -451,5 +456,6 @@ export async function runCallsSeed(seed: number): Promise<Result> {
   const run = new Run(seed);
   await run.run(seed % LOGINS_EVERY === 0);
   if (!run.violation && seed % SCENE_EVERY === 0) return runSceneSeed(seed);
+  if (!run.violation && seed % CANARY_EVERY === 1) return runCanarySeed(seed);
   return { calls: run.calls.length, violation: run.violation, timeline: run.timeline };
 }

@@ -83,7 +83,7 @@ class Simulation {
       this.timeline.push(`${clock.nowMs() / 1000} s: ${verdict.reason}`);
       this.#rules = planShare(this.#rules.routes, planNextStep(this.rollout, verdict, this.#now()));
       for (const analysis of this.#analyses) analysis.enter(this.rollout);
-      for (const pool of this.#pools) pool.setRouting({ routes: this.#rules.routes, lanes: [] });
+      for (const pool of this.#pools) pool.setRouting({ ...this.#rules, lanes: [] });
     }
   }
 
@@ -130,7 +130,7 @@ class Simulation {
       },
     });
     const pool = new ServicePool('orders', this.#source, { clock, prng, meter, openPool });
-    pool.setRouting({ routes: this.#rules.routes, lanes: [] });
+    pool.setRouting({ ...this.#rules, lanes: [] });
     const callLater = () =>
       clock.schedule(prng.exponential(1000 / caller.perSecond), () => {
         this.#call(caller, pool);

@@ -4,7 +4,7 @@ import { type Instance, isServing } from '@muster/contract';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import type { EXPLAIN_FLAGS } from './flags.ts';
-import { openRegistry, readRoutes, readServiceName, requireInstances, toJson } from './service.ts';
+import { openRegistry, readRules, readServiceName, requireInstances, toJson } from './service.ts';
 
 /** Uses a fresh balancer, so that the wording matches the SDK's `explain()`. */
 export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
@@ -19,7 +19,8 @@ export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeo
     zone: zone === '' ? undefined : zone,
   });
   for (const document of documents) balancer.set(document);
-  const router = new Router({ service, routes: await readRoutes(call, registry, service), lanes: [] }, prng);
+  const rules = await readRules(call, registry, service);
+  const router = new Router({ ...rules, service, lanes: [] }, prng);
   const serving = documents.filter(isServing);
   const served = new Map<object, boolean>();
   const instances = router.explain(balancer.explain().instances, (subset) => {

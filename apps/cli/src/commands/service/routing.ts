@@ -9,11 +9,11 @@ import { openRegistry, readNamespace, readServiceName } from './service.ts';
 
 export const showRules: Run<Flags> = async (call) => {
   const service = readServiceName(call.args, 'rules');
-  const { routes, affinity } = (await (await openRegistry(call)).send(getRules({ service }))).body;
+  const { routes, affinity, canary } = (await (await openRegistry(call)).send(getRules({ service }))).body;
   const rows = routes.map((route, at) => [route.name ?? String(at + 1), describeRoutes([route])]);
   if (affinity) rows.push(['all', describeRoutes([], affinity)]);
   if (rows.length === 0) call.io.err(`${service} has no rules, so all its instances get calls\n`);
-  return listView(['ROUTE', 'RULE'], rows, () => ({ routes, ...(affinity && { affinity }) }));
+  return listView(['ROUTE', 'RULE'], rows, () => ({ routes, ...(affinity && { affinity }), canary }));
 };
 
 export async function allowLanes(call: Call, allowed: boolean): Promise<void> {

@@ -10,7 +10,7 @@ import {
   NAME_FIELDS,
   NO_PROBER_WARNING,
   PROBER_ELECTION,
-  type RouteRule,
+  type Rules,
   readVariables,
 } from '@muster/contract';
 import { getRules, listInstances, listServices } from '@muster/sdk/admin';
@@ -75,18 +75,14 @@ export async function requireInstances(
 }
 
 /** A gateway in front of etcd may lack the permission to read the rules, and an older server may not offer rules. */
-export async function readRoutes(
-  call: Call,
-  registry: RegistryClient,
-  service: string,
-): Promise<readonly RouteRule[]> {
+export async function readRules(call: Call, registry: RegistryClient, service: string): Promise<Rules> {
   try {
-    return (await registry.send(getRules({ service }))).body.routes;
+    return (await registry.send(getRules({ service }))).body;
   } catch (error) {
-    if (isRefusedWith(error, 'NOT_FOUND')) return [];
+    if (isRefusedWith(error, 'NOT_FOUND')) return { routes: [] };
     if (!isRefusedWith(error, 'PERMISSION_DENIED')) throw error;
     call.io.err(`Warning: traffic rules are ignored, since they cannot be read: ${errorText(error)}\n`);
-    return [];
+    return { routes: [] };
   }
 }
 
@@ -162,7 +158,7 @@ export const servicePick: Run<Flags> = async (call) => {
   const filter = readFilter(call);
   const registry = await openRegistry(call);
   const { instances } = (await registry.send(listInstances({ service }, filter))).body;
-  const picked = pickServing(instances, filter, await readRoutes(call, registry, service), Math.random());
+  const picked = pickServing(instances, filter, await readRules(call, registry, service), Math.random());
   if (!picked)
     throw new Failure(
       `no instance of ${service} is up, not critical, has a URL or an address with a port, and passes the filters`,

@@ -1,6 +1,13 @@
 /** Reads a service's traffic rules and its rollout, and works out what they mean for its versions. */
 import { compileRoutes, computeShares, findCatchAll } from '@muster/calls/rules';
-import { type Instance, isServing, preferLocal, type Rollout, type Rules } from '@muster/contract';
+import {
+  type Instance,
+  isServing,
+  preferLocal,
+  type Rollout,
+  type Rules,
+  type Shares,
+} from '@muster/contract';
 import { getRollout, getRules } from '@muster/sdk/admin';
 import { getErrorStatus } from '../../api/errors.ts';
 import { type Resource, usePolled } from '../../api/resource.ts';
@@ -22,13 +29,13 @@ export function useRouting(ns: string, service: string): Resource<Routing> {
 }
 
 /** Returns the instances that get the calls which no route with a condition takes, each with its relative weight. */
-export const weighInstances = (routes: Rules['routes'], instances: readonly Instance[]) =>
-  computeShares(findCatchAll(compileRoutes(routes)), instances) ??
+export const weighInstances = (rules: Shares, instances: readonly Instance[]) =>
+  computeShares(findCatchAll(compileRoutes(rules)), instances) ??
   new Map(preferLocal(instances.filter(isServing)).map((instance) => [instance, instance.weight]));
 
 /** Returns each version's share, from 0 to 1, of the calls that no route with a condition takes. */
-export function computeVersionShares(routes: Rules['routes'], instances: readonly Instance[]) {
-  const weights = weighInstances(routes, instances);
+export function computeVersionShares(rules: Shares, instances: readonly Instance[]) {
+  const weights = weighInstances(rules, instances);
   const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
   const shares = new Map<string, number>();
   for (const [{ version = '' }, weight] of weights)

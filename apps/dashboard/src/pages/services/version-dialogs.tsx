@@ -1,5 +1,5 @@
 /** What an operator can do to the shares of a service's versions. */
-import { describeRoutes, type Instance, type Rollout, setVersionShare } from '@muster/contract';
+import { clearShares, describeRoutes, type Instance, type Rollout, setVersionShare } from '@muster/contract';
 import { patchRollout, putRules, startRollout } from '@muster/sdk/admin';
 import { useState } from 'preact/hooks';
 import { ActionDialog } from '../../ui/action.tsx';
@@ -12,7 +12,7 @@ import { computeVersionShares, type Routing } from './routing.ts';
 
 /** `rollout` is the one that the operator saw when the dialog opened. */
 export type Change = {
-  readonly action: 'Start' | 'Set the share' | 'Promote' | 'Roll back';
+  readonly action: 'Start' | 'Set the share' | 'Clear the shares' | 'Promote' | 'Roll back';
   readonly version: string;
   readonly share: number;
   readonly rollout: Rollout | undefined;
@@ -25,8 +25,11 @@ type DialogProps = Routing & {
   readonly onClose: () => void;
 };
 
-export const ChangeDialog = (props: DialogProps) =>
-  props.change.action === 'Start' ? <StartDialog {...props} /> : <ShareDialog {...props} />;
+export function ChangeDialog(props: DialogProps) {
+  if (props.change.action === 'Start') return <StartDialog {...props} />;
+  if (props.change.action === 'Clear the shares') return <ClearDialog {...props} />;
+  return <ShareDialog {...props} />;
+}
 
 function StartDialog({ service, change, onClose }: DialogProps) {
   const [version, setVersion] = useState(change.version);
@@ -74,11 +77,11 @@ function ShareDialog({ service, instances, routes, affinity, rollout, change, on
   const state = share === 100 ? 'promoted' : share === 0 ? 'rolled-back' : undefined;
   const verb = ofRollout && state ? (share === 0 ? 'Roll back' : 'Promote') : 'Set the share';
   const name = { ns: namespace.value, service };
-  const next = setVersionShare(routes, version, share);
+  const next = setVersionShare(routes, version, share, ofRollout ? undefined : instances);
   const actual = computeVersionShares(next, instances).get(version) ?? 0;
   const request = ofRollout
     ? patchRollout(name, { ...(state ? { state } : { share }), ...(reason && { reason }) })
-    : putRules(name, { routes: next, ...(affinity && { affinity }) });
+    : putRules(name, { ...next, ...(affinity && { affinity }) });
   // A click that was meant for a running rollout must not undo its rollback.
   const isOutdated = rollout?.state !== seen?.state || rollout?.startedAt !== seen?.startedAt;
   return (
@@ -95,7 +98,7 @@ function ShareDialog({ service, instances, routes, affinity, rollout, change, on
         {ofRollout && (state ? 'This ends the rollout. ' : 'The rollout goes on from this share. ')}
         The rules of {service} become:
       </p>
-      <pre>{next.map((route) => describeRoutes([route])).join('\n')}</pre>
+      <Routes routes={next.routes} />
       {Math.abs(100 * actual - share) > 1 && (
         <Notice tone="warn">
           With the instances that are serving now, {version} gets {percent(actual)} of the calls.
@@ -105,3 +108,27 @@ function ShareDialog({ service, instances, routes, affinity, rollout, change, on
     </ActionDialog>
   );
 }
+
+function ClearDialog({ service, routes, affinity, onClose }: DialogProps) {
+  const next = clearShares(routes);
+  const request = putRules({ ns: namespace.value, service }, { ...next, ...(affinity && { affinity }) });
+  return (
+    <ActionDialog
+      title={`Clear the shares of ${service}`}
+      verb="Clear the shares"
+      isDangerous
+      request={request}
+      onClose={onClose}
+    >
+      <p>
+        Every instance then gets calls by its weight, also one of a version that was rolled back.
+        {next.routes.length > 0 && ` The rules of ${service} become:`}
+      </p>
+      {next.routes.length > 0 && <Routes routes={next.routes} />}
+    </ActionDialog>
+  );
+}
+
+const Routes = ({ routes }: Pick<Routing, 'routes'>) => (
+  <pre>{routes.map((route) => describeRoutes([route])).join('\n')}</pre>
+);

@@ -6,6 +6,7 @@ import {
   isServing,
   preferLocal,
   type Rollout,
+  splitCatchAll,
 } from '@muster/contract';
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
@@ -30,7 +31,7 @@ type VersionsProps = { readonly service: string; readonly instances: readonly In
 export function Versions(props: VersionsProps) {
   const resource = useRouting(namespace.value, props.service);
   const instances = useMemo(() => {
-    const called = weighInstances(resource.data?.routes ?? [], props.instances);
+    const called = weighInstances(resource.data ?? { routes: [] }, props.instances);
     return props.instances.filter((instance) => !instance.cluster || called.has(instance));
   }, [resource.data, props.instances]);
   const versions = [...new Set(instances.map(({ version = '' }) => version))];
@@ -46,17 +47,17 @@ export function Versions(props: VersionsProps) {
 type CardProps = VersionsProps & Routing & { readonly versions: readonly string[] };
 
 function VersionsCard(props: CardProps) {
-  const { service, instances, routes, rollout } = props;
+  const { service, instances, routes, canary, rollout } = props;
   // The slider and a rollout divide the calls that stay in this cluster.
   const local = useMemo(() => preferLocal(instances), [instances]);
   const versions = props.versions.filter((name) => local.some(({ version = '' }) => version === name));
   const [chosen, choose] = useState<string>();
   const [draft, setDraft] = useState<number>();
   const [change, setChange] = useState<Change>();
-  const shares = useMemo(() => computeVersionShares(routes, local), [routes, local]);
+  const shares = useMemo(() => computeVersionShares({ routes, canary }, local), [routes, canary, local]);
   const running = rollout?.state === 'running' ? rollout : undefined;
-  // The canary is the last target of a split, and is otherwise taken to be the highest version.
-  const candidates = [chosen, routes.find(isCatchAll)?.to.slice(1).at(-1)?.version, versions.at(-1)];
+  // Unless the rules name the canary, it is the last target of a split, or else the highest version.
+  const candidates = [chosen, canary, routes.find(isCatchAll)?.to.slice(1).at(-1)?.version, versions.at(-1)];
   const version = running?.version ?? candidates.find((name) => name && versions.includes(name)) ?? '';
   const present = running?.share ?? Math.round(100 * (shares.get(version) ?? 0));
   const share = draft ?? present;
@@ -67,10 +68,12 @@ function VersionsCard(props: CardProps) {
       {label}
     </button>
   );
+  const hasShares = splitCatchAll(routes).local.some((target) => target.version);
   const buttons = mayChange && (
     <>
       {running ? offer('Promote') : offer('Start', 'Start a rollout')}
       {(running || (rollout?.state === 'promoted' && versions.length > 1)) && offer('Roll back')}
+      {!running && hasShares && offer('Clear the shares')}
     </>
   );
   const close = () => {
@@ -143,10 +146,13 @@ function listRolloutFacts({ version, state, share, steps, every, reason, changed
 type ComparisonProps = CardProps & { readonly version: string };
 
 /** `version` is the last column, after the others with the largest shares. */
-function Comparison({ service, instances, versions, version, routes }: ComparisonProps) {
+function Comparison({ service, instances, versions, version, routes, canary }: ComparisonProps) {
   const traffic = useTraffic(namespace.value, 'version', service).data?.rows ?? [];
   const total = traffic.reduce((sum, { calls }) => sum + calls, 0);
-  const shares = useMemo(() => computeVersionShares(routes, instances), [routes, instances]);
+  const shares = useMemo(
+    () => computeVersionShares({ routes, canary }, instances),
+    [routes, canary, instances],
+  );
   const getShare = (name: string) => shares.get(name) ?? 0;
   const others = versions.filter((name) => name !== version).sort((a, b) => getShare(b) - getShare(a));
   const sides = [...others.slice(0, VERSIONS_COMPARED - 1), version].map((name) => {

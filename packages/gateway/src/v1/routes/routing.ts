@@ -10,7 +10,8 @@ const parseServiceId = (request: Pick<V1Request<OperationId>, 'ns' | 'path'>) =>
 export const ROUTING_HANDLERS = {
   async getRules(context, request) {
     const { header, document } = await context.registry.rules.read(parseServiceId(request), request.call);
-    return encode(context, { header, result: { routes: document.routes, affinity: document.affinity } });
+    const { routes, affinity, canary } = document;
+    return encode(context, { header, result: { routes, affinity, canary } });
   },
   putRules: async (context, request) =>
     encode(

@@ -126,12 +126,12 @@ export type Registry = {
   /** Returns the members, separated by commas. Each call looks them up again, because they may have moved. */
   readonly members: () => string;
   /**
-   * Returns a reason not to connect if another project has taken the port. It completes a sentence that starts with the
+   * Returns a reason not to connect if another project has the port. It completes a sentence that starts with the
    * URL.
    */
   readonly refusal: (port: string) => string | undefined;
-  /** A warning that another project's registry is used, because this project never had one. */
-  readonly notice: string | undefined;
+  /** Nobody has named a registry and the project never had one, so the default port is only a guess. */
+  readonly isGuessed: boolean;
 };
 
 /** Uses `MUSTER_ENDPOINTS`, then the project's running or most recent registry, then the default port. */
@@ -139,28 +139,20 @@ export function findRegistry(env: NodeJS.ProcessEnv): Registry {
   // The working directory may have been deleted.
   const folders = orElse<readonly string[]>(() => listFolders(process.cwd()), []);
   const found = () => findNote(folders)?.urls;
-  const otherProjectAt = (port: string) => {
-    const directory = findHolder(port)?.directory;
-    return directory === undefined || folders.includes(directory) ? undefined : directory;
-  };
   const refusal = (port: string) => {
-    const otherProject = found() && otherProjectAt(port);
-    return (
-      otherProject && `is the registry of another project, ${otherProject}, and this project's own is off`
-    );
+    const directory = findHolder(port)?.directory;
+    if (directory === undefined || folders.includes(directory)) return undefined;
+    const own = found() ? "this project's own is off" : 'this project has not started its own';
+    return `is the registry of another project, ${directory}, and ${own}`;
   };
-  const named = env.MUSTER_ENDPOINTS;
+  // A guess that `musterd run` has handed on is still a guess.
+  const named = env.MUSTER_ENDPOINTS === env.MUSTER_GUESSED_ENDPOINTS ? undefined : env.MUSTER_ENDPOINTS;
   const urls = found();
   // `musterd run` sets the variable to the project's own registry, which should still be followed if it moves.
   if (named && (named !== urls?.join() || urls.some((url) => refusal(new URL(url).port)))) {
-    return { members: () => named, refusal: () => undefined, notice: undefined };
+    return { members: () => named, refusal: () => undefined, isGuessed: false };
   }
-  const otherProject = urls ? undefined : otherProjectAt(new URL(USUAL_URL).port);
-  const notice =
-    otherProject &&
-    `${USUAL_URL} is the registry of another project, ${otherProject}. It is used because ${folders[0]} never had one: ` +
-      '`npx --no-install musterd` starts one there, and MUSTER_ENDPOINTS selects another';
-  return { members: () => found()?.join() ?? USUAL_URL, refusal, notice };
+  return { members: () => found()?.join() ?? USUAL_URL, refusal, isGuessed: urls === undefined };
 }
 
 function isAlive(pid: number): boolean {
