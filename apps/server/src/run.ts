@@ -59,11 +59,12 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   const logger = createLogger({ level, format, outputs });
   for (const warning of warnings) logger.warn(warning);
   const lifecycle = new Lifecycle(logger, 'member');
-  // Importing the class would load the whole member even for a start that is refused.
-  const onFatal = (error: unknown): never =>
-    error instanceof Error && error.name === 'DataLost'
-      ? exitWithLostData(error, logger, onDataRejected && (() => onDataRejected(config)))
-      : lifecycle.fatal(error);
+  const onFatal = (error: unknown): never => {
+    if (isNamed(error, 'DataLost'))
+      exitWithLostData(error, logger, onDataRejected && (() => onDataRejected(config)));
+    if (isNamed(error, 'DataDamaged')) exitWithDamagedData(error, logger);
+    return lifecycle.fatal(error);
+  };
   // Importing these late keeps --help, --version and refused starts fast.
   const [{ startServer }, { openStorage }] = await Promise.all([
     import('./compose/server.ts'),
@@ -94,7 +95,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     });
   } catch (error) {
     if (error instanceof LostMember) onDataRejected?.(config);
-    throw error instanceof Error && error.name === 'DataUnusable' ? new StartRefused(error.message) : error;
+    throw isNamed(error, 'DataUnusable', 'DataDamaged') ? new StartRefused(error.message) : error;
   }
   lifecycle.server = server;
   limitMemory(SERVER_POLICY);
@@ -124,6 +125,16 @@ function withAdminUser(options: RunOptions, { adminUser }: Config): RunOptions {
       options.onServing?.(addresses, server, log);
     },
   };
+}
+
+/** Importing the classes of these errors would load the whole member even for a start that is refused. */
+function isNamed(error: unknown, ...names: readonly string[]): error is Error {
+  return error instanceof Error && names.includes(error.name);
+}
+
+function exitWithDamagedData({ message }: Error, logger: Logger): never {
+  logger.fatal({ reason: message }, "this member's data is damaged, so it exits");
+  process.exit(1);
 }
 
 function exitWithLostData({ message }: Error, logger: Logger, archiveData: (() => void) | undefined): never {

@@ -6,10 +6,11 @@ import { type TestContext, test } from 'node:test';
 import { binaryString, concatBytes, fromBinaryString, Prng, utf8 } from '@muster/base';
 import { expectMarks } from '@muster/base/testing';
 import { type Bounds, type Command, checkLease, StateMachine } from '@muster/kv';
-import { DATA_FILE, type LmdbEngine, openEngine } from '../../../packages/disk/src/lmdb/engine.ts';
+import { type LmdbEngine, openEngine } from '../../../packages/disk/src/lmdb/engine.ts';
 import { CHUNK_BYTES } from '../../../packages/disk/src/lmdb/long-keys.ts';
-import { encodeNumber, openEnvironment, tableNumber } from '../../../packages/disk/src/lmdb/schema.ts';
+import { tableNumber } from '../../../packages/disk/src/lmdb/schema.ts';
 import { Store } from '../../../packages/disk/src/lmdb/store.ts';
+import { writeOldFile } from '../../../packages/disk/src/testing/old-file.ts';
 
 const flush = (engine: LmdbEngine): Promise<void> =>
   new Promise((resolve, reject) => engine.flush((error) => (error ? reject(error) : resolve())));
@@ -155,12 +156,11 @@ test('long keys in a file of format version 1 are read, and new ones join them',
   const marker = concatBytes(chunk, Uint8Array.of(0));
   const below = (room: Uint8Array) => createHash('sha256').update(room).update(chunk).digest();
   const first = below(new Uint8Array(32).fill(tableNumber('keys')));
-  const { root, tables } = openEnvironment(`${directory}/${DATA_FILE}`);
-  tables[tableNumber('system')]?.putSync('format', encodeNumber(1));
-  tables[tableNumber('keys')]?.putSync(marker, new Uint8Array(0));
-  tables[tableNumber('overflow')]?.putSync(concatBytes(first, marker), new Uint8Array(0));
-  tables[tableNumber('overflow')]?.putSync(concatBytes(below(first), Uint8Array.of(120)), Uint8Array.of(1));
-  await root.close();
+  await writeOldFile(directory, 1, [
+    ['keys', marker, new Uint8Array(0)],
+    ['overflow', concatBytes(first, marker), new Uint8Array(0)],
+    ['overflow', concatBytes(below(first), Uint8Array.of(120)), Uint8Array.of(1)],
+  ]);
 
   const engine = openEngine(directory);
   const keyOf = (length: number) => new Uint8Array(length).fill(120);

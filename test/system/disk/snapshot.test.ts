@@ -289,15 +289,14 @@ for (const what of ['a defragmented file', 'an installed file'] as const) {
   test(`if ${what} cannot be opened, later writes go to a file that the next start finds`, async (t) => {
     const root = mkdtempSync(`${tmpdir()}/muster-snap-`);
     t.after(() => rmSync(root, { recursive: true }));
-    let holds = (): number => 0;
-    const engine = openEngine(`${root}/kv`, {
-      get mapBytes() {
-        if (holds() > 0) throw Object.assign(new Error('no space left'), { code: 'ENOSPC' });
-        return 2 ** 30;
+    const engine = openEngine(`${root}/kv`);
+    const holds = t.mock.method(engine.store, 'hold').mock;
+    Object.defineProperty(engine, 'fileOptions', {
+      get: () => {
+        if (holds.callCount() > 0) throw Object.assign(new Error('no space left'), { code: 'ENOSPC' });
+        return {};
       },
     });
-    const { mock } = t.mock.method(engine.store, 'hold');
-    holds = () => mock.callCount();
     const store = await openSnapshotStore(`${root}/snap`, engine);
     fill(engine, 31, 7);
     const { name } = await create(store);
@@ -407,7 +406,7 @@ test('a snapshot whose new data file could not be opened is closed again, and ca
   t.after(a.close);
   fill(a.engine, 1, 42);
   const { name } = await create(a.store);
-  Object.defineProperty(a.engine, 'mapBytes', {
+  Object.defineProperty(a.engine, 'fileOptions', {
     get: () => {
       throw Object.assign(new Error('too many open files'), { code: 'EMFILE' });
     },

@@ -48,12 +48,8 @@ export const OWN_BUGS: readonly Bug[] = [
         file: 'packages/disk/src/lmdb/commit.ts',
         find: 'async function writeLayer(environment: Environment, layer: Layer): Promise<void> {\n',
         replace:
-          'async function writeLayer(environment: Environment, layer: Layer): Promise<void> {\n  const { tables } = environment;\n' +
-          "  const meta = layer.table(tableNumber('meta'))?.changes;\n" +
-          '  await inTransaction(environment, () => {\n' +
-          "    for (const [key, change] of meta ?? []) if (change) (tables[tableNumber('meta')] as StoreDatabase).put(key, change);\n" +
-          '    (tables[SYSTEM] as StoreDatabase).put(TAG_KEY, encodeNumber(layer.tag as number));\n' +
-          '  });\n',
+          'async function writeLayer(environment: Environment, layer: Layer): Promise<void> {\n' +
+          '  await inTransaction(environment, () => putTag(environment, layer.tag as number));\n',
       },
     ],
   },

@@ -1,25 +1,12 @@
 /** Commits a layer of changes to LMDB, together with its tag. */
 import { mark } from '@muster/base';
 import type { Layer } from './overlay.ts';
-import {
-  decodeNumber,
-  type Environment,
-  encodeNumber,
-  ensureRoom,
-  type StoreDatabase,
-  TAG_KEY,
-  tableNumber,
-} from './schema.ts';
+import { putRecord, putTag } from './records.ts';
+import { type Environment, ensureRoom } from './schema.ts';
 
 /** A layer this large contains one huge unit and is written in slices: 600,000 changes take a second. */
 export const SLICED_CHANGES_MIN = 10_000;
 const SLICE_CHANGES = 1000;
-const SYSTEM = tableNumber('system');
-
-export function storedTag(environment: Environment): number {
-  const tag = environment.tables[SYSTEM]?.get(TAG_KEY);
-  return tag ? decodeNumber(tag) : 0;
-}
 
 /** Writes a layer as one LMDB transaction. Resolves when it is on disk. */
 export async function writeLayer(environment: Environment, layer: Layer): Promise<void> {
@@ -30,18 +17,18 @@ export async function writeLayer(environment: Environment, layer: Layer): Promis
   else await inTransaction(environment, () => [...steps]);
 }
 
-function* putLayer({ tables }: Environment, layer: Layer): Generator<undefined> {
+function* putLayer(environment: Environment, layer: Layer): Generator<undefined> {
   let puts = 0;
-  for (const [number, database] of tables.entries()) {
+  for (const [number, database] of environment.tables.entries()) {
     const table = layer.table(number);
     if (!table) continue;
     for (const [key, change] of table.entries()) {
       if (change === null) database.remove(key);
-      else database.put(key, change);
+      else putRecord(environment, number, key, change);
       if (++puts % SLICE_CHANGES === 0) yield;
     }
   }
-  (tables[SYSTEM] as StoreDatabase).put(TAG_KEY, encodeNumber(layer.tag as number));
+  putTag(environment, layer.tag as number);
 }
 
 /**
@@ -55,7 +42,7 @@ async function inLongTransaction({ root }: Environment, steps: Iterator<undefine
     root.childTransaction(async () => {
       const transaction = env.writeTxn;
       while (!steps.next().done) {
-        // Hide the write transaction while others run: reads must not use it (see `#before` in store.ts).
+        // Hide the write transaction while others run: reads must not use it (see `#stored` in store.ts).
         env.writeTxn = null;
         await new Promise(setImmediate);
         env.writeTxn = transaction;

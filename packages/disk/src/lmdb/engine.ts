@@ -2,10 +2,20 @@ import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync } from '
 import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Bounds, Engine, EngineView, Table, TableRow } from '@muster/kv';
+import { isFull } from '../fs/fs.ts';
 import { deleteLong, getLong, isLong, iterateWithLong, putLong } from './long-keys.ts';
-import { type Environment, LOCK_SUFFIX, openEnvironment, tableNumber } from './schema.ts';
+import { copyWithChecksums } from './migration.ts';
+import { putTag, type ReadTransaction } from './records.ts';
+import {
+  type Environment,
+  type FileOptions,
+  FORMAT_VERSION,
+  LOCK_SUFFIX,
+  openEnvironment,
+  tableNumber,
+} from './schema.ts';
 import { closedError, Store, type StoreOptions } from './store.ts';
-import { LmdbView, type ReadTransaction } from './view.ts';
+import { LmdbView } from './view.ts';
 
 export const DATA_FILE = 'data.mdb';
 /** A new data file is built under this name and then renamed. */
@@ -19,15 +29,14 @@ const VIEW_WAITERS_MAX = 1000;
 
 type ViewDone = (error: Error | undefined, view: EngineView | undefined) => void;
 
-export type OpenEngineOptions = StoreOptions & {
-  /** How large the data file may grow, in bytes; it reserves address space only. */
-  readonly mapBytes?: number;
-};
+export type OpenEngineOptions = StoreOptions & Pick<FileOptions, 'mapBytes'>;
 
 /** Engine on LMDB: see `Engine` in @muster/kv. Writes become durable in the background. */
 export class LmdbEngine implements Engine {
   readonly directory: string;
-  readonly #options: OpenEngineOptions;
+  /** The options with which each data file of this engine is opened. */
+  readonly fileOptions: FileOptions;
+  #onDamage: ((error: Error) => void) | undefined;
   /** The snapshot store holds this store while it replaces the data file. */
   readonly store: Store;
   readonly #views = new Set<LmdbView>();
@@ -40,15 +49,12 @@ export class LmdbEngine implements Engine {
 
   constructor(directory: string, options: OpenEngineOptions = {}) {
     this.directory = directory;
-    this.#options = options;
-    const path = `${directory}/${DATA_FILE}`;
-    removeInstallation(directory);
-    if (!existsSync(path)) createDataFile(directory, options.mapBytes);
-    // The previous process may have been killed before it synced the file or its name. Sync both now, because the log
-    // will discard the entries that this file is seen to contain.
-    makeDurable(path);
-    makeDurable(directory);
-    this.store = new Store(openEnvironment(path, options.mapBytes), options);
+    this.fileOptions = { mapBytes: options.mapBytes, onDamage: (error) => this.#onDamage?.(error) };
+    this.store = new Store(openDataFile(directory, this.fileOptions), options);
+  }
+
+  onDamage(listener: (error: Error) => void): void {
+    this.#onDamage = listener;
   }
 
   get flushedTag(): number {
@@ -187,22 +193,51 @@ export class LmdbEngine implements Engine {
     this.#retired.delete(environment);
     close();
   }
+}
 
-  get mapBytes(): number | undefined {
-    return this.#options.mapBytes;
-  }
+/** Opens the data file, after creating or migrating it if necessary. */
+function openDataFile(directory: string, options: FileOptions): Environment {
+  const path = `${directory}/${DATA_FILE}`;
+  removeInstallation(directory);
+  if (!existsSync(path)) buildDataFile(directory, options);
+  // The previous process may have been killed before it synced the file or its name. Sync both now, because the log
+  // will discard the entries that this file is seen to contain.
+  makeDurable(path);
+  makeDurable(directory);
+  const environment = openEnvironment(path, options);
+  if (environment.version === FORMAT_VERSION) return environment;
+  buildDataFile(directory, options, environment);
+  return openDataFile(directory, options);
 }
 
 /**
- * Creates the data file under a temporary name and renames it once it is durable. LMDB does not sync the first pages of
- * a new file, and cannot open a file that has only some of them.
+ * Builds the data file under a temporary name and renames it once it is durable. LMDB does not sync the first pages of
+ * a new file, and cannot open a file that has only some of them. The file gets the records of `old`, which is closed, and
+ * which a crash or an error leaves as it was.
  */
-function createDataFile(directory: string, mapBytes: number | undefined): void {
-  const built = `${directory}/${INSTALL_FILE}`;
-  // Opening has written a transaction, and nothing else is under way: there is nothing to wait for.
-  void openEnvironment(built, mapBytes).root.close();
-  renameSync(built, `${directory}/${DATA_FILE}`);
-  removeInstallation(directory);
+function buildDataFile(directory: string, options: FileOptions, old?: Environment): void {
+  const path = `${directory}/${INSTALL_FILE}`;
+  let built: Environment | undefined;
+  try {
+    try {
+      const target = openEnvironment(path, options);
+      built = target;
+      target.root.transactionSync(() => putTag(target, 0));
+      if (old) copyWithChecksums(old, target);
+    } finally {
+      // All transactions were synchronous, so there is nothing to wait for.
+      void built?.root.close();
+      void old?.root.close();
+    }
+    renameSync(path, `${directory}/${DATA_FILE}`);
+  } catch (error) {
+    if (old && isFull(error))
+      (error as Error).message =
+        `${old.path} is copied once to add checksums, but ${(error as Error).message}`;
+    throw error;
+  } finally {
+    removeInstallation(directory);
+  }
 }
 
 function removeInstallation(directory: string): void {
@@ -222,7 +257,7 @@ function makeDurable(path: string): void {
   }
 }
 
-/** Opens or creates the engine in `directory`. It reads only the format version and the tag, never the data. */
+/** Opens or creates the engine in `directory`. It reads no data, unless it migrates a file of an earlier format. */
 export function openEngine(directory: string, options: OpenEngineOptions = {}): LmdbEngine {
   return new LmdbEngine(directory, options);
 }

@@ -4,33 +4,44 @@ import { statfs } from 'node:fs/promises';
 import { assert, binaryString } from '@muster/base';
 import type { Table } from '@muster/kv';
 import { TABLES } from '@muster/kv/storage';
-import { type Database, open, type RootDatabase } from 'lmdb';
+import { asBinary, type Database, open, type RootDatabase } from 'lmdb';
+import { DataDamaged, isDamage } from './damage.ts';
 import { isTruncated } from './truncation-check.ts';
-import { copyBytes, ValueCodec } from './value-codec.ts';
+import { copyBytes, type StoredValue, ValueCodec } from './value-codec.ts';
 
 /** The engine's tables and two internal ones: `overflow` for long keys (see long-keys.ts), `system` for the tag. */
 export const STORE_TABLES = [...TABLES, 'overflow', 'system'] as const;
 type StoreTable = (typeof STORE_TABLES)[number];
 export const TABLE_COUNT: number = STORE_TABLES.length;
 
-/** Version 2 added links to the markers of long keys. A file of version 1 is valid as it is, and is only relabelled. */
-const FORMAT_VERSION = 2;
+/** Version 2 added links to the markers of long keys, and version 3 a checksum to each record (see migration.ts). */
+export const FORMAT_VERSION = 3;
+/** This record alone has no checksum, so that every release can read it. */
 const FORMAT_KEY = 'format';
-export const TAG_KEY = 'flushedTag';
+export const NUMBER_BYTES = 8;
 /** The maximum file size. It reserves address space, not memory or disk, so that the map never has to move. */
 const MAP_BYTES_DEFAULT: number = 1024 ** 4;
 export const LOCK_SUFFIX = '-lock';
 const PAGE_BYTES = 4096;
 
-/** Keys go to LMDB as binary strings or bytes, values as bytes. */
-type StoreKey = string | Uint8Array;
-export type StoreDatabase = Database<Uint8Array, StoreKey>;
+/** Keys go to LMDB as binary strings or bytes. */
+export type StoreKey = string | Uint8Array;
+export type StoreDatabase = Database<StoredValue, StoreKey>;
 
-export type Environment = {
-  readonly root: RootDatabase<Uint8Array, StoreKey>;
+export type FileOptions = {
+  /** How large the data file may grow, in bytes; it reserves address space only. */
+  readonly mapBytes?: number | undefined;
+  /** Called when a read finds damage, before that read throws. */
+  readonly onDamage?: ((error: DataDamaged) => void) | undefined;
+};
+
+export type Environment = Pick<FileOptions, 'onDamage'> & {
+  readonly root: RootDatabase<StoredValue, StoreKey>;
   /** Indexed like `STORE_TABLES`. */
   readonly tables: readonly StoreDatabase[];
   readonly path: string;
+  /** The format version. A file of an earlier one can only be migrated. */
+  readonly version: number;
 };
 
 const numbers = new Map<string, number>(STORE_TABLES.map((name, i) => [name, i]));
@@ -39,6 +50,8 @@ export function tableNumber(name: Table | StoreTable): number {
   assert(number !== undefined, () => `no table ${name}`);
   return number;
 }
+
+export const SYSTEM: number = tableNumber('system');
 
 const keyEncoder = {
   writeKey(key: StoreKey, target: Buffer, position: number): number {
@@ -55,34 +68,28 @@ const keyEncoder = {
  * Opens or creates the file. A commit is reported only when it is on disk. LMDB syncs the data before the meta page, so
  * a power cut leaves the newest commit or an older one, never a mixture.
  */
-export function openEnvironment(path: string, mapBytes: number = MAP_BYTES_DEFAULT): Environment {
+export function openEnvironment(
+  path: string,
+  { mapBytes = MAP_BYTES_DEFAULT, onDamage }: FileOptions = {},
+): Environment {
   const directory = path.slice(0, path.lastIndexOf('/'));
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // Only the first opening of a file needs room, and it leaves a lock file behind. Later ones must work on a full disk.
   if (!statSync(path + LOCK_SUFFIX, { throwIfNoEntry: false })?.blocks) checkRoom(statfsSync(directory), 0);
   if (isTruncated(path, PAGE_BYTES))
-    throw damaged(`${path} was cut short: it ends at byte ${fileBytes(path)}, before pages that are in use`);
+    throw new DataDamaged(
+      `${path} was cut short: it ends at byte ${fileBytes(path)}, before pages that are in use`,
+    );
   try {
-    return openTables(path, mapBytes);
+    return { ...openTables(path, mapBytes), onDamage };
   } catch (error) {
-    const { code, message } = error as { readonly code?: unknown; readonly message: string };
-    throw DAMAGE_CODES.includes(code) ? damaged(`${path} is damaged (${message})`) : error;
+    throw isDamage(error) ? new DataDamaged(`${path} is damaged (${error.message})`) : error;
   }
-}
-
-/** LMDB's MDB_PAGE_NOTFOUND, MDB_CORRUPTED, MDB_VERSION_MISMATCH and MDB_INVALID. */
-const DAMAGE_CODES: readonly unknown[] = [-30797, -30796, -30794, -30793];
-
-function damaged(what: string): Error {
-  return new Error(
-    `${what}. If it is a copy, copy it again. Otherwise empty the data directory, then remove this member and add it ` +
-      'again, or restore a backup',
-  );
 }
 
 function openTables(path: string, mapBytes: number): Environment {
   const options = { keyEncoder, encoding: 'binary' as const, encoder: new ValueCodec() };
-  const root = open<Uint8Array, StoreKey>({
+  const root = open<StoredValue, StoreKey>({
     path,
     noSubdir: true,
     maxDbs: TABLE_COUNT,
@@ -94,24 +101,36 @@ function openTables(path: string, mapBytes: number): Environment {
     // The store batches transactions itself. lmdb's own batching creates promises whose rejections nobody can handle.
     eventTurnBatching: false,
     ...options,
-  } as Parameters<typeof open>[0]) as RootDatabase<Uint8Array, StoreKey>;
+  } as Parameters<typeof open>[0]) as RootDatabase<StoredValue, StoreKey>;
   const tables: StoreDatabase[] = [];
-  root.transactionSync(() => {
+  const version = root.transactionSync(() => {
+    const isNew = countTables(root) === 0;
     for (const name of STORE_TABLES) {
-      tables.push(root.openDB<Uint8Array, StoreKey>({ name, ...options } as never) as StoreDatabase);
+      tables.push(root.openDB<StoredValue, StoreKey>({ name, ...options } as never) as StoreDatabase);
     }
-    const system = tables[tableNumber('system')] as StoreDatabase;
-    const stored = system.get(FORMAT_KEY);
-    const version = stored && decodeNumber(stored);
-    if (version !== undefined && version !== 1 && version !== FORMAT_VERSION) {
-      throw new Error(
-        `${path} has format version ${version}, this program reads ${FORMAT_VERSION}: use the program that wrote it`,
-      );
-    }
-    if (version !== FORMAT_VERSION || !listsFreePages(root))
-      system.putSync(FORMAT_KEY, encodeNumber(FORMAT_VERSION));
+    const system = tables[SYSTEM] as StoreDatabase;
+    const version = isNew ? FORMAT_VERSION : readVersion(system, path);
+    // A table whose name has changed was created anew above, and would pass for an empty one.
+    if (countTables(root) !== TABLE_COUNT) throw new DataDamaged(`${path} is damaged (a table is missing)`);
+    if (isNew || !listsFreePages(root)) system.putSync(FORMAT_KEY, asBinary(encodeNumber(version)) as never);
+    return version;
   });
-  return { root, tables, path };
+  return { root, tables, path, version };
+}
+
+function countTables(root: Environment['root']): number {
+  return (root.getStats() as { readonly entryCount: number }).entryCount;
+}
+
+function readVersion(system: StoreDatabase, path: string): number {
+  const stored = system.getBinary(FORMAT_KEY);
+  const version = stored?.length === NUMBER_BYTES ? decodeNumber(stored) : 0;
+  if (!Number.isInteger(version) || version < 1)
+    throw new DataDamaged(`${path} is damaged (it has no format version)`);
+  if (version <= FORMAT_VERSION) return version;
+  throw new Error(
+    `${path} has format version ${version}, this program reads ${FORMAT_VERSION}: use the program that wrote it`,
+  );
 }
 
 /**
@@ -134,7 +153,7 @@ export async function ensureRoom(path: string, bytes: number, pages = 0): Promis
   checkRoom(await statfs(path), bytes + pages * PAGE_BYTES);
 }
 
-function checkRoom({ blocks, bavail, bsize }: StatsFs, bytes: number): void {
+export function checkRoom({ blocks, bavail, bsize }: StatsFs, bytes: number): void {
   const needed = bytes + SPARE_BYTES;
   // Some file systems do not say how large they are.
   if (blocks === 0 || bavail * bsize >= needed) return;
@@ -147,12 +166,12 @@ export function fileBytes(path: string): number {
 }
 
 export function encodeNumber(value: number): Uint8Array {
-  const bytes = Buffer.alloc(8);
+  const bytes = Buffer.alloc(NUMBER_BYTES);
   bytes.writeDoubleBE(value);
   return bytes;
 }
 
 export function decodeNumber(bytes: Uint8Array): number {
-  assert(bytes.length === 8, () => `a number of ${bytes.length} bytes: ${binaryString(bytes)}`);
-  return new DataView(bytes.buffer, bytes.byteOffset, 8).getFloat64(0);
+  assert(bytes.length === NUMBER_BYTES, () => `a number of ${bytes.length} bytes: ${binaryString(bytes)}`);
+  return new DataView(bytes.buffer, bytes.byteOffset, NUMBER_BYTES).getFloat64(0);
 }

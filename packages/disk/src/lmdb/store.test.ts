@@ -5,10 +5,11 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { Prng, utf8 } from '@muster/base';
 import { expectMarks } from '@muster/base/testing';
+import { asBinary } from 'lmdb';
 import { until } from '../../../../test/support/until.ts';
 import { canLimitFiles, limitFiles } from '../testing/limit-files.ts';
 import { type LmdbEngine, type OpenEngineOptions, openEngine } from './engine.ts';
-import { openEnvironment } from './schema.ts';
+import { encodeNumber, openEnvironment, SYSTEM } from './schema.ts';
 import { LAYER_BYTES_MAX, StoreError } from './store.ts';
 
 const flush = (engine: LmdbEngine): Promise<Error | undefined> =>
@@ -135,11 +136,9 @@ test('with no room the flush says so, reads go on, and all is durable once there
 
 test('a file of another format version is refused', () =>
   withEngine({}, async (engine, directory) => {
-    await engine.store.environment.tables
-      .at(-1)
-      ?.put('format', Buffer.from(new Float64Array([3]).buffer).reverse());
+    await engine.store.environment.tables[SYSTEM]?.put('format', asBinary(encodeNumber(4)) as never);
     await engine.close();
-    assert.throws(() => openEngine(directory), /format version 3, this program reads 2/);
+    assert.throws(() => openEngine(directory), /format version 4, this program reads 3/);
   }));
 
 test('LMDB is not let into a full disk: what waits is in the way of nothing, and durable once there is room', async (t) => {
@@ -199,7 +198,7 @@ for (const count of [5000, 12_000]) {
       for (const table of tables) {
         const put = table.put.bind(table);
         table.put = (key, value) => {
-          if (++puts % 500 === 0) other.putSync('a', number(puts));
+          if (++puts % 500 === 0) other.putSync('a', { bytes: number(puts), checksum: 0 });
           return put(key, value);
         };
       }

@@ -2,10 +2,10 @@ import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Bounds, TableRow } from '@muster/kv';
 import { isFull, lacksDescriptors } from '../fs/fs.ts';
-import { SLICED_CHANGES_MIN, storedTag, writeLayer } from './commit.ts';
+import { SLICED_CHANGES_MIN, writeLayer } from './commit.ts';
 import { keyText, Layer, mergeChanges } from './overlay.ts';
-import { type Environment, fileBytes, type StoreDatabase } from './schema.ts';
-import type { ReadTransaction } from './view.ts';
+import { type ReadTransaction, RecordReader } from './records.ts';
+import { type Environment, fileBytes } from './schema.ts';
 
 /**
  * A layer is closed to further units at this size, and made durable as one transaction. Handing it to LMDB takes about
@@ -20,8 +20,6 @@ export const LAYER_BYTES_MAX: number = 1024 * 1024;
 const FLUSH_DELAY_MS = 250;
 /** The delay between retries while the disk is full. */
 const RETRY_DELAY_MS = 1000;
-
-const LOWEST = new Uint8Array([0]);
 
 /** A retry that takes this long is treated as failed, because lmdb does not report an unusable file. */
 const RETRY_STALL_MS = 60_000;
@@ -89,6 +87,8 @@ export type StoreOptions = {
  */
 export class Store {
   #environment: Environment;
+  /** During a sliced write transaction, which lmdb would read through, this is pinned to the state before it. */
+  #stored: RecordReader;
   readonly #options: StoreOptions;
   /** The layer that takes writes. */
   #current = new Layer();
@@ -104,8 +104,6 @@ export class Store {
   #flushedUnits = 0;
   #size: { readonly total: number; readonly inUse: number } | undefined;
   #flushing = false;
-  /** Pins reads to the state before a sliced write transaction, which lmdb would otherwise read through. */
-  #before: { readonly transaction: ReadTransaction } | undefined;
   #timer: NodeJS.Timeout | undefined;
   #stall: NodeJS.Timeout | undefined;
   #waiters: Waiter[] = [];
@@ -117,8 +115,9 @@ export class Store {
 
   constructor(environment: Environment, options: StoreOptions = {}) {
     this.#environment = environment;
+    this.#stored = new RecordReader(environment);
     this.#options = options;
-    this.#flushedTag = storedTag(environment);
+    this.#flushedTag = this.#stored.readTag();
     this.#sealedTag = this.#flushedTag;
   }
 
@@ -142,7 +141,7 @@ export class Store {
   get(table: number, key: Uint8Array): Uint8Array | undefined {
     const change = this.#findChange(table, key);
     if (change !== undefined) return change ?? undefined;
-    return this.#database(table).get(key, this.#before as never);
+    return this.#stored.get(table, key);
   }
 
   put(table: number, key: Uint8Array, value: Uint8Array): void {
@@ -195,11 +194,10 @@ export class Store {
 
   /** In key order; see `EngineReader.iterate`. */
   iterate(table: number, bounds: Bounds = {}): Iterable<TableRow> {
-    const stored = this.#database(table).getRange({ ...storedRange(bounds), ...this.#before } as never);
     const { reverse = false } = bounds;
     const from = bounds.from ? keyText(bounds.from) : '';
     const to = bounds.to ? keyText(bounds.to) : undefined;
-    let merged = iterateEntries(stored);
+    let merged = this.#stored.iterate(table, bounds);
     for (const layer of [...this.#sealed, this.#current]) {
       const changes = layer.table(table);
       if (!changes) continue;
@@ -255,11 +253,12 @@ export class Store {
     assert(!this.#current.hasOpen, 'the state is replaced within a unit');
     const old = this.#environment;
     this.#environment = replacement;
+    this.#stored = new RecordReader(replacement);
     this.#current = new Layer();
     this.#suspended = undefined;
     this.#sealed = [];
     this.#sealedBytes = 0;
-    this.#flushedTag = storedTag(replacement);
+    this.#flushedTag = this.#stored.readTag();
     this.#sealedTag = this.#flushedTag;
     this.#flushedUnits = this.#sealedUnits;
     this.#size = undefined;
@@ -274,10 +273,11 @@ export class Store {
    */
   exchange(replacement: Environment): Environment {
     assert(this.#held && !this.#flushing, 'the store is not held');
-    assert(storedTag(replacement) === this.#flushedTag, 'the replacement has another tag');
+    assert(new RecordReader(replacement).readTag() === this.#flushedTag, 'the replacement has another tag');
     this.#held = false;
     const old = this.#environment;
     this.#environment = replacement;
+    this.#stored = new RecordReader(replacement);
     this.#size = undefined;
     this.#goOn();
     return old;
@@ -324,10 +324,6 @@ export class Store {
     return undefined;
   }
 
-  #database(table: number): StoreDatabase {
-    return this.#environment.tables[table] as StoreDatabase;
-  }
-
   #schedule(): void {
     if (this.#timer || this.#flushing || this.#current.tag === undefined) return;
     this.#timer = setTimeout(() => {
@@ -372,11 +368,11 @@ export class Store {
     const { root } = environment;
     root.resetReadTxn();
     const transaction = root.useReadTransaction() as unknown as ReadTransaction;
-    this.#before = { transaction };
+    this.#stored = new RecordReader(environment, transaction);
     try {
       await writeLayer(environment, layer);
     } finally {
-      this.#before = undefined;
+      this.#stored = new RecordReader(environment);
       transaction.done();
     }
   }
@@ -443,13 +439,6 @@ export class Store {
   }
 }
 
-/** Converts bounds to lmdb's range options. */
-export function storedRange({ from, to, reverse }: Bounds): object {
-  return reverse
-    ? { reverse, end: from ?? LOWEST, inclusiveEnd: true, ...(to && { start: to, exclusiveStart: true }) }
-    : { start: from ?? LOWEST, ...(to && { end: to }) };
-}
-
 export function closedError(): Error {
   return new Error('the storage was closed while it was used');
 }
@@ -460,7 +449,3 @@ type TableStats = {
   readonly treeLeafPageCount: number;
   readonly overflowPages: number;
 };
-
-function* iterateEntries(range: Iterable<{ key: unknown; value: Uint8Array }>): Generator<TableRow> {
-  for (const { key, value } of range) yield [key as Uint8Array, value];
-}

@@ -1,11 +1,8 @@
 import { mark } from '@muster/base';
 import type { Bounds, EngineView, Table, TableRow } from '@muster/kv';
 import { getLong, isLong, iterateWithLong, type StoreReader } from './long-keys.ts';
-import { type Environment, type StoreDatabase, tableNumber } from './schema.ts';
-import { storedRange } from './store.ts';
-
-/** The result of `useReadTransaction`: a fixed view of LMDB that lasts until `done`. */
-export type ReadTransaction = { readonly done: () => void };
+import { type ReadTransaction, RecordReader } from './records.ts';
+import { type Environment, tableNumber } from './schema.ts';
 
 /** The state as of one commit to LMDB. While the view is open, freed pages are not reused. */
 export class LmdbView implements EngineView {
@@ -13,6 +10,7 @@ export class LmdbView implements EngineView {
   readonly environment: Environment;
   readonly #transaction: ReadTransaction;
   readonly #onClose: () => void;
+  readonly #records: RecordReader;
   readonly #reader: StoreReader;
   #closed = false;
 
@@ -26,8 +24,12 @@ export class LmdbView implements EngineView {
     this.tag = options.tag;
     this.#transaction = options.transaction;
     this.#onClose = options.onClose;
+    this.#records = new RecordReader(options.environment, options.transaction);
     this.#reader = {
-      get: (table, key) => this.#database(table).get(key, this.#at()),
+      get: (table, key) => {
+        this.#checkOpen();
+        return this.#records.get(table, key);
+      },
       iterate: (table, bounds = {}) => this.#iterate(table, bounds),
     };
   }
@@ -49,31 +51,18 @@ export class LmdbView implements EngineView {
   }
 
   *#iterate(table: number, bounds: Bounds): Generator<TableRow> {
-    const range = this.#database(table).getRange({
-      ...storedRange(bounds),
-      transaction: this.#transaction,
-    } as never);
-    const iterator = range[Symbol.iterator]();
+    const iterator = this.#records.iterate(table, bounds);
     try {
       for (;;) {
         // After `close` the memory may be unmapped.
         this.#checkOpen();
         const step = iterator.next();
         if (step.done) return;
-        yield [step.value.key as Uint8Array, step.value.value];
+        yield step.value;
       }
     } finally {
-      if (!this.#closed) iterator.return?.();
+      if (!this.#closed) iterator.return(undefined);
     }
-  }
-
-  #database(table: number): StoreDatabase {
-    this.#checkOpen();
-    return this.environment.tables[table] as StoreDatabase;
-  }
-
-  #at(): never {
-    return { transaction: this.#transaction } as never;
   }
 
   #checkOpen(): void {

@@ -12,7 +12,7 @@ import { Collector, crc32c, mark } from '@muster/base';
 import { readU64, writeU64 } from '../wal/record.ts';
 
 const MAGIC = Buffer.from('MUSTSNAP', 'latin1');
-/** A snapshot holds the records of the data file, so it has the same versions (lmdb/schema.ts). */
+/** The versions are those of the data file (lmdb/schema.ts). Its version 3 only adds checksums, which blocks have already. */
 const VERSION = 2;
 const SNAPSHOT_HEADER_BYTES = 24;
 const BLOCK_HEADER_BYTES = 8;

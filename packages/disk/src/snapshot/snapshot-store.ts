@@ -12,16 +12,14 @@ import { nodeFs } from '../fs/node-fs.ts';
 import { TempFile } from '../fs/temp-file.ts';
 import { inTransaction } from '../lmdb/commit.ts';
 import { DATA_FILE, INSTALL_FILE, type LmdbEngine } from '../lmdb/engine.ts';
+import { putRecord, putTag, type ReadTransaction, RecordReader } from '../lmdb/records.ts';
 import {
-  decodeNumber,
   type Environment,
-  encodeNumber,
   ensureRoom,
   LOCK_SUFFIX,
   openEnvironment,
   STORE_TABLES,
-  type StoreDatabase,
-  TAG_KEY,
+  SYSTEM,
   tableNumber,
 } from '../lmdb/schema.ts';
 import { isTransient, NameNotDurable, StoreError, suggestRemedy } from '../lmdb/store.ts';
@@ -45,8 +43,6 @@ const LOOK_EVERY = 64;
 const SUFFIX = '.snap';
 const TEMPORARY = '.part';
 const NAME = /^[0-9A-Za-z_][0-9A-Za-z_.-]{0,199}$/;
-const SYSTEM = tableNumber('system');
-const LOWEST = new Uint8Array([0]);
 
 /** A directory of snapshots that are made from and installed into an `LmdbEngine`, one operation at a time. */
 export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
@@ -175,18 +171,17 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
 
   async #create(): Promise<{ name: string; raftMeta: Uint8Array }> {
     await called((done) => this.#engine.flush(done));
-    const { root, tables } = this.#engine.store.environment;
-    root.resetReadTxn();
-    const transaction = root.useReadTransaction();
+    const { environment } = this.#engine.store;
+    environment.root.resetReadTxn();
+    const transaction = environment.root.useReadTransaction() as unknown as ReadTransaction;
     try {
-      const at = { transaction } as never;
-      const tag = (tables[SYSTEM] as StoreDatabase).get(TAG_KEY, at);
-      const number = tag ? decodeNumber(tag) : 0;
-      const name = `${String(number).padStart(16, '0')}${SUFFIX}`;
-      const raftMeta = (tables[tableNumber('meta')] as StoreDatabase).get(RAFT_META_KEY, at);
+      const records = new RecordReader(environment, transaction);
+      const tag = records.readTag();
+      const name = `${String(tag).padStart(16, '0')}${SUFFIX}`;
+      const raftMeta = records.get(tableNumber('meta'), RAFT_META_KEY);
       const temp = await this.#createTemp(this.path(name), this.#engine.size().inUse);
       try {
-        await writeSnapshot(temp, number, tables, transaction);
+        await writeSnapshot(temp, tag, records);
       } catch (error) {
         await temp.discard();
         throw error;
@@ -273,7 +268,7 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
     let opened: Environment | undefined;
     let replacement: Environment | undefined;
     try {
-      opened = openEnvironment(built, this.#engine.mapBytes);
+      opened = openEnvironment(built, this.#engine.fileOptions);
       await called((done) => this.#fs.rename(built, path, done));
       replacement = { ...opened, path };
       // A lock file's reader table belongs to its data file. The old environment keeps its own open.
@@ -296,7 +291,7 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
     let environment: Environment;
     try {
       await ensureRoom(this.#engine.directory, 2 * reader.size);
-      environment = openEnvironment(path, this.#engine.mapBytes);
+      environment = openEnvironment(path, this.#engine.fileOptions);
     } catch (error) {
       await reader.close();
       throw error;
@@ -311,10 +306,7 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
         await putRecords(environment, name, records);
       }
       parser.finish();
-      await inTransaction(
-        environment,
-        () => void environment.tables[SYSTEM]?.put(TAG_KEY, encodeNumber(parser.tag)),
-      );
+      await inTransaction(environment, () => putTag(environment, parser.tag));
     } finally {
       await environment.root.close();
       await reader.close();
@@ -357,21 +349,16 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
   }
 }
 
-async function writeSnapshot(
-  temp: TempFile,
-  tag: number,
-  tables: readonly StoreDatabase[],
-  transaction: unknown,
-): Promise<void> {
+async function writeSnapshot(temp: TempFile, tag: number, records: RecordReader): Promise<void> {
   const header = encodeSnapshotHeader(tag);
   const blocks = new BlockWriter(header);
   await temp.write(header);
   let sliceStart = performance.now();
   let looked = 0;
-  for (const [number, table] of tables.entries()) {
+  for (const number of STORE_TABLES.keys()) {
     if (number === SYSTEM) continue;
-    for (const { key, value } of table.getRange({ start: LOWEST, transaction } as never)) {
-      blocks.add(number, key as Uint8Array, value);
+    for (const [key, value] of records.iterate(number)) {
+      blocks.add(number, key, value);
       if (blocks.full) await temp.write(blocks.take());
       else if (++looked % LOOK_EVERY !== 0 || performance.now() - sliceStart < SLICE_MS) continue;
       else await nextIteration();
@@ -392,13 +379,12 @@ async function putRecords(
   if (records.length === 0) return;
   await inTransaction(environment, () => {
     for (const { table, key, value } of records) {
-      const database = environment.tables[table];
-      if (!database || table === SYSTEM) {
+      if (table >= STORE_TABLES.length || table === SYSTEM) {
         throw new SnapshotDamaged(
           `snapshot ${name}: a record of table ${table}, there are ${STORE_TABLES.length}`,
         );
       }
-      database.put(key, value);
+      putRecord(environment, table, key, value);
     }
   });
 }

@@ -72,6 +72,11 @@ export interface Engine extends EngineReader {
   view(done: (error: Error | undefined, view: EngineView | undefined) => void): void;
   /** Why what was sealed cannot become durable at the moment, such as a full disk; it is tried again. */
   readonly failure?: Error | undefined;
+  /**
+   * An engine that can detect damage calls `listener` when any read finds some, also a read for a view or a snapshot. That
+   * read then throws.
+   */
+  onDamage?(listener: (error: Error) => void): void;
   /** Bytes on disk and bytes in use, for Status and the quota. */
   size(): { readonly total: number; readonly inUse: number };
   /** Sealed bytes that `size` does not include yet, if it lags. */

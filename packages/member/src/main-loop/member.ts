@@ -63,6 +63,8 @@ export class Member extends MemberState {
     const recovered = recover(options, limits);
     super(options, limits, recovered);
     this.#mustResetLog = recovered.resetLog;
+    // With damaged data, this member could neither answer correctly nor apply commands as the others do.
+    options.engine.onDamage?.(options.onFatal);
   }
 
   start(): void {
