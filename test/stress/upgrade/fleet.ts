@@ -1,18 +1,21 @@
 /** Members, a gateway, a proxy, instances and clients, each of which can be replaced by one of another release. */
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
+import { post } from '../../support/etcd-json.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import type { Faults } from '../../support/journal.ts';
 import { makeMember } from '../../support/muster.ts';
 import { awaitOutput, NO_PROXY_VARIABLES } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
 import { keepCalling, VERSIONS } from './calls.ts';
-import type { Release } from './releases.ts';
+import { type Release, THIS_BUILD } from './releases.ts';
 
 type Stop = () => Promise<void>;
 
@@ -101,10 +104,16 @@ export class Fleet {
     const initialCluster = peerUrls.map((url, i) => `m${i + 1}=${url}`).join();
     return peerUrls.map((peerUrl, i) => {
       const name = `m${i + 1}`;
-      const start = async ({ musterd }: Release) => {
+      const dataDir = join(directory, name);
+      let writer: Release | undefined;
+      const start = async (release: Release) => {
+        const isReplaced = writer === THIS_BUILD && !release.opensDataOfThisBuild;
+        if (isReplaced) await this.#replaceMember(i, peerUrl, dataDir);
+        writer = release;
+        const flags = isReplaced ? ['--initial-cluster-state=existing'] : [];
         const member = makeMember({
           ...{ name, peerUrl, initialCluster, clientUrl: this.memberUrls[i] as string },
-          ...{ dataDir: join(directory, name), flags: [], env: {}, server: musterd, command: ['server'] },
+          ...{ dataDir, flags, env: {}, server: release.musterd, command: ['server'] },
         });
         this.#kills.push(() => member.stop('SIGKILL'));
         await member.start();
@@ -115,6 +124,18 @@ export class Fleet {
       };
       return new Slot(name, start, { stopsFirst: true });
     });
+  }
+
+  /** Removes a stopped member and adds it again without data, so that it gets a snapshot from the others. */
+  async #replaceMember(index: number, peerUrl: string, dataDir: string): Promise<void> {
+    const other = this.memberUrls[(index + 1) % this.memberUrls.length] as string;
+    type Listing = { members: { ID: string; peerURLs: string[] }[] };
+    const { members } = (await post(other, '/v3/cluster/member/list', {})) as Listing;
+    const { ID } = members.find(({ peerURLs }) => peerURLs.includes(peerUrl)) ?? {};
+    // Both changes are refused until the other members have been connected for a while.
+    await until(() => post(other, '/v3/cluster/member/remove', { ID }));
+    await until(() => post(other, '/v3/cluster/member/add', { peerURLs: [peerUrl] }));
+    rmSync(dataDir, { recursive: true });
   }
 
   async #startGateway({ musterd }: Release, port: number): Promise<Stop> {

@@ -6,19 +6,32 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
+import { FORMAT_VERSION } from '../../../packages/disk/src/lmdb/schema.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { install } from '../../support/npm.ts';
 import { plainEnv } from '../../support/packed.ts';
 import { MUSTERD } from '../../support/programs.ts';
 
-/** `musterd` is a script for Node, and `sdk` is what `import()` takes. */
-export type Release = { readonly name: string; readonly musterd: string; readonly sdk: string };
+export type Release = {
+  readonly name: string;
+  /** A script for Node. */
+  readonly musterd: string;
+  /** What `import()` takes. */
+  readonly sdk: string;
+  /** If it does not, a member goes back to this release by being replaced. */
+  readonly opensDataOfThisBuild: boolean;
+};
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const CACHE = join(ROOT, 'node_modules/.cache/muster-test');
 
-export const THIS_BUILD: Release = { name: 'this build', musterd: MUSTERD, sdk: NAMES.sdk };
+export const THIS_BUILD: Release = {
+  name: 'this build',
+  musterd: MUSTERD,
+  sdk: NAMES.sdk,
+  opensDataOfThisBuild: true,
+};
 
 /** Builds the release of a commit with that commit's own scripts, and installs it as a user would. The result is kept for later runs. */
 export async function installRelease(commit: string): Promise<Release> {
@@ -34,8 +47,10 @@ export async function installRelease(commit: string): Promise<Release> {
     await install(unfinished, tarballs);
     renameSync(unfinished, project);
   }
+  const schema = await run('git', ['show', `${hash}:packages/disk/src/lmdb/schema.ts`], { cwd: ROOT });
   return {
     name: commit,
+    opensDataOfThisBuild: schema.stdout.includes(`const FORMAT_VERSION = ${FORMAT_VERSION};`),
     musterd: join(project, 'node_modules', NAMES.musterd, 'dist/musterd.js'),
     sdk: createRequire(join(project, 'package.json')).resolve(NAMES.sdk),
   };
