@@ -5,6 +5,7 @@
  * a part that ran in full is written to docs/benchmarks.md.
  * Muster is bundled first, as for a release; `--sources` runs its TypeScript files instead.
  * `--only 'huge store'` measures 10 million keys, which takes minutes and 3 GB of disk; `--keep folder` keeps them.
+ * `--only 'stored records'` measures the CPU of single reads and puts, for a comparison with `--against`.
  * The stage `large fleet` also restarts the members with half their CPU, and then with half the clients'; `--cpu-share` changes that.
  * With `--earlier folder`, the stage `deploy` also measures the SDK of another installed checkout.
  * With `--against folder [--rounds n]` it compares this checkout with another installed one instead.

@@ -13,6 +13,7 @@ import { FLEET_ROWS, measureFleet, measureLargeFleet } from './registry/fleet.ts
 import { LARGE_ROWS, largeRegistry, REQUEST_ROWS, requests } from './registry/requests.ts';
 import { SUBSCRIBER_ROWS, subscribers } from './registry/subscribers.ts';
 import { type Cluster, leaderOf, type Node, post, residentBytes, restartSeconds } from './servers.ts';
+import { measureStoredRecords, STORED_RECORD_ROWS } from './stored-records.ts';
 import type { WatchKind } from './watchers.ts';
 import { measureWriteLatency, WRITE_LATENCY_ROWS } from './write-latency.ts';
 import { load, type WrkOptions } from './wrk.ts';
@@ -170,6 +171,7 @@ export const STORE_ROWS: readonly Row[] = [
   rate('put3', 'JSON put, three nodes on the machine', 2.5),
   ...WRITE_LATENCY_ROWS,
   { id: 'gap', title: 'Leader killed: writes accepted again, median', unit: 'ms', target: { limit: 200 } },
+  ...STORED_RECORD_ROWS,
   { id: 'huge.start', title: 'Huge store: restart, to the first read', unit: 's', target: { limit: 1 } },
   { id: 'huge.paged', title: 'Huge store: all keys in pages', unit: 's', target: undefined },
   { id: 'huge.paged.first', title: '- the first page, which counts them', unit: 's', target: undefined },
@@ -205,6 +207,7 @@ export const STAGES: readonly Stage[] = [
   { name: 'many keys', part: 'store', nodes: 1, run: manyKeys },
   { name: 'three nodes', part: 'store', nodes: 3, run: threeNodes },
   { name: 'write latency', part: 'store', nodes: 3, run: measureWriteLatency },
+  { name: 'stored records', nodes: 1, run: measureStoredRecords },
   { name: 'huge store', nodes: 1, run: hugeStore },
 ];
 

@@ -16,8 +16,8 @@ function base64(text)
   return table.concat(out)
 end
 
-function random_key(keys)
-  return base64(string.format("bench/%010d", math.random(0, keys - 1)))
+function random_key(keys, suffix)
+  return base64(string.format("bench/%010d%s", math.random(0, keys - 1), suffix or ""))
 end
 
 local counter = 0
