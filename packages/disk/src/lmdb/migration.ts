@@ -2,30 +2,43 @@
 import { statfsSync } from 'node:fs';
 import { DataDamaged } from './damage.ts';
 import { putRecord, TAG_KEY } from './records.ts';
-import { checkRoom, type Environment, NUMBER_BYTES, SYSTEM } from './schema.ts';
+import { checkRoom, type Environment, fileBytes, NUMBER_BYTES, SYSTEM } from './schema.ts';
 
-/** One transaction takes this much, which bounds the memory of a migration. */
-const BATCH_BYTES = 8 * 1024 * 1024;
-/** Roughly what a record takes in memory besides its key and value. */
-const RECORD_OVERHEAD_BYTES = 256;
-/** A value that is a little larger than half a page takes a whole one. */
-const ROOM_FACTOR = 2;
+/** A transaction ends at this size, which bounds the memory of a migration. */
+const BATCH_BYTES = 4 * 1024 * 1024;
+/** What a record takes on its page besides its key and value. */
+const RECORD_OVERHEAD_BYTES = 16;
+/** A value that is a little larger than half a page takes a whole one, and a batch's last record may be large. */
+const ROOM_FACTOR = 4;
 
-type Batch = { readonly records: { table: number; key: Uint8Array; value: Uint8Array }[]; bytes: number };
+type OldRecord = { readonly table: number; readonly key: Uint8Array; readonly value: Uint8Array };
 
 export function copyWithChecksums(old: Environment, target: Environment): void {
-  let batch: Batch = { records: [], bytes: 0 };
-  for (const record of readOldRecords(old)) {
-    batch.records.push(record);
-    batch.bytes += record.key.length + record.value.length + RECORD_OVERHEAD_BYTES;
-    if (batch.bytes < BATCH_BYTES) continue;
-    writeBatch(target, batch);
-    batch = { records: [], bytes: 0 };
+  const roomBytes = ROOM_FACTOR * Math.min(BATCH_BYTES, fileBytes(old.path));
+  const records = readOldRecords(old);
+  try {
+    for (let hasMore = true; hasMore; ) {
+      checkRoom(statfsSync(target.path), roomBytes);
+      hasMore = target.root.transactionSync(() => putBatch(target, records));
+    }
+  } finally {
+    records.return(undefined);
   }
-  writeBatch(target, batch);
 }
 
-function* readOldRecords({ tables, path }: Environment): Generator<Batch['records'][number]> {
+/** Returns whether records may be left. */
+function putBatch(target: Environment, records: Iterator<OldRecord>): boolean {
+  for (let bytes = 0; bytes < BATCH_BYTES; ) {
+    const next = records.next();
+    if (next.done) return false;
+    const { table, key, value } = next.value;
+    putRecord(target, table, key, value);
+    bytes += key.length + value.length + RECORD_OVERHEAD_BYTES;
+  }
+  return true;
+}
+
+function* readOldRecords({ tables, path }: Environment): Generator<OldRecord> {
   for (const [table, database] of tables.entries()) {
     if (table === SYSTEM) {
       const tag = database.getBinary(TAG_KEY);
@@ -41,11 +54,4 @@ function* readOldRecords({ tables, path }: Environment): Generator<Batch['record
       yield { table, key, value };
     }
   }
-}
-
-function writeBatch(target: Environment, { records, bytes }: Batch): void {
-  checkRoom(statfsSync(target.path), ROOM_FACTOR * bytes);
-  target.root.transactionSync(() => {
-    for (const { table, key, value } of records) putRecord(target, table, key, value);
-  });
 }
