@@ -8,6 +8,7 @@ import { Child } from '../support/child.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { MUSTERCTL } from '../support/programs.ts';
 import { stressTest } from '../support/stress.ts';
+import { until } from '../support/until.ts';
 
 /** A command that names its process and then runs for longer than any test. */
 const JOB = `sh -c 'echo job $$; exec sleep 60'`;
@@ -65,6 +66,22 @@ for (const [name, script] of [
     assert.ok(!runs(job));
   });
 }
+
+test('a job that ignores SIGTERM has ended before the next holder starts, if musterctl is killed', async () => {
+  const holder = start('lock', '--ttl=3', 'killed', '--', 'sh', '-c', `trap '' TERM; ${JOB}; echo done`);
+  await says(holder, /job \d+\n/);
+  const job = /job (\d+)/.exec(holder.output)?.[1] as string;
+  holder.process.kill('SIGKILL');
+  assert.equal(await muster.lock('killed', { wait: '30s' }, () => runs(job)), false);
+});
+
+test('the command of a watch ends if musterctl is killed', async () => {
+  const { revision } = await muster.kv.put('watched', 'value');
+  const watcher = start('watch', `--rev=${revision}`, 'watched', '--', 'sh', '-c', `${JOB}; echo done`);
+  await says(watcher, /job \d+\n/);
+  watcher.process.kill('SIGKILL');
+  await until(() => !runs(/job (\d+)/.exec(watcher.output)?.[1] as string));
+});
 
 stressTest('waiters keep their places, and leave no second key, when every endpoint is down', async () => {
   const keys = async () => (await muster.kv.list('turn/')).items.map(({ key }) => key);

@@ -1,9 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from './failure.ts';
 import { aborted } from './pause.ts';
 import { ProcessTree, signalAll } from './process-tree.ts';
+import { WatchedProgram } from './watchdog.ts';
 
 /** How long processes get to act on one signal before a stronger one follows. */
 const GRACE_MS = 2_000;
@@ -15,21 +16,23 @@ const PASSED_ON = ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const;
 /** What a program may only run under, such as a lock. */
 type Permit = {
   readonly lost: AbortSignal;
-  /** See `ProcessTree`. */
-  readonly marker: string;
+  /** If this process is killed, the program must have ended within this time. */
+  readonly endWithinMs: number;
 };
 
 /**
  * Runs a program with this process's streams and extra variables. Failures are worded as in etcdctl. Meanwhile signals
  * are the program's business and do not end this process. If one was sent to stop the program, or has killed it, this also
  * waits for what the program has started, because a shell that dies leaves its commands running.
+ * If this process is killed, a watchdog ends them all.
  */
 export async function runProgram(
   [file, ...args]: readonly [string, ...string[]],
   variables: Readonly<Record<string, string>>,
   permit?: Permit,
 ): Promise<void> {
-  const tree = new ProcessTree(permit?.marker);
+  const program = new WatchedProgram(Math.min(GRACE_MS, permit?.endWithinMs ?? GRACE_MS));
+  const tree = new ProcessTree(program.id);
   let stoppedBy: NodeJS.Signals | undefined;
   const look = () => tree.look(child.exitCode === null && child.signalCode === null ? child.pid : undefined);
   const onSignal = (signal: NodeJS.Signals) => {
@@ -40,7 +43,7 @@ export async function runProgram(
     if (!OF_TERMINAL.some((listed) => listed === signal) || !hasTerminal()) child.kill(signal);
   };
   const signals = ['SIGTERM', ...OF_TERMINAL, ...PASSED_ON] as const;
-  const child = spawn(file, args, { stdio: 'inherit', env: { ...process.env, ...variables } });
+  const child = program.spawn(file, args, { stdio: 'inherit', env: { ...process.env, ...variables } });
   for (const signal of signals) process.on(signal, onSignal);
   try {
     const ended = waitForFailure(child);
@@ -52,6 +55,7 @@ export async function runProgram(
     const failure = await ended;
     if (failure) throw failure;
   } finally {
+    program.release();
     for (const signal of signals) process.off(signal, onSignal);
   }
 }

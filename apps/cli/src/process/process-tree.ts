@@ -17,24 +17,22 @@ type ProcessInfo = {
  */
 export class ProcessTree {
   readonly #known = new Set<string>();
-  readonly #marker: string | undefined;
+  readonly #marker: string;
 
   /**
-   * `marker` is a `NAME=value` that only this tree has in its environment. On Linux it finds processes whose parent has
+   * `marker` is a text that only this tree has in its environment. On Linux it finds processes whose parent has
    * ended, except daemons, which have left the session.
    */
-  constructor(marker: string | undefined) {
+  constructor(marker: string) {
     this.#marker = marker;
   }
 
   /** Returns the pids of the tree. A process that was seen once stays in it when its parent ends. */
   look(root: number | undefined): number[] {
     const all = process.platform === 'linux' ? fromProc() : fromPs();
-    const session = all.find(({ pid }) => pid === process.pid)?.session;
+    const session = findOwnSession();
     const isMarked = (entry: ProcessInfo) =>
-      this.#marker !== undefined &&
-      entry.session === session &&
-      procFile(entry.pid, 'environ').split('\0').includes(this.#marker);
+      entry.session === session && procFile(entry.pid, 'environ').includes(this.#marker);
     const tree = new Set(
       all.filter((entry) => entry.pid === root || this.#known.has(entry.id) || isMarked(entry)),
     );
@@ -78,18 +76,23 @@ export function isDefunct(group: number): boolean {
   return all.length > 0 && !all.some((entry) => entry.group === group);
 }
 
-/** Leaves out zombies, which stay for ever in a container without an init process. */
+/** Only Linux tells. */
+export function findOwnSession(): string | undefined {
+  return readProcess(process.pid)?.session;
+}
+
 function fromProc(): ProcessInfo[] {
-  return orElse(() => readdirSync('/proc'), []).flatMap((name) => {
-    const pid = Number(name);
-    const stat = pid > 0 ? procFile(pid, 'stat') : '';
-    // The fields follow the program's name, which may contain anything.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    const [state, parent, group, session] = fields;
-    return !state || state === 'Z'
-      ? []
-      : [{ pid, parent: Number(parent), id: `${pid} ${fields[19]}`, group: Number(group), session }];
-  });
+  return orElse(() => readdirSync('/proc'), []).flatMap((name) => readProcess(Number(name)) ?? []);
+}
+
+/** Leaves out zombies, which stay for ever in a container without an init process. */
+function readProcess(pid: number): ProcessInfo | undefined {
+  const stat = pid > 0 ? procFile(pid, 'stat') : '';
+  // The fields follow the program's name, which may contain anything.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const [state, parent, group, session] = fields;
+  if (!state || state === 'Z') return undefined;
+  return { pid, parent: Number(parent), id: `${pid} ${fields[19]}`, group: Number(group), session };
 }
 
 function fromPs(): ProcessInfo[] {

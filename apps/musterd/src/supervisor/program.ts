@@ -1,7 +1,7 @@
-import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
-import type { Socket } from 'node:net';
+import type { ChildProcess, StdioOptions } from 'node:child_process';
 import { deferred, orElse } from '@muster/base';
 import { areForeign, isDefunct } from '@muster/cli/process-tree';
+import { WatchedProgram } from '@muster/cli/watchdog';
 import {
   DEADLINES,
   type Ending,
@@ -11,28 +11,6 @@ import {
   type Signal,
 } from '@muster/supervisor';
 import { listListeners } from './sockets.ts';
-
-/**
- * Reads lines with the process groups that run. When its input ends, because this process has gone, the groups of the last line get
- * SIGTERM and then SIGKILL. It detaches itself, so that what kills the children of this process spares it.
- */
-const WATCHDOG = `(while read -r line; do groups=$line; done; [ -z "$groups" ] || {
-kill -s TERM -- $groups; kill -s CONT -- $groups; sleep ${DEADLINES.stop.watchdogGraceMs / 1000}; kill -s KILL -- $groups; }) <&3 &`;
-const groups = new Set<number>();
-let watchdog: Socket | undefined;
-
-/** Starts the watchdog unless it runs, and tells it the current `groups`. */
-function updateWatchdog(): void {
-  if (!watchdog) {
-    const stdio: StdioOptions = ['ignore', 'ignore', 'ignore', 'pipe'];
-    const shell = spawn('/bin/sh', ['-c', WATCHDOG], { stdio, cwd: '/', detached: true }).on(
-      'error',
-      () => {},
-    );
-    watchdog = (shell.stdio[3] as Socket).on('error', () => {}).unref();
-  }
-  watchdog.write(`${[...groups].map((pid) => -pid).join(' ')}\n`);
-}
 
 /** The input and the output of one program. */
 export type Streams = {
@@ -50,8 +28,8 @@ export class ProcessGroup implements Program {
   readonly exited = this.#exit.promise;
   readonly #process: ChildProcess | undefined;
   readonly #streams: Streams;
-  /** A server that a daemon starts for the program, as Gradle's does, is known only by this id in its environment. */
-  readonly #id = crypto.randomUUID();
+  /** A server that a daemon starts for the program, as Gradle's does, is known only by this one's id in its environment. */
+  readonly #watched = new WatchedProgram(DEADLINES.stop.watchdogGraceMs);
 
   /** The group ends when this process does, even by SIGKILL. It never throws. */
   constructor(
@@ -63,11 +41,8 @@ export class ProcessGroup implements Program {
     this.#streams = streams;
     const fail = (error: unknown) => this.#exit.resolve(describeFailedStart(file, error as Error));
 
-    // The watchdog must run before the program does.
-    updateWatchdog();
     try {
-      const marked = { ...env, MUSTER_RUN_ID: this.#id };
-      this.#process = spawn(file, args, { stdio: streams.stdio, cwd, env: marked, detached: true });
+      this.#process = this.#watched.spawn(file, args, { stdio: streams.stdio, cwd, env, detached: true });
       this.#process.once('exit', (status, signal) =>
         this.#exit.resolve(signal ? { signal } : { status: status ?? 1 }),
       );
@@ -75,8 +50,6 @@ export class ProcessGroup implements Program {
     } catch (error) {
       fail(error);
     }
-    if (this.pid) groups.add(this.pid);
-    updateWatchdog();
     streams.onStart?.(this.#process);
   }
 
@@ -86,7 +59,7 @@ export class ProcessGroup implements Program {
 
   /** Whether only other programs listen on a port. */
   async hasLost(port: number): Promise<boolean> {
-    return areForeign(await listListeners(port), this.pid as number, this.#id);
+    return areForeign(await listListeners(port), this.pid as number, this.#watched.id);
   }
 
   /** The program is responsible for its children until it exits. Afterwards they get the signal. */
@@ -113,7 +86,7 @@ export class ProcessGroup implements Program {
 
   /** Sends no more signals to a group that has ended, because the system may give its id to another. */
   release(): void {
-    if (groups.delete(this.pid as number)) updateWatchdog();
+    this.#watched.release();
   }
 
   #signalProcess(signal: Signal): boolean {
@@ -121,7 +94,7 @@ export class ProcessGroup implements Program {
   }
 
   #signalOwnGroup(signal: Signal | 0): boolean {
-    return groups.has(this.pid as number) && signalProcessGroup(this.pid, signal);
+    return this.#watched.isWatched && signalProcessGroup(this.pid, signal);
   }
 }
 

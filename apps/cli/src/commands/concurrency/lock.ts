@@ -29,7 +29,8 @@ export const LOCK = verb({
           // The SDK's fence. `ETCD_LOCK_REV` is as in etcdctl, and can exceed the fence of the next holder.
           MUSTER_LOCK_FENCE: String(kv.createRevision),
         };
-        const permit = { lost: session.released, marker: `ETCD_LOCK_KEY=${variables.ETCD_LOCK_KEY}` };
+        // A lease is renewed at a third of its TTL, so it outlives this process by at least twice that.
+        const permit = { lost: session.released, endWithinMs: (1000 * call.flags.ttl) / 3 };
         await runProgram(program as [string, ...string[]], variables, permit).catch((error) => {
           if (!session.lost) throw error;
         });
