@@ -19,6 +19,7 @@ import {
   failRequest,
   IS_READABLE,
   isFromHttps,
+  keepCatching,
   listHandles,
   OPEN_TELEMETRY,
   readHead,
@@ -60,6 +61,12 @@ test('a server is among the handles, and gets a head that was edited after it wa
 test('a response knows the head that it has written', () => {
   const response = new http.ServerResponse({ method: 'GET' } as http.IncomingMessage);
   assert.match(readHead(response.writeHead(200, { a: 'b' })), /^a: b\r$/m);
+});
+
+test('Node has the listener by which it stops catching a signal', () => {
+  const release = keepCatching('SIGHUP');
+  assert.ok(release);
+  release();
 });
 
 test('a stream can say that it is readable', () => {

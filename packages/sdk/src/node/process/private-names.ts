@@ -2,6 +2,7 @@
  * Every name of Node or of another library that the SDK touches although it is not documented. Any release may remove one,
  * and the test beside this file then fails.
  */
+import type { EventEmitter } from 'node:events';
 import type http from 'node:http';
 import type { RequestOptions } from 'node:https';
 
@@ -100,4 +101,17 @@ export function countSignalExitListeners(): number {
   const third = Reflect.get(process, '__signal_exit_emitter__');
   const fourth = Reflect.get(globalThis, Symbol.for('signal-exit emitter'));
   return (third?.count ?? 0) + (fourth?.count ?? 0);
+}
+
+/**
+ * Keeps catching `signal` even without a listener, until the returned function is called. Node stops catching a signal in
+ * its listener of `removeListener`, which only has a name. Returns `undefined` if there is no such listener.
+ */
+export function keepCatching(signal: string): (() => void) | undefined {
+  const emitter: EventEmitter = process;
+  const stop = emitter.listeners('removeListener').find(({ name }) => name === 'stopListeningIfSignal');
+  if (!stop) return undefined;
+  const stopOthers = (event: string | symbol) => event === signal || stop(event);
+  emitter.prependListener('removeListener', stopOthers).off('removeListener', stop);
+  return () => void emitter.prependListener('removeListener', stop).off('removeListener', stopOthers);
 }

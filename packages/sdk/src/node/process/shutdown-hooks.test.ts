@@ -5,8 +5,8 @@ import { test } from 'node:test';
 
 const MODULE = new URL('shutdown-hooks.ts', import.meta.url).href;
 
-/** Runs a program, sends it SIGTERM when it is ready, and returns its output and exit status. */
-async function stopped(code: string): Promise<readonly unknown[]> {
+/** Runs a program, sends it a signal when it is ready, and returns its output and exit status. */
+async function stopped(code: string, by: NodeJS.Signals = 'SIGTERM'): Promise<readonly unknown[]> {
   const program = `setInterval(() => {}, 1_000);\n${code}\nconsole.log('ready');`;
   const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -17,7 +17,7 @@ async function stopped(code: string): Promise<readonly unknown[]> {
   let said = '';
   child.stdout.on('data', (chunk) => (said += chunk));
   await once(child.stdout, 'data');
-  child.kill('SIGTERM');
+  child.kill(by);
   const [status, signal] = await closed;
   return [said, status ?? signal];
 }
@@ -62,4 +62,44 @@ test('a signal that arrives while the last hook is removed still ends the proces
     setImmediate(() => setImmediate(() => {}));
   `;
   assert.equal(spawnSync(process.execPath, ['--input-type=module', '-e', program]).signal, 'SIGTERM');
+});
+
+/** Listeners that end the process only if no other listener will, as many libraries have them. */
+const LAST_LISTENERS = {
+  'counts the listeners': `process.on(signal, function listener() {
+    if (process.listenerCount(signal) > 1) return;
+    process.off(signal, listener);
+    end();
+  });`,
+  'lists the listeners after it has left': `process.once(signal, () => process.listeners(signal).length === 0 && end());`,
+  'was put first': `process.prependOnceListener(signal, () => process.listenerCount(signal) === 0 && end());`,
+};
+
+for (const [what, listener] of Object.entries(LAST_LISTENERS)) {
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    test(`a last listener that ${what} ends the process by ${signal}, after the hooks of two copies`, async () => {
+      const code = `
+        import { setTimeout as sleep } from 'node:timers/promises';
+        import { beforeEnd, closeAtEnd, onShutdown } from '${MODULE}';
+        import * as copy from '${MODULE}?copy';
+        const signal = '${signal}';
+        const end = () => process.kill(process.pid, signal) && console.log('raised');
+        closeAtEnd(process, async () => {});
+        onShutdown([signal], (cut) => sleep(100).then(() => console.log(cut.aborted ? 'cut' : 'drained')));
+        beforeEnd([signal], async () => console.log('last'));
+        copy.onShutdown([signal], () => sleep(200).then(() => console.log('copy')));
+        ${listener}`;
+      assert.deepEqual(await stopped(code, signal), ['ready\nraised\ndrained\nlast\ncopy\n', signal]);
+    });
+  }
+}
+
+test('another signal is fatal again once a listener has removed the last listener of that one', async () => {
+  const ended = await stopped(`
+    import { onShutdown } from '${MODULE}';
+    onShutdown(['SIGTERM'], async () => {});
+    process.on('SIGHUP', () => {});
+    process.on('SIGTERM', () => process.removeAllListeners('SIGHUP').kill(process.pid, 'SIGHUP'));
+  `);
+  assert.deepEqual(ended, ['ready\n', 'SIGHUP']);
 });

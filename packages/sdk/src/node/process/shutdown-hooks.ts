@@ -5,7 +5,7 @@ import { SAME_SIGNAL_MS } from '@muster/base';
 import { MusterError } from '../../core/errors.ts';
 import type { Off } from '../../core/events.ts';
 import { hasHandles, releaseHandles } from './background-handles.ts';
-import { countSignalExitListeners } from './private-names.ts';
+import { countSignalExitListeners, keepCatching } from './private-names.ts';
 
 type Hook = {
   readonly signals: readonly string[];
@@ -141,17 +141,36 @@ function expectInterruptions(): void {
 function add(hook: Hook): Off {
   const { signals } = hook;
   hooks.add(hook);
-  for (const signal of signals) {
-    if (installed.has(signal)) continue;
-    const listener = Object.assign(() => void onSignal(signal), { [OURS]: true });
-    installed.set(signal, listener);
-    // This listener runs first, so that the drain has begun when the application closes its server or client.
-    process.prependListener(signal as NodeJS.Signals, listener);
-  }
+  for (const signal of signals) listenFirst(signal as NodeJS.Signals);
   return () => {
     hooks.delete(hook);
     removeLater();
   };
+}
+
+/** The SDK's listener runs first, so that the drain has begun when the application closes its server or client. */
+function listenFirst(signal: NodeJS.Signals): void {
+  let listener = installed.get(signal);
+  if (listener && process.listeners(signal).indexOf(listener) <= 0) return;
+  listener ??= Object.assign(() => void onSignal(signal), { [OURS]: true });
+  installed.set(signal, listener);
+  process.off(signal, listener).prependListener(signal, listener);
+}
+
+/**
+ * Hides the listeners of all copies of the SDK while the application's listeners run, since many of those raise the signal
+ * again only if they are the last. Such a signal is caught as usual, and ends the process after the hooks. The listeners of
+ * `signal-exit` must not act before the hooks have finished, so nothing is hidden from them.
+ */
+function stepAside(signal: NodeJS.Signals): void {
+  const ours = process.listeners(signal).filter((listener) => OURS in listener);
+  const release = ours.length > 0 && countSignalExitListeners() === 0 && keepCatching(signal);
+  if (!release) return;
+  for (const listener of ours) process.off(signal, listener);
+  queueMicrotask(() => {
+    for (const listener of ours.reverse()) process.prependListener(signal, listener);
+    release();
+  });
 }
 
 function removeLater(): void {
@@ -173,6 +192,7 @@ function isHandled(signal: string): boolean {
 async function onSignal(signal: string): Promise<void> {
   // This is checked now, because the application's `once` listeners are gone when the hooks have finished.
   const endsHere = !isHandled(signal);
+  if (!endsHere) stepAside(signal as NodeJS.Signals);
   if (stopping) {
     // Many handlers end the process by removing themselves and raising the signal again.
     stopping.endsHere ||= endsHere;
