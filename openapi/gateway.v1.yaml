@@ -3061,6 +3061,16 @@ components:
                   Whether callers see the override now. It is false if the instance is not registered, or if somebody
                   rewrote the instance's key directly. The next `PATCH` or `PUT` of the instance applies it again.
               modRevision: { type: integer, description: The revision of its last change }
+    StillCalled:
+      type: object
+      required: [instance, reason, callers]
+      properties:
+        instance: { type: string, description: The id of the draining instance }
+        reason:
+          type: string
+          enum: [last resort, sessions]
+          description: With `last resort`, the callers have no other instance that works. With `sessions`, they keep sessions at this one.
+        callers: { type: integer, description: How many callers say so }
     Observer:
       type: object
       required: [client, address, revision, seen]
@@ -3085,7 +3095,7 @@ components:
           description: The requested revision. It defaults to the store's current one.
         allSeen:
           type: boolean
-          description: True if `waiting` is 0 and `unknown` is empty.
+          description: True if `waiting` is 0, `unknown` is empty and `stillCalled` is absent.
         seen: { type: integer, description: How many observers have seen the change }
         waiting: { type: integer, description: How many have not }
         unknown:
@@ -3108,6 +3118,12 @@ components:
           description: |
             True if a member or a gateway did not report. Its callers may not have seen the change, and need some seconds to move to
             another member. A request with `wait` does not wait for that, so ask again. Otherwise it is absent.
+        stillCalled:
+          type: array
+          items: { $ref: "#/components/schemas/StillCalled" }
+          description: |
+            Up to 100 draining instances that get calls although their callers have seen the drain. Their drains are not finished. A
+            request with `wait` does not wait for that, so ask again. Without such instances it is absent.
         observers:
           type: array
           items: { $ref: "#/components/schemas/Observer" }

@@ -10,6 +10,7 @@ import { type ConnectionOptions, Connections } from './attempt/connections.ts';
 import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
 import { Drains } from './attempt/drains.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
+import { StillCalledInstances } from './attempt/still-called.ts';
 import { TrackedCall } from './attempt/tracked-call.ts';
 import type { TrafficMeter } from './attempt/traffic-meter.ts';
 import { WaitQueue } from './attempt/wait-queue.ts';
@@ -76,6 +77,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly #source: Source;
   readonly #options: ServicePoolOptions;
   readonly #balancer: Balancer;
+  readonly #stillCalled: StillCalledInstances;
   readonly #operations = new Operations();
   readonly #probes: LoadProbes;
   /** The connection pools, by instance identity. */
@@ -106,7 +108,11 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#options = options;
     this.#balancer = new Balancer({ clock, prng, zone });
     this.meter = options.meter;
-    if (this.meter) this.meter.explainAvoidance = (target) => this.#balancer.explainAvoidance(target);
+    this.#stillCalled = new StillCalledInstances(clock, () => this.#balancer.hasAlternativeToDraining());
+    if (this.meter) {
+      this.meter.explainAvoidance = (target) => this.#balancer.explainAvoidance(target);
+      this.meter.listStillCalled = () => this.#stillCalled.list();
+    }
 
     const open = options.openProbeConnection ?? openProbeConnection;
     const connect = (target: Target, onAnswer: Parameters<typeof open>[1]) => {
@@ -227,10 +233,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     const issuer = findLoggedIn(request, subset)?.hash ?? session?.issuer;
     const own =
       issuer && this.#balancer.chooseIssuer(issuer, (at) => router?.allows(at, subset) ?? true, kind);
-    return {
-      subset,
-      target: own || this.#balancer.choose({ scheme, affinity, kind, subset }, nowMs),
-    };
+    if (own) this.#stillCalled.recordCall(own, 'sessions');
+    return { subset, target: own || this.choose({ scheme, affinity, kind, subset }, nowMs) };
   }
 
   readonly #isServing = (subset: Subset): boolean => this.#balancer.isServing(subset);
@@ -311,8 +315,10 @@ export class ServicePool extends Dispatcher implements Upstream {
     return { instances: this.router?.explain(instances, this.#isServing) ?? instances, last };
   }
 
-  choose(options: ChoiceOptions): Target | undefined {
-    return this.#balancer.choose(options);
+  choose(options: ChoiceOptions, nowMs?: number): Target | undefined {
+    const target = this.#balancer.choose(options, nowMs);
+    if (target?.instance.status === 'draining') this.#stillCalled.recordCall(target, 'last resort');
+    return target;
   }
 
   chooseOtherVersion(scheme: Scheme, own: Subset | undefined, tried: readonly Target[]): Target | undefined {
@@ -382,8 +388,16 @@ export class ServicePool extends Dispatcher implements Upstream {
       this.#probes.forget(identity);
     }
 
+    this.#reportStillCalled(present);
     this.#freshUntilMs = 0;
     for (const resume of this.#waiting?.splice(0) ?? []) resume();
+  }
+
+  /** Whether a draining instance stays in use depends on the others, so this comes after all changes. */
+  #reportStillCalled(present: readonly Instance[]): void {
+    const targets = present.flatMap((instance) => this.#balancer.get(instanceIdentity(instance)) ?? []);
+    const stayInUse = targets.filter((target) => this.#stillCalled.update(target));
+    if (stayInUse.length > 0) this.meter?.reportNow();
   }
 
   #setInstance(instance: Instance): void {
@@ -396,7 +410,9 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   #removeInstance(removal: Change['removed'][number]): void {
     const identity = instanceIdentity(removal.instance);
-    this.protocols.update(this.#balancer.get(identity)?.instance, undefined);
+    const target = this.#balancer.get(identity);
+    if (target) this.#stillCalled.delete(target);
+    this.protocols.update(target?.instance, undefined);
     this.#balancer.delete(identity);
     this.waitQueue.removeInstance(removal);
     this.drains.delete(identity);

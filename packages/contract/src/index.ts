@@ -193,6 +193,7 @@ export {
   describeConnections,
   describeProblem,
   type Evidence,
+  explainStillCalled,
   formatStatuses,
   hasAddress,
   instanceIdentity,

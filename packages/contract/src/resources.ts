@@ -31,6 +31,7 @@ export type InstancesAtUrls = Schemas['InstancesAtUrls'];
 export type OverrideList = Schemas['OverrideList'];
 export type Observer = Schemas['Observer'];
 export type ObserverList = Schemas['ObserverList'];
+export type StillCalled = Schemas['StillCalled'];
 export type Call = Schemas['Call'];
 export type CallList = Schemas['CallList'];
 export type TrafficCounts = Schemas['TrafficCounts'];

@@ -1,5 +1,12 @@
 import { hostAndPort } from './instance-address.ts';
-import type { Instance, RegistryEvent, ServiceSummary, TrafficProblem, TrafficRow } from './resources.ts';
+import type {
+  Instance,
+  RegistryEvent,
+  ServiceSummary,
+  StillCalled,
+  TrafficProblem,
+  TrafficRow,
+} from './resources.ts';
 
 type Deciding = Partial<Pick<Instance, 'status' | 'health' | 'weight' | 'url' | 'address' | 'port'>>;
 
@@ -177,3 +184,19 @@ export const formatStatuses = ({ statuses = {} }: TrafficRow): string =>
     .sort((a, b) => b[1] - a[1])
     .map(([status, count]) => `${status}×${count}`)
     .join(' ');
+
+const STILL_CALLED_WHY = {
+  'last resort': 'no other instance works',
+  sessions: 'sessions stay with it',
+} as const satisfies Record<StillCalled['reason'], string>;
+
+/** Says why a draining instance still gets calls, without a full stop, or returns `undefined` if no caller has reported that. */
+export function explainStillCalled(all: readonly StillCalled[] | undefined, id: string): string | undefined {
+  const reasons = (all ?? [])
+    .filter(({ instance }) => instance === id)
+    .map(({ callers, reason }) => {
+      const who = callers === 1 ? '1 caller still calls' : `${callers} callers still call`;
+      return `${who} ${id}, because ${STILL_CALLED_WHY[reason]}`;
+    });
+  return reasons.join('; ') || undefined;
+}

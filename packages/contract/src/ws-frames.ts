@@ -11,6 +11,7 @@ import type {
   Problem,
   RouteRule,
   Rules,
+  StillCalled,
 } from './resources.ts';
 
 export const WATCH_PROTOCOL = 'watch.v1+json';
@@ -50,6 +51,8 @@ export type ReportRow = {
   /** The number of calls with the status 200 that were connections of plain TCP. */
   readonly connections?: number;
   readonly ejected?: boolean;
+  /** The instance is draining, and the client calls it all the same, for this reason. Such a row counts no calls. */
+  readonly stillCalled?: StillCalled['reason'];
   readonly operation?: string;
   /** The calls of this operation went to their version by chance alone, so that a rollout can compare them. */
   readonly random?: boolean;
@@ -224,7 +227,7 @@ export type StreamFrame =
   | { readonly t: 'bm'; readonly rev: number }
   /** A replacing snapshot follows. */
   | { readonly t: 'gap'; readonly reason: GapReason; readonly from: string; readonly to: number }
-  /** Only for subscriptions with `calls`. With `replace`, the services that are not listed have no routing. */
+  /** For subscriptions to services. Only those with `calls` get lanes, and over HTTP any such frame. With `replace`, the services that are not listed have no routing. */
   | { readonly t: 'routing'; readonly services: readonly Routing[]; readonly replace?: boolean }
   | { readonly t: 'lag'; readonly behind: number }
   | ({ readonly t: 'cluster' } & ClusterState)

@@ -68,6 +68,10 @@ type Slot = { reportIfLong: (() => boolean) | undefined };
 export class TrafficMeter {
   /** The pool sets this. */
   explainAvoidance = (_target: Target): string | undefined => undefined;
+  /** The pool sets this too. */
+  listStillCalled = (): Pick<ReportRow, 'instance' | 'stillCalled'>[] => [];
+  /** Has the meter reported at once. The reporter sets this. */
+  onUrgent = (): void => {};
   readonly #service: string;
   readonly #onFirst: () => void;
   readonly #rows = new Map<Target | string | undefined, Row>();
@@ -103,6 +107,12 @@ export class TrafficMeter {
       slot.reportIfLong = undefined;
       this.#running.delete(slot);
     };
+  }
+
+  /** Reports without waiting for the interval, so that the news reaches the registry before the acknowledgement of a drain. */
+  reportNow(): void {
+    this.#markDue();
+    this.onUrgent();
   }
 
   /** Counts a request of a lane that has reached an instance. Requests choose their lanes freely, so these rows get only half the room. */
@@ -174,6 +184,10 @@ export class TrafficMeter {
       };
     });
     for (const [from, meter] of this.#callers) for (const row of meter.take()) rows.push({ ...row, from });
+
+    const stillCalled = this.listStillCalled();
+    if (stillCalled.length > 0) this.#markDue();
+    for (const news of stillCalled) rows.push({ service: this.#service, ...news, calls: 0, errors: 0 });
     return rows;
   }
 

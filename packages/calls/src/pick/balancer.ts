@@ -7,7 +7,7 @@ import { listStandIns, orderForRetry, Trials } from './failover.ts';
 import { FailureLog } from './failure-log.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
 import { ERROR_RATE, isConnectFailure, type Result } from './outlier-detection.ts';
-import { explainExclusion, getPriority, type Priority, PrioritySet } from './priority-set.ts';
+import { explainExclusion, getPriority, PRIORITIES, type Priority, PrioritySet } from './priority-set.ts';
 import { Target } from './target.ts';
 import type { Accepts, WeightedSet } from './weighted-set.ts';
 
@@ -64,6 +64,8 @@ const SLOW = { times: 4, plusMs: 50 } as const;
 
 /** The priority levels for each scheme. `seen` is the value of `Balancer.#changes` when the levels were last updated. */
 type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; readonly seen: number }>;
+
+const BEFORE_DRAINING = PRIORITIES.slice(0, PRIORITIES.indexOf('draining'));
 
 const IN_LANES: Subset = { name: 'lanes', includes: ({ lane }) => lane !== undefined };
 
@@ -272,6 +274,13 @@ export class Balancer {
   isServing(subset: Subset, nowMs = this.#options.clock.nowMs()): boolean {
     const { serving, remote } = this.#getPriorities(subset, undefined, nowMs).groups;
     return serving.size > 0 || remote.size > 0;
+  }
+
+  /** Whether an instance works that would get a call before a draining one does. */
+  hasAlternativeToDraining(nowMs = this.#options.clock.nowMs()): boolean {
+    const { groups } = this.#getPriorities(ORDINARY, undefined, nowMs);
+    const works = (target: Target) => !target.wasEjected && !target.isStalled(nowMs);
+    return BEFORE_DRAINING.some((priority) => groups[priority].some(works));
   }
 
   #chooseFirst(

@@ -1415,6 +1415,17 @@ export interface components {
                 modRevision: number;
             }[];
         };
+        StillCalled: {
+            /** @description The id of the draining instance */
+            instance: string;
+            /**
+             * @description With `last resort`, the callers have no other instance that works. With `sessions`, they keep sessions at this one.
+             * @enum {string}
+             */
+            reason: "last resort" | "sessions";
+            /** @description How many callers say so */
+            callers: number;
+        };
         Observer: {
             /** @description The name that the client gave */
             client: string;
@@ -1434,7 +1445,7 @@ export interface components {
             service: string;
             /** @description The requested revision. It defaults to the store's current one. */
             revision: number;
-            /** @description True if `waiting` is 0 and `unknown` is empty. */
+            /** @description True if `waiting` is 0, `unknown` is empty and `stillCalled` is absent. */
             allSeen: boolean;
             /** @description How many observers have seen the change */
             seen: number;
@@ -1458,6 +1469,11 @@ export interface components {
              *     another member. A request with `wait` does not wait for that, so ask again. Otherwise it is absent.
              */
             memberSilent?: boolean;
+            /**
+             * @description Up to 100 draining instances that get calls although their callers have seen the drain. Their drains are not finished. A
+             *     request with `wait` does not wait for that, so ask again. Without such instances it is absent.
+             */
+            stillCalled?: components["schemas"]["StillCalled"][];
             /** @description At most 100 per member. Those that have not seen the change come first. */
             observers: components["schemas"]["Observer"][];
         };

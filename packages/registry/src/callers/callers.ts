@@ -9,6 +9,7 @@ import { describeUnknown, identify, type PeerQueries, type QueryPeers } from '..
 import { ReadAccess } from '../store/read-access.ts';
 import { type CallsQuestion, mergeCalls, reportCalls } from './calls.ts';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
+import { mergeStillCalled } from './still-called.ts';
 
 /** The options that only a server can give to a `Registry`. */
 export type ServerOptions = {
@@ -177,13 +178,15 @@ export class Callers {
     const waiting = reports.reduce((sum, report) => sum + report.waiting, 0);
     const reconnecting = reports.some((report) => report.reconnecting);
     const linger = Math.max(...reports.map((report) => report.linger ?? 0));
+    const stillCalled = mergeStillCalled(reports.flatMap((report) => report.stillCalled ?? []));
     return {
-      allSeen: waiting === 0 && unknown.length === 0,
+      allSeen: waiting === 0 && unknown.length === 0 && stillCalled.length === 0,
       seen: reports.reduce((sum, report) => sum + report.seen, 0),
       waiting,
       unknown,
       ...(reconnecting && { reconnecting }),
       ...(linger > 0 && { linger }),
+      ...(stillCalled.length > 0 && { stillCalled }),
       ...(others?.some(({ report }) => report === undefined) && { memberSilent: true }),
       observers: reports
         .flatMap(({ observers }) => observers)

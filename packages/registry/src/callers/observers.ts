@@ -8,11 +8,13 @@ import {
   isServiceName,
   type Observer,
   type ObserverList,
+  type StillCalled,
   type SyncFrame,
   splitServiceName,
 } from '@muster/contract';
 import { type Credentials, identifyLogin } from '../store/login.ts';
 import { CallerLogin, type Users } from './logins.ts';
+import { mergeStillCalled } from './still-called.ts';
 
 /**
  * A disconnected client may keep calling from its stale view, so drains wait this long for it. After that, the client has most likely
@@ -53,6 +55,8 @@ export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
   readonly registers?: (ns: string) => readonly string[];
   /** Returns the callers of a service that the client's reports have named, if they name callers. The client itself is ''. */
   readonly listNamedCallers?: (ns: string, service: string) => readonly string[] | undefined;
+  /** Returns the draining instances of a service that the client has said it still calls. */
+  listStillCalled?(ns: string, service: string): readonly StillCalled[];
   /** If the client is an importer, this is its latest report on the callers in its own cluster. */
   readonly sync?: SyncFrame | undefined;
 };
@@ -97,7 +101,7 @@ export type ObserverQuestion = {
 
 export type ObserverReport = Pick<
   ObserverList,
-  'seen' | 'waiting' | 'unknown' | 'reconnecting' | 'linger' | 'observers'
+  'seen' | 'waiting' | 'unknown' | 'reconnecting' | 'linger' | 'stillCalled' | 'observers'
 > & {
   /** The ids of the clusters whose importers are connected to this server, and the ids of the clusters whose importers have left. */
   readonly importers?: { readonly present: readonly string[]; readonly lost: readonly string[] };
@@ -130,7 +134,7 @@ const POLLER: ObserverClient = { client: '', address: '' };
  * service.
  */
 export class Observers {
-  readonly #clock: Clock;
+  readonly clock: Clock;
   readonly #countMax: number;
   readonly #byService = new Map<string, Set<TrackedObserver>>();
   /** Disconnected clients, oldest first. */
@@ -152,21 +156,21 @@ export class Observers {
   /** `countMax` bounds the subscriptions to one service that a report looks at, and the disconnected subscriptions that are kept. */
   constructor(clock: Clock, countMax: number, users?: Users) {
     this.#users = users;
-    this.#clock = clock;
+    this.clock = clock;
     this.#countMax = countMax;
     this.#lostLimiter = new Limiter({ ...LIMITS.lostObservers, capacity: countMax }, clock);
   }
 
   /** Records that any service may have callers which this table does not know, and which are about to reconnect. */
   expectCallers(): void {
-    this.#allExpectedUntilMs = this.#clock.nowMs() + CALLER_RETURN_MS;
+    this.#allExpectedUntilMs = this.clock.nowMs() + CALLER_RETURN_MS;
   }
 
   /** Returns a client's login, or `undefined` for a scoped token. Any web page may have such a token, so it counts for nothing. */
   findLogin({ token, credentials }: Partial<Followed>): CallerLogin | undefined {
     const given = token ? { token } : credentials;
     if (given && 'token' in given && isScopedToken(given.token)) return undefined;
-    const key = `${Math.floor(this.#clock.nowMs() / SHARED_LOGINS.ms)} ${identifyLogin(given)}`;
+    const key = `${Math.floor(this.clock.nowMs() / SHARED_LOGINS.ms)} ${identifyLogin(given)}`;
     const known = this.#logins.get(key);
     // Credentials that have named no user may name one by now.
     if (!known || known.isRefused || known.user === '')
@@ -177,7 +181,7 @@ export class Observers {
   /** Makes drains linger for a client that has just been given the instances of a service, and will ask again. */
   noteLookup(followed: Followed, known?: CallerLogin): void {
     const key = toKey(followed.ns, followed.name);
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.clock.nowMs();
     // A busy service is looked up very often, and moving it in the map costs more than checking its last time.
     if (nowMs - (this.#lookups.get(key) ?? Number.NEGATIVE_INFINITY) < POLLED_MS / 100) return;
     const note = (mayCall: boolean) => mayCall && setRecent(this.#lookups, key, nowMs, this.#countMax);
@@ -222,7 +226,7 @@ export class Observers {
     this.#byService.set(entry.service, entries.add(entry));
     const leave = (isLost: boolean, mayCall: boolean) => {
       const cluster = mayCall && name === '*' && client.sync?.cluster;
-      const atMs = this.#clock.nowMs();
+      const atMs = this.clock.nowMs();
       if (cluster)
         setRecent(this.#lostImporters, toKey(ns, cluster), { ns, cluster, atMs }, LOST_IMPORTERS.count);
       if (isLost && mayCall) this.#lose(entry);
@@ -252,8 +256,8 @@ export class Observers {
     }
     const rest = this.#conclude(questions, known);
     if (verdicts.length === 0) return yield* rest;
-    return waitAtMost(this.#clock, VERDICT_MS, Promise.all(verdicts)).then(() =>
-      getScheduler(this.#clock).run(rest, { connection: this }),
+    return waitAtMost(this.clock, VERDICT_MS, Promise.all(verdicts)).then(() =>
+      getScheduler(this.clock).run(rest, { connection: this }),
     );
   }
 
@@ -295,7 +299,7 @@ export class Observers {
     { ns, service }: ObserverQuestion,
     entries: readonly TrackedObserver[],
   ): Steps<CallerCounts> {
-    const now = this.#clock.nowMs();
+    const now = this.clock.nowMs();
     const keys = [toKey(ns, service), toKey(ns, '*')];
     const callers: CallerCounts = {
       importers: new Map(),
@@ -348,7 +352,10 @@ export class Observers {
     return reports;
   }
 
-  #report(callers: CallerCounts, { ns, revision, named, isLocal }: ObserverQuestion): ObserverReport {
+  #report(
+    callers: CallerCounts,
+    { ns, service, revision, named, isLocal }: ObserverQuestion,
+  ): ObserverReport {
     const { clients, gone, silent, skipped, reconnecting, isPolled, importers } = callers;
     const waiting = countBehind(clients, revision);
     const goneBehind = countBehind(gone, revision);
@@ -364,10 +371,11 @@ export class Observers {
     const lost = [...this.#lostImporters.values()]
       .filter(
         (importer) =>
-          !isLocal && importer.ns === ns && this.#clock.nowMs() - importer.atMs < LOST_IMPORTERS.ms,
+          !isLocal && importer.ns === ns && this.clock.nowMs() - importer.atMs < LOST_IMPORTERS.ms,
       )
       .map(({ cluster }) => cluster);
     const observers = named ? listObservers(callers, ns, revision) : [];
+    const stillCalled = named ? listStillCalled(callers, ns, service) : [];
     return {
       seen: clients.size - waiting,
       waiting,
@@ -375,13 +383,14 @@ export class Observers {
       ...(reconnecting && { reconnecting }),
       ...((isPolled || silent + unsure.length > 0) && { linger: LINGER_SECONDS }),
       ...(importers.size + lost.length > 0 && { importers: { present: [...importers.keys()], lost } }),
+      ...(stillCalled.length > 0 && { stillCalled }),
       observers,
     };
   }
 
   #lose(entry: TrackedObserver): void {
     this.#forgetLost();
-    const now = this.#clock.nowMs();
+    const now = this.clock.nowMs();
     const { service, seen } = entry;
     if (this.#lostLimiter.admits(service)) {
       const last = seen?.();
@@ -405,7 +414,7 @@ export class Observers {
   }
 
   #forgetLost(): void {
-    const now = this.#clock.nowMs();
+    const now = this.clock.nowMs();
     for (const entry of this.#lost) {
       if (now - (entry.lostAtMs ?? now) < CALLER_RETURN_MS) break;
       this.#lost.delete(entry);
@@ -449,6 +458,12 @@ function countBehind(clients: ReadonlyMap<ObserverClient, number>, revision: num
   let count = 0;
   for (const upTo of clients.values()) if (upTo < revision) count++;
   return count;
+}
+
+function listStillCalled({ clients }: CallerCounts, ns: string, service: string): StillCalled[] {
+  return mergeStillCalled(
+    [...clients.keys()].flatMap((client) => client.listStillCalled?.(ns, service) ?? []),
+  );
 }
 
 /** Clients that have not seen the revision come first. */

@@ -2,6 +2,7 @@ import {
   DEFAULT_NAMESPACE,
   instanceOfKey,
   type ReportRow,
+  type StillCalled,
   type SyncFrame,
   type WatchSelection,
 } from '@muster/contract';
@@ -9,6 +10,7 @@ import { PROGRAM, type TrafficTable } from '../traffic/traffic-table.ts';
 import { listCallers, toCaller } from './calls.ts';
 import type { CallerLogin } from './logins.ts';
 import type { ObserverClient, Observers, Permission } from './observers.ts';
+import { StillCalledReports } from './still-called.ts';
 
 /** Each service that a client registers counts as a caller of every service that the client calls, so their number is bounded. */
 const SERVICES_MAX = 16;
@@ -45,6 +47,7 @@ export class SocketClient implements ObserverClient {
   /** The callers that reports have named, by the namespace and the name of the called service. */
   #named: Map<string, Set<string>> | undefined;
   #namedCount = 0;
+  #stillCalled: StillCalledReports | undefined;
   /** The instances whose keys the client watches, by the id of the subscription. Most sockets have none. */
   #instances: Map<string, { readonly namespace: string; readonly service: string }> | undefined;
 
@@ -89,7 +92,11 @@ export class SocketClient implements ObserverClient {
   /** Adds a report on traffic. Only the rows of services that the client follows as a declared caller count. */
   report(all: readonly ReportRow[], ns = DEFAULT_NAMESPACE): void {
     for (const { service, from } of all) if (from !== undefined) this.#name(`${ns}/${service}`, from);
-    const rows = all.filter(({ from, statuses }) => from === undefined || statuses);
+    for (const row of all) this.#noteStillCalled(ns, row);
+
+    const rows = all.filter(
+      ({ from, statuses, stillCalled }) => !stillCalled && (from === undefined || statuses),
+    );
     if (rows.length === 0) return;
     const open = [...this.#calling.values()].filter(
       ({ ns: own, feed, login }) => own === ns && feed.delivered !== undefined && login,
@@ -99,6 +106,17 @@ export class SocketClient implements ObserverClient {
     // A short-lived client reports at once and leaves, so one report may wait until the store has named the user.
     this.#hasWaited = true;
     void loading.then(() => this.#addReport(rows, ns, open));
+  }
+
+  /** The news counts only while the client is among the service's observers. */
+  #noteStillCalled(ns: string, { service, instance, stillCalled: reason }: ReportRow): void {
+    if (!reason || !instance) return;
+    this.#stillCalled ??= new StillCalledReports(this.#observers.clock);
+    this.#stillCalled.add({ ns, service, instance, reason }, this.#traffic.intervalMs ?? 0);
+  }
+
+  listStillCalled(ns: string, service: string): readonly StillCalled[] {
+    return this.#stillCalled?.list(ns, service) ?? [];
   }
 
   #name(called: string, from: string): void {

@@ -115,7 +115,7 @@ export const SERVICE: Group = {
     }),
     verb({
       name: 'drain',
-      summary: 'Marks an instance as draining, and waits until its callers have seen that',
+      summary: 'Marks an instance as draining, and waits until its callers have left it',
       usage: 'SERVICE INSTANCE',
       flags: DRAIN_FLAGS,
       formats: FORMATS,

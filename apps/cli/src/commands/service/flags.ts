@@ -22,7 +22,7 @@ export const DEREGISTER_FLAGS = {
 export const DRAIN_FLAGS = {
   ...INSTANCE_FLAGS,
   reason: string('Why, for the event'),
-  timeout: duration('The longest wait for callers to see the drain, or 0 for no wait', '10s'),
+  timeout: duration('The longest wait for callers to leave the instance, or 0 for no wait', '10s'),
   undo: bool('stop draining the instance'),
 };
 

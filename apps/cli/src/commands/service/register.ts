@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { printable } from '@muster/base';
 import {
   checkValues,
+  explainStillCalled,
   FieldError,
   NAME_FIELDS,
   parseRegistration,
@@ -121,14 +122,14 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
   }
   await changeInstance(call, registry, name, request);
   call.io.out(`Instance ${name.id} of ${name.service} is draining\n`);
-  if (call.flags.timeout.ms > 0) await waitForCallers(call, registry, name.service);
+  if (call.flags.timeout.ms > 0) await waitForCallers(call, registry, name);
 };
 
-/** Says on standard error for whom it waits. Throws a `Failure` if the registry does not confirm in time that all known callers have seen the drain. */
+/** Says on standard error for whom it waits. Throws a `Failure` if the registry does not confirm in time that all known callers have left the instance. */
 async function waitForCallers(
   { io, signal, flags: { timeout } }: Call<typeof DRAIN_FLAGS>,
   { restClient }: RegistryClient,
-  service: string,
+  { service, id, lane }: InstanceName,
 ): Promise<void> {
   const sinceMs = performance.now();
   let shown = '';
@@ -139,18 +140,22 @@ async function waitForCallers(
   };
   const getLeftMs = () => timeout.ms - (performance.now() - sinceMs);
   let answered: DrainReport | undefined;
+  const explainCalls = ({ stillCalled }: DrainReport) =>
+    lane ? undefined : explainStillCalled(stillCalled, id);
   const poll = () =>
     pollObservers(restClient, service, Math.max(1, getLeftMs()), signal, (latest) => {
       answered = latest;
+      const calls = explainCalls(latest);
       showWait([
         ...listLateCallers(latest),
+        ...(calls ? [`the calls to end: ${calls}`] : []),
         ...(latest.reconnecting || latest.memberSilent || latest.linger ? latest.unknown : []),
       ]);
     });
   let report = await poll();
   // An instance that shuts down gives up at a failed poll, but whoever drains by hand acts on this command's status.
-  while (report !== answered && getLeftMs() > 0 && !signal.aborted) {
-    showWait([`the registry: ${report.unknown.at(-1)}`]);
+  while ((report !== answered || explainCalls(report)) && getLeftMs() > 0 && !signal.aborted) {
+    if (report !== answered) showWait([`the registry: ${report.unknown.at(-1)}`]);
     await pause(Math.min(RETRY_MS, getLeftMs()), signal);
     report = await poll();
   }
@@ -166,6 +171,11 @@ async function waitForCallers(
     throw new Failure(
       `the drain holds, but after ${timeout.ms / 1000} s these callers have not seen it: ${listLateCallers(report).join('; ')}. ` +
         'Run the command again to wait longer, or raise --timeout',
+    );
+  const calls = explainCalls(report);
+  if (calls)
+    throw new Failure(
+      `the drain holds, but is not finished: ${calls}. Stopping it now would fail those calls. Run the command again to wait longer`,
     );
   if (report.seen > 0) io.err(`Callers that have seen the drain: ${report.seen}\n`);
 }

@@ -1,5 +1,11 @@
 /** Shows who calls a service, and whether they have seen a drain. */
-import type { Call, Instance, Observer, ObserverList } from '@muster/contract';
+import {
+  type Call,
+  explainStillCalled,
+  type Instance,
+  type Observer,
+  type ObserverList,
+} from '@muster/contract';
 import { useState } from 'preact/hooks';
 import { Badge, type Tone } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';
@@ -124,7 +130,7 @@ export function DrainProgress({ instance, serving }: DrainProgressProps) {
 }
 
 function describeVerdict(
-  { seen, waiting, unknown }: ObserverList,
+  { seen, waiting, unknown, stillCalled }: ObserverList,
   id: string,
   serving: number,
 ): [Tone, string, string] {
@@ -136,6 +142,8 @@ function describeVerdict(
       'No other instance can be called, so the SDK falls back on it.',
     ];
   if (waiting > 0) return ['warn', `Waiting for ${count(waiting, 'caller')}.`, progress];
+  const why = explainStillCalled(stillCalled, id);
+  if (why) return ['warn', `The drain of ${id} is not finished.`, `${why}.`];
   if (unknown.length > 0)
     return [
       'warn',

@@ -33,6 +33,7 @@ export class TrafficReporter {
       this.#pending.set(meter, { view, sinceMs: performance.now() });
       this.#schedule();
     });
+    meter.onUrgent = () => this.flush([meter]);
     return meter;
   }
 
