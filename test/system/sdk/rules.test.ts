@@ -73,6 +73,46 @@ describe('rules and lanes', { concurrency: 2 }, () => {
     );
   });
 
+  test('the list to call leaves out a version that was rolled back, and a change says so', async (t) => {
+    const { admin, client } = await startOrders(t);
+    await send(admin, startRollout(ORDERS, { version: '2', steps: [20] }));
+    const lists = await Promise.all(
+      ['orders', '*'].map(async (name) => {
+        const view = await client().services.discover(name);
+        const list = { view, upstreams: view.instances.map(({ id }) => id).join() };
+        view.on('change', () => (list.upstreams = view.instances.map(({ id }) => id).join()));
+        return list;
+      }),
+    );
+    const show = () => lists.map(({ view, upstreams }) => `${upstreams} of ${view.all.length}`);
+    assert.deepEqual(show(), ['a,b of 2', 'a,b of 2']);
+
+    await send(admin, patchRollout(ORDERS, { state: 'rolled-back' }));
+    await until(() => assert.deepEqual(show(), ['a of 2', 'a of 2']));
+    const late = await client().services.discover('orders');
+    assert.deepEqual(
+      late.instances.map(({ id }) => id),
+      ['a'],
+    );
+    const named = await client().services.discover('orders', { version: '2' });
+    assert.deepEqual(
+      named.instances.map(({ id }) => id),
+      ['b'],
+    );
+  });
+
+  test('the list to call leaves out an instance that is critical or has the weight 0', async (t) => {
+    const { rest, client } = await rig(t);
+    await rest('PUT', 'a', { url: 'http://127.0.0.1:1' });
+    await rest('PUT', 'b', { url: 'http://127.0.0.1:2', health: 'critical' });
+    await rest('PUT', 'c', { url: 'http://127.0.0.1:3', weight: 0 });
+    const { instances } = await client().services.discover('orders');
+    assert.deepEqual(
+      instances.map(({ id }) => id),
+      ['a'],
+    );
+  });
+
   test('a lane whose instance is dead borrows those that the rules allow', async (t) => {
     const { admin, client } = await startOrders(t, to('2'));
     await send(admin, putLanes({ allowed: true }));

@@ -22,6 +22,7 @@ import { createNameDispatcher, installDispatch } from './calls/global-dispatcher
 import { isByName, parseService } from './calls/service-names.ts';
 import type { Fetch, LowLevelClient, ServiceView } from './client-types.ts';
 import { CalledServices } from './discovery/called-services.ts';
+import { ListToCall } from './discovery/list-to-call.ts';
 import { ViewManager, type ViewManagerOptions } from './discovery/view-manager.ts';
 import type { Dispatch, Integration, SendFetch } from './integrations/integration.ts';
 import { releaseOlderClients } from './process/hot-reload.ts';
@@ -127,10 +128,12 @@ export class CallsByName {
 
   async discover(name: string, how?: DiscoverOptions): Promise<ServiceView> {
     const { view, pool, retaining } = await this.#views.open(name, { calls: name !== '*', ...how });
+    // A filter on the status asks for more than the instances to call.
+    const toCall = how?.status === undefined ? new ListToCall(view) : undefined;
     return {
       namespace: this.namespace,
       get instances() {
-        return view.instances;
+        return (toCall ?? view).instances;
       },
       get all() {
         return view.all;
@@ -148,6 +151,7 @@ export class CallsByName {
         checkEvent('a view', event, 'change', 'stale', 'suspects', 'routing');
         const own = listener as (value: unknown) => void;
         if (event === 'routing') return view.routingChanged.add(own);
+        if (event === 'change' && toCall) return toCall.onChange(own);
         if (event !== 'suspects') return view.on(event as 'change', own);
         return retaining.suspectsChanged.add(() => own(retaining.suspects));
       },

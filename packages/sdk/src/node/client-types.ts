@@ -60,7 +60,8 @@ export interface ServiceView extends CommonView {
   /**
    * Calls `listener` at each event, until the returned function is called.
    *
-   * - `change`: instances were added, changed or removed. The listener gets the `Diff`.
+   * - `change`: instances were added, changed or removed. The listener gets the `Diff`, which is empty if only the traffic rules
+   *   have changed `instances`.
    * - `stale`: the view has lost or regained the registry. The listener gets the new value of `stale`.
    * - `suspects`: the list of expired instances that this client may still call has changed. The listener gets that list.
    * - `routing`: the `routes` or the instances in lanes may have changed.

@@ -75,9 +75,9 @@ export type ViewEvents = {
 /** The live instances of a service. A watch keeps the view up to date, and it keeps its last state while disconnected. */
 export interface ServiceView extends AsyncDisposable {
   /**
-   * The instances to call: those that are `up`, or those that match the `status` filter if there is one. They are
-   * sorted by service and id. Without that filter, those of other clusters are listed only while no local one is serving. Each
-   * change creates a new array.
+   * The instances to call, sorted by service and id: the local ones that are serving, or else all that are `up`. In Node, traffic
+   * rules leave out those without a share, such as a version that was rolled back. With a `status` filter, it has all that match.
+   * Each change creates a new array.
    */
   readonly instances: readonly Instance[];
   /** All instances, including those that are starting, draining, down or in maintenance. `change` events cover all of them. */
@@ -102,7 +102,7 @@ export type InternalView = ServiceView & {
   readonly epoch: string;
   /** The refusal that has made the view stale, if any. */
   readonly error?: MusterError | undefined;
-  /** By service. Only a view with `calls` has any. */
+  /** By service. Only a view with `calls` has lanes and revocations. */
   readonly routing: ReadonlyMap<string, Routing>;
   readonly routingChanged: Listeners<void>;
 };
@@ -134,14 +134,19 @@ export function checkName(name: unknown): void {
   throw new MusterError('BAD_REQUEST', `name: expected a service such as orders; got ${name}`);
 }
 
-/** Returns the instances that are `up`, without the remote ones of a service that is served locally. */
-export function listToCall(all: readonly Instance[]): readonly Instance[] {
-  const up = all.filter(({ status }) => status === 'up');
-  if (!up.some(({ cluster }) => cluster)) return up;
-  const served = new Set(
-    up.filter((instance) => !instance.cluster && isServing(instance)).map(({ service }) => service),
+/** Returns the local instances that are serving, and of a service that has none, all that are `up`. A filter may ask for more. */
+export function listToCall(
+  all: readonly Instance[],
+  { status, health }: InstanceFilter,
+): readonly Instance[] {
+  if (status) return all;
+
+  const servesHere = (instance: Instance) =>
+    !instance.cluster && isServing(health ? { ...instance, health: 'passing' } : instance);
+  const served = new Set(all.filter(servesHere).map(({ service }) => service));
+  return all.filter((instance) =>
+    served.has(instance.service) ? servesHere(instance) : instance.status === 'up',
   );
-  return up.filter(({ cluster, service }) => !cluster || !served.has(service));
 }
 
 export class LiveServiceView implements InternalView {
@@ -163,12 +168,12 @@ export class LiveServiceView implements InternalView {
   /** These cache `all` and `instances` until the next change. */
   #all: readonly Instance[] | undefined;
   #toCall: readonly Instance[] | undefined;
-  readonly #anyStatus: boolean;
+  readonly #filter: InstanceFilter;
   #closed = false;
 
   constructor(name: string, filter: Omit<DiscoverOptions, 'signal'>, options: ServiceViewOptions) {
     this.#clock = options.clock;
-    this.#anyStatus = filter.status !== undefined;
+    this.#filter = filter;
     this.stale = { since: new Date(this.#clock.wallMs()), cause: 'not loaded yet' };
     this.#ready.promise.catch(() => {});
     const ns = options.namespace !== undefined && { ns: options.namespace };
@@ -205,8 +210,7 @@ export class LiveServiceView implements InternalView {
   }
 
   get instances(): readonly Instance[] {
-    if (this.#anyStatus) return this.all;
-    this.#toCall ??= listToCall(this.all);
+    this.#toCall ??= listToCall(this.all, this.#filter);
     return this.#toCall;
   }
 

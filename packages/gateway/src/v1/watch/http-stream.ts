@@ -76,7 +76,7 @@ export class HttpWatch implements FeedSink {
     });
     this.#release = context.takeStream(request.call);
     const { selection, called } = request;
-    this.#routing = called && new RoutingFeed(context.registry.routing, called, this);
+    this.#routing = called && new RoutingFeed(context.registry.routing, { ...called, calls: true }, this);
     this.feed =
       selection !== 'cluster'
         ? new Feed(context, selection, this, request)

@@ -70,8 +70,7 @@ export class SocketSubscription implements FeedSink {
     }
     const selection =
       'kv' in sel ? kvSelection(sel.kv) : serviceSelection(hooks.context.registry, sel.service);
-    if ('service' in sel && sel.service.calls)
-      this.#routing = new RoutingFeed(hooks.context.registry.routing, sel.service, this);
+    if ('service' in sel) this.#routing = new RoutingFeed(hooks.context.registry.routing, sel.service, this);
     const from = frame.from === undefined ? undefined : parseCursor(frame.from);
     this.resumesFrom = from?.revision;
     this.feed = new Feed(hooks.context, selection, this, {

@@ -83,7 +83,7 @@ type ViewState = Omit<View, 'on' | 'close' | 'routingChanged'>;
 
 function toViewState(saved: Saved, filter: DiscoverOptions, path: string): ViewState {
   const all = saved.instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
-  const instances = filter.status === undefined ? listToCall(all) : all;
+  const instances = listToCall(all, filter);
   const stale = { since: new Date(saved.savedAt), cause: `the instances are those saved in ${path}` };
   const routing = new Map(saved.routing?.map((serviceRouting) => [serviceRouting.service, serviceRouting]));
   return { all, instances, routing, stale, revision: saved.revision, epoch: saved.epoch };
