@@ -175,8 +175,8 @@ paths:
       tags: [kv]
       summary: Delete a selection of keys in one revision
       description: |
-        Keys are selected as for `GET /v1/kv`. Deleting all keys requires `all=true`; an empty prefix alone is
-        refused. `dryRun=true` only counts the keys. With `key` or `keyB64` the request works like `DELETE
+        Keys are selected as for `GET /v1/kv`. A selection that covers all of `/muster/`, such as an empty prefix or `/`, requires
+        `all=true`. `dryRun=true` only counts the keys. With `key` or `keyB64` the request works like `DELETE
         /v1/kv/{key}`. Only that form accepts `If-Match` and `If-None-Match`, and not with `dryRun`.
       parameters:
         - $ref: "#/components/parameters/key"
@@ -187,7 +187,12 @@ paths:
         - $ref: "#/components/parameters/startB64"
         - $ref: "#/components/parameters/end"
         - $ref: "#/components/parameters/endB64"
-        - { name: all, in: query, description: Confirms deleting all keys., schema: { type: boolean } }
+        - {
+            name: all,
+            in: query,
+            description: Confirms deleting the whole registry.,
+            schema: { type: boolean },
+          }
         - { name: dryRun, in: query, description: Count without deleting., schema: { type: boolean } }
         - $ref: "#/components/parameters/prev"
         - $ref: "#/components/parameters/encoding"
@@ -2621,6 +2626,7 @@ components:
             [{ required: [key] }, { required: [keyBase64] }, { required: [prefix] }, { required: [start] }]
     TxnDelete:
       type: object
+      description: A selection that covers all of `/muster/`, such as the prefix `/`, is refused.
       additionalProperties: false
       properties:
         key: { type: string, minLength: 1 }

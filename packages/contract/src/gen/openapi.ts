@@ -33,8 +33,8 @@ export interface paths {
         post?: never;
         /**
          * Delete a selection of keys in one revision
-         * @description Keys are selected as for `GET /v1/kv`. Deleting all keys requires `all=true`; an empty prefix alone is
-         *     refused. `dryRun=true` only counts the keys. With `key` or `keyB64` the request works like `DELETE
+         * @description Keys are selected as for `GET /v1/kv`. A selection that covers all of `/muster/`, such as an empty prefix or `/`, requires
+         *     `all=true`. `dryRun=true` only counts the keys. With `key` or `keyB64` the request works like `DELETE
          *     /v1/kv/{key}`. Only that form accepts `If-Match` and `If-None-Match`, and not with `dryRun`.
          */
         delete: operations["deleteKeys"];
@@ -1093,6 +1093,7 @@ export interface components {
             keysOnly?: boolean;
             countOnly?: boolean;
         } & (unknown | unknown | unknown | unknown);
+        /** @description A selection that covers all of `/muster/`, such as the prefix `/`, is refused. */
         TxnDelete: {
             key?: string;
             keyBase64?: components["schemas"]["Base64"];
@@ -2278,7 +2279,7 @@ export interface operations {
                 /** @description Keys before this one. As in etcd, a single zero byte means that there is no upper bound. */
                 end?: components["parameters"]["end"];
                 endB64?: components["parameters"]["endB64"];
-                /** @description Confirms deleting all keys. */
+                /** @description Confirms deleting the whole registry. */
                 all?: boolean;
                 /** @description Count without deleting. */
                 dryRun?: boolean;

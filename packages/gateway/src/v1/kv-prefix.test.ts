@@ -177,6 +177,36 @@ test('deleting a selection: dry run, refusal of everything, all=true', async () 
   assert.deepEqual(await json(remove('?all=true')), { deleted: 1, revision: 6 });
 });
 
+test('a selection that covers the registry is deleted only with all=true, and never by a transaction', async () => {
+  const { ask } = testV1();
+  await ask('/v1/kv?key=/muster/default/services/a/1', { method: 'PUT', body: '{}' });
+  const remove = (query: string) => ask(`/v1/kv?${query}`, { method: 'DELETE' });
+  for (const query of [
+    'prefix=/',
+    'prefix=/m',
+    'prefix=/muster/',
+    'prefixB64=Lw==',
+    'start=/',
+    'start=/a&end=/n',
+  ]) {
+    assert.equal((await remove(query)).status, 400, query);
+  }
+  for (const selection of [{ prefix: '/' }, { start: '/' }]) {
+    const body = JSON.stringify({ ops: [{ delete: selection }] });
+    const refused = await ask('/v1/batch', {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+    });
+    assert.match(await refused.text(), /would delete the whole registry/);
+  }
+
+  for (const query of ['prefix=/app/', 'prefix=/muster/staging/', 'start=/n', 'start=/a&end=/muster/b']) {
+    assert.deepEqual(await json(remove(query)), { deleted: 0, revision: 2 }, query);
+  }
+  assert.deepEqual(await json(remove('prefix=/&all=true')), { deleted: 1, revision: 3 });
+});
+
 test('cursors: of another store 410, compacted 410, garbage 400', async () => {
   const { ask, api } = testV1();
   await fill(ask, ['a', 'b', 'c']);

@@ -246,7 +246,7 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
   const all = size.toLocaleString('en');
 
   stressTest(`three clicks drain the one sick instance among ${all}, and nobody calls it`, async (t) => {
-    await world.admin.call('DELETE', '/v1/kv?prefix=/muster/');
+    await world.admin.call('DELETE', '/v1/kv?prefix=/muster/&all=true');
     await world.admin.putAll(fleet(size, { services: 1000 }));
     const muster = connect({ endpoints: world.admin.endpoint, clientName: 'checkout' });
     t.after(() => muster.close());

@@ -22,6 +22,7 @@ import {
 import { hashSelection, parsePrefer } from '../params/etags.ts';
 import {
   ALL_KEYS,
+  coversRegistry,
   type KeySpan,
   parseQueryKey,
   parseQueryPrefix,
@@ -69,16 +70,13 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
   const span = parseQuerySpan(query);
   const key = parseQueryKey(query);
   if (key && !query.dryRun) return deleteKey(context, request, key);
-  const everything =
-    key === undefined &&
-    (span === undefined || (span.key[0] === 0 && span.key.length === 1 && span.rangeEnd[0] === 0));
-  if (everything && query.all !== true) {
-    throw badRequest('this would delete every key: give a prefix, or confirm with all=true', [
-      { in: 'query', pointer: '/prefix', expected: 'a prefix that is not empty, or all=true' },
+  const target = key ? { key } : (span ?? ALL_KEYS);
+  if (coversRegistry(target) && query.all !== true) {
+    throw badRequest('this would delete the whole registry: give a longer prefix, or confirm with all=true', [
+      { in: 'query', pointer: '/prefix', expected: 'a prefix that does not cover /muster/, or all=true' },
     ]);
   }
   refusePreconditions(request, key ? 'a dry run' : 'a selection of keys');
-  const target = key ? { key } : (span ?? ALL_KEYS);
   requireValues(query.encoding, query.prev === true, PREV);
   if (query.dryRun) {
     requireAllowedParams(query, 'dryRun', [...SPAN_PARAMETERS, 'all', 'dryRun']);

@@ -16,7 +16,7 @@ import type { Reply } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import type { JsonMembers } from '../json/json-text.ts';
 import { type Encoding, toEntry } from '../json/kv-entries.ts';
-import { namedLease, toKeySpan, valueBytes } from '../params/keys.ts';
+import { coversRegistry, namedLease, toKeySpan, valueBytes } from '../params/keys.ts';
 import { storeHeaders } from '../responses/json-response.ts';
 import { lazy, lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
@@ -129,6 +129,10 @@ function toOp(op: TxnOpResource, position: BodyPosition): RequestOp {
   }
   const doomed = op.delete as NonNullable<TxnOpResource['delete']>;
   const deleteRange = { ...toKeySpan(doomed), ...(doomed.prev ? { prevKv: true } : {}) };
+  if (coversRegistry(deleteRange)) {
+    const remedy = 'give a longer prefix, or use DELETE /v1/kv with all=true';
+    throw badRequest(`body ${position.pointer}/delete: this would delete the whole registry: ${remedy}`);
+  }
   return { type: 'deleteRange', deleteRange };
 }
 
