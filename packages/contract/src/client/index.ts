@@ -1,4 +1,5 @@
-/** What the SDK and `packages/calls` share. */
+/** What the SDK shares with `packages/calls` and the other clients. */
+export { findRoundedNumbers, restoreNumbers } from '../json/exact-json.ts';
 export { Listeners, type Off } from './listeners.ts';
 export {
   type ClientErrorCode,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesOfEach } from '../../../../test/support/garbage.ts';
-import { parseAnyNames, parseExactJson } from './exact-json.ts';
+import { findRoundedNumbers, parseAnyNames, parseExactJson } from './exact-json.ts';
 
 test('an escaped member name is not taken for a name of an earlier text', () => {
   JSON.parse(String.raw`{"team\\/nam":"earlier"}`);
@@ -19,4 +19,12 @@ test('a text with escaped names keeps its order, its duplicates, its strings and
 
 test('a member whose name is a number takes no more memory beside an escaped name', () => {
   assert.ok(bytesOfEach(() => parseAnyNames(String.raw`{"a\/b":0,"1000":0}`)) < 4000);
+});
+
+test('a number counts as rounded only if its value changes, however it is written', () => {
+  const kept =
+    '0.30000000000000004,1.50000000000000000000,100000000000000000000000,1E+100,0e100,-0.0,"9007199254740993"';
+  const rounded = ['-9007199254740993', '0.1000000000000000000001', '1e400', '1E-400', '1.2345e-323'];
+  assert.deepEqual(findRoundedNumbers(`[${kept},${rounded}]`), rounded);
+  for (const number of rounded) assert.deepEqual(findRoundedNumbers(number), [number]);
 });

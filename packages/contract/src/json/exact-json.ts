@@ -41,3 +41,65 @@ function exact(_name: string, value: unknown, context?: { readonly source?: stri
   const isChanged = typeof value === 'number' && source !== undefined && String(value) !== source;
   return isChanged ? (JSON as unknown as ExactJson).rawJSON(source) : value;
 }
+
+/** In valid JSON this matches every string as `STRING` does, and every number. */
+const STRING_OR_NUMBER = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|-?\d[\d.eE+-]*/g;
+
+/** Replaces the numbers in valid JSON. `name` is that of the member that began last, in quotes. It works in browsers too. */
+export function replaceNumbers(text: string, replace: (number: string, name: string) => string): string {
+  let name = '""';
+  return text.replace(STRING_OR_NUMBER, (token, quoted?: string, colon?: string) => {
+    if (quoted && colon) name = quoted;
+    return quoted ? token : replace(token, name);
+  });
+}
+
+/** JavaScript keeps every number that has at most 15 digits and an exponent of at most two. */
+const LONG_NUMBER = /(?:^|[\s:,[-])(?:[\d.]{16}|[\d.]+[eE][+-]?\d{3})/;
+
+const getSignificantDigits = (number: string) =>
+  /^[^1-9e]*([1-9](?:\d*[1-9])?)/i.exec(number.replace('.', ''))?.[1];
+const isRounded = (number: string) =>
+  getSignificantDigits(number) !== getSignificantDigits(String(Number(number)));
+
+/** Lists the numbers in valid JSON that have another value once JavaScript has read and written them. */
+export function findRoundedNumbers(text: string): string[] {
+  const rounded: string[] = [];
+  if (!LONG_NUMBER.test(text)) return rounded;
+  replaceNumbers(text, (number) => {
+    if (isRounded(number)) rounded.push(number);
+    return '';
+  });
+  return rounded;
+}
+
+/**
+ * Gives the numbers in `written` the digits that they had in `source`, before JavaScript rounded them. A number is recognised
+ * by its value and its member's name, and a long one that has moved by its value alone. Positions in arrays are no help,
+ * because elements move. `refuse` gets a number that cannot be told from another, or that has become `null`.
+ */
+export function restoreNumbers(written: string, source: string, refuse: (number: string) => never): string {
+  const infinite = findRoundedNumbers(source).find((number) => !Number.isFinite(Number(number)));
+  if (infinite && written.includes('null')) refuse(infinite);
+
+  const identify = (number: string, name?: string) =>
+    `${Number(number)}${name ? `:${JSON.parse(name)}` : ''}`;
+  // Of several numbers with one identity, a rounded one is kept.
+  const originals = new Map<string, { readonly number: string; readonly isAmbiguous: boolean }>();
+  replaceNumbers(source, (number, name) => {
+    for (const id of [identify(number, name), identify(number)]) {
+      const known = originals.get(id);
+      if (!known) originals.set(id, { number, isAmbiguous: false });
+      else if (known.number !== number)
+        originals.set(id, { number: isRounded(known.number) ? known.number : number, isAmbiguous: true });
+    }
+    return '';
+  });
+
+  return replaceNumbers(written, (number, name) => {
+    const moved = /[\d.]{15}/.test(number) ? originals.get(identify(number)) : undefined;
+    const original = originals.get(identify(number, name)) ?? moved;
+    if (!original || !isRounded(original.number)) return number;
+    return original.isAmbiguous ? refuse(original.number) : original.number;
+  });
+}

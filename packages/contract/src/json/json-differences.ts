@@ -1,4 +1,5 @@
 import { orElse } from '@muster/base';
+import { replaceNumbers } from './exact-json.ts';
 
 /** Compares two JSON texts path by path. */
 
@@ -24,13 +25,11 @@ export function jsonDifferences(
 
 /** The name of the only member of an object that stands for a number. */
 const NUMBER = '\0number';
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** `JSON.parse` rounds long numbers, which would hide a change of their last digits. Throws unless `text` is JSON. */
 function parseKeepingNumbers(text: string): unknown {
   JSON.parse(text);
-  const keep = (token: string) => (token.startsWith('"') ? token : JSON.stringify({ [NUMBER]: token }));
-  return JSON.parse(text.replace(STRING_OR_NUMBER, keep));
+  return JSON.parse(replaceNumbers(text, (number) => JSON.stringify({ [NUMBER]: number })));
 }
 
 function collectLeaves(text: string | undefined): ReadonlyMap<string, string> {

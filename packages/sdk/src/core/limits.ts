@@ -17,6 +17,8 @@ export const CALL_BACKOFF = { firstMs: 20, maxMs: 1_000 } as const;
 export const ENDPOINT_COOLDOWN = { firstMs: 500, maxMs: 15_000 } as const;
 /** The largest response that the client accepts. */
 export const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
+/** The values in which `jsonCodec` has rounded a number are remembered up to this many characters in all. */
+export const ROUNDED_READS_CHARS_MAX = 16_000_000;
 
 /** The time allowed for opening a socket, and again for receiving `welcome`. It doubles each time that it runs out. */
 export const SOCKET_OPEN_TIMEOUT_MS = 5_000;

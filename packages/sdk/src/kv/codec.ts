@@ -1,4 +1,5 @@
 import { MusterError } from '../core/errors.ts';
+import { noteRead } from './rounded-reads.ts';
 
 /** A stored value: a string if its bytes are valid UTF-8, and the bytes otherwise. */
 export type RawValue = string | Uint8Array;
@@ -79,12 +80,16 @@ export type JsonFormat = {
   stringify(value: unknown): string | undefined;
 };
 
+/** The codecs that write with `JSON.stringify`, and so cannot mean the last digits of a long number. */
+export const roundingCodecs = new WeakSet<object>();
+
 /**
  * Returns a JSON codec that validates with `schema`, which must be synchronous. Numbers with more than 15 digits are
- * rounded when read, and would be written back rounded. To preserve them, pass a lossless `format`.
+ * rounded when read. `update`, and a `put` of the key that was read, store their original digits, or fail if they cannot.
+ * To compute with such numbers, pass a lossless `format`.
  */
 export function jsonCodec<T>(schema?: StandardSchema<T>, format: JsonFormat = JSON): Codec<T> {
-  return {
+  const codec: Codec<T> = {
     encode(value) {
       const text = format.stringify(value);
       if (text !== undefined) return text;
@@ -92,9 +97,12 @@ export function jsonCodec<T>(schema?: StandardSchema<T>, format: JsonFormat = JS
     },
     decode(raw, key) {
       const parsed = parseJson(raw, key, format);
+      if (format === JSON) noteRead(key, raw as string);
       return schema ? validated(schema, parsed, key) : (parsed as T);
     },
   };
+  if (format === JSON) roundingCodecs.add(codec);
+  return codec;
 }
 
 function parseJson(raw: RawValue, key: string, format: JsonFormat): unknown {

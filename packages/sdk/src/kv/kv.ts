@@ -18,8 +18,9 @@ import {
   type RestClient,
 } from '../transport/rest-client.ts';
 import type { RetryPolicy } from '../transport/retry.ts';
-import { type Codec, chooseCodec, type RawValue, rawCodec } from './codec.ts';
+import { type Codec, chooseCodec, type RawValue, rawCodec, roundingCodecs } from './codec.ts';
 import { type Entry, type Key, toEntry } from './entry.ts';
+import { roundedReads } from './rounded-reads.ts';
 
 export type GetOptions<T> = CallOptions & {
   /** Decodes the values, as `jsonCodec()` does. Default: `textCodec`. */
@@ -300,7 +301,7 @@ async function put<T>(
         'content-type': 'application/octet-stream',
         ...conditionHeaders(options),
       },
-      body: encodeValue(value, options.codec),
+      body: encodeValue(key, value, options.codec),
       repeat: chooseRetryPolicy(options),
     },
     options,
@@ -374,7 +375,12 @@ async function update<T>(
 ): Promise<Entry<T> | null> {
   checkOptions('kv.update', options, { ...CALL_OPTIONS, codec: 1 });
   for (;;) {
-    const current = await kv.get<T>(key, options);
+    const stored = await kv.get(key, { ...options, codec: rawCodec });
+    // No other read may come between decoding and encoding, because the last one gives long numbers their digits.
+    const current = stored && {
+      ...stored,
+      value: chooseCodec(options.codec).decode(stored.value, stored.key),
+    };
     const value = change(current ? current.value : null);
     if (value === undefined) return current;
     const leaseId = current?.leaseId;
@@ -387,9 +393,9 @@ async function update<T>(
       });
       // These fields are present, because the user has just read the key.
       const { createRevision = 0, modRevision, version = 0, epoch } = written;
-      const name = typeof key === 'string' ? { key } : { key: new TextDecoder().decode(key), keyBytes: key };
       return {
-        ...name,
+        key: formatKey(key),
+        ...(typeof key !== 'string' && { keyBytes: key }),
         value,
         createRevision,
         modRevision,
@@ -444,7 +450,7 @@ function undecoded<T>(): Codec<T> {
   return { encode: () => '', decode: () => undefined as T };
 }
 
-function encodeValue<T>(value: T, codec: Codec<T> | undefined): RawValue {
+function encodeValue<T>(key: Key, value: T, codec: Codec<T> | undefined): RawValue {
   const isRaw = typeof value === 'string' || value instanceof Uint8Array;
   const raw = codec ? codec.encode(value) : isRaw ? value : JSON.stringify(value);
   // JSON turns a promise, a map or a buffer into `{}`.
@@ -455,8 +461,12 @@ function encodeValue<T>(value: T, codec: Codec<T> | undefined): RawValue {
   if (typeof raw !== 'string' && !(raw instanceof Uint8Array))
     throw new MusterError('BAD_REQUEST', `value: expected text, bytes or JSON, got ${raw}`);
   requireCharacters(raw, 'value');
-  return raw;
+  const mayBeRounded = codec ? roundingCodecs.has(codec) : !isRaw;
+  return (mayBeRounded && roundedReads.get(formatKey(key))?.restore(raw as string)) || raw;
 }
+
+/** Returns a key as `Entry.key` has it. */
+const formatKey = (key: Key): string => (typeof key === 'string' ? key : new TextDecoder().decode(key));
 
 function readQuery<T>(query: URLSearchParams, { at, consistency }: GetOptions<T>): URLSearchParams {
   if (at !== undefined) query.set('at', String(at));
