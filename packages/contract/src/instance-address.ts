@@ -13,11 +13,15 @@ const OPTION_OR_PATTERN = /^(?:-|[^:/]*[*?{[])/;
 const BACKSLASH_BEFORE_PATH = /^(?:[^:/]*:\/+)?[^/?#]*\\/;
 const BRACKETED_IPV6 = /^\[[\da-f]*:[\da-f:.]+(?:%\w+)?\]/i;
 /** Nearly all hosts are plain IPv4 addresses or names. Parsing them as URLs would take a third of the time to read an instance. */
-const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
-const LABEL = '(?!xn--)[a-z][a-z\\d-]{0,39}';
-const HOST = `(?:(?:${OCTET}\\.){3}${OCTET}|(?:${LABEL}\\.){0,5}${LABEL})`;
-const PLAIN_HOST = /* @__PURE__ */ new RegExp(`^${HOST}$`);
-const PLAIN_URL = /* @__PURE__ */ new RegExp(`^https?://(${HOST})(?::([1-5]?\\d{1,4}))?/?$`);
+const PLAIN_HOST = /* @__PURE__ */ matchPlainHost('', '');
+const PLAIN_URL = /* @__PURE__ */ matchPlainHost('https?://', '(?::([1-5]?\\d{1,4}))?/?');
+
+/** The first group is the host. The parts are in a function, because a bundler would keep them as constants. */
+function matchPlainHost(before: string, after: string): RegExp {
+  const octet = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+  const label = '(?!xn--)[a-z][a-z\\d-]{0,39}';
+  return new RegExp(`^${before}((?:${octet}\\.){3}${octet}|(?:${label}\\.){0,5}${label})${after}$`);
+}
 
 export function isInstanceUrl(url: string): boolean {
   if (PLAIN_URL.test(url)) return true;

@@ -13,11 +13,10 @@ export function durationMs(value: Duration, option: string): number {
   if (value === 0) return 0;
   const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(value);
   if (match) return Number(match[1]) * (UNIT_MS[match[2] as string] as number);
-  const count = Number.isFinite(value) && Number(value) > 0 ? value : 15;
-  const got = typeof value === 'string' ? JSON.stringify(value) : value;
+  const count = /^[\d.]+$/.test(value) ? value : 15;
   throw new MusterError(
     'BAD_REQUEST',
-    `${option}: expected a time with its unit, such as '${count}ms' or '${count}s'; got ${got}`,
+    `${option}: expected a time with its unit, such as '${count}ms' or '${count}s'; got ${value}`,
   );
 }
 

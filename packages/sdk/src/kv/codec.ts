@@ -81,7 +81,7 @@ export type JsonFormat = {
 };
 
 /** The codecs that write with `JSON.stringify`, and so cannot mean the last digits of a long number. */
-export const roundingCodecs = new WeakSet<object>();
+export const roundingCodecs = /* @__PURE__ */ new WeakSet<object>();
 
 /**
  * Returns a JSON codec that validates with `schema`, which must be synchronous. Numbers with more than 15 digits are

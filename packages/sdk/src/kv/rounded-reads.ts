@@ -17,7 +17,7 @@ type RoundedRead = {
 };
 
 /** The keys whose last read as JSON has rounded a number, with the oldest read first. */
-export const roundedReads = new Map<string, RoundedRead>();
+export const roundedReads = /* @__PURE__ */ new Map<string, RoundedRead>();
 let totalChars = 0;
 
 /** Notes that `JSON.parse` has read `text` as the value of `key`. */
