@@ -1,6 +1,7 @@
 /** The overview, the pages of services and instances, and their actions. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { createServer } from 'node:http';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { type Instance, servicesPrefix } from '@muster/contract';
@@ -133,6 +134,55 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await confirm('Resume');
     await drain.waitFor({ state: 'detached' });
     assert.equal((await stored('orders/o2')).override, undefined);
+  });
+
+  test('a drain is not finished while its callers cannot reach the other instances', async (t) => {
+    const server = createServer((_, response) => response.end());
+    const muster = connect({ endpoints: world.admin.endpoint });
+    t.after(() => server.close().closeAllConnections());
+    t.after(() => muster.close());
+    t.after(() => world.admin.call('DELETE', at('cart/c2')));
+    t.after(() => world.admin.call('DELETE', `${at('cart/c1')}/override`));
+    const [closed] = await freePorts(1);
+    await muster.services.register({
+      name: 'cart',
+      id: 'c1',
+      server: server.listen(0, '127.0.0.1'),
+      shutdown: false,
+    });
+    await register('cart/c2', { url: `http://127.0.0.1:${closed}` });
+    for (let i = 0; i < 40; i++) await (await muster.fetch('http://cart.muster/')).text();
+
+    await goTo('#/services/cart');
+    await button('Drain c1').click();
+    await confirm('Drain');
+    await card('Drain of c1').getByText('1 caller still calls c1, because no other instance works').waitFor();
+  });
+
+  test('each version gets the share that was asked, until the shares are cleared', async (t) => {
+    for (const version of ['1', '2']) {
+      await register(`prices/p${version}`, { version });
+      t.after(() => world.admin.call('DELETE', at(`prices/p${version}`)));
+    }
+    await goTo('#/services/prices');
+    const versions = card('Versions');
+    for (const [version, share] of [
+      ['2', 20],
+      ['1', 50],
+      ['2', 20],
+    ] as const) {
+      await versions.getByLabel('Version to shift').selectOption(version);
+      await versions.getByRole('slider').fill(String(share));
+      await button('Apply').click();
+      await confirm('Set the share');
+      await versions.getByText(`version=${version} ${share} %`).waitFor();
+      await versions.getByRole('row', { name: `Intended share ${100 - share} % ${share} %` }).waitFor();
+    }
+
+    await button('Clear the shares').click();
+    await confirm('Clear the shares');
+    await versions.getByRole('row', { name: 'Intended share 50 % 50 %' }).waitFor();
+    assert.deepEqual(await world.admin.call('GET', '/v1/services/prices/rules'), { routes: [] });
   });
 
   test('a failed action says why and keeps what was typed, and its curl command works', async () => {
