@@ -150,6 +150,7 @@ const FOREIGN_VARIABLES: ReadonlySet<string> = new Set([
   'ETCD_UNSUPPORTED_ARCH',
   // Clients that run beside a member read these.
   'MUSTER_ENDPOINTS',
+  'MUSTER_GUESSED_ENDPOINTS',
   'MUSTER_USER',
   'MUSTER_PASSWORD',
   'MUSTER_PASSWORD_FILE',
