@@ -15,7 +15,9 @@ const MIB = 1024 * 1024;
 const LOG_SHOWN = 4000;
 
 test('space that ran out: alarm, compaction, defragmentation, disarm, and writes are taken again', async () => {
-  const cluster = await startMuster(1, { flags: [`--quota-backend-bytes=${16 * MIB}`] });
+  const cluster = await startMuster(1, {
+    flags: [`--quota-backend-bytes=${16 * MIB}`, '--auto-compaction-retention=0'],
+  });
   const remote = connectEtcd({ endpoints: cluster.endpoints });
   const { api } = remote;
   try {

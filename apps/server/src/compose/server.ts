@@ -1,10 +1,12 @@
 /** Starts a server in three steps (data, member, clients), and stops it in reverse order. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
+import { unless } from '@muster/contract';
 import { createRuntime } from '@muster/daemon/frontend';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import { Metrics } from '@muster/gateway';
 import { nodeClock } from '@muster/http-server/clock';
+import type { Alarm } from '@muster/kv';
 import { MUSTER_VERSION } from '../config/version.ts';
 import { warnBeforeQuota } from '../monitoring/quota-warning.ts';
 import { slowCallLog } from '../monitoring/slow-calls.ts';
@@ -15,6 +17,7 @@ import { countsFor } from './count-limits.ts';
 import { type MemberData, openData } from './data.ts';
 import { type OpenMember, openMember } from './member.ts';
 import { addMemberMetrics } from './member-metrics.ts';
+import { startQuotaCompaction } from './quota-compactor.ts';
 import { untilServing } from './readiness.ts';
 import { scheduleBackups } from './scheduled-backups.ts';
 import type { ServerOptions, Startup } from './startup.ts';
@@ -108,13 +111,23 @@ function startCompaction(
   { registry }: Clients,
 ): () => void {
   const { api } = registry.context;
+  const internal = { internal: true };
   const target = {
     isLeader: () => member.isLeader,
     revision: () => member.machine.currentRevision,
-    compact: async (revision: number) => void (await api.compact({ revision }, { internal: true })),
+    store: () => member.machine,
+    // A client may have compacted further.
+    compact: async (revision: number) =>
+      void (await unless('COMPACTED', api.compact({ revision, physical: true }, internal))),
+    disarm: async (alarm: Alarm) => void (await api.alarm({ action: 'deactivate', ...alarm }, internal)),
   };
   const onError = ({ message }: Error) => logger.warn({ error: message }, 'auto compaction failed');
-  return startAutoCompaction(config.autoCompaction, runtime.clock, target, onError);
+  const stops = [startAutoCompaction(config.autoCompaction, runtime.clock, target, onError)];
+  if (config.historyYieldsToQuota && config.quotaBytes > 0)
+    stops.push(startQuotaCompaction(config.quotaBytes, runtime.clock, target, logger));
+  return () => {
+    for (const stop of stops) stop();
+  };
 }
 
 function startBackups(

@@ -255,7 +255,8 @@ describe('flags', () => {
     assert.equal(config.electionMs, 1000);
     assert.equal(config.quotaBytes, 2 * 2 ** 30);
     assert.equal(config.watchProgressMs, 600_000);
-    assert.deepEqual(config.autoCompaction, { mode: 'off' });
+    assert.deepEqual(config.autoCompaction, { mode: 'periodic', retentionMs: 8 * 3_600_000 });
+    assert.equal(config.historyYieldsToQuota, true);
     assert.deepEqual([...config.initialCluster], [['default', ['http://localhost:2380']]]);
   });
 
@@ -281,6 +282,8 @@ describe('flags', () => {
 
   it('understand retentions', () => {
     const of = (args: string) => read(args).autoCompaction;
+    assert.deepEqual(of('--auto-compaction-retention 0'), { mode: 'off' });
+    assert.equal(read('--auto-compaction-retention 8h').historyYieldsToQuota, false);
     assert.deepEqual(of('--auto-compaction-retention 5m'), { mode: 'periodic', retentionMs: 300_000 });
     assert.deepEqual(of('--auto-compaction-retention 1h30m'), { mode: 'periodic', retentionMs: 5_400_000 });
     assert.deepEqual(of('--auto-compaction-retention 2'), { mode: 'periodic', retentionMs: 7_200_000 });

@@ -24,6 +24,7 @@ const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 const QUOTA_DEFAULT = 2 * GIB;
 const QUOTA_HIGH = 8 * GIB;
+const RETENTION_DEFAULT_MS = 8 * 3_600_000;
 /** The largest value of an HTTP/2 setting. */
 const STREAMS_MAX = 2 ** 32 - 1;
 const ELECTION_MAX_MS = 50_000;
@@ -78,6 +79,8 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
     maxRequestBytes: values['max-request-bytes'],
     watchProgressMs: values['watch-progress-notify-interval'],
     autoCompaction: parseAutoCompaction(values['auto-compaction-mode'], values['auto-compaction-retention']),
+    /** Whether history is also compacted before it fills the quota. A retention that is given holds whatever it costs, as in etcd. */
+    historyYieldsToQuota: values['auto-compaction-retention'] === '',
     auth: readAuth(line),
     adminUser: readAdminUser(line),
     backups: readBackupSchedule(line, warnings),
@@ -317,6 +320,7 @@ function parseAutoCompaction(mode: string, retention: string): AutoCompaction {
   if (mode !== 'periodic' && mode !== 'revision') {
     throw flagsRefused(`unknown auto-compaction-mode "${mode}"`);
   }
+  if (retention === '') return { mode: 'periodic', retentionMs: RETENTION_DEFAULT_MS };
   const whole = orElse(() => parseUnsigned(retention), undefined);
   if (whole === 0) return { mode: 'off' };
   if (mode === 'revision') {

@@ -155,9 +155,9 @@ const CLUSTERING = {
   ),
   'auto-compaction-retention': flag(
     parseText,
-    '0',
-    'History to keep when compacting by itself: a duration such as 5m (a bare number is hours), or a number of ' +
-      'revisions. 0 never compacts.',
+    '',
+    'History to keep, even if it fills the quota: a duration such as 5m (a bare number is hours), or a number of ' +
+      'revisions. 0 never compacts. Empty keeps 8h, or less if the quota needs the room.',
   ),
 };
 

@@ -32,7 +32,7 @@ export function warnBeforeQuota(
     log.warn(
       { usedBytes, quotaBytes },
       `the store has used ${level} % of --quota-backend-bytes, at which writes stop, and keeps all its history: ` +
-        'unless a client compacts it, set --auto-compaction-retention, for example to 1h',
+        'unless a client compacts it, start it without --auto-compaction-retention=0',
     );
   });
 }

@@ -194,7 +194,7 @@ export const checkUsers: Check = async (survey) => {
 export const checkCompaction: Check = (survey) => {
   const isSetAnywhere = survey.members.some((member) => readMetric(member, 'muster_auto_compaction_enabled'));
   const remedy =
-    'Start every member with --auto-compaction-retention=1h, or ETCD_AUTO_COMPACTION_RETENTION=1h.';
+    'Start every member of Muster without --auto-compaction-retention=0, and every one of etcd with a retention such as 1h.';
   return checkMetrics(survey, (member) => {
     const isRecent = (name: string) => Date.now() - 1000 * (readMetric(member, name) ?? 0) < DAY_MS;
     const setting = readMetric(member, 'muster_auto_compaction_enabled');

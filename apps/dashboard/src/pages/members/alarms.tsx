@@ -59,8 +59,8 @@ function NoSpace({ revision }: { readonly revision: number }) {
           Allow writes again: <code>musterd ctl alarm disarm</code>
         </li>
         <li>
-          Keep it from recurring with <code>--auto-compaction-retention</code> or a larger{' '}
-          <code>--quota-backend-bytes</code>.
+          Keep it from recurring with a larger <code>--quota-backend-bytes</code>, or keep less history than{' '}
+          <code>--auto-compaction-retention</code> does now.
         </li>
       </ol>
     </>
