@@ -69,6 +69,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
     probe: (clientUrl) => upstream.probe(clientUrl),
     inspect: async (clientUrls, call) => upstream.inspect(clientUrls, await toStoreCall(identities, call)),
     memberUrls: () => upstream.memberUrls,
+    requiresLogin: () => upstream.requiresLogin,
   });
   const { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = frontend;
   upstream.onConnection = () => {

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '@muster/base';
-import { isAuthError } from '@muster/contract';
+import { isAuthError, KvError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { fetchPage } from '@muster/daemon/http-client';
 import type { Logger } from '@muster/daemon/logger';
@@ -46,6 +46,8 @@ export class Upstream {
   readonly user: string | undefined;
   /** Whether the cluster has shown to consist of Muster's members, which alone send an epoch. */
   isMuster = false;
+  /** Whether the cluster has refused the latest status request, which is made like a call of a client without a token, for want of a login. */
+  requiresLogin = false;
   /** Called whenever a connection to a member has opened. */
   onConnection = (): void => {};
   readonly #clock: Clock;
@@ -174,11 +176,13 @@ export class Upstream {
     try {
       const { version, storageVersion, header } = await this.remote.api.status(call);
       this.isMuster = header.epoch !== undefined;
+      this.requiresLogin = false;
       this.#setVersion(version, storageVersion);
       this.#reached({ version });
     } catch (error) {
       if (this.#closed) return;
       if (isAuthError(error)) {
+        this.requiresLogin = KvError.from(error).code === 'USER_EMPTY';
         // A member answers this without a login.
         const status = await this.remote.api.authStatus(call).catch(() => undefined);
         this.isMuster = status?.header.epoch !== undefined;

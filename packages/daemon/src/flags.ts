@@ -99,8 +99,8 @@ export const CLIENT_FLAGS = {
   'host-whitelist': flag(
     parseNames,
     '',
-    'Host names accepted without TLS; * allows all. Empty allows all too, except that a server on loopback only ' +
-      "accepts just IP addresses, localhost and the members' names.",
+    "Host names accepted without TLS; * allows all. Empty refuses browsers under public names other than the members' and " +
+      "those in --cors, unless logins are required. A server on loopback only then accepts just IP addresses, localhost and the members' names.",
   ),
   'allowed-origins': flag(parseOrigins, '', 'More origins, in addition to --cors.'),
   'max-connections': countFlag(

@@ -64,6 +64,8 @@ type FrontendOptions = Omit<
   readonly role: 'member' | 'gateway';
   /** Returns the members' client URLs, whose web pages may call this server. */
   readonly memberUrls: () => readonly string[];
+  /** Returns whether clients without credentials are refused now. Default: they are not. */
+  readonly requiresLogin?: () => boolean;
   /** The directory of the built web pages. */
   readonly dashboardDir: string;
   /** The port of a proxy on this machine, for the console's links. */
@@ -132,9 +134,9 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
  */
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, log, refusals } = runtime;
-  const { role, memberUrls, limits } = options;
+  const { role, memberUrls, requiresLogin = () => false, limits } = options;
   const staticFiles = await openStaticFiles(options.dashboardDir, options.proxyPort);
-  const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls }, refusals);
+  const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls, requiresLogin }, refusals);
   const rate = await openRatePolicy({ ...runtime, ...options, ...policy.rate });
   const { api, registry, gateways, leave } = openRegistry(runtime, options);
   const shared = { ...runtime, ...options, api, registry, rate };

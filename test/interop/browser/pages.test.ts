@@ -6,6 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
 
 const CHROMIUM = debianProgram('chromium');
@@ -18,9 +19,9 @@ describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {
   let member: string;
 
   /** A page of a web server of this machine, under whatever name. */
-  const open = async (host: string): Promise<Page> => {
+  const open = async (host: string, server = site): Promise<Page> => {
     const page = await browser.newPage();
-    await page.goto(`http://${host}:${(site.address() as AddressInfo).port}/`);
+    await page.goto(`http://${host}:${(server.address() as AddressInfo).port}/`);
     return page;
   };
   const stored = async (): Promise<string> => {
@@ -199,6 +200,40 @@ describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {
     assert.equal(answer?.status(), 421);
     assert.match((await answer?.text()) ?? '', /--host-whitelist/);
     await page.close();
+  });
+
+  test('nor does it at a member on all addresses, whatever headers it sets, while a page at its address works', async (t) => {
+    const [port] = await freePorts(1);
+    // The site serves its page, and then the same name and port lead to the member.
+    const before = createServer((_, res) => res.setHeader('content-type', 'text/html').end('<p>A page'));
+    await new Promise<void>((resolve) => before.listen(port, '127.0.0.1', resolve));
+    const [foreign, byAddress] = [await open('evil.example', before), await open('127.0.0.1', before)];
+    await new Promise((resolve) => before.close(resolve).closeAllConnections());
+    const own = await startMuster(1, { flags: [`--listen-client-urls=http://0.0.0.0:${port}`] });
+    t.after(() => own.close());
+    const tryAll = async (page: Page) => {
+      const seen = await page.evaluate(async () => {
+        const headers = {
+          'user-agent': 'node',
+          'accept-language': '',
+          'accept-encoding': 'gzip, br',
+          'sec-fetch-mode': 'cors',
+          'x-forwarded-proto': 'http',
+        };
+        const write = await fetch('/v1/kv/key', { method: 'PUT', body: 'value' });
+        const read = await fetch('/v1/kv/key', { headers });
+        const opens = await new Promise((resolve) => {
+          const socket = new WebSocket(`ws://${location.host}/v3/watch`);
+          socket.onopen = () => resolve(true);
+          socket.onclose = () => resolve(false);
+        });
+        return [write.status, read.status, opens];
+      });
+      await page.close();
+      return seen;
+    };
+    assert.deepEqual(await tryAll(foreign), [421, 421, false]);
+    assert.deepEqual(await tryAll(byAddress), [201, 200, true]);
   });
 
   test('a page of this machine works with keys, their tags, and sockets', async () => {

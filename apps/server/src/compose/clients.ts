@@ -40,6 +40,7 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
     limits: config.gateway,
     etcdJson: config.etcdJson,
     authEnabled: () => api.authEnabled,
+    requiresLogin: () => api.authEnabled,
     isEnablingAuth: () => api.isEnablingAuth,
     epoch,
     identities,

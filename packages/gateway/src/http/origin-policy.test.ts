@@ -18,6 +18,8 @@ const LOCAL = { localAddress: '127.0.0.1', localPort: 2379 };
 const REMOTE = { localAddress: '10.0.0.11', localPort: 2379 };
 const host = 'muster.example:2379';
 const origin = 'http://muster.example:2379';
+/** Such a server accepts every host, so only the origin decides. */
+const WITH_LOGINS = { requiresLogin: () => true };
 
 function checked(rules: Partial<OriginRules>, usual: object, cases: readonly Case[]): void {
   for (const [what, headers, status, socket = usual] of cases) {
@@ -27,9 +29,9 @@ function checked(rules: Partial<OriginRules>, usual: object, cases: readonly Cas
 }
 
 describe('which web pages may call', () => {
-  test('without any flag, a server that others reach', () => {
+  test('without any flag, a server with logins that others reach', () => {
     const memberUrls = () => ['http://10.0.0.12:2379', 'https://m3.example:443', 'unix:///run/muster'];
-    checked({ memberUrls }, REMOTE, [
+    checked({ ...WITH_LOGINS, memberUrls }, REMOTE, [
       ['a program', { host }, undefined],
       ['a program without a host', {}, undefined],
       ['any host name', { host: 'other.example' }, undefined],
@@ -56,6 +58,61 @@ describe('which web pages may call', () => {
       ],
       ['another address over IPv6', { host: '[2001:db8::1]:2379', origin: 'http://[2001:db8::2]:2379' }, 403],
     ]);
+  });
+
+  test('a server without logins, under a name that a site has pointed at it', () => {
+    const evil = 'evil.example:2379';
+    const browser = {
+      'user-agent': 'Mozilla/5.0',
+      'accept-language': 'en',
+      'accept-encoding': 'gzip, deflate',
+    };
+    const page = { ...browser, host: evil };
+    const socket = { ...page, upgrade: 'websocket' };
+    const rules = { memberUrls: () => ['http://m1.example:2379'], origins: ['http://ok.example:2379'] };
+    checked(rules, REMOTE, [
+      ['its GET', page, 421],
+      ['its write', { host: evil, origin: `http://${evil}` }, 421],
+      ['its socket', { ...socket, origin: `http://${evil}` }, 421],
+      ['through a published port', page, 421, LOCAL],
+      ['through a proxy and a Unix socket', page, 421, {}],
+      ['posing as curl', { ...page, 'user-agent': 'curl/8', 'accept-language': '' }, 421],
+      ['posing as Node', { ...page, 'user-agent': 'node', 'accept-language': '*' }, 421],
+      ['posing as PowerShell', { ...page, 'user-agent': 'Mozilla/5.0 PowerShell/7' }, 421],
+      ['posing as a proxy', { ...page, 'x-forwarded-proto': 'https', 'x-forwarded-host': 'm1.example' }, 421],
+      ['a POST from its page with TLS', { ...page, origin: `https://${evil}` }, 421],
+      ...[
+        'evil.example.',
+        'svc.evil.example',
+        'a.local.evil.example',
+        '10.0.0.1.evil.example',
+        'a.m1.example',
+      ].map((host): Case => [host, { ...browser, host }, 421]),
+      ...[
+        '10.0.0.11',
+        '[::1]:1',
+        'muster',
+        'm.ns.svc',
+        'm.ns.svc.cluster.local.',
+        'M.internal',
+        'm1.example',
+        'ok.example',
+      ].map((host): Case => [host, { ...browser, host }, undefined]),
+      ['behind a proxy with TLS', { ...page, 'sec-fetch-site': 'same-origin' }, undefined],
+      [
+        'an old browser there',
+        { ...page, origin: `https://${evil}`, 'x-forwarded-proto': 'https' },
+        undefined,
+      ],
+      ['a socket there', { ...socket, origin: `https://${evil}` }, undefined],
+      ['Python', { host, 'user-agent': 'python-requests/2', 'accept-encoding': 'gzip, deflate' }, undefined],
+      ['PowerShell', { host, 'user-agent': 'Mozilla/5.0 (Windows NT) WindowsPowerShell/5.1' }, undefined],
+      ['Node', { host, 'accept-language': '*', 'sec-fetch-mode': 'cors' }, undefined],
+      ['Deno', { host, 'accept-language': '*', 'accept-encoding': 'gzip,br' }, undefined],
+    ]);
+    checked({ loopbackOnly: true }, REMOTE, [['at a port for metrics', page, 421]]);
+    checked(WITH_LOGINS, REMOTE, [['with logins', page, undefined]]);
+    checked({ hosts: ['*'] }, REMOTE, [['with every host allowed', page, undefined]]);
   });
 
   test('a server that only this machine reaches', () => {
@@ -180,7 +237,7 @@ describe('which web pages may call', () => {
   test('the own page behind a proxy', () => {
     const tls = { ...REMOTE, encrypted: true };
     const page = 'https://muster.example';
-    checked({}, REMOTE, [
+    checked(WITH_LOGINS, REMOTE, [
       ['that ends TLS', { host: 'muster.example', origin: page }, undefined],
       ['that names the default port', { host: 'muster.example:443', origin: page }, undefined],
       [
@@ -308,7 +365,7 @@ describe('which web pages may call', () => {
 
 test('a header that the platform wrongly takes for a URL is refused, and does not throw', (t) => {
   t.mock.method(URL, 'canParse', () => true);
-  checked({}, REMOTE, [
+  checked(WITH_LOGINS, REMOTE, [
     ['an origin', { host, origin: 'http://' }, 403],
     ['a host', { host: '', origin }, 403],
     ['a referer', { host, referer: 'http://', 'sec-fetch-site': 'cross-site' }, 403],

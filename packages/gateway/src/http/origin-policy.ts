@@ -8,16 +8,19 @@ import { isIP, type Socket } from 'node:net';
 import type { RefusalReason, Refusals } from '@muster/admission';
 import { parseUrl } from '@muster/contract';
 import { firstValue, isEncrypted } from './node-bindings.ts';
+import { isPrivateName, mayBePlainPage } from './rebinding.ts';
 
 export type OriginRules = {
   /** Allowed origins, as `scheme://host:port` in the browsers' spelling. `*` allows all. */
   readonly origins: readonly string[];
-  /** Host names allowed without TLS. `*` allows all, and so does an empty list unless `loopbackOnly` is set. */
+  /** Host names allowed without TLS. `*` allows all. With an empty list, only what may be DNS rebinding is refused. */
   readonly hosts: readonly string[];
   /** The server listens on loopback only: local pages are allowed, and unlisted hosts count as DNS rebinding. */
   readonly loopbackOnly: boolean;
   /** The members' client URLs. A page served by one member may call the others. */
   readonly memberUrls: () => readonly string[];
+  /** Whether a client without credentials is refused now, so that a page gains nothing by DNS rebinding. */
+  readonly requiresLogin: () => boolean;
 };
 
 type OriginRefusal = {
@@ -31,8 +34,16 @@ type OriginRefusal = {
 const FRAMES = new Set(['iframe', 'frame', 'embed', 'object']);
 /** An error message quotes at most this many characters of a header. */
 const QUOTED_MAX = 255;
+const REBINDING_REMEDY =
+  'a foreign site may own that name. If it is yours, add the origin of this page to --cors, or all your names to --host-whitelist';
 
-const DEFAULT_RULES: OriginRules = { origins: [], hosts: [], loopbackOnly: false, memberUrls: () => [] };
+const DEFAULT_RULES: OriginRules = {
+  origins: [],
+  hosts: [],
+  loopbackOnly: false,
+  memberUrls: () => [],
+  requiresLogin: () => false,
+};
 
 export class OriginPolicy {
   /** Whether all origins are allowed. */
@@ -45,7 +56,7 @@ export class OriginPolicy {
   /** Caches the last accepted host, since most servers are reached under one name. */
   #knownHost: string | undefined;
 
-  /** By default only the server's own pages are allowed, under any host name. */
+  /** By default only the server's own pages are allowed. */
   constructor(given: Partial<OriginRules> = {}, refusals?: Refusals) {
     const rules = { ...DEFAULT_RULES, ...given };
     this.#rules = rules;
@@ -53,12 +64,16 @@ export class OriginPolicy {
     this.everyone = rules.origins.includes('*');
     this.#origins = new Set(rules.origins);
     this.#hosts = new Set(rules.hosts.map((host) => parseHostName(host.toLowerCase())));
-    this.#everyHost = rules.hosts.includes('*') || (rules.hosts.length === 0 && !rules.loopbackOnly);
+    this.#everyHost = rules.hosts.includes('*');
   }
 
-  /** Returns the policy for another port of this server, which may be on loopback when this one is not, or the reverse. */
+  /**
+   * Returns the policy for an adapter's port, which may be on loopback when this one is not, or the reverse. It may serve
+   * clients without credentials although users are on.
+   */
   forPort(urls: readonly string[]): OriginPolicy {
-    return new OriginPolicy({ ...this.#rules, loopbackOnly: listensOnLoopback(urls) }, this.#refusals);
+    const own = { loopbackOnly: listensOnLoopback(urls), requiresLogin: () => false };
+    return new OriginPolicy({ ...this.#rules, ...own }, this.#refusals);
   }
 
   /** Returns `undefined` if the request is allowed. */
@@ -128,17 +143,25 @@ export class OriginPolicy {
     if (this.#everyHost || (host !== undefined && host === this.#knownHost)) return undefined;
     // Over TLS the certificate already rules out DNS rebinding.
     if (isEncrypted(socket)) return undefined;
-    if (this.#isHostKnown(host)) {
-      this.#knownHost = host;
-      return undefined;
-    }
     const { loopbackOnly } = this.#rules;
-    if (this.#hosts.size === 0 && !(loopbackOnly && mayBePage(socket) && !isUpstream(headers)))
-      return undefined;
-    const name = JSON.stringify((host ?? '').slice(0, QUOTED_MAX));
-    const expected = loopbackOnly ? 'an address, localhost or a name' : 'a name';
-    const text = `the host ${name} of this request is not allowed; expected ${expected} listed in --host-whitelist\n`;
-    return { status: 421, reason: 'host', text };
+    const refusesPrograms =
+      this.#hosts.size > 0 || (loopbackOnly && mayBePage(socket) && !isUpstream(headers));
+    if (!refusesPrograms) return this.#mayBeRebound(headers) ? refuseHost(host, REBINDING_REMEDY) : undefined;
+    if (!this.#isHostKnown(host)) {
+      const expected = loopbackOnly ? 'an address, localhost or a name' : 'a name';
+      return refuseHost(host, `expected ${expected} listed in --host-whitelist`);
+    }
+    this.#knownHost = host;
+    return undefined;
+  }
+
+  /** The operator vouches for the names of the members, and for those of the pages that may call anyway. */
+  #mayBeRebound(headers: IncomingHttpHeaders): boolean {
+    if (this.everyone || !mayBePlainPage(headers) || this.#rules.requiresLogin()) return false;
+    const name = parseHostName(headers.host?.toLowerCase() ?? '');
+    if (isPrivateName(name)) return false;
+    const vouched = [...this.#rules.memberUrls(), ...this.#origins];
+    return !vouched.some((url) => parseHostName(originUrl(url)?.hostname ?? '') === name);
   }
 
   #checkOrigin(headers: IncomingHttpHeaders, socket: Socket | undefined): OriginRefusal | undefined {
@@ -178,6 +201,15 @@ export class OriginPolicy {
   #members(): readonly URL[] {
     return this.#rules.memberUrls().flatMap((url) => originUrl(url) ?? []);
   }
+}
+
+function refuseHost(host: string | undefined, remedy: string): OriginRefusal {
+  const name = JSON.stringify((host ?? '').slice(0, QUOTED_MAX));
+  return {
+    status: 421,
+    reason: 'host',
+    text: `the host ${name} of this request is not allowed; ${remedy}\n`,
+  };
 }
 
 export function listensOnLoopback(urls: readonly string[]): boolean {
