@@ -7,7 +7,7 @@ import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Registry } from '../registry.ts';
 import { withLoginIds } from './login-ids.ts';
-import type { Registrants } from './revocations.ts';
+import { type Registrants, toLoginId } from './revocations.ts';
 
 const INSTANCE = { ns: 'default', service: 'orders', id: 'a' };
 const STEP_MS = 50;
@@ -42,6 +42,7 @@ function setup(t: TestContext) {
 
   return {
     clock,
+    registry,
     revokedKeys,
     hasDroppedLogin: () => hasDroppedLogin,
     register: (key: string) => registry.register(INSTANCE, { url: 'http://a', ttl: '1h' }, { token: key }),
@@ -70,5 +71,40 @@ for (const lagMs of [0, 1000, 3000]) {
     }
 
     assert.equal(await isListed(), true);
+  });
+}
+
+for (const [count, apartMs] of [
+  [2, 1000],
+  [5, 2900],
+  [40, 100],
+  [40, 0],
+] as const) {
+  test(`callers are told of each of ${count} logins that end ${apartMs} ms apart within 7 s`, async (t) => {
+    const { clock, registry, revokedKeys, step } = setup(t);
+    const logins = Array.from({ length: count }, (_, i) => ({
+      ns: 'default',
+      service: `s${i % 7}`,
+      id: `${i}`,
+    }));
+    for (const name of logins)
+      await registry.register(name, { url: 'http://a', ttl: '1h' }, { token: name.id });
+    await step();
+
+    const startMs = clock.nowMs();
+    const isTold = ({ ns, service, id }: (typeof logins)[number]) =>
+      registry.routing
+        .get({ ns, service })
+        ?.revoked?.logins.includes(toLoginId({ user: 'orders', ids: [id] }));
+    while (!logins.every(isTold)) {
+      for (const [i, login] of logins.entries()) {
+        const endedForMs = clock.nowMs() - startMs - i * apartMs;
+        if (endedForMs >= 0) revokedKeys.add(login.id);
+        if (endedForMs < 6000)
+          assert.ok(!isTold(login), `the owner of login ${i} has its time for a new key`);
+        if (endedForMs > 7000) assert.ok(isTold(login), `login ${i} has ended ${endedForMs} ms ago`);
+      }
+      await step();
+    }
   });
 }

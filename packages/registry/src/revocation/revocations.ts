@@ -1,6 +1,7 @@
 /** Ends the calls to what a revoked login has registered (docs/internals/decisions/0070-revocation-ends-calls.md). */
 import { createHash } from 'node:crypto';
-import { EMPTY_BYTES, setRecent, sleep, utf8, utf8Text } from '@muster/base';
+import { Limiter } from '@muster/admission';
+import { EMPTY_BYTES, groupBy, setRecent, sleep, utf8, utf8Text } from '@muster/base';
 import { decodeStored, ifModRevision, KvError, withMembers } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, KeyValue, RequestOp } from '@muster/kv';
@@ -25,6 +26,9 @@ export type Registrants = {
   refresh(call: CallOptions): Promise<unknown>;
 };
 
+type Test = (record: RevocationRecord) => boolean;
+
+const CANNOT_END = 'cannot end the calls to instances of revoked logins';
 const REVIEW_MS = 500;
 /** An owner with a new key has this long to register again before callers drop it. By default it renews every 5 s. */
 const GRACE_MS = 6000;
@@ -34,6 +38,7 @@ const GRACE_MS = 6000;
  */
 const GRACE_ROUNDS = 2;
 const WRITES_AT_A_TIME = 32;
+const SERVICES_AT_A_TIME = 32;
 const UNSAVED_MAX = 10_000;
 const DOWN = {
   status: 'down',
@@ -53,6 +58,10 @@ export class Revocations {
   readonly #table: RoutingTable;
   /** The records of logins that the store does not have yet, by their keys. */
   readonly #unsaved = new Map<string, RevocationRecord>();
+  /** The keys of the records whose logins are in their grace period. */
+  readonly #ending = new Set<string>();
+  /** Its queue has at most one entry for each of those records. */
+  readonly #services = new Limiter({ concurrency: SERVICES_AT_A_TIME });
 
   constructor(context: StoreContext, session: Session, table: RoutingTable) {
     this.#context = context;
@@ -65,7 +74,7 @@ export class Revocations {
     const record = { kind: 'logins', ns, service, id: toLoginId(registrant), registrant } as const;
     if (this.#table.revocations.get(record)?.registrant) return;
 
-    const key = utf8Text(toRecordKey(record));
+    const key = toKeyText(record);
     if (this.#unsaved.has(key)) return;
     setRecent(this.#unsaved, key, record, UNSAVED_MAX);
     await this.#saveLogin(key, record).catch(() => {});
@@ -88,7 +97,7 @@ export class Revocations {
 
   /** Looks for ended logins while `isElected`, until the signal fires. */
   run(registrants: Registrants, isElected: () => boolean, signal: AbortSignal): void {
-    void this.#session.repeat('cannot end the calls to instances of revoked logins', signal, async () => {
+    void this.#session.repeat(CANNOT_END, signal, async () => {
       await sleep(this.#context.clock, REVIEW_MS, signal);
       if (signal.aborted) return;
 
@@ -97,39 +106,70 @@ export class Revocations {
     });
   }
 
+  /** Gives each login that has ended a grace period of its own, so that no login waits for another. */
   async #review(registrants: Registrants, isElected: () => boolean, signal: AbortSignal): Promise<void> {
-    const hasEnded = ({ registrant }: RevocationRecord) => registrant && registrants.hasEnded(registrant);
-    const candidates = this.#table.revocations.list().filter(hasEnded);
+    const hasEnded: Test = ({ registrant }) => registrant !== undefined && registrants.hasEnded(registrant);
+    const isNew: Test = (record) => hasEnded(record) && !this.#ending.has(toKeyText(record));
+    const candidates = this.#table.revocations.list().filter(isNew);
     if (candidates.length === 0 || !isElected()) return;
 
+    const sinceMs = this.#context.clock.nowMs();
     await this.#session.call((call) => registrants.refresh(call));
-    const ended = candidates.filter(hasEnded);
-    if (ended.length === 0) return;
-
-    // To callers this is an expiry, so an owner that has a new key registers again without losing a call.
-    for (let round = 0; round < GRACE_ROUNDS; round++) {
-      for (const record of ended.filter(hasEnded)) await this.#withdrawAll(record, isLeased);
-      await sleep(this.#context.clock, GRACE_MS / GRACE_ROUNDS, signal);
-      if (signal.aborted) return;
-    }
-
-    for (const { registrant, ...record } of ended.filter(hasEnded)) {
-      await this.#withdrawAll(record, () => true);
-      await this.#save(record);
-      const fields = { ns: record.ns, service: record.service, user: registrant?.user };
-      this.#context.log.warn(fields, 'a login has ended, so what it has registered gets no more calls');
+    const byService = groupBy(candidates.filter(hasEnded), ({ ns, service }) => `${ns}/${service}`);
+    for (const records of byService.values()) {
+      const keys = records.map(toKeyText);
+      for (const key of keys) this.#ending.add(key);
+      void this.#end(() => records.filter(hasEnded), sinceMs, signal).then(() => {
+        for (const key of keys) this.#ending.delete(key);
+      });
     }
   }
 
-  async #withdrawAll({ ns, service, id }: RevocationRecord, isDue: (kv: KeyValue) => boolean): Promise<void> {
-    const { kvs } = await listKeys(this.#session, { span: serviceSpan(ns, service) });
+  /** Ends logins of one service, whose grace period has begun at `sinceMs`. It never rejects. */
+  async #end(listEnded: () => RevocationRecord[], sinceMs: number, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#context;
+    const attempt = (step: () => Promise<void>) =>
+      this.#services.run(undefined, step).then(
+        () => true,
+        (error) => void (signal.aborted || this.#session.failed(CANNOT_END, error)),
+      );
+
+    // To callers this is an expiry, so an owner that has a new key registers again without losing a call.
+    for (let round = 1; round <= GRACE_ROUNDS && !signal.aborted; round++) {
+      await attempt(() => this.#withdrawAll(listEnded(), isLeased));
+      await sleep(clock, sinceMs + (round * GRACE_MS) / GRACE_ROUNDS - clock.nowMs(), signal);
+    }
+
+    while (!signal.aborted && !(await attempt(() => this.#revoke(listEnded()))))
+      await sleep(clock, REVIEW_MS, signal);
+    // The table must show the marks before these logins are reviewed again.
+    await sleep(clock, REVIEW_MS, signal);
+  }
+
+  /** Withdraws all that the logins have registered, and tells callers to drop it. */
+  async #revoke(records: readonly RevocationRecord[]): Promise<void> {
+    await this.#withdrawAll(records, () => true);
+    await writeAll(records, async ({ registrant, ...record }) => {
+      await this.#save(record);
+      const fields = { ns: record.ns, service: record.service, user: registrant?.user };
+      this.#context.log.warn(fields, 'a login has ended, so what it has registered gets no more calls');
+    });
+  }
+
+  /** Takes the records of one service, so that one read serves them all. */
+  async #withdrawAll(records: readonly RevocationRecord[], isDue: (kv: KeyValue) => boolean): Promise<void> {
+    const [first] = records;
+    if (!first) return;
+
+    const loginIds = new Set<string | undefined>(records.map(({ id }) => id));
+    const { kvs } = await listKeys(this.#session, { span: serviceSpan(first.ns, first.service) });
     const due: KeyValue[] = [];
     for (const kv of kvs.filter(isDue)) {
       await this.#context.scheduler.yield({ connection: this });
-      if (decodeStored(kv.value)?.loginId === id) due.push(kv);
+      if (loginIds.has(decodeStored(kv.value)?.loginId)) due.push(kv);
     }
 
-    while (due.length > 0) await Promise.all(due.splice(0, WRITES_AT_A_TIME).map((kv) => this.#withdraw(kv)));
+    await writeAll(due, (kv) => this.#withdraw(kv));
   }
 
   /** Deletes a leased instance. Nobody would bring a permanent instance back, so that stays listed as `down`. */
@@ -171,5 +211,11 @@ export class Revocations {
   }
 }
 
+async function writeAll<Item>(items: readonly Item[], write: (item: Item) => Promise<void>): Promise<void> {
+  for (let at = 0; at < items.length; at += WRITES_AT_A_TIME)
+    await Promise.all(items.slice(at, at + WRITES_AT_A_TIME).map(write));
+}
+
+const toKeyText = (record: RevocationRecord): string => utf8Text(toRecordKey(record));
 const isLeased = ({ lease }: KeyValue): boolean => lease !== 0n;
 const toDelete = (key: Uint8Array): RequestOp => ({ type: 'deleteRange', deleteRange: { key } });
