@@ -7,7 +7,7 @@ import { RetryBudget } from '../attempt/retry-budget.ts';
 import { Operation } from '../route/operation.ts';
 import type { Instance } from '../source/source.ts';
 import { Balancer } from './balancer.ts';
-import { EJECTION } from './ejection.ts';
+import { FIRST_EJECTION_MS, RETRIAL_MS } from './ejection.ts';
 import { CONSECUTIVE_FAILURES } from './outlier-detection.ts';
 import type { Target } from './target.ts';
 
@@ -238,11 +238,11 @@ test('a balancer leaves out at once whoever cannot be reached, and after failure
   hear(failing, '500');
   assert.ok(failing.isEjected(clock.nowMs()));
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
-  clock.advance(EJECTION.firstMs);
+  clock.advance(FIRST_EJECTION_MS);
   assert.equal(Object.keys(spread(view)).length, 4);
-  // The instance fails again after its ejection, so the next ejection lasts longer.
+  // The instance fails again after its ejection, and is ejected again.
   hear(findTarget(view, 'i-0'), 'unreachable');
-  clock.advance(EJECTION.firstMs);
+  clock.advance(RETRIAL_MS - 1);
   assert.equal(spread(view)['i-0'], undefined);
 });
 

@@ -1,7 +1,12 @@
 import { REGISTRATION_TTL_MS } from '@muster/contract';
 
-/** The duration of an ejection. The first ejection outlasts a dead instance's default ttl, and each further ejection lasts twice as long. */
-export const EJECTION = { firstMs: 2 * REGISTRATION_TTL_MS, maxMs: 300_000 } as const;
+/** The first ejection outlasts a dead instance's default ttl. */
+export const FIRST_EJECTION_MS = 2 * REGISTRATION_TTL_MS;
+/**
+ * An instance that keeps failing, hanging or being slow is tried again after this time at the latest. So however long that has gone on,
+ * the instance has had a call within `FIRST_EJECTION_MS` of its recovery.
+ */
+export const RETRIAL_MS = 25_000;
 
 /** Says for how long an instance is left out. `OutlierDetector` begins and ends an ejection, and `PrioritySet` acts on it. */
 export class Ejection {
@@ -30,12 +35,12 @@ export class Ejection {
     this.reason = reason;
     this.isByRate = isByRate;
     this.sinceMs = nowMs;
-    this.untilMs = nowMs + Math.min(EJECTION.firstMs * 2 ** this.count, EJECTION.maxMs);
+    this.untilMs = nowMs + (this.count === 0 ? FIRST_EJECTION_MS : RETRIAL_MS);
     this.count++;
     return true;
   }
 
-  /** Ends the ejection, and lets the next one be as short as the first. */
+  /** Ends the ejection, so that the next one counts as the first. */
   reset(): void {
     this.count = 0;
     this.untilMs = 0;

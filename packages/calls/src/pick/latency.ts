@@ -1,3 +1,5 @@
+import { RETRIAL_MS } from './ejection.ts';
+
 /** The time constant with which a measured latency decays. */
 export const LATENCY_DECAY_MS = 10_000;
 /**
@@ -17,7 +19,8 @@ export class Latency {
 
   /** Returns how much the last latency still counts, from 1 to 0. */
   fade(nowMs: number): number {
-    return Math.exp((this.#measuredAtMs - nowMs) / LATENCY_DECAY_MS);
+    const ageMs = nowMs - this.#measuredAtMs;
+    return ageMs > RETRIAL_MS ? 0 : Math.exp(-ageMs / LATENCY_DECAY_MS);
   }
 
   /** Whether `averageMs` rests on more than the first request. */

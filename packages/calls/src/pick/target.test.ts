@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Instance } from '../source/source.ts';
-import { EJECTION, Ejection } from './ejection.ts';
+import { Ejection, FIRST_EJECTION_MS, RETRIAL_MS } from './ejection.ts';
 import { Latency } from './latency.ts';
 import { Load } from './load.ts';
 import { Target } from './target.ts';
@@ -37,7 +37,7 @@ for (const [statuses, expected] of STANDINGS)
     );
   });
 
-test('ejections double up to a limit, are not prolonged, and start over after a recovery', () => {
+test('further ejections do not grow, are not prolonged, and start over after a recovery', () => {
   const ejection = new Ejection();
   const ejectAgain = () => {
     const nowMs = ejection.untilMs;
@@ -46,13 +46,10 @@ test('ejections double up to a limit, are not prolonged, and start over after a 
     return ejection.untilMs - nowMs;
   };
 
-  const { firstMs, maxMs } = EJECTION;
-  const lengths = Array.from({ length: 8 }, ejectAgain);
-  assert.deepEqual(lengths.slice(0, 3), [firstMs, 2 * firstMs, 4 * firstMs]);
-  assert.equal(lengths.at(-1), maxMs);
+  assert.deepEqual(Array.from({ length: 3 }, ejectAgain), [FIRST_EJECTION_MS, RETRIAL_MS, RETRIAL_MS]);
 
   ejection.reset();
-  assert.equal(ejectAgain(), firstMs);
+  assert.equal(ejectAgain(), FIRST_EJECTION_MS);
 });
 
 const STALLS: [what: string, startsMs: number[], nowMs: number, latencyMs: number, isStalled: boolean][] = [

@@ -49,11 +49,12 @@ export class Target {
     return this.instance.cluster !== undefined;
   }
 
-  /** A new registration or URL may be a new process, so earlier failures are forgotten. */
+  /** A new registration or URL may be a new process, and an instance that is resumed may have been mended, so earlier failures are forgotten. */
   update(instance: Instance): void {
-    const { createRevision, url } = this.instance;
+    const { createRevision, url, status } = this.instance;
+    const isResumed = status !== 'up' && instance.status === 'up';
     this.instance = instance;
-    if (instance.createRevision === createRevision && instance.url === url) return;
+    if (instance.createRevision === createRevision && instance.url === url && !isResumed) return;
 
     this.detector.reset();
     this.isCutOff = false;
