@@ -16,8 +16,12 @@ import { createProbe, type Dial, type DialResult, type ProbeResult } from './sou
 const createInstance = (id: number, more: Partial<Instance> = {}): Instance => ({
   ...{ service: 'orders', id: `${id}`, url: `http://host-${id}/`, zone: `z${id % 3}`, weight: 1 + (id % 3) },
   ...{ status: 'up', health: 'unknown', tags: [], metadata: {}, createRevision: 1, modRevision: 1 },
+  permanent: true,
   ...more,
 });
+
+/** The instances are permanent and were lost in a wipe, so that only probes decide. */
+const NO_LEASE_ENDS = { isStoreReplaced: () => true, confirm: () => () => {} };
 
 const steps = fc.array(
   fc.record({
@@ -76,7 +80,7 @@ test('a pool that follows a retaining source explains what a new pool would, how
       probes.set(url, done);
       return () => probes.delete(url);
     };
-    const source = new RetainingSource(registered, { clock, prng: new Prng(1), probe });
+    const source = new RetainingSource(registered, { ...NO_LEASE_ENDS, clock, prng: new Prng(1), probe });
     const pool = new ServicePool('orders', source, { clock, zone: 'z0' });
     for (const [i, { action, id, fields }] of script.entries()) {
       const instance = registered.all.find((one) => one.id === `${id}`);
@@ -139,7 +143,11 @@ function countReads(size: number, status: Instance['status']): number {
   const options = { clock: new ManualClock(), prng: new Prng(1), zone: 'z0' };
   const registered = new ListSource();
   registered.apply({ added: Array.from({ length: size }, (_, id) => create(id)) });
-  const source = new RetainingSource(registered, { ...options, probe: () => () => {} });
+  const source = new RetainingSource(registered, {
+    ...options,
+    confirm: () => () => {},
+    probe: () => () => {},
+  });
   const subset = { name: 'heavy', includes: ({ weight }: Instance) => weight > 1 };
   const pool = new ServicePool('orders', source, { ...options, route: () => subset });
   source.on('change', () => {
@@ -175,7 +183,7 @@ test('a source with a filter opens the whole service only for an expired instanc
     probes.push(done);
     return () => {};
   };
-  const options = { clock: new ManualClock(), prng: new Prng(1), probe, unfiltered };
+  const options = { ...NO_LEASE_ENDS, clock: new ManualClock(), prng: new Prng(1), probe, unfiltered };
   const source = new RetainingSource(new ListSource(), options);
   for (const [i, result] of (['refused', 'silent', 'accepted'] as const).entries()) {
     source.retain(createInstance(i));
@@ -192,8 +200,8 @@ test('an expired instance that accepts connections but does not answer stays, an
     return () => clock.cancel(timer);
   };
   const probe = createProbe(dial, clock);
-  const source = new RetainingSource(new ListSource(), { clock, prng: new Prng(1), probe });
-  source.retain(createInstance(1));
+  const source = new RetainingSource(new ListSource(), { ...NO_LEASE_ENDS, clock, prng: new Prng(1), probe });
+  source.retain(createInstance(1), Number.POSITIVE_INFINITY);
   clock.advance(600_000);
   assert.deepEqual([source.suspects.length, source.isTrusting], [1, false]);
   result = 'data';

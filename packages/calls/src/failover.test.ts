@@ -258,6 +258,8 @@ test('remote instances neither outvote nor replace an expired local one', () => 
   const retaining = new RetainingSource(source, {
     clock: new ManualClock(),
     prng: new Prng(1),
+    confirm: () => () => {},
+    isStoreReplaced: () => true,
     probe: (_, done) => {
       accept = () => done('accepted');
       return () => {};

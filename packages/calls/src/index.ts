@@ -29,6 +29,7 @@ export { INSTANCE_CONNECT_TIMEOUT_MS } from './source/probe.ts';
 export type { RegisteredProtocol } from './source/registered-protocols.ts';
 export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
 export type { Instance, Source } from './source/source.ts';
+export { getLeaseMs, toConfirmedName } from './source/standing.ts';
 export { isSuccessor } from './source/successors.ts';
 export type { LegacyHandler } from './transport/handler.ts';
 export {

@@ -9,4 +9,5 @@ export {
 } from './source/probe.ts';
 export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
 export type { Change, Instance } from './source/source.ts';
+export type { Confirm } from './source/standing.ts';
 export { isSuccessor } from './source/successors.ts';

@@ -154,7 +154,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       return;
     }
 
-    if (!target) return this.#awaitInstance(call, subset);
+    if (!target || target.instance.unconfirmed) return this.#awaitInstance(call, subset);
     if (mayBeGone(target, nowMs)) this.refresh();
     if (!this.#probe(call, target, subset, nowMs)) call.start(this, target, subset, nowMs);
   }
@@ -254,7 +254,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       context.runInAsyncScope(() => {
         balancer.last = choice;
         const chosen = choice.target;
-        const isValid = balancer.has(chosen) && isServing(chosen.instance);
+        const isValid = balancer.has(chosen) && isServing(chosen.instance) && !chosen.instance.unconfirmed;
         if (isValid) call.start(this, chosen, subset, this.clock.nowMs());
         else this.start(call);
       }),

@@ -25,7 +25,9 @@ const STRANGERS = [{ permanent: true }, { ttl: '1h' }, ...Array(4).fill({ ttl: '
 const SERVERS = `import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 for (let i = 0; i < ${STRANGERS.length}; i++)
-  createServer((request, response) => {
+  createServer({ requireHostHeader: false }, (request, response) => {
+    const name = request.headers['muster-confirm'];
+    if (name) return request.socket.write(['HTTP/1.1 204 No Content', 'muster-confirmed: ' + name, '', ''].join(String.fromCharCode(13, 10)));
     if (request.url === '/call') writeFileSync('last-call', String(Date.now()));
     response.end('stranger');
   }).listen(9000 + i);

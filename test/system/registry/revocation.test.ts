@@ -18,6 +18,7 @@ import {
   send,
 } from '@muster/sdk/admin';
 import { NAMES_ALONE_MAX } from '../../../packages/sdk/src/core/limits.ts';
+import { Confirmer } from '../../../packages/sdk/src/node/registration/confirmer.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { runMusterd } from '../../support/doctor.ts';
 import { makeGateway } from '../../support/gateway.ts';
@@ -71,15 +72,16 @@ function applyAccess(changes: typeof services) {
   return musterd('ctl access apply access.yaml --prune');
 }
 
-/** Resolves with the URL of a server that answers with `body`. */
-async function serve(body: string): Promise<string> {
+/** Resolves with the URL of a server that answers with `body`. It confirms to be the instance `SERVICE/ID`, so that callers would keep it. */
+async function serve(body: string, instance?: string): Promise<string> {
   const server = createServer((_, response) => response.end(body));
+  if (instance) new Confirmer(`default/${instance}`, {}, server).setState('lost');
   await once(server.listen(0, '127.0.0.1').unref(), 'listening');
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 async function register(client: Client, service: string, id: string, fields: object = { ttl: '1h' }) {
-  return send(client, putInstance({ service, id }, { url: await serve(id), ...fields }));
+  return send(client, putInstance({ service, id }, { url: await serve(id, `${service}/${id}`), ...fields }));
 }
 
 /** To a caller, the deletion of a key is an expiry. */
@@ -163,7 +165,7 @@ describe('with users on', { concurrency: true }, () => {
     // The direct writes claim another login.
     const toPut = async (id: string) => ({
       key: utf8(`/muster/default/services/${service}/${id}`),
-      value: utf8(JSON.stringify({ url: await serve(id), loginId })),
+      value: utf8(JSON.stringify({ url: await serve(id, `${service}/${id}`), loginId })),
     });
     await etcd.api.put(await toPut('direct'));
     await register(admin, service, 'moved');

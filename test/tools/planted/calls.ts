@@ -98,6 +98,27 @@ export const CALL_BUGS = [
   ),
   bug('connection-proves-a-server', 'expired', 'source/probe.ts', "closed: 'refused'", "closed: 'accepted'"),
   bug(
+    'open-port-is-a-sign',
+    'stranger',
+    'source/standing.ts',
+    'if (isConfirmed) this.#onConfirmed();',
+    'if (true) this.#onConfirmed();',
+  ),
+  bug(
+    'confirmation-outlasts-its-connection',
+    'stranger',
+    'source/standing.ts',
+    'if (wasValid) this.#await();',
+    '',
+  ),
+  bug(
+    'call-does-not-await-confirmation',
+    'stranger',
+    'service-pool.ts',
+    '!target || target.instance.unconfirmed',
+    '!target',
+  ),
+  bug(
     'crashing-request-is-retried-twice',
     'crashes',
     'attempt/call.ts',

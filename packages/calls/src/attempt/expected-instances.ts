@@ -2,6 +2,7 @@ import { instanceIdentity } from '@muster/contract';
 import { readLane } from '../route/lane-headers.ts';
 import type { RoutedRequest } from '../route/route.ts';
 import type { Instance } from '../source/source.ts';
+import { CONFIRMATION_MS } from '../source/standing.ts';
 
 /** How long calls wait for an instance in each phase, from when the caller first sees the instance in that phase. */
 export const PHASE_MS = {
@@ -11,6 +12,8 @@ export const PHASE_MS = {
   checking: 60_000,
   /** The instance drains and takes no calls, as it does when it must end before its successor starts. */
   restarting: 60_000,
+  /** The instance has expired, and has been asked whether it still runs. */
+  confirming: CONFIRMATION_MS,
 } as const;
 type Phase = keyof typeof PHASE_MS;
 
@@ -23,7 +26,8 @@ type Expected = {
 
 const NEVER = Number.NEGATIVE_INFINITY;
 
-function findPhase({ status, url, health, weight }: Instance): Phase | undefined {
+function findPhase({ status, url, health, weight, unconfirmed }: Instance): Phase | undefined {
+  if (unconfirmed) return 'confirming';
   if (status === 'starting') return url === undefined && health !== 'critical' ? 'announced' : 'checking';
   if (status === 'draining' && (weight === 0 || url === undefined)) return 'restarting';
   return undefined;
@@ -59,7 +63,7 @@ export class ExpectedInstances {
 
     this.#byIdentity.delete(identity);
     this.#byLane = undefined;
-    if (hasEnded && known.phase !== 'restarting' && this.#byIdentity.size === 0) this.failedStarts++;
+    if (hasEnded && known.instance.status === 'starting' && this.#byIdentity.size === 0) this.failedStarts++;
     return true;
   }
 

@@ -216,7 +216,7 @@ export class Balancer {
     // An instance that hangs has no failure until its first timeout.
     const tests = preferences.map((test) => (other: Target) => test(other) && !other.isStalled(nowMs, kind));
     const standIn = this.#search(subset, tests, listStandIns(failing.isRemote), affinity, nowMs);
-    // An ejected instance may have recovered, and its ejection can last minutes.
+    // An ejected instance may have recovered.
     const target = standIn ?? this.#search(subset, tests, ['failing'], affinity, nowMs);
     if (!target) return failing;
 
@@ -230,7 +230,7 @@ export class Balancer {
     const target = this.#byHash.get(hash);
     const nowMs = this.#options.clock.nowMs();
     if (!target || target.instance.health === 'critical' || !allows(target.instance)) return undefined;
-    if (explainExclusion({ ...target.instance, weight: 1 })) return undefined;
+    if (target.instance.unconfirmed || explainExclusion({ ...target.instance, weight: 1 })) return undefined;
     if (target.isEjected(nowMs) && target.isDown(nowMs, kind)) return undefined;
     this.last = { target, why: () => 'it has issued the session' };
     return target;
@@ -522,6 +522,7 @@ export class Balancer {
     const priority = priorities.getPriority(target);
     if (!priority) return `its url does not fit a request over ${this.#scheme}`;
     const ejectionReason = `${target.ejection.reason}, for ${Math.ceil((target.ejection.untilMs - nowMs) / 1000)} s more`;
+    if (priority === 'unconfirmed') return 'not called until it confirms that it is still at its address';
     if (priority.endsWith('failing')) return `left out after ${ejectionReason}`;
     if (priority !== 'serving' && priority !== 'remote') return `${priority}: called when no other is left`;
     if (target.isEjected(nowMs)) return `called less after ${ejectionReason}: half are left out already`;

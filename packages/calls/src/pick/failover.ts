@@ -8,12 +8,13 @@ export const REMOTE_TRIES = 2;
 /** Trials are `pauseMs` apart. A trial can lose a call unless the instance's port was closed, so such trials are also `calls` calls apart. */
 const TRIAL = { pauseMs: 2_000, calls: 20 } as const;
 
-const REMOTE = PRIORITIES.filter((priority) => priority.startsWith('remote'));
-const LOCAL_FIRST = [...PRIORITIES.filter((priority) => !REMOTE.includes(priority)), ...REMOTE];
+const CALLABLE = PRIORITIES.filter((priority) => priority !== 'unconfirmed');
+const REMOTE = CALLABLE.filter((priority) => priority.startsWith('remote'));
+const LOCAL_FIRST = [...CALLABLE.filter((priority) => !REMOTE.includes(priority)), ...REMOTE];
 
 /** Returns the levels that may take the calls of an instance that is down. */
 export const listStandIns = (isRemote: boolean): readonly Priority[] =>
-  isRemote ? PRIORITIES : ['serving', 'remote', 'suspect'];
+  isRemote ? CALLABLE : ['serving', 'remote', 'suspect'];
 
 /** Returns the levels in the order in which a retry takes them. */
 export function orderForRetry(
@@ -21,10 +22,10 @@ export function orderForRetry(
   onlyRemote: boolean | undefined,
 ): readonly Priority[] {
   if (onlyRemote) return REMOTE;
-  return tried.filter(({ isRemote }) => isRemote).length < REMOTE_TRIES ? PRIORITIES : LOCAL_FIRST;
+  return tried.filter(({ isRemote }) => isRemote).length < REMOTE_TRIES ? CALLABLE : LOCAL_FIRST;
 }
 
-/** An ejection can last minutes. As in a half-open circuit breaker, single trial calls find out sooner that all calls can return to a cluster or a version. */
+/** As in a half-open circuit breaker, single trial calls find out sooner that all calls can return to a cluster or a version. */
 export class Trials {
   #calls = 0;
   #nextMs = 0;

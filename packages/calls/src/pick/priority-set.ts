@@ -19,6 +19,8 @@ export const PRIORITIES = [
   'remote and draining and critical',
   'failing',
   'remote and failing',
+  // No call goes to these. Clients that connect by themselves cannot wait for a confirmation, and so get them if nothing else is left.
+  'unconfirmed',
 ] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
@@ -102,7 +104,7 @@ export class PrioritySet {
   add(target: Target, nowMs: number): void {
     const { instance } = target;
     if (explainExclusion(instance) !== undefined) return;
-    const isUp = instance.status === 'up';
+    const isUp = countsAsUp(instance);
     const untilMs = isUp && target.isEjected(nowMs) ? target.ejection.untilMs : 0;
     const side = target.isRemote ? this.#remote : this.#local;
     const member: Member = { target, instance, side, untilMs, priority: getPriority(instance) };
@@ -124,7 +126,7 @@ export class PrioritySet {
     this.#members.delete(target);
     const { side } = member;
     side.size--;
-    if (member.instance.status === 'up') side.up--;
+    if (countsAsUp(member.instance)) side.up--;
     if (member.untilMs > 0) {
       const index = this.#findEjected(member);
       side.ejected.splice(index, 1);
@@ -176,7 +178,10 @@ export class PrioritySet {
   }
 }
 
+const countsAsUp = ({ status, unconfirmed }: Instance): boolean => status === 'up' && !unconfirmed;
+
 export function getPriority(instance: Instance): Priority {
+  if (instance.unconfirmed) return 'unconfirmed';
   const state = getState(instance);
   if (instance.cluster !== undefined) return state === 'serving' ? 'remote' : `remote and ${state}`;
   return state === 'serving' && instance.suspect && !instance.trusted ? 'suspect' : state;

@@ -3,6 +3,7 @@ import { instanceIdentity, isServing, REGISTRATION_TTL_MS, type Revoked } from '
 import { Listeners, type Off } from '@muster/contract/client';
 import type { Probe, ProbeResult } from './probe.ts';
 import { type Change, type Instance, isRevoked, type Source } from './source.ts';
+import { type Confirm, getLeaseMs, Standing, toConfirmedName } from './standing.ts';
 
 /** A retained instance is probed about this often. */
 export const PROBE_INTERVAL_MS = 15_000;
@@ -16,6 +17,11 @@ type RetainingSourceOptions = {
   readonly prng: Chance;
   /** Without a probe, nothing is retained. */
   readonly probe: Probe | undefined;
+  readonly confirm: Confirm;
+  /** The namespace of the service. Default: `default`. */
+  readonly namespace?: string | undefined;
+  /** Whether the present change of the source comes from a store that was wiped or restored, so that no lease has run out. */
+  readonly isStoreReplaced?: (() => boolean) | undefined;
   /** Opens the whole service if the source has a filter, because an instance may come back outside the filter. */
   readonly unfiltered?: (() => Promise<Source>) | undefined;
 };
@@ -25,14 +31,18 @@ type Retained = {
   instance: Instance;
   /** The number of unanswered probes in a row. It starts just below the limit, so the instance is dropped if its first probe is unanswered. */
   missed: number;
+  /** Whether the program at the instance's address counts as the instance. */
+  readonly standing: Standing;
+  /** Whether its standing is valid and its last probe was accepted. */
+  isAnswering: boolean;
   /** Cancels the running probe, or the wait for the next probe. */
   cancel: Off;
 };
 
 /**
- * Adds the expired instances whose servers still run to the source of one service. An expiry shows only that an instance has lost
- * contact with the registry. While such suspects outnumber the registered instances, the registry is more likely wrong than the
- * suspects are, so they are trusted. Envoy likewise keeps a host that has left service discovery while its health check passes. Remote
+ * Adds the expired instances that still run to the source of one service. An expiry shows only that an instance has lost contact with
+ * the registry. `Standing` says whether it is still that instance which has the address, and probes say whether it answers. While such
+ * suspects outnumber the registered instances, the registry is more likely wrong than the suspects are, so they are trusted. Remote
  * instances are never retained: they do not expire, and their URLs may be shared or in another network.
  */
 export class RetainingSource implements Source {
@@ -47,7 +57,7 @@ export class RetainingSource implements Source {
   readonly #registered = new Map<string, Instance>();
   readonly #registeredAt = new Map<string | undefined, number>();
   #serving = 0;
-  /** The retained instances by URL, their URLs by identity, and the number of retained instances whose last probe was accepted. */
+  /** The retained instances by URL, their URLs by identity, and the number of retained instances that are answering. */
   readonly #retained = new Map<string, Retained>();
   readonly #urls = new Map<string, string>();
   #answering = 0;
@@ -75,7 +85,12 @@ export class RetainingSource implements Source {
   }
 
   get suspects(): readonly Instance[] {
-    return Array.from(this.#retained.values(), ({ instance }) => instance);
+    return [...this.#retained.values()].filter(isListed).map(({ instance }) => instance);
+  }
+
+  /** Whether no instance is retained, not even one whose confirmation is overdue. */
+  get isIdle(): boolean {
+    return this.#retained.size === 0;
   }
 
   /** Whether the suspects that answer get their usual share. */
@@ -100,9 +115,9 @@ export class RetainingSource implements Source {
     this.#publish();
   }
 
-  /** Retains an instance that is missing from the source, if it was serving. */
-  retain(instance: Instance): void {
-    this.#retain(instance);
+  /** Retains an instance that is missing from the source, if it was serving. Once `leaseLeftMs` have passed, the instance must confirm. */
+  retain(instance: Instance, leaseLeftMs = 0): void {
+    this.#retain(instance, leaseLeftMs);
     this.#publish();
   }
 
@@ -110,7 +125,7 @@ export class RetainingSource implements Source {
   close(): Promise<void> {
     this.#off();
     this.suspectsChanged.clear();
-    for (const { cancel } of this.#retained.values()) cancel();
+    for (const retained of this.#retained.values()) stop(retained);
     if (this.#report) this.#options.clock.cancel(this.#report);
     this.#closeUnfiltered();
     return this.#source.close();
@@ -125,9 +140,10 @@ export class RetainingSource implements Source {
     }
 
     if (removed.length > 1) this.#noteSharersAmong(removed);
+    const isStoreReplaced = this.#options.isStoreReplaced?.();
     for (const { instance, reason } of removed) {
       if (reason === 'deregistered') this.#vacate(instance);
-      else if (reason === 'expired') this.#retain(instance);
+      else if (reason === 'expired') this.#retain(instance, isStoreReplaced ? getLeaseMs(instance) : 0);
     }
     for (const { url = '', cluster } of written) if (cluster === undefined) this.#vacant.delete(url);
 
@@ -169,9 +185,9 @@ export class RetainingSource implements Source {
     this.#dropAt(url);
   }
 
-  #retain({ trusted: _, ...instance }: Instance): void {
+  #retain(instance: Instance, leaseLeftMs: number): void {
     const { url } = instance;
-    const { probe } = this.#options;
+    const { clock, probe, confirm, namespace } = this.#options;
     const identity = instanceIdentity(instance);
     if (!probe || url === undefined || !isServing(instance) || instance.cluster !== undefined) return;
 
@@ -183,12 +199,34 @@ export class RetainingSource implements Source {
     if ((this.#vacant.get(url) ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs()) return;
 
     this.#dropLike(instance);
-    const suspect: Instance = { ...instance, suspect: true };
-    const retained: Retained = { instance: suspect, missed: PROBES_MISSED_MAX - 1, cancel() {} };
+    const name = toConfirmedName(namespace, instance.service, instance.id);
+    const standing = new Standing({
+      clock,
+      leaseLeftMs,
+      ask: (report) => confirm(url, name, report),
+      onChange: () => this.#onStanding(url, retained),
+    });
+    const retained: Retained = {
+      instance: toSuspect(instance, standing, false),
+      missed: PROBES_MISSED_MAX - 1,
+      standing,
+      isAnswering: false,
+      cancel() {},
+    };
     this.#retained.set(url, retained);
     this.#urls.set(identity, url);
     this.#touched.set(identity, instance);
     this.#probe(probe, url, retained);
+  }
+
+  #onStanding(url: string, retained: Retained): void {
+    if (retained.standing.state === 'denied') this.#dropAt(url);
+    else {
+      this.#updateAnswering(retained);
+      this.#touch(retained);
+      this.#reportSoon();
+    }
+    this.#publish();
   }
 
   /** Instances that expire in one change, as all do at a wipe, cannot find each other among the registered ones. */
@@ -243,7 +281,8 @@ export class RetainingSource implements Source {
       const missed = countMissed(result, retained.missed);
       if (result === 'refused' || missed >= PROBES_MISSED_MAX) this.#dropAt(url);
       else {
-        this.#setMissed(retained, missed);
+        retained.missed = missed;
+        this.#updateAnswering(retained);
         // All callers saw the expiry at the same moment, and must not keep probing in step.
         const timer = clock.schedule(PROBE_INTERVAL_MS * (0.5 + prng.float()), () =>
           this.#probe(probe, url, retained),
@@ -259,19 +298,25 @@ export class RetainingSource implements Source {
     });
   }
 
-  #setMissed(retained: Retained, missed: number): void {
-    const gained = Number(missed === 0) - Number(retained.missed === 0);
-    retained.missed = missed;
+  #updateAnswering(retained: Retained): void {
+    const isAnswering = retained.missed === 0 && retained.standing.state === 'valid';
+    const gained = Number(isAnswering) - Number(retained.isAnswering);
+    retained.isAnswering = isAnswering;
     this.#answering += gained;
     this.#updateTrust(retained);
     if (gained !== 0) this.#reportSoon();
   }
 
   #updateTrust(retained: Retained): void {
-    const { trusted = false, ...instance } = retained.instance;
-    if (trusted === (this.#isTrusting && retained.missed === 0)) return;
-    retained.instance = trusted ? instance : { ...instance, trusted: true };
-    this.#touched.set(instanceIdentity(instance), instance);
+    const { trusted = false } = retained.instance;
+    if (trusted !== (this.#isTrusting && retained.isAnswering)) this.#touch(retained);
+  }
+
+  /** Brings the marks of a suspect up to date, and includes it in the next change. */
+  #touch(retained: Retained): void {
+    const { instance, standing, isAnswering } = retained;
+    retained.instance = toSuspect(instance, standing, this.#isTrusting && isAnswering);
+    this.#touched.set(instanceIdentity(instance), retained.instance);
   }
 
   #dropLike(instance: Instance): void {
@@ -283,8 +328,8 @@ export class RetainingSource implements Source {
     const retained = this.#retained.get(url);
     if (!retained) return;
     const identity = instanceIdentity(retained.instance);
-    retained.cancel();
-    if (retained.missed === 0) this.#answering--;
+    stop(retained);
+    if (retained.isAnswering) this.#answering--;
     this.#retained.delete(url);
     this.#urls.delete(identity);
     this.#touched.set(identity, retained.instance);
@@ -303,8 +348,8 @@ export class RetainingSource implements Source {
     const changed: Change['changed'][number][] = [];
     const removed: Change['removed'][number][] = [];
     for (const [identity, instance] of this.#touched) {
-      const after =
-        this.#registered.get(identity) ?? this.#retained.get(this.#urls.get(identity) ?? '')?.instance;
+      const retained = this.#retained.get(this.#urls.get(identity) ?? '');
+      const after = this.#registered.get(identity) ?? (retained && isListed(retained) && retained.instance);
       if (after) changed.push({ after });
       else removed.push({ instance, reason: 'deregistered' });
     }
@@ -325,6 +370,22 @@ export class RetainingSource implements Source {
     void this.#unfiltered?.then((whole) => whole?.close());
     this.#unfiltered = undefined;
   }
+}
+
+const isListed = ({ standing }: Retained): boolean => standing.state !== 'overdue';
+
+function stop({ standing, cancel }: Retained): void {
+  standing.close();
+  cancel();
+}
+
+function toSuspect(
+  { trusted: _, unconfirmed: __, ...instance }: Instance,
+  { state }: Standing,
+  isTrusted: boolean,
+): Instance {
+  if (state !== 'valid') return { ...instance, suspect: true, unconfirmed: true };
+  return { ...instance, suspect: true, ...(isTrusted && { trusted: true }) };
 }
 
 /** Returns `Retained.missed` after a probe. */

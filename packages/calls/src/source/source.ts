@@ -3,15 +3,20 @@ import type { Off } from '@muster/contract/client';
 
 /**
  * An instance to choose from. It is `suspect` if its registration has expired although it may still run. A suspect that is `trusted`
- * gets its usual share of calls, and any other suspect is a last resort.
+ * gets its usual share of calls, and any other suspect is a last resort. An `unconfirmed` suspect gets no call, because another
+ * program may have its address. Calls wait a moment for its confirmation.
  */
-export type Instance = RegisteredInstance & { readonly suspect?: true; readonly trusted?: true };
+export type Instance = RegisteredInstance & {
+  readonly suspect?: true;
+  readonly trusted?: true;
+  readonly unconfirmed?: true;
+};
 
 /** Applying each change to `all` gives the new `all`. An instance counts the same whether it is `added` or `changed`. */
 export type Change = {
   readonly added: readonly Instance[];
   readonly changed: readonly { readonly after: Instance }[];
-  /** A `RetainingSource` keeps the instances that have `expired` but still accept connections. */
+  /** A `RetainingSource` keeps the instances that have `expired` but confirm that they still run. */
   readonly removed: readonly {
     readonly instance: Instance;
     readonly reason: 'deregistered' | 'expired' | 'filtered';

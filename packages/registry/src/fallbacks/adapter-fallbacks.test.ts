@@ -31,6 +31,8 @@ async function setup({ isRemote = false } = {}) {
   const [writer, registry] = [new Registry(context), new Registry({ ...context, api })];
   const world = {
     dead: new Set<string>(),
+    /** The URLs at which another program listens. */
+    taken: new Set<string>(),
     probed: [] as string[],
     hosts: new Map<string, readonly string[] | undefined>(),
     lookups: 0,
@@ -40,6 +42,10 @@ async function setup({ isRemote = false } = {}) {
     probe(url, done) {
       world.probed.push(url);
       const timer = clock.schedule(5, () => done(world.dead.has(url) ? 'refused' : 'accepted'));
+      return () => clock.cancel(timer);
+    },
+    confirm(url, _name, report) {
+      const timer = clock.schedule(5, () => report(!world.dead.has(url) && !world.taken.has(url)));
       return () => clock.cancel(timer);
     },
     async resolve(host) {
@@ -146,6 +152,15 @@ test('a service that was never asked for has its expired instances, but none tha
   await withUsers(cluster, []);
   await cluster.run(11_000);
   assert.equal(await codeOf(read()), 'USER_EMPTY');
+});
+
+test('an expired instance goes when the program at its address does not confirm it', async () => {
+  const { world, register, expire, shownAfter } = await setup();
+  for (const [i, id] of ['a', 'b'].entries()) await register(id, i + 1);
+  world.taken.add('http://10.0.0.1:2');
+  await expire('a', 'b');
+  assert.equal(await shownAfter(1500), 'a?');
+  assert.equal(await shownAfter(60_000), 'a?');
 });
 
 test('an expired instance goes when another service has registered at its address', async () => {

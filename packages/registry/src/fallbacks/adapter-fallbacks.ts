@@ -4,7 +4,7 @@
  */
 import { getScheduler } from '@muster/admission';
 import { type Steps, waitAtMost } from '@muster/base';
-import type { Instance, Probe } from '@muster/calls/retaining';
+import type { Confirm, Instance, Probe } from '@muster/calls/retaining';
 import { hostAndPort } from '@muster/contract';
 import type { Overlay, OverlayProvider, Sources } from '../cache/overlay.ts';
 import { type ServiceState, Snapshot } from '../catalog/snapshot.ts';
@@ -15,11 +15,13 @@ import type { Credentials } from '../store/login.ts';
 import { ExpiredInstances } from './expired-instances.ts';
 import { HostNames, RESOLVE_MS, type Resolve } from './host-names.ts';
 
-/** Both functions must keep to the networks that the operator has allowed. */
-export type Network = { readonly probe: Probe; readonly resolve: Resolve };
+/** These functions must keep to the networks that the operator has allowed. */
+export type Network = { readonly probe: Probe; readonly confirm?: Confirm; readonly resolve: Resolve };
 
 type Options = {
   readonly probe: Probe;
+  /** Without it, no expired instance is confirmed. */
+  readonly confirm?: Confirm | undefined;
   /** Without it, host names stay as they are. */
   readonly resolve?: Resolve | undefined;
   /** A stand-alone gateway needs these if the cluster has users. */
@@ -33,6 +35,12 @@ const STEP_INSTANCES = 256;
 const SUSPECT_BYTES = 512;
 const NEEDS_NO_LOOKUP = /^(?:[\d.]+|localhost)$|:/;
 
+const neverConfirm: Confirm = (_url, _name, report) => {
+  let isHungUp = false;
+  queueMicrotask(() => isHungUp || report(false));
+  return () => void (isHungUp = true);
+};
+
 /** Works from its construction until `close`. Give it to `ServiceCache.useOverlays`. */
 export class AdapterFallbacks implements OverlayProvider {
   readonly context: RegistryContext;
@@ -41,11 +49,15 @@ export class AdapterFallbacks implements OverlayProvider {
   /** The listeners of each `<namespace>/<service>`. */
   readonly listeners = new Map<string, Set<() => void>>();
 
-  constructor(context: RegistryContext, sources: Sources, { probe, resolve, credentials }: Options) {
+  constructor(
+    context: RegistryContext,
+    sources: Sources,
+    { probe, confirm = neverConfirm, resolve, credentials }: Options,
+  ) {
     const session = new Session(context, credentials);
     this.context = context;
     this.hosts = resolve && new HostNames(resolve, context.clock);
-    this.expired = new ExpiredInstances(session, sources, probe, (ns, service) => {
+    this.expired = new ExpiredInstances(session, sources, { probe, confirm }, (ns, service) => {
       for (const name of [service, '*'])
         for (const listener of this.listeners.get(`${ns}/${name}`) ?? []) listener();
     });
@@ -211,7 +223,7 @@ function mergeState(
       return {
         value,
         bytes: SUSPECT_BYTES,
-        checksum: (2 * modRevision + Number(value.trusted ?? 0)) | 0,
+        checksum: (4 * modRevision + (value.unconfirmed ? 2 : Number(value.trusted ?? 0))) | 0,
         modRevision,
       };
     });

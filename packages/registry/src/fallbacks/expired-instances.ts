@@ -6,6 +6,7 @@ import { getScheduler } from '@muster/admission';
 import { EMPTY_BYTES, repeat, type Steps, sleep, toSpan, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Change,
+  type Confirm,
   type Instance,
   isSuccessor,
   PROBE_INTERVAL_MS,
@@ -42,6 +43,9 @@ type Followed = {
   published: readonly Instance[];
 };
 
+/** The ways to learn whether an expired instance answers, and whether it is still that instance. */
+type Checks = { readonly probe: Probe; readonly confirm: Confirm };
+
 type InstanceEvent = { readonly ns: string; readonly service: string; readonly event: Event };
 
 const SUSPECTS_MAX = 100_000;
@@ -54,7 +58,7 @@ export class ExpiredInstances {
   readonly #session: Session;
   readonly #catalog: Catalog;
   readonly #routing: RoutingTable;
-  readonly #probe: Probe;
+  readonly #checks: Checks;
   readonly #reflector: Reflector;
   readonly #closed = new AbortController();
   readonly #onChange: (ns: string, service: string) => void;
@@ -69,13 +73,13 @@ export class ExpiredInstances {
   constructor(
     session: Session,
     { catalog, routing }: Sources,
-    probe: Probe,
+    checks: Checks,
     onChange: (ns: string, service: string) => void,
   ) {
     this.#session = session;
     this.#catalog = catalog;
     this.#routing = routing;
-    this.#probe = probe;
+    this.#checks = checks;
     this.#onChange = onChange;
     this.#reflector = new Reflector(session, {
       request: { ...toSpan(REGISTRY_PREFIX), prevKv: true },
@@ -207,7 +211,7 @@ export class ExpiredInstances {
       const check = () => void this.#dropIfTaken(followed, url);
       check();
       const stopChecks = repeat(clock, PROBE_INTERVAL_MS, check);
-      const cancel = this.#probe(url, (result) => {
+      const cancel = this.#checks.probe(url, (result) => {
         stopChecks();
         done(result);
       });
@@ -216,7 +220,7 @@ export class ExpiredInstances {
         cancel();
       };
     };
-    const retaining = new RetainingSource(source, { clock, prng, probe });
+    const retaining = new RetainingSource(source, { ...this.#checks, clock, prng, probe, namespace: ns });
     applyRevoked();
     const followed: Followed = { ns, service, retaining, emit, published: [] };
     retaining.suspectsChanged.add(() => void this.#announce(followed));
@@ -241,7 +245,7 @@ export class ExpiredInstances {
     const services = this.#followed.get(ns);
     if (services?.get(service) !== followed) return;
     const { suspects } = retaining;
-    if (suspects.length === 0) {
+    if (retaining.isIdle) {
       void retaining.close();
       services.delete(service);
       if (services.size === 0) this.#followed.delete(ns);
@@ -255,7 +259,8 @@ export class ExpiredInstances {
   /** Consul's clients notice a change only by a higher revision, so the result of a probe is published after a write. */
   async #announce(probed: Followed): Promise<void> {
     const { api, clock } = this.#session.context;
-    if (!isSameList(probed.retaining.suspects, probed.published)) this.#probed.add(probed);
+    const { retaining, published } = probed;
+    if (retaining.isIdle || !isSameList(retaining.suspects, published)) this.#probed.add(probed);
     if (this.#isAnnouncing) return;
     this.#isAnnouncing = true;
     while (this.#probed.size > 0 && !this.#closed.signal.aborted) {

@@ -1,6 +1,7 @@
 /** A caller starts while the registry is down. */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import type { Server } from 'node:http';
 import { dirname, join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { connect } from '@muster/sdk';
@@ -8,7 +9,7 @@ import { z } from 'zod';
 import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { stressTest } from '../../../support/stress.ts';
 import { until } from '../../../support/until.ts';
-import { count, keysOf, portOf, rig } from './rig.ts';
+import { count, keysOf, portOf, rig, vanish } from './rig.ts';
 
 const ORDERS = 'http://orders.muster/';
 
@@ -96,7 +97,7 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
     },
   );
 
-  stressTest('saved instances that have expired meanwhile are called while they answer', async (t) => {
+  stressTest('saved instances that have expired meanwhile get no calls without a confirmation', async (t) => {
     const { member, client, cacheFile } = await saved(t);
     await client().kv.delete('/muster/default/services/orders/a');
     await client().kv.delete('/muster/default/services/orders/b');
@@ -104,7 +105,24 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
     const view = await client({ cacheFile }).services.discover('orders');
     await member.start();
     await until(() => view.stale === false);
-    assert.deepEqual(keysOf(await count(200, () => view.fetch('/'), 10)), ['a', 'b']);
+    await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
+  });
+
+  test('a saved instance that had expired must confirm again, also while the registry is down', async (t) => {
+    const { member, client, instance, listen, relayed, cut } = await rig(t);
+    const [dead] = await Promise.all(['a', 'b'].map((id) => instance(id, { by: relayed, ttl: '2s' })));
+    const cacheFile = join(temporaryDirectory('cache'), 'muster.json');
+    const earlier = client({ cacheFile });
+    await earlier.fetch(ORDERS);
+    cut();
+    await until(() => readFileSync(cacheFile, 'utf8').match(/"trusted"/g)?.length === 2);
+    await earlier.close();
+
+    await member.stop('SIGKILL');
+    await vanish(dead?.server as Server);
+    await listen((_, response) => response.end('a stranger'), dead?.port);
+    const muster = client({ cacheFile });
+    assert.deepEqual(await count(50, () => muster.fetch(ORDERS), 5), { b: 50 });
   });
 
   stressTest(

@@ -1,12 +1,16 @@
 /** Instances lose the registry, but their callers do not. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import type { RequestListener } from 'node:http';
 import { createServer } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
 import type { DiscoverOptions, ServiceView } from '@muster/sdk';
+import { temporaryDirectory } from '../../../support/at-exit.ts';
+import { MUSTERD } from '../../../support/programs.ts';
 import { sampleCases, stressTest } from '../../../support/stress.ts';
 import { until } from '../../../support/until.ts';
-import { count, keysOf, kill, portOf, rig } from './rig.ts';
+import { count, keysOf, kill, portOf, rig, vanish } from './rig.ts';
 
 const untilKept = (view: ServiceView, size: number) =>
   until(() => view.explain().instances.filter(({ why }) => /kept as a suspect/.test(why)).length === size);
@@ -99,6 +103,63 @@ describe('when instances expire but keep serving', { concurrency: 4 }, () => {
       await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
     });
   }
+});
+
+describe("a stranger at an expired instance's port gets no call", { concurrency: true }, () => {
+  const answerAsStranger: RequestListener = (_, response) => response.end('a stranger');
+
+  test('if it has come before the expiry', async (t) => {
+    const { rest, listen, client } = await rig(t);
+    const view = await client().services.discover('orders');
+    const expired = new Promise((resolve) => view.on('change', ({ removed }) => removed[0] && resolve(0)));
+    await rest('PUT', 'a', { url: `http://127.0.0.1:${portOf(await listen(answerAsStranger))}`, ttl: 2 });
+    await expired;
+    await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
+    assert.throws(() => view.pick(), { code: 'NO_INSTANCE' });
+  });
+
+  test('if it comes while the instance is kept', async (t) => {
+    const { view, instances, listen } = await cutOff(t, 2, 2);
+    const { server, port } = instances[0] ?? assert.fail();
+    await untilKept(view, 2);
+    await vanish(server);
+    await listen(answerAsStranger, port);
+    await untilKept(view, 1);
+    assert.deepEqual(await count(50, () => view.fetch('/'), 5), { i1: 50 });
+  });
+
+  test('if the registry was wiped, once the lease would have ended', async (t) => {
+    const { rest, listen, client, member, startEmpty } = await rig(t);
+    const view = await client().services.discover('orders');
+    await rest('PUT', 'a', { url: `http://127.0.0.1:${portOf(await listen(answerAsStranger))}`, ttl: 3 });
+    await until(() => view.all.length === 1);
+    await member.stop('SIGKILL');
+    await startEmpty();
+    await until(() => view.explain().instances.length === 0);
+  });
+});
+
+test('a program under `musterd run` keeps its calls without the registry, until it ends', async (t) => {
+  const { client, relayUrl, cut } = await rig(t);
+  const program = `require('node:http').createServer((_, response) => response.end(String(process.pid))).listen(process.env.PORT, '127.0.0.1')`;
+  const args = [MUSTERD, 'run', '--name=orders', '--ttl=2s', '--', process.execPath, '-e', program];
+  const env = { ...process.env, MUSTER_ENDPOINTS: relayUrl };
+  const run = spawn(process.execPath, args, { env, cwd: temporaryDirectory('run'), stdio: 'ignore' });
+  t.after(() => run.kill('SIGKILL'));
+  const view = await client().services.discover('orders');
+  await until(() => view.instances.length === 1);
+  const pid = await (await view.fetch('/')).text();
+
+  cut();
+  await until(async () => {
+    assert.equal(await (await view.fetch('/')).text(), pid);
+    return view.all.length === 0;
+  });
+  await untilKept(view, 1);
+  assert.deepEqual(await count(20, () => view.fetch('/')), { [pid]: 20 });
+
+  process.kill(Number(pid), 'SIGKILL');
+  await untilKept(view, 0);
 });
 
 test('calls go on when the registry comes back empty', async (t) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { createServer, type RequestListener, type Server } from 'node:http';
+import { createServer, type RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { TestContext } from 'node:test';
 import { Prng } from '@muster/base';
@@ -14,6 +14,13 @@ export const portOf = (server: { address(): unknown }) => (server.address() as A
 
 export function kill(server: Server): void {
   server.close().closeAllConnections();
+}
+
+/** Frees a server's port as the end of its process would, without the drain that `close` begins. */
+export async function vanish(server: Server): Promise<void> {
+  const closed = once(server, 'close');
+  Server.prototype.close.call(server).closeAllConnections();
+  await closed;
 }
 
 /** Makes calls, and counts their bodies, statuses from 400 on, and errors. */
@@ -67,6 +74,7 @@ export async function rig(t: TestContext) {
     client,
     listen,
     relayed,
+    relayUrl: relay.url,
     async instance(id: string, { by = direct, answer, at, ...more }: More = {}) {
       const server = await listen(answer ?? ((_, response) => response.end(id)), at);
       const options = { name: 'orders', id, server, shutdown: false, ...more } as const;

@@ -1,6 +1,6 @@
 /** The instances of `orders`, and what happens to them. */
 import type { Clock, Prng } from '@muster/base';
-import { type Behaviour, FAULTS, type Fault, type Server, type SimNetwork } from './network.ts';
+import { type Behaviour, FAULTS, type Fault, type Server, type SimNetwork, STRANGER } from './network.ts';
 import type { SimRegistry } from './registry.ts';
 import { type Declared, registerStarter } from './starter.ts';
 
@@ -184,6 +184,25 @@ export class Fleet {
     } else instance.state = 'ended';
   }
 
+  /** Kills some instances, which may have expired by then, and gives their ports to programs that accept any request. */
+  admitStrangers(): void {
+    const { clock, prng, network, note } = this.#parts;
+    for (const instance of this.instances.filter(({ state }) => state === 'up' && prng.chance(0.6))) {
+      const takePort = () => {
+        if (instance.state !== 'up') return;
+        this.end(instance, 'dies');
+        note(`a stranger listens at ${instance.url}`);
+        network.ports.set(instance.url, this.#server(STRANGER, 's'));
+      };
+      if (prng.chance(0.5)) this.#link(instance, false);
+      clock.schedule(prng.pick([0, 3_000, 40_000]), takePort);
+    }
+  }
+
+  get ttlMs(): number {
+    return this.#ttl * 1000;
+  }
+
   #repeatBad(fault: Fault): void {
     const { clock, prng, note, sendBad } = this.#parts;
     const [count, everyMs] = [prng.int(5, 60), prng.pick([0, 5, 100, 500])];
@@ -201,6 +220,9 @@ export class Fleet {
       behaviour: 'healthy',
       requests: 0,
       resets: new Set(),
+      confirms: service !== STRANGER,
+      questions: new Set(),
+      unanswered: [],
     };
   }
 
@@ -233,6 +255,7 @@ export class Fleet {
     this.#parts.note(`${instance.id} is ${behaviour}`);
     instance.behaviour = behaviour;
     instance.changedAtMs = this.#parts.clock.nowMs();
+    for (const answer of instance.unanswered.splice(0)) answer();
   }
 
   #flap(instance: SimInstance, times: number): void {
@@ -253,6 +276,8 @@ export class Fleet {
     if (!instance.isLinked) return this.end(instance, 'dies');
     note(`${instance.id} drains`);
     instance.state = 'draining';
+    instance.confirms = false;
+    for (const hangUp of instance.questions) hangUp();
     this.#put(instance, 'draining');
     clock.schedule(DRAIN_MS, () => {
       instance.state = 'ended';
@@ -268,7 +293,7 @@ export class Fleet {
     if (how === 'vanishes') return void network.ports.set(instance.url, 'vanished');
     if (this.#forwardMs) network.ports.set(instance.url, { closesAfterMs: this.#forwardMs });
     else network.ports.delete(instance.url);
-    for (const reset of [...instance.resets]) reset();
+    for (const reset of [...instance.resets, ...instance.questions]) reset();
   }
 
   /** Kills the instance, and gives its port to another service or to a new instance. */

@@ -6,8 +6,9 @@ import {
   type OpenProbeConnection,
   qualifyName,
   SERVICE_HEADER,
+  toConfirmedName,
 } from '@muster/calls';
-import { createProbe, type Dial, type Probe } from '@muster/calls/retaining';
+import { type Confirm, createProbe, type Dial, type Probe } from '@muster/calls/retaining';
 import type { Dispatcher } from 'undici';
 import { isMisdirected } from '../../../../packages/sdk/src/node/registration/misdirected.ts';
 
@@ -19,6 +20,9 @@ export const FAULTS = ['failing', 'hung', 'reset'] as const;
 export type Fault = (typeof FAULTS)[number];
 export const readFault = (path: string) => FAULTS.find((fault) => path.endsWith(fault));
 
+/** The service of a program that is not registered, and accepts any request. */
+export const STRANGER = 'stranger';
+
 export type Server = {
   readonly service: string;
   readonly id: string;
@@ -29,6 +33,12 @@ export type Server = {
   requests: number;
   /** Each function breaks the connection of one request in flight. */
   readonly resets: Set<() => void>;
+  /** Whether it confirms its name when it is asked. A program that knows nothing of Muster does not. */
+  confirms: boolean;
+  /** Each function breaks a connection on which it was asked for that. */
+  readonly questions: Set<() => void>;
+  /** Each function answers a question that came while it hung. */
+  readonly unanswered: (() => void)[];
 };
 
 /** A port that accepts connections for a dead server, and closes each when it has found that out. */
@@ -76,6 +86,29 @@ export class SimNetwork {
       else report(waitMs, 'open');
     });
     return () => (isCancelled = true);
+  };
+
+  /** A server that hangs answers when it has recovered. */
+  readonly confirm: Confirm = (url, name, report) => {
+    let isOver = false;
+    const fail = () => {
+      if (!isOver) report(false);
+      isOver = true;
+    };
+    const answer = (server: Server) => {
+      if (isOver) return;
+      if (server.behaviour === 'hung') server.unanswered.push(() => answer(server));
+      else if (server.confirms && toConfirmedName(undefined, server.service, server.id) === name)
+        report(true);
+      else fail();
+    };
+    this.#connect(url, (found) => {
+      if (typeof found !== 'object') return fail();
+      if ('closesAfterMs' in found) return void this.#clock.schedule(found.closesAfterMs, fail);
+      found.questions.add(fail);
+      answer(found);
+    });
+    return () => (isOver = true);
   };
 
   readonly openPool = (origin: string) => ({
@@ -145,7 +178,7 @@ export class SimNetwork {
       this.#onRequest(server, options.path, origin);
       return void this.#clock.schedule(server.closesAfterMs, reset);
     }
-    if (isForAnother(origin, server, options))
+    if (server.service !== STRANGER && isForAnother(origin, server, options))
       return void respond(1, MISDIRECTED, [SERVICE_HEADER, 'unknown']);
     server.resets.add(reset);
     this.#onRequest(server, options.path, origin);

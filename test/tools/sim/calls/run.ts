@@ -10,6 +10,7 @@ import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
 import { CONSECUTIVE_FAILURES } from '../../../../packages/calls/src/pick/outlier-detection.ts';
 import { SILENT_LOGGER } from '../../../../packages/sdk/src/core/events.ts';
 import { BURST_PAUSE_MS, SUBSCRIBE_BACKOFF } from '../../../../packages/sdk/src/core/limits.ts';
+import { watchStore } from '../../../../packages/sdk/src/node/discovery/cached-view.ts';
 import { MemberCheck } from '../../../../packages/sdk/src/node/discovery/member-check.ts';
 import {
   createWithdrawalTest,
@@ -21,7 +22,7 @@ import { Connection } from '../../../../packages/sdk/src/transport/connection.ts
 import { Endpoints } from '../../../../packages/sdk/src/transport/endpoints.ts';
 import { runCanarySeed } from './canaries.ts';
 import { Fleet, SERVICE, type SimInstance } from './fleet.ts';
-import { type Fault, type Forwarder, readFault, type Server, SimNetwork } from './network.ts';
+import { type Fault, type Forwarder, readFault, type Server, SimNetwork, STRANGER } from './network.ts';
 import { MEMBERS, SimRegistry } from './registry.ts';
 import { runSceneSeed, type SceneInvariant } from './scenes.ts';
 
@@ -34,6 +35,7 @@ import { runSceneSeed, type SceneInvariant } from './scenes.ts';
  * - `unready`: a call went to an instance that had never been ready.
  * - `outdated`: a call failed without reaching any instance, although a member that the caller could reach listed a healthy one.
  * - `expired`: a call went to the forwarder of an instance that was dead and had expired.
+ * - `stranger`: a call went to an unregistered program at the port of an instance whose lease had ended.
  * - `crashes`: one request ended three instances.
  * - `blamed`: an instance that had always been healthy was ejected for requests that fail everywhere.
  * - `revoked`: a call went to an instance after the caller was told that its login is revoked.
@@ -50,6 +52,7 @@ export type Invariant =
   | 'unready'
   | 'outdated'
   | 'expired'
+  | 'stranger'
   | 'crashes'
   | 'blamed'
   | 'revoked'
@@ -69,6 +72,8 @@ export const SCENE_EVERY = 20;
 const CANARY_EVERY = 4;
 /** One seed in so many also has revoked and refused logins. */
 const LOGINS_EVERY = 3;
+/** In one seed in so many, strangers take the ports of instances. */
+const STRANGERS_EVERY = 7;
 const RUN_MS = 120_000;
 const STEP_MS = 250;
 /** This is shorter than the SDK's timeout for connecting. */
@@ -87,6 +92,8 @@ const COMPARISON_MS = 2_000;
 const NEWS = { listedMs: 1_100, reconnectMs: 20_000 } as const;
 /** A probe has finished after `takesMs`, and the next begins within `pauseMs`. */
 const PROBE = { takesMs: 6_500, pauseMs: 22_500 } as const;
+/** A call reaches its server this long after the caller has chosen it, at the latest. */
+const CONNECT_MS = 2;
 
 type SimCall = {
   readonly method: 'GET' | 'POST';
@@ -121,6 +128,10 @@ class Run {
   readonly #deregistered = new Map<string, number>();
   /** The times at which the caller saw the instances at URLs expire. */
   readonly #expired = new Map<string | undefined, number>();
+  /** The times at which the leases of those instances ended. A wipe removes an instance before its lease ends. */
+  readonly #leaseEnds = new Map<string | undefined, number>();
+  /** The store of the view's last change. */
+  #shownEpoch = '';
   /** The times of the recent calls to each instance while it was bad. */
   readonly #badCalls = new Map<string, number[]>();
   /** The times at which the caller compared a failing instance with one that hung. */
@@ -179,8 +190,9 @@ class Run {
     const check = new MemberCheck(connection, clock);
     const live = new LiveServiceView(SERVICE, { calls: true }, { ...common, connection });
     const view = new PermittedView(live, createWithdrawalTest(connection));
-    const { openPool, openProbeConnection, probe } = network;
-    this.#source = new RetainingSource(view, { clock, prng, probe });
+    const { openPool, openProbeConnection, probe, confirm } = network;
+    const isStoreReplaced = watchStore(view);
+    this.#source = new RetainingSource(view, { clock, prng, probe, confirm, isStoreReplaced });
     const refresh = (done: () => void) => !isCatchingUp(view) && check.run('key', done);
     this.#service = new ServicePool(SERVICE, this.#source, {
       clock,
@@ -198,13 +210,14 @@ class Run {
     view.on('change', (diff) => this.#onChange(diff));
   }
 
-  async run(hasLoginFaults: boolean): Promise<void> {
+  async run(hasLoginFaults: boolean, hasStrangers: boolean): Promise<void> {
     const clock = this.#clock;
     for (let i = this.#prng.int(1, 6); i > 0; i--) this.#fleet.start();
     for (let i = this.#prng.int(1, 8); i > 0; i--)
       clock.schedule(this.#prng.int(100, RUN_MS * 0.7), () => this.#fleet.disturb());
     for (let i = hasLoginFaults ? this.#prng.int(1, 3) : 0; i > 0; i--)
       clock.schedule(this.#prng.int(100, RUN_MS * 0.7), () => this.#fleet.disturbLogins());
+    if (hasStrangers) clock.schedule(this.#prng.int(100, RUN_MS * 0.4), () => this.#fleet.admitStrangers());
     while (clock.nowMs() < RUN_MS && !this.violation) {
       // The registration of a slow starter runs on promises.
       for (let leftMs = this.#prng.exponential(1000 / this.#perSecond); leftMs > 0; leftMs -= STEP_MS) {
@@ -301,6 +314,15 @@ class Run {
       this.#fail('expired', `the forwarder at ${url} got a call`);
   }
 
+  /** While its registration lasts, nothing tells a dead instance from the stranger at its port. */
+  #onStranger(url: string): void {
+    const isListed = this.#view.all.some((instance) => instance.url === url);
+    const leaseEndMs = this.#leaseEnds.get(url) ?? Number.POSITIVE_INFINITY;
+    const endedAtMs = this.#fleet.instances.findLast((one) => one.url === url)?.endedAtMs as number;
+    if (!isListed && this.#clock.nowMs() > Math.max(leaseEndMs, endedAtMs) + CONNECT_MS)
+      this.#fail('stranger', `the stranger at ${url} got a call`);
+  }
+
   #kill(call: SimCall, instance: SimInstance): void {
     this.#note(`a request crashes ${instance.id}`);
     // The caller may take an instance at an inherited port for its dead predecessor.
@@ -317,6 +339,10 @@ class Run {
     if ('closesAfterMs' in server) {
       call.received++;
       return this.#onForwarded(call, url);
+    }
+    if (server.service === STRANGER) {
+      call.received++;
+      return this.#onStranger(url);
     }
     this.#checkLogins(call, server as SimInstance);
     if (server.behaviour === 'unready') this.#fail('unready', `${server.id} got ${path}`);
@@ -423,6 +449,8 @@ class Run {
   }
 
   #onChange({ added, changed, removed }: Diff): void {
+    const leaseLeftMs = this.#view.epoch === this.#shownEpoch ? 0 : this.#fleet.ttlMs;
+    this.#shownEpoch = this.#view.epoch;
     // A new registration may be a new process, which gets a fresh start.
     for (const { id, status, loginId, createRevision } of [...added, ...changed.map(({ after }) => after)]) {
       this.#badCalls.delete(id);
@@ -434,6 +462,7 @@ class Run {
       // A view reports no change if a wiped store has the same instance again, so only its removal shows the new registration.
       if (instance.createRevision !== this.#createRevisions.get(instance.id))
         this.#badCalls.delete(instance.id);
+      this.#leaseEnds.set(instance.url, this.#clock.nowMs() + leaseLeftMs);
       if (reason === 'deregistered') this.#deregistered.set(instance.id, this.#clock.nowMs());
       else if (reason === 'expired') this.#expired.set(instance.url, this.#clock.nowMs());
     }
@@ -454,7 +483,7 @@ const isHealthy = ({ state, behaviour }: SimInstance) => state === 'up' && behav
 
 export async function runCallsSeed(seed: number): Promise<Result> {
   const run = new Run(seed);
-  await run.run(seed % LOGINS_EVERY === 0);
+  await run.run(seed % LOGINS_EVERY === 0, seed % STRANGERS_EVERY === 0);
   if (!run.violation && seed % SCENE_EVERY === 0) return runSceneSeed(seed);
   if (!run.violation && seed % CANARY_EVERY === 1) return runCanarySeed(seed);
   return { calls: run.calls.length, violation: run.violation, timeline: run.timeline };

@@ -1,4 +1,5 @@
 import { onAbort, sleep } from '@muster/base';
+import { getLeaseMs } from '@muster/calls';
 import { instanceIdentity } from '@muster/contract';
 import { type MusterError, toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
@@ -15,6 +16,7 @@ import { nodeClock } from '../process/node-clock.ts';
 import type { CacheFile, Origin, Saved } from './cache-file.ts';
 import type { View, WithdrawalTest } from './permitted-view.ts';
 
+type Position = Pick<View, 'epoch' | 'revision'>;
 export type Discover = (name: string, options: DiscoverOptions) => Promise<View>;
 
 /** Returns a `discover` that starts from the file if the registry does not list the instances soon. */
@@ -66,8 +68,18 @@ export function withCache(
 }
 
 /** Whether the view shows the store that the instances were saved from, and not one that was wiped or restored since. */
-export const isSameStore = (view: Pick<View, 'epoch' | 'revision'>, { epoch, revision }: Origin): boolean =>
+export const isSameStore = (view: Position, { epoch, revision }: Position): boolean =>
   view.epoch === epoch && view.revision >= revision;
+
+/** Returns whether the view's present change comes from another store than the one that it showed before it became stale. */
+export function watchStore(view: Pick<View, 'epoch' | 'revision' | 'stale' | 'on'>): () => boolean {
+  const getPosition = () => ({ epoch: view.epoch, revision: view.revision });
+  let before = view.stale && getPosition();
+  view.on('stale', (stale) => {
+    before = stale && (before || getPosition());
+  });
+  return () => before && !isSameStore(view, before);
+}
 
 /** A wiped store and another cluster, such as that of staging, differ only in their addresses. */
 export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Origin): boolean =>
@@ -79,10 +91,17 @@ export function findMissing(view: View, saved: Saved): readonly Instance[] {
   return saved.instances.filter((instance) => !shown.has(instanceIdentity(instance)));
 }
 
+/** Returns what is left of the lease of a saved instance that a view lacks. Only a store that was replaced loses one before that ends. */
+export function findLeaseLeftMs(instance: Saved['instances'][number], saved: Saved, nowMs: number): number {
+  const isKnownToHaveEnded = instance.unconfirmed || (instance.suspect && !instance.permanent);
+  return isKnownToHaveEnded ? 0 : saved.savedAt + getLeaseMs(instance) - nowMs;
+}
+
 type ViewState = Omit<View, 'on' | 'close' | 'routingChanged'>;
 
 function toViewState(saved: Saved, filter: DiscoverOptions, path: string): ViewState {
-  const all = saved.instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
+  // The saved suspects must confirm again, so they are not listed as if they were registered.
+  const all = saved.instances.filter(({ suspect }) => !suspect);
   const instances = listToCall(all, filter);
   const stale = { since: new Date(saved.savedAt), cause: `the instances are those saved in ${path}` };
   const routing = new Map(saved.routing?.map((serviceRouting) => [serviceRouting.service, serviceRouting]));
@@ -186,12 +205,11 @@ class CachedView implements View {
     });
     // The registry does not say why an instance is gone. Newcomers suggest a deployment rather than an outage.
     const isReplaced = isSameStore(live, saved) && added.length > 0;
-    const removed = findMissing(live, saved).map((gone) => ({
-      instance: before.get(instanceIdentity(gone)) as Instance,
-      reason:
-        !this.#isOwnCluster || (isReplaced && !gone.suspect)
-          ? ('deregistered' as const)
-          : ('expired' as const),
+    const reason: Diff['removed'][number]['reason'] =
+      !this.#isOwnCluster || isReplaced ? 'deregistered' : 'expired';
+    const removed = findMissing(live, { ...saved, instances: this.all }).map((instance) => ({
+      instance,
+      reason,
     }));
     this.#shown = this.#live = live;
     live.on('change', (diff) => this.#changes.emit(diff));

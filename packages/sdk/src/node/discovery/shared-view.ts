@@ -12,7 +12,10 @@ import type { View } from './permitted-view.ts';
  */
 export class SharedView {
   readonly #services = new Map<string, ListSource>();
-  readonly view: Pick<View, 'all' | 'on' | 'stale' | 'routing' | 'refusal' | 'routingChanged'>;
+  readonly view: Pick<
+    View,
+    'all' | 'on' | 'stale' | 'epoch' | 'revision' | 'routing' | 'refusal' | 'routingChanged'
+  >;
 
   constructor(view: SharedView['view']) {
     this.view = view;

@@ -27,7 +27,16 @@ import { suppressed } from '../process/trace-context.ts';
 import { validate } from '../registration/validation.ts';
 import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
-import { type Discover, findMissing, isSameCluster, isSameStore, withCache } from './cached-view.ts';
+import {
+  type Discover,
+  findLeaseLeftMs,
+  findMissing,
+  isSameCluster,
+  isSameStore,
+  watchStore,
+  withCache,
+} from './cached-view.ts';
+import { confirm } from './confirm.ts';
 import { MemberCheck } from './member-check.ts';
 import { createWithdrawalTest, PermittedView, type View } from './permitted-view.ts';
 import { SharedView } from './shared-view.ts';
@@ -53,6 +62,8 @@ export class ViewManager {
   readonly #probe = createTcpProbe();
   readonly #memberCheck: MemberCheck;
   readonly #pools = new Set<ServicePool>();
+  /** The result of `watchStore` for each view. The pools of the shared view need only one. */
+  readonly #storeTests = new WeakMap<object, () => boolean>();
   #shared: Promise<SharedView> | undefined;
 
   constructor(discover: Discover, options: ViewManagerOptions) {
@@ -96,7 +107,8 @@ export class ViewManager {
     // The registry has not removed instances that it does not know, or that had expired before.
     if (saved && isSameCluster(this.#options.restClient.endpoints, saved))
       for (const missing of findMissing(view, saved))
-        if (missing.suspect || !isSameStore(view, saved)) retaining.retain(missing);
+        if (missing.suspect || !isSameStore(view, saved))
+          retaining.retain(missing, findLeaseLeftMs(missing, saved, Date.now()));
     this.#keepSaved(name, filter, view, retaining);
     return { view, pool, retaining };
   }
@@ -133,13 +145,23 @@ export class ViewManager {
   #createPool(
     name: string,
     source: Source,
-    view: Pick<View, 'stale'>,
+    view: SharedView['view'],
     retains: boolean,
     unfiltered?: () => Promise<Source>,
   ) {
     const { prng, restClient, logger, namespace = DEFAULT_NAMESPACE } = this.#options;
     const probe = retains ? this.#probe : undefined;
-    const retaining = new RetainingSource(source, { clock: nodeClock, prng, probe, unfiltered });
+    const isStoreReplaced = this.#storeTests.get(view) ?? watchStore(view);
+    this.#storeTests.set(view, isStoreReplaced);
+    const retaining = new RetainingSource(source, {
+      clock: nodeClock,
+      prng,
+      probe,
+      confirm,
+      namespace,
+      isStoreReplaced,
+      unfiltered,
+    });
     // The permission for the service covers this key.
     const key = servicesPrefix(namespace, name);
     const refresh = (done: () => void) => !isCatchingUp(view) && this.#memberCheck.run(key, done);
@@ -151,7 +173,7 @@ export class ViewManager {
     let wasTrusting = false;
     retaining.suspectsChanged.add(() => {
       const { isTrusting } = retaining;
-      const what = `most instances of ${name} have expired in the registry but still accept connections`;
+      const what = `most instances of ${name} have expired in the registry but still run`;
       if (isTrusting && !wasTrusting)
         logger.warn(`Muster: ${what}, so they keep getting calls. Check that they can reach the registry.`);
       wasTrusting = isTrusting;

@@ -1,4 +1,4 @@
-import { qualifyName } from '@muster/calls';
+import { qualifyName, toConfirmedName } from '@muster/calls';
 import { checkValues, INSTANCE_FIELDS, parseUrlPort } from '@muster/contract';
 import type { InternalClient } from '../../client.ts';
 import type { Logger } from '../../core/events.ts';
@@ -7,10 +7,12 @@ import type {
   RegisterOptions as CommonOptions,
   Registration as CommonRegistration,
   InstanceDescription,
+  InternalRegistration,
 } from '../../services/services.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
 import type { Tls } from '../process/environment.ts';
 import { AppServer, type BunServer, type DenoServer, type NodeServer } from './app-server.ts';
+import { Confirmer } from './confirmer.ts';
 import {
   type DrainOptions,
   GracefulShutdown,
@@ -100,6 +102,8 @@ export async function registerInstance(
         if (state === 'gone') endServing(isLeaving);
         isLeaving = state === 'draining' || state === 'gone';
       });
+      // Callers keep neither of these when its key is deleted.
+      if (!what.lane && !what.permanent) confirmToCallers(begun, all, namespace, server);
       graceful = new GracefulShutdown(begun, context, settings, say, own);
       if (shutdown !== false) graceful.addHooks();
     });
@@ -119,6 +123,23 @@ export async function registerInstance(
     // A registration that never began will not be `gone` either.
     if (!graceful) endServing(false);
   }
+}
+
+/** Tells a `Confirmer` of all that the owner declares, also while the registry does not hear it. */
+function confirmToCallers(
+  registration: InternalRegistration,
+  { health: _, ...declared }: CommonOptions,
+  namespace: string | undefined,
+  server: object | undefined,
+): void {
+  const name = toConfirmedName(namespace, registration.name, registration.id);
+  const confirmer = new Confirmer(name, declared, server);
+  const change = registration.change.bind(registration);
+  registration.on('state', ({ state }) => confirmer.setState(state));
+  registration.change = (part) => {
+    confirmer.declare(part);
+    return change(part);
+  };
 }
 
 /** Returns the options by which the client runs the check, or the registry does for a permanent instance. */
