@@ -1,6 +1,6 @@
 /**
  * Recognizes DNS rebinding, in which a site points its own name at a server, so that its page passes for one of the server's.
- * That takes a browser, a page without TLS, and a name that a stranger can own.
+ * That takes a browser, a page without TLS, and a name that a foreign site can own.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
