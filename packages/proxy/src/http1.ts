@@ -59,10 +59,15 @@ Object.assign(server, { maxHeadersCount: 0, httpAllowHalfOpen: true });
 // Node enforces `headersTimeout` only after this event.
 server.emit('listening');
 
-/** Calls `handle` for each request on `socket`, which must be paused and have all its bytes unread. */
-export function serveHttp1(socket: Socket, handle: (exchange: Exchange) => void): void {
-  connections.set(socket, new Http1Connection(socket, handle));
+/**
+ * Calls `handle` for each request on `socket`, which must be paused and have all its bytes unread. The result tells whether a response
+ * is under way.
+ */
+export function serveHttp1(socket: Socket, handle: (exchange: Exchange) => void): () => boolean {
+  const connection = new Http1Connection(socket, handle);
+  connections.set(socket, connection);
   startParser(socket);
+  return () => connection.isResponding;
 }
 
 function startParser(socket: Socket): void {
@@ -147,7 +152,7 @@ class Http1Connection implements ClientConnection {
     this.#socket.unshift(unread);
 
     if (isIgnoredUpgrade(request)) this.#parseAgain(request, removeHeader(request.rawHeaders, 'upgrade'));
-    else if (this.#isResponding) this.#parseAgain(request, request.rawHeaders);
+    else if (this.isResponding) this.#parseAgain(request, request.rawHeaders);
     else if (this.#socket.writable) this.#serveUpgrade(request);
     else this.#socket.destroy();
   }
@@ -229,7 +234,7 @@ class Http1Connection implements ClientConnection {
 
   /** If the parser has refused only a method or a target, a new parser reads the request with substitutes. Returns whether it does. */
   #replaceRequestLine({ code = '', rawPacket, bytesParsed = 0 }: ParseError): boolean {
-    const isIdle = !this.#replaced && !this.#isResponding && !this.#isInBody;
+    const isIdle = !this.#replaced && !this.isResponding && !this.#isInBody;
     if (!isIdle || !rawPacket || !/^HPE_INVALID_(?:METHOD|URL)$/.test(code)) return false;
 
     const [start = '', method = '', url = ''] = REQUEST_LINE.exec(rawPacket.toString('latin1')) ?? [];
@@ -290,13 +295,13 @@ class Http1Connection implements ClientConnection {
     return this.#lastResponse?.req.complete === false;
   }
 
-  get #isResponding(): boolean {
+  get isResponding(): boolean {
     return this.#lastResponse?.destroyed === false;
   }
 
   /** Calls `proceed` once all requests so far have their responses, unless the connection has ended by then. */
   #afterResponses(proceed: () => void): void {
-    if (this.#isResponding) this.#lastResponse?.once('close', () => this.#afterResponses(proceed));
+    if (this.isResponding) this.#lastResponse?.once('close', () => this.#afterResponses(proceed));
     else if (this.#socket.writable) proceed();
   }
 

@@ -19,9 +19,13 @@ const CHARGED_BYTES_MIN = 8 * 1024;
 const STRING_OVERHEAD_BYTES = 32;
 const NO_TRAILERS: readonly string[] = [];
 
-/** Calls `handle` for each request on `socket`, from which the connection's preface must not have been consumed. */
-export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void): void {
-  new ServerConnection(socket, {
+/**
+ * Calls `handle` for each request on `socket`, from which the connection's preface must not have been consumed. The result tells whether
+ * a response is under way.
+ */
+export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void): () => boolean {
+  let isResponding = false;
+  const connection = new ServerConnection(socket, {
     ...DEFAULT_LIMITS,
     concurrentStreams: STREAMS_MAX,
     prefaceTimeoutMs: PATIENCE_MS,
@@ -31,7 +35,10 @@ export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void)
       if (!exchange.isOver) handle(exchange);
     },
   });
+  connection.on('busy', () => (isResponding = true));
+  connection.on('idle', () => (isResponding = false));
   socket.resume();
+  return () => isResponding;
 }
 
 class Http2Exchange implements Exchange {

@@ -1,7 +1,9 @@
 /** The proxy's ports and connections. `#accept` takes each connection, and `#route` lists the steps of each request. */
 import { randomBytes } from 'node:crypto';
 import type { AddressInfo, Server, Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { closeWebSockets, DispatcherCall, type RegisteredProtocol } from '@muster/calls';
+import { DEFAULT_FINISH_MS, resetSocket } from '@muster/calls/finish';
 import { isLoopback, parseUrl } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import type { CallsByName } from '@muster/sdk/calls';
@@ -21,6 +23,7 @@ import { parseTarget, type RequestTarget } from './request-target.ts';
 import { explainFailure, Forwarder, sendRefusal, sendText } from './responses.ts';
 import { formatServiceList, listCallableServices } from './service-list.ts';
 import { SILENT_CLIENT_MS, TcpForwarder } from './tcp.ts';
+import { followConnection, type Transfer, type Transfers } from './transfers.ts';
 
 /**
  * A client that is silent for this long may be waiting for the server's greeting, as MySQL's clients do. The time depends on
@@ -31,6 +34,8 @@ const SILENCE_MS = { unknown: 100, server: 0, client: 1_000 } as const;
 const REGISTRY_WAIT_MS = 5_000;
 const FOLLOW_AGAIN_MS = 5_000;
 const WARN_EVERY_MS = 10_000;
+/** A closing proxy looks at its unfinished work this often. */
+const FINISH_POLL_MS = 50;
 
 type OpenListener = Listener & {
   /** The server of the port, which stops listening when the proxy closes. */
@@ -67,6 +72,8 @@ export class ServiceProxy {
   readonly #relay: Relay;
   readonly #ports = new Map<number, Server>();
   readonly #sockets = new Set<Socket>();
+  readonly #transfers: Transfers = new Set();
+  #hasCut = false;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
   /** Reads the proxy variables of the environment, and opens no port yet. */
@@ -129,13 +136,53 @@ export class ServiceProxy {
     return port;
   }
 
-  /** Closes the ports and the WebSockets, and cuts all other connections. */
-  async close(): Promise<void> {
+  /** Whether a request or a connection through this proxy still waits for the draining instance with that identity. */
+  awaits(identity: string): boolean {
+    return this.#listTransfersTo(identity).some(({ isOwed }) => isOwed);
+  }
+
+  /** Call this before a draining instance is stopped. The clients that still wait for it then get an error, and no clean end. */
+  expectCut(identity: string): void {
+    for (const transfer of this.#listTransfersTo(identity)) transfer.expectCut?.();
+  }
+
+  /** Closes the ports, and gives the accepted work `finishMs` to finish. Resolves with false if some of that work was cut. */
+  async close(finishMs = DEFAULT_FINISH_MS): Promise<boolean> {
+    const endMs = performance.now() + finishMs;
     for (const server of this.#ports.values()) server.close();
     this.#ports.clear();
 
     await closeWebSockets();
+    while (this.#drainTransfers() && performance.now() < endMs) await pause(FINISH_POLL_MS);
+
+    this.cut();
+    return !this.#hasCut;
+  }
+
+  /** Ends all connections at once, which also ends the wait of `close`. Those on which something is owed are reset. */
+  cut(): void {
+    const owed = [...this.#transfers].filter(({ isOwed }) => isOwed);
+    this.#transfers.clear();
+    for (const transfer of owed) transfer.cut?.();
+
+    // A connection that still waits for an instance has its bytes unread.
+    const unread = [...this.#sockets].filter((socket) => !socket.destroyed && socket.readableLength > 0);
+    for (const socket of unread) resetSocket(socket);
     for (const socket of this.#sockets) socket.destroy();
+
+    if (this.#hasCut || owed.length + unread.length === 0) return;
+    this.#hasCut = true;
+    this.#warn('the proxy has cut connections that were still in use');
+  }
+
+  /** Returns whether anything is still owed. A response may turn out to be an event stream at any time, so this is repeated. */
+  #drainTransfers(): boolean {
+    for (const transfer of this.#transfers) transfer.drain?.();
+    return [...this.#transfers].some(({ isOwed }) => isOwed);
+  }
+
+  #listTransfersTo(identity: string): Transfer[] {
+    return [...this.#transfers].filter(({ drainingInstance }) => drainingInstance === identity);
   }
 
   /** Watches a service's instances before its first call, so that the call succeeds even if the registry is down by then. */
@@ -175,6 +222,7 @@ export class ServiceProxy {
       listener,
       calls: this.#calls,
       proxy: this.#identity,
+      transfers: this.#transfers,
       warn,
     });
 
@@ -228,8 +276,8 @@ export class ServiceProxy {
   #serveHttp(socket: Socket, listener: OpenListener, protocol: Protocol): void {
     const handle = (exchange: Exchange) => this.#handle(exchange, listener);
 
-    if (protocol === 'http2') serveHttp2(socket, handle);
-    else serveHttp1(socket, handle);
+    const isResponding = protocol === 'http2' ? serveHttp2(socket, handle) : serveHttp1(socket, handle);
+    followConnection(this.#transfers, socket, isResponding);
   }
 
   #handle(exchange: Exchange, listener: OpenListener): void {
@@ -272,7 +320,7 @@ export class ServiceProxy {
     checkAndAddVia(exchange, service, this.#identity);
     const options = buildCallOptions(exchange, target, service);
 
-    const forwarder = new Forwarder(exchange, service);
+    const forwarder = new Forwarder(exchange, service, this.#transfers);
     const call = new DispatcherCall(options, forwarder as never);
     forwarder.call = call;
     call.caller = listener.caller;
@@ -305,7 +353,7 @@ export class ServiceProxy {
     checkAndAddVia(exchange, url.host, this.#identity);
     const options = buildCallOptions(exchange, target, url.origin);
 
-    this.#relay.dispatch(url, options, new Forwarder(exchange, url.host));
+    this.#relay.dispatch(url, options, new Forwarder(exchange, url.host, this.#transfers));
   }
 
   async #sendServiceList(exchange: Exchange, target: RequestTarget): Promise<void> {

@@ -2,10 +2,18 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type Call, closeAfterGrace, getErrorCode, type LegacyHandler } from '@muster/calls';
+import {
+  type Call,
+  closeAfterGrace,
+  type DrainListener,
+  getErrorCode,
+  type LegacyHandler,
+} from '@muster/calls';
 import { GrpcCode } from '@muster/contract';
 import { EventStreamScanner, isEndlessEventStream } from './event-stream.ts';
 import { type Exchange, isGrpc, Refusal, splitHeaders } from './exchange.ts';
+import { JoinedSockets } from './joined-sockets.ts';
+import type { Transfer, Transfers } from './transfers.ts';
 
 /** The status of gRPC for a refusal's status of HTTP. Any other refusal is INTERNAL. */
 const GRPC_CODES: Readonly<Record<number, number>> = {
@@ -60,41 +68,43 @@ export function explainFailure(error: Error, destination: string, wasSent = fals
   return new Refusal(503, 'CONNECT_FAILED', `${destination} cannot be reached: ${reason}`);
 }
 
-/** Copies bytes between two sockets, both ways. Either direction may end while the other direction goes on. */
-export function join(client: Socket, server: Socket): void {
-  copyBytes(client, server);
-  copyBytes(server, client);
-}
-
-function copyBytes(from: Socket, to: Socket): void {
-  const passCloseOn = () => {
-    if (from.readableEnded) to.destroySoon();
-    else to.destroy();
-  };
-  if (from.destroyed) passCloseOn();
-  from.on('error', () => {});
-  from.on('close', passCloseOn);
-
-  from.pipe(to);
-}
-
 const decodeHeaders = (list: readonly unknown[] | null): string[] =>
   list?.map((item) => (typeof item === 'string' ? item : (item as Buffer).toString('latin1'))) ?? [];
 
 /** Passes the response of an instance or of another host on to the client. If the client leaves, the request is aborted. */
-export class Forwarder implements LegacyHandler {
+export class Forwarder implements LegacyHandler, Transfer {
   readonly waitsForBody = true;
   /** The call to a service, which tells when its instance drains. A request for another host has none. */
   call: Call | undefined;
+  drainingInstance: string | undefined;
   readonly #exchange: Exchange;
   readonly #destination: string;
+  readonly #transfers: Transfers;
   #wasSent = false;
+  /** Whether only the end of its connection ends the response's body, as in HTTP/1.0. */
+  #endsByClose = false;
+  #expectsCut = false;
   #events: EventStreamScanner | undefined;
   #offDrain: (() => void) | undefined;
 
-  constructor(exchange: Exchange, destination: string) {
+  constructor(exchange: Exchange, destination: string, transfers: Transfers) {
     this.#exchange = exchange;
     this.#destination = destination;
+    this.#transfers = transfers;
+  }
+
+  get isOwed(): boolean {
+    return !this.#exchange.isOver;
+  }
+
+  drain(): void {
+    if (!this.#events) return;
+    this.#events.isClosing = true;
+    this.#endBetweenEvents();
+  }
+
+  expectCut(): void {
+    this.#expectsCut = true;
   }
 
   isAbandoned(): boolean {
@@ -103,27 +113,42 @@ export class Forwarder implements LegacyHandler {
 
   onConnect(abort: (reason?: Error) => void): void {
     this.#wasSent = true;
-    if (this.#exchange.isOver) abort();
-    else this.#exchange.onCancel = abort;
+    if (this.#exchange.isOver) return abort();
+
+    this.#exchange.onCancel = abort;
+    this.#transfers.add(this);
+    this.#followDrain(() => () => {});
   }
 
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
     const head = splitHeaders(decodeHeaders(headers));
-    if (this.call && isEndlessEventStream(this.#exchange.method, status, head)) this.#followEvents(this.call);
+    const { 'content-length': length, 'transfer-encoding': coding } = head.parsedHeaders;
+    // HTTP/2 has no reason phrase, and marks the end of every body.
+    this.#endsByClose = Boolean(text) && length === undefined && coding === undefined;
+
+    if (this.call && isEndlessEventStream(this.#exchange.method, status, head)) {
+      this.#events = new EventStreamScanner();
+      this.#followDrain(closeAfterGrace(() => this.drain()));
+    }
 
     this.#exchange.onDrain = resume;
     this.#exchange.respond(status, head, text);
     return true;
   }
 
-  #followEvents(call: Call): void {
-    const events = new EventStreamScanner();
-    const close = () => {
-      events.isClosing = true;
-      this.#endBetweenEvents();
-    };
-    this.#events = events;
-    this.#offDrain = call.onDrain(closeAfterGrace(close));
+  /** Follows the drains of the latest attempt's instance. */
+  #followDrain(onDrain: DrainListener): void {
+    this.#offDrain?.();
+    this.drainingInstance = undefined;
+    this.#offDrain = this.call?.onDrain((identity) => {
+      this.drainingInstance = identity;
+      return onDrain(identity);
+    });
+  }
+
+  #stopFollowing(): void {
+    this.#offDrain?.();
+    this.#transfers.delete(this);
   }
 
   /** The client gets a complete response, and the instance sees a client that has left. */
@@ -138,6 +163,7 @@ export class Forwarder implements LegacyHandler {
 
   onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void {
     const exchange = this.#exchange;
+    this.#stopFollowing();
     if (exchange.isOver || !exchange.hijack) {
       socket.on('error', () => {});
       socket.destroy();
@@ -147,7 +173,7 @@ export class Forwarder implements LegacyHandler {
     // An open tunnel is confirmed with a bare 200. A 101, or an earlier proxy's refusal of the tunnel, keeps its status and headers.
     const isOpenTunnel = exchange.method === 'CONNECT' && status < 300;
     const client = isOpenTunnel ? exchange.hijack(200, []) : exchange.hijack(status, decodeHeaders(headers));
-    join(client, socket as Socket);
+    new JoinedSockets(client, socket as Socket, this.#transfers);
   }
 
   onData(chunk: Buffer): boolean {
@@ -157,14 +183,15 @@ export class Forwarder implements LegacyHandler {
   }
 
   onComplete(trailers: string[] | null): void {
-    this.#offDrain?.();
+    this.#stopFollowing();
     this.#exchange.onCancel = undefined;
-    this.#exchange.end(decodeHeaders(trailers));
+    if (this.#expectsCut && this.#endsByClose) this.#exchange.destroy();
+    else this.#exchange.end(decodeHeaders(trailers));
   }
 
   onError(error: Error & { rstCode?: number }): void {
     const exchange = this.#exchange;
-    this.#offDrain?.();
+    this.#stopFollowing();
     exchange.onCancel = undefined;
     if (exchange.isOver) return;
 

@@ -1,27 +1,38 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findNextState } from './tcp-drain.ts';
+import { Conversation, isOwed, isQuiet, refusesRequest } from './tcp-drain.ts';
 
-for (const [name, state, drainMs, silentMs, isAnswered, expected] of [
-  ['an idle connection ends at once', 'open', 0, 1_000, true, 'finishing'],
-  ['a busy connection may first end by itself', 'open', 1_900, 500, true, 'open'],
-  ['a poller gets a last answer', 'open', 2_000, 0, true, 'finishing'],
-  ['a query runs on', 'open', 4_900, 60_000, false, 'open'],
-  ['a blocking read ends', 'open', 5_000, 60_000, false, 'finishing'],
-  ['an answer may pause', 'finishing', 3_000, 900, true, 'finishing'],
-  ['a new request shows that the answer was whole', 'finishing', 3_000, 100, false, 'halfClosed'],
-  ['an answer flows on', 'finishing', 6_900, 0, false, 'finishing'],
-  ['a subscription ends between two messages', 'finishing', 5_000, 100, true, 'halfClosed'],
-  ['a late answer may still come', 'halfClosed', 6_900, 60_000, false, 'halfClosed'],
-  ['an endless answer ends at last', 'finishing', 7_000, 0, true, 'closed'],
-] as const)
-  test(name, () => assert.equal(findNextState(state, { drainMs, silentMs, isAnswered }), expected));
+const READY = 'Z\0\0\0\x05I';
 
-for (const [name, state, drainMs, silentMs, expected] of [
-  ['waits for a pause between two queries', 'open', 2_000, 10, 'open'],
-  ['ends in such a pause', 'open', 2_000, 100, 'finishing'],
-  ['ends after an answer if it never pauses', 'open', 3_000, 0, 'finishing'],
-  ['is closed as soon as its queries would be dropped', 'finishing', 2_000, 0, 'halfClosed'],
+/** Plays the messages, each of which is its time and `>` for the client or `<` for the instance. The drain begins at 0. */
+function judge(messages: readonly (readonly [number, string])[], nowMs: number): string {
+  const conversation = new Conversation(0);
+  for (const [atMs, text] of messages) {
+    if (text.startsWith('>')) conversation.hearClient(atMs);
+    else conversation.hearInstance(Buffer.from(text.slice(1)), atMs);
+  }
+
+  const activity = conversation.describe(nowMs, nowMs);
+  if (isQuiet(activity)) return 'ends';
+  if (refusesRequest(activity)) return 'ends at its next request';
+  return isOwed(activity) ? 'is owed' : 'waits for a pause';
+}
+
+// biome-ignore format: one case a line
+for (const [name, expected, nowMs, ...messages] of [
+  ['an unused connection', 'ends', 3_000],
+  ['an idle connection', 'ends', 3_000, [0, '>'], [0, '<a']],
+  ['an answer that pauses', 'is owed', 1_900, [0, '>'], [0, '<a']],
+  ['a poller', 'ends at its next request', 2_000, [1_000, '>'], [2_000, '<a']],
+  ['a long query', 'is owed', 3_600_000, [0, '>']],
+  ['a stream without answers', 'is owed', 60_000, [0, '<hello'], [10, '>'], [50_000, '>']],
+  ['an upload with an acknowledgement', 'is owed', 9_000, [7_000, '>'], [8_000, '>'], [9_000, '<ok']],
+  ['a slow download', 'is owed', 11_000, [0, '>'], [7_000, '<a'], [9_000, '<b']],
+  ['an idle session of PostgreSQL', 'ends', 1_000, [0, '>'], [0, `<${READY}`]],
+  ['a listener of PostgreSQL', 'ends', 2_000, [0, `<${READY}`], [500, '<Anews']],
+  ['a transaction of PostgreSQL', 'is owed', 60_000, [0, `<${READY}`], [1, '>'], [2, '<Z\0\0\0\x05T']],
+  ['a busy session of PostgreSQL', 'waits for a pause', 2_010, [2_000, `<${READY}`]],
+  ['a session of PostgreSQL that pauses', 'ends', 2_100, [2_000, `<${READY}`]],
+  ['a session of PostgreSQL that never pauses', 'ends at its next request', 3_000, [3_000, `<${READY}`]],
 ] as const)
-  test(`a connection to PostgreSQL ${name}`, () =>
-    assert.equal(findNextState(state, { drainMs, silentMs, isAnswered: true, marksEnds: true }), expected));
+  test(`${name} ${expected}`, () => assert.equal(judge(messages, nowMs), expected));

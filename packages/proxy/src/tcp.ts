@@ -1,14 +1,16 @@
 /** Passes connections in protocols other than HTTP on to instances. Such a connection is a call that only connects. */
 import type { Socket } from 'node:net';
 import { type Call, closeAfterGrace, DispatcherCall } from '@muster/calls';
+import { resetSocket } from '@muster/calls/finish';
 import { isLoopback } from '@muster/contract';
 import type { CallsByName } from '@muster/sdk/calls';
 import { checkPlainRequest } from './access.ts';
 import { Refusal, type RequestHead, splitHeaders } from './exchange.ts';
 import { formatHead, formatStatus } from './http1-exchange.ts';
+import { JoinedSockets } from './joined-sockets.ts';
 import type { Listener, ProxyIdentity } from './listener.ts';
-import { explainFailure, formatProblem, join, PROBLEM_TYPE } from './responses.ts';
-import { TcpDrain } from './tcp-drain.ts';
+import { explainFailure, formatProblem, PROBLEM_TYPE } from './responses.ts';
+import type { Transfers } from './transfers.ts';
 
 /** A client that has sent nothing for this long probably waits for a greeting. */
 export const SILENT_CLIENT_MS = 2000;
@@ -29,11 +31,13 @@ type TcpOptions = {
   readonly calls: CallsByName;
   /** The proxy, at whose own ports no instance may be. */
   readonly proxy: ProxyIdentity;
+  /** The proxy's unfinished work, which the connection joins. */
+  readonly transfers: Transfers;
   /** Receives the reason why no instance was reached, which the client cannot be told. */
   readonly warn: (text: string) => void;
 };
 
-/** Connects one client to an instance. If no instance can be reached, the client's socket is closed. */
+/** Connects one client to an instance. If no instance can be reached, the client's socket is reset. */
 export class TcpForwarder {
   readonly #client: Socket;
   readonly #options: TcpOptions;
@@ -99,12 +103,14 @@ export class TcpForwarder {
   }
 
   #join(instance: Socket, call: Call): void {
-    const { listener, proxy } = this.#options;
+    const { listener, proxy, transfers } = this.#options;
     screenClient(this.#client, listener, proxy, (refusal) => this.#refuse(instance, refusal));
-    join(this.#client, instance);
 
-    const drain = new TcpDrain(this.#client, instance);
-    const offDrain = call.onDrain(() => drain.begin());
+    const joined = new JoinedSockets(this.#client, instance, transfers);
+    const offDrain = call.onDrain((identity) => {
+      joined.drainingInstance = identity;
+      return joined.drain();
+    });
     instance.once('close', offDrain);
   }
 
@@ -150,7 +156,7 @@ export class TcpForwarder {
 
   #close(failure: Refusal): void {
     this.#options.warn(failure.message);
-    this.#client.destroy();
+    resetSocket(this.#client);
   }
 }
 

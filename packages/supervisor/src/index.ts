@@ -10,4 +10,4 @@ export { MainLoop } from './core/main-loop.ts';
 export type * from './core/service-spec.ts';
 export { speaksHttp, takesCalls } from './core/service-spec.ts';
 export { Instance } from './instance/instance.ts';
-export type { Stop } from './instance/stop.ts';
+export { describeCut, type Stop } from './instance/stop.ts';

@@ -122,7 +122,7 @@ describe('--upstream', { skip: skipWithout('postgres', 'mariadb', 'mariadbd'), c
     );
     const ask = async (...command: string[]) =>
       (await run('redis-cli', ['-p', String(port), ...command])).stdout;
-    /** Resolves with all answers at an orderly close, and rejects at a reset. */
+    /** Resolves with all answers, and with the error if the connection did not end in order. */
     const converse = async (command: string, repeats = false) => {
       const socket = connectTcp(upstream, '127.0.0.1');
       let answers = '';
@@ -131,23 +131,36 @@ describe('--upstream', { skip: skipWithout('postgres', 'mariadb', 'mariadbd'), c
         answers += part;
         if (repeats) socket.write(command);
       });
-      await once(socket, 'close');
-      return answers;
+      const error = await once(socket, 'close').then(
+        () => '',
+        ({ code }) => code,
+      );
+      return { answers, error };
     };
+    const blocked = converse('BLPOP jobs 0\r\n');
     const clients = Promise.all([
       converse(''),
       converse('PING\r\n'),
-      converse('BLPOP jobs 0\r\n'),
       converse('SUBSCRIBE news\r\n'),
       converse('INCR polls\r\n', true),
     ]);
     await until(async () => /connected_clients:6/.test(await ask('info', 'clients')));
 
     await drain();
-    const [silent, idle, blocked, subscriber, poller] = await clients;
-    assert.deepEqual([silent, idle, blocked], ['', '+PONG\r\n', '']);
-    assert.match(subscriber, /news\r\n:1\r\n$/);
-    assert.equal(Number(poller.split(':').at(-1)), Number(await ask('get', 'polls')));
+    const [silent, idle, subscriber, poller] = await clients;
+    assert.deepEqual(
+      [silent, idle],
+      [
+        { answers: '', error: '' },
+        { answers: '+PONG\r\n', error: '' },
+      ],
+    );
+    assert.match(subscriber.answers, /news\r\n:1\r\n$/);
+    assert.equal(Number(poller.answers.split(':').at(-1)), Number(await ask('get', 'polls')));
+    assert.match(poller.error, /ECONNRESET|EPIPE/);
+
+    await ask('rpush', 'jobs', 'late');
+    assert.match((await blocked).answers, /late\r\n$/);
     assert.match(await ask('info', 'clients'), /connected_clients:1\b/);
   });
 

@@ -201,7 +201,7 @@ it("writes a service's unit, which drains at a stop and hands its command on as 
   const unit = readFileSync(join(cwd, 'orders@.service'), 'utf8');
   const command =
     'run orders --version=%i --tag=a --tag=b --stop-grace-period=5m -- serve $$PORT "100 %%" ";"';
-  const settings = ['KillMode=mixed', 'Type=notify', 'TimeoutStopSec=338', 'WorkingDirectory=/opt/orders/%i'];
+  const settings = ['KillMode=mixed', 'Type=notify', 'TimeoutStopSec=360', 'WorkingDirectory=/opt/orders/%i'];
   for (const expected of [`ExecStart=/usr/bin/env musterd ${command}`, ...settings])
     assert.ok(unit.split('\n').includes(expected), `expected ${expected} in:\n${unit}`);
   assert.doesNotMatch(unit, /of-the-admin/);

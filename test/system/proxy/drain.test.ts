@@ -5,6 +5,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connectWithCalls } from '@muster/sdk/calls';
 import { WebSocket, WebSocketServer } from 'ws';
 import { ServiceProxy } from '../../../packages/proxy/src/index.ts';
@@ -41,18 +42,62 @@ describe('a drain', { concurrency: true, timeout: 60_000 }, () => {
       await Promise.all([idle.closed, busy.closed]);
     });
 
-  test('passes on a late answer over TCP, and ends a connection that its instance keeps open', async () => {
+  /** Opens a TCP connection through the proxy, on which the client has sent `*1`. */
+  async function openTcp(name: string) {
     const server = createTcpServer({ allowHalfOpen: true });
-    const { registration } = await addInstance(stage.muster, 'slow', server, 'tcp');
-    const { socket, ended } = openSocket(stage.proxy.port);
-    socket.write('CONNECT slow.muster:1 HTTP/1.1\r\n\r\n*1\r\n');
+    const { registration } = await addInstance(stage.muster, name, server, 'tcp');
+    const client = openSocket(stage.proxy.port);
+    client.socket.write(`CONNECT ${name}.muster:1 HTTP/1.1\r\n\r\n*1`);
     const peer: Socket = (await once(server, 'connection'))[0];
-    await once(peer, 'data');
-    peer.once('end', () => peer.write('late'));
+    await once(
+      peer.on('error', () => {}),
+      'data',
+    );
+    return { ...client, peer, drain: () => registration.update({ status: 'draining' }) };
+  }
+  const readErrorCode = ({ errored }: Socket) => (errored as NodeJS.ErrnoException | null)?.code;
 
-    await registration.update({ status: 'draining' });
-    assert.match(await ended, /late$/);
-    assert.ok(socket.readableEnded);
+  test('leaves a query and an upload over TCP alone, however long they take', async () => {
+    const [query, upload] = await Promise.all([openTcp('query'), openTcp('upload')]);
+    const uploaded = text(upload.peer);
+    await Promise.all([query.drain(), upload.drain()]);
+    for (let i = 0; i < 80; i++) await sleep(100, upload.socket.write('x'));
+
+    upload.socket.end();
+    assert.equal(await uploaded, 'x'.repeat(80));
+    query.peer.end('late');
+    assert.match(await query.ended, /late$/);
+    assert.equal(readErrorCode(query.socket), undefined);
+  });
+
+  test('ends an idle TCP connection cleanly, after all that its instance still sends', async () => {
+    const { socket, ended, peer, drain } = await openTcp('idle');
+    peer.write('answer');
+    peer.once('end', () => peer.end(', late'));
+    await drain();
+    assert.match(await ended, /answer, late$/);
+    assert.equal(readErrorCode(socket), undefined);
+  });
+
+  test('resets a poller whose request it has refused', async () => {
+    const { socket, ended, peer, drain } = await openTcp('poller');
+    socket.on('data', () => socket.write('*1'));
+    peer.pipe(peer).write('*1');
+    await drain();
+    await ended;
+    assert.equal(readErrorCode(socket), 'ECONNRESET');
+  });
+
+  test('resets a TCP client whose instance ends without an answer', async () => {
+    const [query, idle] = [await openTcp('dies'), await openTcp('witness')];
+    idle.peer.pipe(idle.peer).write('answer');
+    await query.drain();
+    // The proxy has learned of the first drain when it acts on the second.
+    await Promise.all([idle.drain(), idle.ended]);
+
+    query.peer.end();
+    await query.ended;
+    assert.equal(readErrorCode(query.socket), 'ECONNRESET');
   });
 
   test('by `forget` needs no registry, and spares requests in flight and other services', async (t) => {

@@ -1,7 +1,9 @@
-/** What both ends of a WebSocket see when its instance or its proxy stops. */
+/** What both ends of a WebSocket see when its instance or its proxy stops, and what the stop of a proxy does to other work. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { createServer as createTcpServer } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { WebSocket as UndiciWebSocket } from 'undici';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -9,7 +11,7 @@ import { Child } from '../../support/child.ts';
 import { addInstance, awaitOutput, startProxy } from '../../support/musterd-proxy.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { IS_STRESS } from '../../support/stress.ts';
-import { setUpStage } from './stage.ts';
+import { createInstance, openRequest, openSocket, setUpStage, VERSIONS } from './stage.ts';
 
 const stage = setUpStage();
 
@@ -84,5 +86,42 @@ describe('a WebSocket', { concurrency: true, timeout: 60_000 }, () => {
     assert.deepEqual([String((await message)[0]), await code], ['hello', 1001]);
     other.peer.close(4000);
     assert.equal(await awaitCode(other.client), 4000);
+  });
+});
+
+describe('Ctrl-C of the proxy', { concurrency: true, timeout: 60_000 }, () => {
+  for (const [index, version] of VERSIONS.entries())
+    test(`lets a response of ${version} run to its end`, async (t) => {
+      const { child, port } = await startProxy(stage.endpoint);
+      t.after(() => child.stop('SIGKILL'));
+      const server = createInstance(version, (_, sender) => sender.write('begun, '));
+      await addInstance(stage.muster, `report-${index}`, server);
+      const { upload, response } = openRequest(version, port, `report-${index}.muster`);
+      upload.end();
+      const [[, sender], { body }] = await Promise.all([once(server, 'request'), response]);
+
+      child.process.kill('SIGINT');
+      await awaitOutput(child, /the proxy ends when/);
+      sender.end('finished');
+      assert.equal(await text(body), 'begun, finished');
+      assert.equal(await child.exited, 'exit code 0');
+    });
+
+  test('resets a query if it is pressed twice, and says so', async (t) => {
+    const { child, port } = await startProxy(stage.endpoint);
+    t.after(() => child.stop('SIGKILL'));
+    const server = createTcpServer((peer) => peer.on('error', () => {}));
+    await addInstance(stage.muster, 'store', server, 'tcp');
+    const { socket, ended } = openSocket(port);
+    socket.write('CONNECT store.muster:1 HTTP/1.1\r\n\r\n*1');
+    await once((await once(server, 'connection'))[0], 'data');
+
+    const pressing = setInterval(() => child.process.kill('SIGINT'), 300);
+    t.after(() => clearInterval(pressing));
+    await ended;
+    clearInterval(pressing);
+    assert.match(String(socket.errored), /ECONNRESET/);
+    assert.equal(await child.exited, 'exit code 1');
+    await awaitOutput(child, /has cut connections/);
   });
 });

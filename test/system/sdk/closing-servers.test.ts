@@ -142,15 +142,41 @@ describe('a closing server', { concurrency: true }, () => {
     client.close();
   });
 
-  test('ends a connection of another protocol, even if its client keeps that open', async () => {
+  test('resets a connection of another protocol that outlasts `finish`', async () => {
     const { port, close } = await serve(
       net.createServer((socket) => socket.write('hello')),
       { finish: '100ms' },
     );
     const socket = net.connect({ port, host: '127.0.0.1', allowHalfOpen: true });
     await once(socket, 'data');
-    await Promise.all([once(socket, 'end'), close()]);
-    socket.destroy();
+    await Promise.all([assert.rejects(once(socket, 'end'), { code: 'ECONNRESET' }), close()]);
+  });
+
+  test('does not pass off half an event stream that answers a POST as whole', async () => {
+    const { host, close } = await serve(http.createServer(createApp(1).handle), { finish: '100ms' });
+    const [events] = await once(http.request(`http://${host}/events`, { method: 'POST' }).end(), 'response');
+    await Promise.all([assert.rejects(text(events)), close()]);
+  });
+
+  test('lets a slow reader get all of a response that the application has ended', async () => {
+    const body = 'x'.repeat(32 * 2 ** 20);
+    const { host, close } = await serve(http.createServer((_, response) => response.end(body)));
+    const idle = net.connect(Number(host.split(':')[1]), '127.0.0.1').resume();
+    const [response] = await once(http.get(`http://${host}`), 'response');
+    const closed = close();
+    // The unused connection is ended long after the idle ones.
+    await once(idle, 'close');
+    assert.equal((await text(response)).length, body.length);
+    await closed;
+  });
+
+  test('gives a request more time by default than Docker would', async () => {
+    const server = http.createServer((_, response) => setTimeout(() => response.end('whole'), 9_000));
+    const { host, close } = await serve(server);
+    const response = fetch(`http://${host}`);
+    await once(server, 'request');
+    const [body] = await Promise.all([response.then((answer) => answer.text()), close()]);
+    assert.equal(body, 'whole');
   });
 
   test('listens until each of its names has drained, also for callers that acknowledge nothing', async () => {

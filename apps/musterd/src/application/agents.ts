@@ -37,10 +37,15 @@ export class Agents {
     return agent.prepare(spec);
   }
 
-  async close(): Promise<void> {
-    await Promise.allSettled(
-      [...this.#agents.values()].map((opened) => opened.then((agent) => agent.close())),
-    );
+  /** Resolves with false if a proxy has cut a connection. */
+  async close(): Promise<boolean> {
+    const close = (opened: Promise<Agent>) => opened.then((agent) => agent.close()).catch(() => true);
+    const results = await Promise.all([...this.#agents.values()].map(close));
+    return results.every(Boolean);
+  }
+
+  hurry(): void {
+    for (const opened of this.#agents.values()) opened.then((agent) => agent.hurry()).catch(() => {});
   }
 
   async #open(own: Environment, cacheFile: string | undefined): Promise<Agent> {

@@ -1,10 +1,11 @@
 import { basename, dirname, join, resolve } from 'node:path';
-import { deferred, sleep, waitAtMost } from '@muster/base';
+import { deferred, sleep } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { foregroundClock } from '@muster/sdk/node-clock';
 import {
   DEADLINES,
+  describeCut,
   type Environment,
   MainLoop,
   type RestartOptions,
@@ -97,11 +98,11 @@ export class Application {
     return sortByDependencies(readDependencyGraph(this.#source.file), keys);
   }
 
-  /** Restarts a service, and then the running services that depend on it with `restart: true`. */
+  /** Restarts a service, and then the running services that depend on it with `restart: true`. Resolves as `Supervisor.restart` does. */
   async restart(
     { key, from, options }: Deploy & { options: RestartOptions },
     requester: Requester,
-  ): Promise<void> {
+  ): Promise<string[]> {
     this.#refuseIfHandedOver(key);
     this.#refuseOtherRelease(from);
     const dependents = this.supervisor.replicas
@@ -112,11 +113,13 @@ export class Application {
       .map(({ spec }) => spec.key);
 
     const spec = this.#readService(key);
-    await this.supervisor.restart(spec, options, requester.say);
+    const cut = await this.supervisor.restart(spec, options, requester.say);
     requester.say(`${key} ${describeRestart(spec)}`);
 
+    const { timeoutMs } = options;
     for (const dependent of new Set(dependents))
-      await this.restart({ key: dependent, from, options: { timeoutMs: options.timeoutMs } }, requester);
+      cut.push(...(await this.restart({ key: dependent, from, options: { timeoutMs } }, requester)));
+    return cut;
   }
 
   /** Rejects unless the service can be restarted as a canary now. */
@@ -141,13 +144,15 @@ export class Application {
     return dirname(resolve(this.#source.file));
   }
 
-  async stop({ key }: Named, { say }: Requester): Promise<void> {
+  /** Resolves as `Supervisor.stop` does. */
+  async stop({ key }: Named, { say }: Requester): Promise<string[]> {
     this.#checkKnown(key);
     this.#refuseIfHandedOver(key);
     say(`${key} is stopping`);
-    await this.supervisor.stop(key);
+    const cut = await this.supervisor.stop(key);
     this.#output.say(`musterd: ${key} is stopped`);
     say(`${key} is stopped. \`musterd restart ${key}\` starts it again`);
+    return cut;
   }
 
   async printLogs({ key, follows }: Named & { follows: boolean }, { print, gone }: Requester): Promise<void> {
@@ -183,10 +188,21 @@ export class Application {
     return { resumes };
   }
 
-  async shutDown(stop: Stop): Promise<void> {
-    await this.supervisor.shutDown(stop);
+  /** Resolves with a `Failure` if a connection was cut. */
+  async shutDown(stop: Stop): Promise<Failure | undefined> {
+    const cut = await this.supervisor.shutDown(stop);
     this.#stopped.resolve();
-    await waitAtMost(foregroundClock, DEADLINES.stop.hurriedRegistryMs, this.agents.close());
+    const isWhole = await this.agents.close();
+
+    if (cut.length === 0 && isWhole) return undefined;
+    const loss = cut.length > 0 ? describeCut(cut) : 'the proxy has cut connections';
+    return new Failure(`Everything has stopped, but ${loss}`);
+  }
+
+  /** Acts on a second Ctrl-C. */
+  hurry(): void {
+    this.supervisor.hurry();
+    this.agents.hurry();
   }
 
   async #takeBack(key: string, requester: Requester, resumes: boolean): Promise<void> {

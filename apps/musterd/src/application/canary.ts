@@ -17,7 +17,7 @@ export async function restartAsCanary(
   key: string,
   options: RestartOptions,
   steps: Steps,
-): Promise<void> {
+): Promise<string[]> {
   const from = process.cwd();
   const context = await ask(path, 'describeCanary', { key, from });
   const { service, version } = context;
@@ -25,7 +25,7 @@ export async function restartAsCanary(
   try {
     await startOrJoin(muster, service, { ...steps, version });
     await warnOfOtherHosts(muster, context);
-    await ask(path, 'restart', { key, from, options: { ...options, isCanary: true } }).catch(
+    return await ask(path, 'restart', { key, from, options: { ...options, isCanary: true } }).catch(
       async (error) => {
         await rollBack(muster, service, version, 'an instance did not start');
         throw error;

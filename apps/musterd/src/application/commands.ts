@@ -8,6 +8,7 @@ import {
   START_FLAGS,
   string,
 } from '@muster/cli/command-line';
+import { describeCut } from '@muster/supervisor';
 import type { CommandBody } from '../process/command.ts';
 import { ask, listRunning, type RunningUp } from './control.ts';
 import { formatTable } from './rows.ts';
@@ -60,7 +61,8 @@ export const RESTART: CommandBody = {
   usage: 'SERVICE ...',
   arity: [1, Number.POSITIVE_INFINITY],
   description: `It reads the service from the file as that is now. For each replica it starts a new instance, waits until that serves, and
-then drains an old one. If a new instance fails, the old ones stay, and the command fails with the program's last lines.
+then drains an old one. If a new instance fails, or answers / with a server error where an old one does not, the old ones
+stay, and the command fails with the program's last lines. It also fails if a connection outlasts the service's finish.
 A job runs again, and the command exits with the job's status. A stopped service is started.`,
   examples: ['musterd restart cart', 'musterd restart cart --canary --steps 25,50 --every 30s'],
   flags: RESTART_FLAGS,
@@ -70,22 +72,33 @@ A job runs again, and the command exits with the job's status. A stopped service
     >;
     const options = { timeoutMs: timeout.ms || undefined };
     const keys = await ask(await findUp(args[0] as string, lane), 'orderRestarts', args);
-    for (const key of keys) {
-      const path = await findUp(key, lane);
-      if (canary) {
-        const { restartAsCanary } = await import('./canary.ts');
-        await restartAsCanary(path, key, options, {
-          steps: steps.map(Number),
-          every,
-          deadline,
-          ...(accept.length > 0 && { accept: [...accept] }),
-        });
-      } else {
-        await ask(path, 'restart', { key, from: process.cwd(), options });
-      }
-    }
+    const rollout = {
+      steps: steps.map(Number),
+      every,
+      deadline,
+      ...(accept.length > 0 && { accept: [...accept] }),
+    };
+    const restart = async (path: string, key: string) => {
+      if (!canary) return ask(path, 'restart', { key, from: process.cwd(), options });
+      const { restartAsCanary } = await import('./canary.ts');
+      return restartAsCanary(path, key, options, rollout);
+    };
+
+    await actOnEach(keys, lane, 'the restart is done', restart);
   },
 };
+
+/** Acts on one service after the other, and fails afterwards if that has cut connections. An `up` of an earlier release reports none. */
+async function actOnEach(
+  keys: readonly string[],
+  lane: string,
+  outcome: string,
+  act: (path: string, key: string) => Promise<string[] | null>,
+): Promise<void> {
+  const cut: string[] = [];
+  for (const key of keys) cut.push(...((await act(await findUp(key, lane), key)) ?? []));
+  if (cut.length > 0) throw new Failure(`${outcome}, but ${describeCut(cut)}`);
+}
 
 export const STOP: CommandBody = {
   usage: 'SERVICE ...',
@@ -94,7 +107,9 @@ export const STOP: CommandBody = {
   examples: ['musterd stop worker'],
   flags: { lane: LANE_FLAG },
   async run({ args, flags }) {
-    for (const key of args) await ask(await findUp(key, flags.lane as string), 'stop', { key });
+    await actOnEach(args, flags.lane as string, 'the stop is done', (path, key) =>
+      ask(path, 'stop', { key }),
+    );
   },
 };
 

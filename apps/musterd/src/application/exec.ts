@@ -87,7 +87,7 @@ async function runService(context: ServiceContext, path: string): Promise<Ending
   });
 
   const instance = announced ?? new Instance(loop, host, spec);
-  passSignals(instance, { hasSuccessor: resumes });
+  passSignals(instance, agent, { hasSuccessor: resumes });
   connection.resume().once('close', () => instance.stop({ cause: 'signal' }));
   instance.start();
 

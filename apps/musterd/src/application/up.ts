@@ -132,11 +132,12 @@ export async function up(options: UpOptions): Promise<void> {
   const { cause, error } = await outcome.promise;
   // Requests in flight go on, but no new ones come in.
   await proxy?.close();
-  await application.shutDown({ cause, stopsRegistry: registry !== undefined });
+  const stop = { cause, stopsRegistry: registry !== undefined, stopsContainer: process.pid === 1 };
+  const cut = await application.shutDown(stop);
   registry?.stop();
   await registry?.over;
   closeControl();
-  await exit(output, error);
+  await exit(output, error ?? cut);
 }
 
 function describeSource({ file, lane }: UpOptions): Source {
@@ -180,7 +181,7 @@ function findFailure(lead: string, replicas: readonly Replica[]): Failure | unde
   return new Failure(`${lead}, and ${label} has failed: ${problem}`, instance.ending?.status || 1);
 }
 
-function listenToSignals({ supervisor }: Application, say: Say, end: (outcome: Outcome) => void): void {
+function listenToSignals(application: Application, say: Say, end: (outcome: Outcome) => void): void {
   const isHungUp = watchTerminal();
   const stop = (signal: NodeJS.Signals) => {
     say(`\nStopping. A second Ctrl-C ends the programs within ${DEADLINES.stop.hurriedGraceMs / 1000} s.`);
@@ -188,7 +189,7 @@ function listenToSignals({ supervisor }: Application, say: Say, end: (outcome: O
   };
   onStop(
     stop,
-    () => supervisor.hurry(),
+    () => application.hurry(),
     (signal) => signal !== 'SIGHUP' || isHungUp(),
   );
   ignoreUserSignals();

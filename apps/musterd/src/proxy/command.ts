@@ -1,6 +1,7 @@
 /** `musterd proxy`: runs the proxy alone, as a sidecar or for a whole host. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { closeWebSockets, STREAMS_MS } from '@muster/calls';
+import { DEFAULT_FINISH_MS } from '@muster/calls/finish';
 import {
   createFieldFlags,
   Failure,
@@ -18,7 +19,7 @@ import type { CommandBody, Invocation } from '../process/command.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { ORIGIN_FIELDS, PROXY_FIELDS, parseUpstreams } from './options.ts';
 
-/** After SIGTERM the proxy serves until it has been unused for `quietMs`, which outlasts a drain. Docker kills it after ten seconds. */
+/** After SIGTERM the proxy takes new calls until it has been unused for `quietMs`, which outlasts a drain. */
 const OUTLIVE = { quietMs: 3_500, mostMs: 9_000 } as const;
 
 const FIELDS = {
@@ -112,20 +113,28 @@ async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
     hosts: allowHosts,
     origins: allowedOrigins,
   });
-  const stopped = new Promise<string>((resolve) => onStop(resolve, () => process.exit(0)));
+  const hurried = new AbortController();
+  const stopped = new Promise<string>((resolve) => onStop(resolve, () => hurried.abort()));
 
   try {
     await openPorts(proxy, values);
-
-    const signal = await stopped;
-    if (signal === 'SIGTERM') await outlive(proxy);
   } catch (error) {
-    throw new Failure((error as Error).message);
-  } finally {
-    await proxy.close();
+    await proxy.close(0);
     await muster.close();
+    throw new Failure((error as Error).message);
   }
-  process.exit(0);
+
+  const signal = await stopped;
+  const endMs = performance.now() + DEFAULT_FINISH_MS;
+  hurried.signal.addEventListener('abort', () => proxy.cut());
+  say(
+    `the proxy ends when it is no longer used, within ${DEFAULT_FINISH_MS / 1000} s. A second signal ends it at once`,
+  );
+  if (signal === 'SIGTERM') await outlive(proxy, hurried.signal);
+
+  const isWhole = await proxy.close(hurried.signal.aborted ? 0 : endMs - performance.now());
+  await muster.close();
+  process.exit(isWhole ? 0 : 1);
 }
 
 /** Opens the port for all services and the upstream ports, and says where they are. */
@@ -143,12 +152,11 @@ async function openPorts(proxy: ServiceProxy, values: Values): Promise<void> {
 }
 
 /** A sidecar gets the signal together with its program, which still makes calls while it drains. */
-async function outlive(proxy: ServiceProxy): Promise<void> {
+async function outlive(proxy: ServiceProxy, hurried: AbortSignal): Promise<void> {
   const sinceMs = performance.now();
-  say(`the proxy ends when it is no longer used, within ${OUTLIVE.mostMs / 1000} s`);
   setTimeout(closeWebSockets, STREAMS_MS);
 
-  while (performance.now() - sinceMs < OUTLIVE.mostMs) {
+  while (performance.now() - sinceMs < OUTLIVE.mostMs && !hurried.aborted) {
     const unusedMs = performance.now() - Math.max(sinceMs, proxy.usedAtMs);
     if (proxy.connections === 0 && unusedMs >= OUTLIVE.quietMs) return;
 

@@ -1,9 +1,11 @@
+import { waitAtMost } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, describeLanesOff, isLoopback } from '@muster/contract';
 import type { ServiceProxy } from '@muster/proxy';
 import { MusterError } from '@muster/sdk';
 import { listLanes, send } from '@muster/sdk/admin';
-import { type Say, type ServiceSpec, takesCalls } from '@muster/supervisor';
+import { foregroundClock } from '@muster/sdk/node-clock';
+import { DEADLINES, type Say, type ServiceSpec, takesCalls } from '@muster/supervisor';
 import { describeForeign, endpoints } from '../client/project.ts';
 import { checkPermission, describeRefusal, type OpenRegistry } from '../client/registry-client.ts';
 import { addressTowards } from '../process/ports.ts';
@@ -31,12 +33,14 @@ type AgentOptions = {
 /** The client and the proxy that the programs with one login share. */
 export class Agent {
   readonly registry: OpenRegistry;
+  /** The proxy, once something has needed it. */
+  proxy: ServiceProxy | undefined;
   readonly #say: Say;
   readonly #isShared: boolean;
   readonly #origins: readonly string[];
   /** A port stays open, so that the instances of a service share it across restarts. */
   readonly #ports = new Map<string, Promise<number>>();
-  #proxy: Promise<ServiceProxy> | undefined;
+  #loadingProxy: Promise<ServiceProxy> | undefined;
 
   constructor(registry: OpenRegistry, say: Say, { isShared = false, origins = [] }: AgentOptions = {}) {
     this.registry = registry;
@@ -47,10 +51,11 @@ export class Agent {
 
   loadProxy(): Promise<ServiceProxy> {
     const { muster, calls } = this.registry;
-    this.#proxy ??= import('@muster/proxy').then(
-      ({ ServiceProxy }) => new ServiceProxy({ muster, calls, warn: this.#say, origins: this.#origins }),
-    );
-    return this.#proxy;
+    this.#loadingProxy ??= import('@muster/proxy').then(({ ServiceProxy }) => {
+      this.proxy = new ServiceProxy({ muster, calls, warn: this.#say, origins: this.#origins });
+      return this.proxy;
+    });
+    return this.#loadingProxy;
   }
 
   /** Checks that a service may register, and opens the ports through which it calls others. Rejects with a `Failure`. */
@@ -85,10 +90,17 @@ export class Agent {
     return addresses.length > 0;
   }
 
-  async close(): Promise<void> {
-    const proxy = await this.#proxy;
-    await proxy?.close();
-    await this.registry.muster.close();
+  /** Lets the proxy pass on what it has accepted, and closes the client. Resolves with false if the proxy has cut a connection. */
+  async close(): Promise<boolean> {
+    const proxy = await this.#loadingProxy;
+    const isWhole = (await proxy?.close()) ?? true;
+    await waitAtMost(foregroundClock, DEADLINES.stop.hurriedRegistryMs, this.registry.muster.close());
+    return isWhole;
+  }
+
+  /** Acts on a second Ctrl-C: the proxy waits no longer than the programs may take. */
+  hurry(): void {
+    setTimeout(() => this.proxy?.cut(), DEADLINES.stop.hurriedGraceMs).unref();
   }
 
   /** Returns the port by which `caller` reaches `service`, or all services. It opens that port the first time. */

@@ -1,7 +1,5 @@
 /** Runs one instance in the user's terminal, with its signals and its exit status. */
 import { constants } from 'node:os';
-import { waitAtMost } from '@muster/base';
-import { foregroundClock } from '@muster/sdk/node-clock';
 import {
   DEADLINES,
   type Ending,
@@ -15,17 +13,19 @@ import type { Agent } from './agent.ts';
 
 export const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
-/** Resolves with the program's ending once the instance is gone, and the agent is closed. */
+/** Resolves with the program's ending once the instance is gone, and the agent is closed. A stop that has cut a connection is no success. */
 export async function awaitEnding(loop: MainLoop, instance: Instance, agent: Agent): Promise<Ending> {
   await loop.waitUntil(() => instance.hasEnded);
   instance.stop({ cause: 'command' });
   await loop.waitUntil(() => instance.state === 'gone');
-  await waitAtMost(foregroundClock, DEADLINES.stop.hurriedRegistryMs, agent.close());
-  return instance.ending ?? { status: instance.program ? 1 : 0 };
+  const isWhole = (await agent.close()) && !instance.wasCut;
+
+  const ending = instance.ending ?? { status: instance.program ? 1 : 0 };
+  return ending.status === 0 && !isWhole ? { status: 1 } : ending;
 }
 
 /** Stops the instance at a stop signal, and passes all other signals on to its program. */
-export function passSignals(instance: Instance, how: Pick<Stop, 'hasSuccessor'> = {}): void {
+export function passSignals(instance: Instance, agent: Agent, how: Pick<Stop, 'hasSuccessor'> = {}): void {
   // A closed terminal must not crash this process.
   process.stderr.on('error', () => {});
 
@@ -37,7 +37,7 @@ export function passSignals(instance: Instance, how: Pick<Stop, 'hasSuccessor'> 
   onStop(
     (signal) =>
       stop(instance, { ...how, signal, cause: signal === 'SIGINT' ? 'interrupt' : 'forwardedSignal' }),
-    (signal) => hurry(instance, signal),
+    (signal) => hurry(instance, agent, signal),
     (signal) => signal !== 'SIGHUP' || isHungUp(),
   );
 
@@ -54,7 +54,7 @@ export function passSignals(instance: Instance, how: Pick<Stop, 'hasSuccessor'> 
 }
 
 function stop(instance: Instance, how: Stop): void {
-  instance.stop(how);
+  instance.stop({ ...how, stopsContainer: process.pid === 1 });
   if (how.cause !== 'interrupt') return;
 
   const { noticeMs, hurriedGraceMs } = DEADLINES.stop;
@@ -64,12 +64,12 @@ function stop(instance: Instance, how: Stop): void {
   }, noticeMs);
 }
 
-function hurry(instance: Instance, signal: Signal): void {
+function hurry(instance: Instance, agent: Agent, signal: Signal): void {
   instance.hurry(signal);
-  if (signal === 'SIGINT')
-    say(
-      `${instance.spec.name} is killed if it does not end within ${DEADLINES.stop.hurriedGraceMs / 1000} s`,
-    );
+  if (signal !== 'SIGINT') return;
+
+  agent.hurry();
+  say(`${instance.spec.name} is killed if it does not end within ${DEADLINES.stop.hurriedGraceMs / 1000} s`);
 }
 
 /** Exits with the program's status, or by the signal that ended it. */

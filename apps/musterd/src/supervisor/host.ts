@@ -1,6 +1,6 @@
 /** The supervisor's `Host` on a real machine, with a real registry. */
 import { assert } from '@muster/base';
-import type { CallList } from '@muster/contract';
+import { type CallList, instanceIdentity } from '@muster/contract';
 import { send } from '@muster/sdk/admin';
 import {
   type Call,
@@ -48,6 +48,10 @@ export function createHost({ say, openAccess, openStreams }: HostOptions): Host 
 
 function createId({ name }: ServiceSpec): string {
   return `${name.slice(0, NAME_CHARS_IN_ID)}-${crypto.randomUUID().slice(0, 8)}`;
+}
+
+function formatIdentity({ name, fields: { lane } }: ServiceSpec, id: string): string {
+  return instanceIdentity({ service: name, id, ...(lane && { lane }) });
 }
 
 function planLaunchWith({ agent, ports }: Access, spec: ServiceSpec, { id, port }: Launch): LaunchPlan {
@@ -100,6 +104,14 @@ class SdkRegistry implements Registry {
 
   disconnect({ name }: ServiceSpec): void {
     for (const { registry } of this.#agents) registry.calls.forget(name);
+  }
+
+  isAwaited(spec: ServiceSpec, id: string): boolean {
+    return [...this.#agents].some(({ proxy }) => proxy?.awaits(formatIdentity(spec, id)));
+  }
+
+  expectCut(spec: ServiceSpec, id: string): void {
+    for (const { proxy } of this.#agents) proxy?.expectCut(formatIdentity(spec, id));
   }
 
   readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined> {

@@ -1,7 +1,14 @@
 /** The supervisor's `Probe` for a real program. */
 import { networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Instance, type InstancePut, isLoopback, isServing } from '@muster/contract';
+import {
+  type Instance,
+  type InstancePut,
+  isLoopback,
+  isServing,
+  parseUrl,
+  parseUrlPort,
+} from '@muster/contract';
 import type { Check } from '@muster/sdk';
 import { getInstance, send } from '@muster/sdk/admin';
 import { createHealthCheck, createProbeTlsChooser, type ProbeTlsChooser } from '@muster/sdk/health-check';
@@ -14,6 +21,7 @@ import {
   type Probe,
   type Say,
   type ServiceSpec,
+  speaksHttp,
 } from '@muster/supervisor';
 import { describeForeign, endpoints } from '../client/project.ts';
 import { answers } from '../process/ports.ts';
@@ -44,6 +52,8 @@ export class ProgramProbe implements Probe {
   #routes: readonly string[] = [];
   /** The host at which the program listens. */
   #host = 'localhost';
+  /** The URL with which a program has registered itself. It may name another port than the program was given. */
+  #ownUrl: URL | undefined;
   #isPortForeign = false;
 
   constructor(subject: Subject, agent: Agent, say: Say) {
@@ -64,15 +74,17 @@ export class ProgramProbe implements Probe {
   }
 
   async requestAnswer(): Promise<CheckResult> {
-    const { spec, launch } = this.#subject;
+    const { scheme, host, port } = this.#findEndpoint();
+    if (!speaksHttp({ scheme })) return { health: 'unknown', reason: 'it speaks no HTTP' };
+
     const answered = new AbortController();
     const signal = AbortSignal.any([answered.signal, this.#closing.signal]);
-    const address = { host: this.#host, port: launch.port, timeoutMs: DEADLINES.start.answerMs };
-    const tls = /^(https|grpcs|wss)$/.test(spec.scheme) ? await this.#chooseTls(address) : undefined;
+    const address = { host, port, timeoutMs: DEADLINES.start.answerMs };
+    const tls = /^(https|grpcs|wss)$/.test(scheme) ? await this.#chooseTls(address) : undefined;
     const target = { ...address, tls, headers: { 'user-agent': 'muster-probe' }, signal };
-    if (spec.scheme.startsWith('grpc')) return probeGrpcAnswer(target);
+    if (scheme.startsWith('grpc')) return probeGrpcAnswer(target);
 
-    const ask = (path: string) => probeHttpAnswer(target, path, spec.scheme === 'h2c');
+    const ask = (path: string) => probeHttpAnswer(target, path, scheme === 'h2c');
     const home = ask('/');
     const other = pause(DEADLINES.start.secondPathMs, UNKNOWN_PATH, { signal }).then(ask, () => home);
     return Promise.race([home, other]).finally(() => answered.abort());
@@ -89,6 +101,15 @@ export class ProgramProbe implements Probe {
 
   close(): void {
     this.#closing.abort();
+  }
+
+  #findEndpoint(): { readonly scheme: string; readonly host: string; readonly port: number } {
+    const { spec, launch } = this.#subject;
+    if (!this.#ownUrl) return { scheme: spec.scheme, host: this.#host, port: launch.port };
+
+    const { protocol, hostname, href } = this.#ownUrl;
+    const host = hostname.replace(/^\[|\]$/g, '');
+    return { scheme: protocol.slice(0, -1), host, port: parseUrlPort(href) ?? launch.port };
   }
 
   #runCheck(): Promise<CheckResult> {
@@ -161,7 +182,10 @@ export class ProgramProbe implements Probe {
 
   async #locateRegistration(): Promise<Location> {
     const instance = await this.#readRegistration();
-    if (instance?.url && isServing(instance)) return { url: instance.url };
+    if (instance?.url && isServing(instance)) {
+      this.#ownUrl = parseUrl(instance.url);
+      return { url: instance.url };
+    }
 
     const advice = 'Does it register with the id in MUSTER_ID, as the SDK does by default?';
     return { obstacle: 'program', reason: `no instance ${this.#subject.launch.id} serves. ${advice}` };

@@ -74,7 +74,7 @@ export const RUN_FIELDS = {
   },
   finish: {
     ...SECONDS,
-    help: 'Then wait for up to this many seconds until the program has no connections. The default is 7.5 s, and at Ctrl-C 30 s for a request without a response.',
+    help: 'Then wait for up to this many seconds until the program has no connections. By default, a connection that is in use gets 30 s.',
   },
   stop_signal: {
     type: 'text',

@@ -42,7 +42,7 @@ async function run(invocation: Invocation): Promise<void> {
 
   const loop = new MainLoop(foregroundClock);
   const instance = new Instance(loop, host, spec);
-  passSignals(instance);
+  passSignals(instance, agent);
   instance.start();
   systemd?.extendStartWhile(() => instance.awaitsRegistry);
   void loop

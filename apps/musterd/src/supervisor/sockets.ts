@@ -2,17 +2,17 @@
 import { execFile } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { promisify } from 'node:util';
-import type { Ports, PortUsage } from '@muster/supervisor';
+import type { Connection, Ports, PortUsage } from '@muster/supervisor';
 import { answers, freePort } from '../process/ports.ts';
 
 const SS_TIMEOUT_MS = 1_000;
 /** The states of a socket in `/proc/net/tcp`. */
 const ESTABLISHED = '01';
+const CLOSE_WAIT = '08';
 const LISTENING = '0A';
 
 /** A row of that table. */
 type SocketRow = { readonly state: string; readonly uid: string; readonly inode: string };
-type Connection = PortUsage['connections'][number];
 
 export class MachinePorts implements Ports {
   /** A program may take long to open the port that it was given, which looks free until then. */
@@ -36,15 +36,17 @@ export class MachinePorts implements Ports {
   }
 
   async inspect(port: number): Promise<PortUsage> {
-    const isEstablished = ({ state }: SocketRow) => state === ESTABLISHED;
+    const isConnected = ({ state }: SocketRow) => state === ESTABLISHED || state === CLOSE_WAIT;
     let sockets = await listSockets(port);
     // One look is not enough, because the kernel can skip a row while its table changes.
-    if (!sockets?.some(isEstablished)) sockets = await listSockets(port);
+    if (!sockets?.some(isConnected)) sockets = await listSockets(port);
     if (!sockets) return { isKnown: false, isListening: false, connections: [] };
 
     const isListening = sockets.some(({ state }) => state === LISTENING);
-    const connections = sockets.some(isEstablished) ? await describeConnections(port) : [];
-    return { isKnown: true, isListening, connections };
+    const connected = sockets.filter(isConnected);
+    const described = connected.length > 0 ? await describeConnections(port) : [];
+    const bare = connected.map(({ state }) => ({ isAnswered: true, isHalfClosed: state === CLOSE_WAIT }));
+    return { isKnown: true, isListening, connections: described ?? bare };
   }
 }
 
@@ -53,14 +55,15 @@ export async function listListeners(port: number): Promise<SocketRow[]> {
   return sockets?.filter(({ state }) => state === LISTENING) ?? [];
 }
 
-/** Only iproute2's `ss` tells who has spoken last. Without it, the program is taken to be in the middle of a response. */
-async function describeConnections(port: number): Promise<Connection[]> {
-  const args = ['-HOtin', 'state', 'established', `sport = :${port}`];
+/** Only iproute2's `ss` tells who has spoken last. This resolves with `undefined` without it. */
+async function describeConnections(port: number): Promise<Connection[] | undefined> {
+  const args = ['-HOtin', 'state', 'established', 'state', 'close-wait', `sport = :${port}`];
   const listing = await promisify(execFile)('ss', args, { timeout: SS_TIMEOUT_MS }).catch(() => undefined);
-  return listing?.stdout.match(/.+/g)?.map(parseConnection) ?? [{ isAnswered: true, quietMs: 0 }];
+  return listing?.stdout.match(/.+/g)?.map(parseConnection);
 }
 
 function parseConnection(row: string): Connection {
+  const [state, , unsentBytes] = row.split(/\s+/);
   // `ss` leaves out what is 0.
   const read = (name: string) => Number(new RegExp(` ${name}:(\\d+)`).exec(row)?.[1] ?? 0);
   const sinceSentMs = read('lastsnd');
@@ -68,8 +71,11 @@ function parseConnection(row: string): Connection {
 
   // The times are coarse, so the numbers of segments break a tie.
   const isTie = sinceSentMs === sinceReceivedMs;
-  const isAnswered = isTie ? read('data_segs_in') === read('data_segs_out') : sinceSentMs < sinceReceivedMs;
-  return { isAnswered, quietMs: sinceSentMs };
+  const hasSpokenLast = isTie
+    ? read('data_segs_in') === read('data_segs_out')
+    : sinceSentMs < sinceReceivedMs;
+  const isAnswered = hasSpokenLast && unsentBytes === '0';
+  return { isAnswered, quietMs: sinceSentMs, isHalfClosed: state === 'CLOSE-WAIT' };
 }
 
 /** The kernel's table has all sockets of the host, and is costly to read to its end. The sockets that listen come first. */

@@ -12,10 +12,12 @@ export const STREAMS_MS = 2_000;
  */
 const SECOND_ROUND_MS = 8_000;
 
-/** Begins to end a connection. The result is called if the instance serves again, or when the connection has ended. */
-export type DrainListener = () => Off;
+/** Begins to end a connection to the instance with that identity. The result is called if the instance serves again, or when the connection has ended. */
+export type DrainListener = (identity: string) => Off;
 
 type Connection = {
+  /** The identity of its instance. */
+  readonly identity: string;
   readonly listener: DrainListener;
   /** The listener's result, while the connection is being drained. */
   cancel?: Off | undefined;
@@ -43,7 +45,7 @@ export class Drains {
 
   /** Follows a connection to an instance. Call the result when the connection has ended. */
   follow(identity: string, listener: DrainListener): Off {
-    const connection: Connection = { listener };
+    const connection: Connection = { identity, listener };
     const siblings = this.#connections.get(identity) ?? new Set();
     this.#connections.set(identity, siblings.add(connection));
 
@@ -110,7 +112,7 @@ export class Drains {
 }
 
 function beginDrain(connection: Connection): void {
-  connection.cancel ??= connection.listener();
+  connection.cancel ??= connection.listener(connection.identity);
 }
 
 function cancelDrain(connection: Connection): void {
@@ -120,7 +122,7 @@ function cancelDrain(connection: Connection): void {
 }
 
 /** Returns a listener that calls `close` once a stream has had its time to end by itself. */
-export function closeAfterGrace(close: () => void): DrainListener {
+export function closeAfterGrace(close: () => void): () => Off {
   return () => {
     const timer = setTimeout(close, STREAMS_MS).unref();
     return () => clearTimeout(timer);

@@ -38,6 +38,10 @@ export class ReplicaSet {
 export const haveStopped = (replicas: readonly Replica[]): boolean =>
   replicas.every(({ status }) => status === 'stopped');
 
+/** Returns the labels of the stopped replicas whose connections were still in use. */
+export const listCut = (replicas: readonly Replica[]): string[] =>
+  replicas.filter(({ instance }) => instance.wasCut).map(({ label }) => label);
+
 /** Rejects with a `SupervisorError` if a service has a fixed port, and that port is taken. */
 export async function checkPortFree({ ports }: Host, { port, replicas }: ServiceSpec): Promise<void> {
   if (port !== undefined && replicas > 0 && (await ports.isTaken(port)))

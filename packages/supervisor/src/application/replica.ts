@@ -127,9 +127,10 @@ export class Replica {
     this.#loop.wake();
   }
 
-  start(): void {
+  /** `Instance.start` explains `replacesWorking`. It holds only for the first instance. */
+  start(replacesWorking = false): void {
     this.#obstacle = undefined;
-    this.instance.start();
+    this.instance.start(replacesWorking);
   }
 
   /** Stops the replica for good. Only the first call counts. */

@@ -3,12 +3,12 @@ import { describeEnding, type Host, type RolloutProgress, type Say } from '../co
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
 import { Poll } from '../core/poll.ts';
-import { type ServiceSpec, takesCalls } from '../core/service-spec.ts';
+import { type ServiceSpec, speaksHttp, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
 import type { Instance } from '../instance/instance.ts';
 import { findObstacle } from './order.ts';
 import type { Obstacle, Replica } from './replica.ts';
-import { checkPortFree, haveStopped, type ReplicaSet } from './replica-set.ts';
+import { checkPortFree, haveStopped, listCut, type ReplicaSet } from './replica-set.ts';
 import {
   type Batch,
   changesVersion,
@@ -22,6 +22,8 @@ import { SupervisorError } from './supervisor-error.ts';
 type RestartState =
   /** The login, the registry, the port, the version's rollout and the dependencies are checked. Nothing has changed yet. */
   | 'preparing'
+  /** The old instances are asked whether they answer without a server error, which the new ones must then do too. */
+  | 'askingOld'
   /** The next batch begins. Its new instances are listed as `starting`, so that calls wait for them. */
   | 'announcing'
   /** The old programs are stopped, because the new ones cannot run beside them. */
@@ -42,6 +44,8 @@ type RestartState =
 export class Restart {
   /** Why the restart has failed. It is complete once `isDone`. */
   error: Error | undefined;
+  /** The labels of the old replicas whose connections were still in use at their stop. */
+  readonly cut = new Set<string>();
 
   readonly #loop: MainLoop;
   readonly #host: Host;
@@ -53,6 +57,8 @@ export class Restart {
   readonly #machine: StateMachine<RestartState>;
   readonly #preparation: Task;
   readonly #rollout: Poll<RolloutProgress | undefined>;
+  /** Whether each old instance has answered without a server error. */
+  #oldAnswers: Task<boolean>[] = [];
   #remaining: Batch[] = [];
   #batch: Batch = { indexes: [], old: [], stopsFirst: false };
   /** The new replicas of this batch, and the first instance of each. */
@@ -92,6 +98,7 @@ export class Restart {
     this.#rollout = new Poll(loop, () => host.registry.readRollout(spec));
     this.#machine = new StateMachine<RestartState>(loop, 'preparing', {
       preparing: { next: () => this.#awaitPreparation() },
+      askingOld: { enter: () => this.#askOld(), next: () => this.#awaitOldAnswers() },
       announcing: { enter: () => this.#beginBatch(), next: () => this.#awaitAnnouncement() },
       stoppingFirst: { enter: () => this.#stopOld(), next: () => this.#awaitVacancy() },
       starting: { enter: () => this.#startNew(), next: () => this.#awaitProof() },
@@ -141,10 +148,7 @@ export class Restart {
     if (this.error) return 'done';
 
     const obstacle = this.#findObstacle();
-    if (!obstacle) {
-      this.#remaining = planRestart(this.#spec, this.#replicas.list(this.#spec.key), this.#joinsRollout);
-      return 'announcing';
-    }
+    if (!obstacle) return 'askingOld';
 
     if (obstacle.isFailure || this.#machine.hasLasted(this.#timeoutMs)) {
       this.#refuse(obstacle.reason);
@@ -158,6 +162,31 @@ export class Restart {
   #findObstacle(): Obstacle | undefined {
     if (!this.#preparation.isDone) return { reason: 'the registry has not answered', isFailure: false };
     return this.#spec.replicas > 0 ? findObstacle(this.#spec, this.#replicas.all) : undefined;
+  }
+
+  /** A rollout compares the versions by their real calls. */
+  #askOld(): void {
+    const isComparable = (spec: ServiceSpec) => takesCalls(spec) && speaksHttp(spec);
+    if (this.#joinsRollout || !isComparable(this.#spec)) return;
+
+    this.#oldAnswers = this.#replicas
+      .list(this.#spec.key)
+      .filter(({ spec, instance }) => isComparable(spec) && instance.isReady)
+      .map(({ instance }) => this.#loop.track(instance.answersWell()));
+  }
+
+  get #replacesWorking(): boolean {
+    return this.#oldAnswers.some(({ value }) => value);
+  }
+
+  #awaitOldAnswers(): RestartState | undefined {
+    if (this.error) return 'done';
+
+    const isKnown = this.#replacesWorking || this.#oldAnswers.every(({ isDone }) => isDone);
+    if (!isKnown && !this.#machine.hasLasted(DEADLINES.restart.baselineMs)) return undefined;
+
+    this.#remaining = planRestart(this.#spec, this.#replicas.list(this.#spec.key), this.#joinsRollout);
+    return 'announcing';
   }
 
   #beginBatch(): void {
@@ -200,6 +229,9 @@ export class Restart {
   #forgetOld(): void {
     for (const { instance } of this.#batch.old)
       if (instance.wasKilled) this.#say(`${instance.id} was killed, because it outlasted its grace period`);
+
+    const stopped = this.#batch.old.filter((replica) => this.#interrupted.includes(replica));
+    for (const label of listCut(stopped)) this.cut.add(label);
     this.#replicas.remove(this.#batch.old);
   }
 
@@ -208,7 +240,7 @@ export class Restart {
     for (const replica of this.#added) {
       const outlook = this.#spec.kind === 'job' ? ', and this command waits for its end' : '';
       this.#say(`${replica.instance.id} is starting${outlook}`);
-      replica.start();
+      replica.start(this.#replacesWorking);
     }
   }
 
@@ -248,8 +280,9 @@ export class Restart {
     return false;
   }
 
-  #findFault({ ending, state, isUnhealthy, problem }: Instance): string | undefined {
+  #findFault({ ending, state, isUnhealthy, hasRegressed, problem }: Instance): string | undefined {
     if (ending) return ending.status === 0 && this.#mayComplete ? undefined : describeEnding(ending);
+    if (hasRegressed) return `it answers with an error where the old one does not: ${problem}`;
     return state === 'serving' && isUnhealthy ? `it has become unhealthy: ${problem}` : undefined;
   }
 
@@ -401,7 +434,7 @@ export class Restart {
       this.error = new SupervisorError(`${key} has failed: ${problem}`, 'failure', instance.ending?.status);
     else this.#refuse(`its new instance failed: ${problem}`);
 
-    if (this.#batch.old.some((replica) => replica.instance.isRunning))
+    if (!instance.hasRegressed && this.#batch.old.some((replica) => replica.instance.isRunning))
       this.#say(`If two copies of ${key} cannot run side by side, give it \`update_order: stop-first\``);
   }
 

@@ -6,7 +6,7 @@ import { StateMachine } from '../core/state-machine.ts';
 import type { Stop } from '../instance/stop.ts';
 import { findObstacle, planStopOrder, type StopOrder } from './order.ts';
 import type { Replica } from './replica.ts';
-import { checkPortFree, haveStopped, ReplicaSet } from './replica-set.ts';
+import { checkPortFree, haveStopped, listCut, ReplicaSet } from './replica-set.ts';
 import { Restart } from './restart.ts';
 import { findCanaryMistake, type RestartOptions } from './restart-plan.ts';
 import { SupervisorError } from './supervisor-error.ts';
@@ -20,7 +20,10 @@ type SupervisorState =
   | 'stopping'
   | 'stopped';
 
-/** Runs the services of an application. Its commands reject with a `SupervisorError`, or with an error of the host. */
+/**
+ * Runs the services of an application. Its commands reject with a `SupervisorError`, or with an error of the host. Those that stop
+ * programs resolve with the labels of the replicas whose connections were still in use.
+ */
 export class Supervisor {
   readonly #loop: MainLoop;
   readonly #host: Host;
@@ -95,31 +98,35 @@ export class Supervisor {
   }
 
   /** Replaces the replicas of a service, or starts it if it has none. It resolves when the new ones work and the old ones are gone. */
-  async restart(spec: ServiceSpec, options: RestartOptions, say: Say): Promise<void> {
+  async restart(spec: ServiceSpec, options: RestartOptions, say: Say): Promise<string[]> {
     this.checkRestart(spec, options);
     const restart = new Restart(this.#loop, this.#host, this.#replicas, spec, options, say);
     this.#restarts.set(spec.key, restart);
     await this.#loop.waitUntil(() => restart.isDone);
     if (restart.error) throw restart.error;
+    return [...restart.cut];
   }
 
   /** Stops one service, which stays among the replicas until its next restart. With `hasSuccessor`, its calls wait meanwhile. */
-  async stop(key: string, hasSuccessor = false): Promise<void> {
+  async stop(key: string, hasSuccessor = false): Promise<string[]> {
     this.#refuseDuringShutdown();
     const restart = this.#restarts.get(key);
     restart?.cancel('it was stopped');
 
-    const replicas = this.#replicas.list(key);
+    const replicas = this.#listUnstopped().filter(({ spec }) => spec.key === key);
     for (const replica of replicas) replica.stop({ cause: 'command', hasSuccessor });
     await this.#loop.waitUntil(() => haveStopped(replicas) && restart?.isDone !== false);
+    return listCut(replicas);
   }
 
   /** Stops all services, each after the services that use it. It never rejects. */
-  shutDown(stop: Stop): Promise<void> {
+  async shutDown(stop: Stop): Promise<string[]> {
+    const replicas = this.#listUnstopped();
     this.#shutdown ??= stop;
     for (const restart of this.#restarts.values()) restart.cancel('musterd up is stopping');
     this.#stopIdleReplicas();
-    return this.#loop.waitUntil(() => this.#machine.state === 'stopped');
+    await this.#loop.waitUntil(() => this.#machine.state === 'stopped');
+    return listCut(replicas);
   }
 
   /** Acts on a second Ctrl-C: all programs are signalled at once, and their grace periods are cut short. */
@@ -187,6 +194,10 @@ export class Supervisor {
   #stopIdleReplicas(): void {
     for (const replica of this.replicas)
       if (!replica.instance.isRunning) replica.stop(this.#shutdown as Stop);
+  }
+
+  #listUnstopped(): Replica[] {
+    return this.replicas.filter(({ status }) => status !== 'stopped');
   }
 
   #isStillUsed(used: Replica): boolean {

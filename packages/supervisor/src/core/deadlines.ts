@@ -41,6 +41,10 @@ export const DEADLINES = {
     timeoutMs: 60_000,
     /** A new instance must stay ready this long before it replaces an old one. */
     minReadyMs: 1_000,
+    /** The old instances get this long to show that they answer without an error. */
+    baselineMs: 4_000,
+    /** A new instance may answer with a server error this long where an old one does not. A 503 may last until the timeout. */
+    errorMs: 5_000,
     /** A canary is given up if its rollout cannot be read for this long. */
     unreadRolloutMs: 120_000,
   },
@@ -48,13 +52,18 @@ export const DEADLINES = {
   /** The limits of a stop that depend on what has caused it. `StopLimits` explains the columns. */
   stopBy: {
     /** Ctrl-C, under `up` or `run`. */
-    interrupt: { drainMs: 2_500, unansweredMs: 30_000, graceMs: 10_000 },
+    interrupt: { drainMs: 2_500, unansweredMs: 30_000, silentMs: 0, graceMs: 10_000 },
     /** `musterd restart` or `musterd stop`. */
-    command: { drainMs: 5_000, unansweredMs: 30_000, graceMs: 10_000 },
+    command: { drainMs: 5_000, unansweredMs: 30_000, silentMs: 30_000, graceMs: 10_000 },
     /** Another signal to `up`. */
-    signal: { drainMs: 5_000, unansweredMs: 7_500, graceMs: 10_000 },
+    signal: { drainMs: 5_000, unansweredMs: 30_000, silentMs: 7_500, graceMs: 10_000 },
     /** Another signal to `run`. Its sender, such as systemd or Docker, has a grace period of its own. */
-    forwardedSignal: { drainMs: 5_000, unansweredMs: 7_500, graceMs: Number.POSITIVE_INFINITY },
+    forwardedSignal: {
+      drainMs: 5_000,
+      unansweredMs: 30_000,
+      silentMs: 7_500,
+      graceMs: Number.POSITIVE_INFINITY,
+    },
   } satisfies Record<string, StopLimits>,
 
   stop: {
@@ -62,9 +71,11 @@ export const DEADLINES = {
     listCallsMs: 200,
     /** The registry gets this long for any other step. The SDK gives up after 3 s, and must have time to say so. */
     registryMs: 3_500,
-    /** The signal waits for a connection until this long after the drain began, because Docker kills a container after 10 s. */
-    connectionMs: 7_500,
-    /** A connection is idle if the program has spoken last, and this long ago. */
+    /** The first process of a container waits only this long for connections, because Docker would kill the program after 10 s without any signal. */
+    containerFinishMs: 7_500,
+    /** The signal waits this long for the first look at the program's connections. */
+    inspectMs: 7_500,
+    /** A connection is silent if the program has spoken last, and this long ago. */
     idleMs: 3_000,
     /** A program that outlives the SIGHUP of a closed terminal this long gets SIGTERM too. */
     hangUpMs: 2_000,
@@ -87,8 +98,13 @@ export const DEADLINES = {
 type StopLimits = {
   /** Callers get this long to acknowledge the drain. */
   readonly drainMs: number;
-  /** The signal waits for a request without a response until this long after the drain began, unless the service sets `finish`. */
+  /** The signal waits for a connection on which something is owed until this long after the drain began, unless the service sets `finish`. */
   readonly unansweredMs: number;
+  /**
+   * In HTTP, an idle connection looks like a pause within a response. The signal waits for it until this long after the drain began,
+   * unless the service sets `finish`.
+   */
+  readonly silentMs: number;
   /** The grace period after the program's signal, unless the service sets `stop_grace_period`. A program that may be a database gets it twice. */
   readonly graceMs: number;
 };

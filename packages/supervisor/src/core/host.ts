@@ -67,6 +67,8 @@ export type CheckResult = {
   readonly reason?: string | undefined;
   /** The last line that a failed command has printed. It may hold a secret, so it is not sent to the registry. */
   readonly output?: string;
+  /** Whether the answer to a request was a status from 500 up, or its equivalent in gRPC. */
+  readonly isServerError?: boolean;
   /** The program's new URL, if the address of its host has changed. */
   readonly url?: string;
 };
@@ -87,12 +89,17 @@ export type PortUsage = {
   /** Whether the system tells of its sockets, as only Linux does. */
   readonly isKnown: boolean;
   readonly isListening: boolean;
-  readonly connections: readonly {
-    /** Whether the program has spoken last. */
-    readonly isAnswered: boolean;
-    /** The time since the program last sent anything. */
-    readonly quietMs: number;
-  }[];
+  readonly connections: readonly Connection[];
+};
+
+/** A connection at a program's port, as the kernel sees it. */
+export type Connection = {
+  /** Whether the program has spoken last, and the client has received all of that. */
+  readonly isAnswered: boolean;
+  /** The time since the program last sent anything. It is absent if the system tells no more than that the connection exists. */
+  readonly quietMs?: number;
+  /** Whether the client has closed its side. It may have gone, or may still read. */
+  readonly isHalfClosed?: boolean;
 };
 
 export interface Ports {
@@ -148,6 +155,10 @@ export interface Registry {
   listCalls(): Promise<readonly Call[]>;
   /** Ends the idle and the endless connections from the supervisor's own proxy to a service, which works without a registry too. */
   disconnect(spec: ServiceSpec): void;
+  /** Tells whether a call through the supervisor's own proxy still waits for a draining instance. The kernel cannot tell that during a pause. */
+  isAwaited(spec: ServiceSpec, id: string): boolean;
+  /** Makes that proxy pass the end of the instance on as an error, to the calls that still wait for it. */
+  expectCut(spec: ServiceSpec, id: string): void;
   /** Reads the service's latest rollout, if it has had any. Rejects if the registry does not answer. */
   readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined>;
   /** Ends the running rollout of the spec's version, if the service's login may. */

@@ -12,6 +12,8 @@ type MonitorState =
   | 'locating'
   /** The program listens, or needs no port, and has yet to show that it is ready. */
   | 'proving'
+  /** The program replaces one that answers without a server error, and has yet to do as well. */
+  | 'comparing'
   /** The program has been ready, and is checked from time to time. */
   | 'watching';
 
@@ -31,12 +33,15 @@ export class HealthMonitor {
   readonly #answers: Poll<CheckResult>;
   readonly #checks: Poll<CheckResult>;
   readonly #startedAtMs: number;
+  /** Since when the program has answered only with server errors other than 503, while it is compared. */
+  #failingSinceMs: number | undefined;
+  #hasShownError = false;
   #health: InstanceHealth = 'passing';
   #reason: string | undefined;
   #output: string | undefined;
   #failuresInARow = 0;
 
-  constructor(loop: MainLoop, spec: ServiceSpec, probe: Probe, say: Say) {
+  constructor(loop: MainLoop, spec: ServiceSpec, probe: Probe, say: Say, replacesWorking: boolean) {
     this.#loop = loop;
     this.#spec = spec;
     this.#probe = probe;
@@ -45,9 +50,11 @@ export class HealthMonitor {
     this.#answers = new Poll(loop, () => probe.requestAnswer());
     this.#checks = new Poll(loop, () => probe.check());
     this.#startedAtMs = loop.nowMs;
+    const proven = replacesWorking ? 'comparing' : 'watching';
     this.#machine = new StateMachine<MonitorState>(loop, takesCalls(spec) ? 'locating' : 'proving', {
       locating: { next: () => (this.#locate() ? 'proving' : undefined) },
-      proving: { next: () => (this.#proveReadiness() ? 'watching' : undefined) },
+      proving: { next: () => (this.#proveReadiness() ? proven : undefined) },
+      comparing: { next: () => (this.#answersWell() ? 'watching' : undefined) },
       watching: { next: () => void this.#watch() },
     });
   }
@@ -65,6 +72,12 @@ export class HealthMonitor {
   get isUnhealthy(): boolean {
     if (this.hasBeenReady) return this.#health === 'critical';
     return this.#hasRun(this.#spec.health.startLimitMs);
+  }
+
+  /** Whether the program's server errors have lasted too long for a warm-up. */
+  get hasRegressed(): boolean {
+    if (this.#failingSinceMs === undefined) return false;
+    return this.#loop.hasReached(this.#failingSinceMs + DEADLINES.restart.errorMs);
   }
 
   /** Returns what the registry is to say of the program. */
@@ -129,6 +142,21 @@ export class HealthMonitor {
       '`health` names another path to ask, and a program that speaks no HTTP needs the scheme tcp';
     this.#explainWait('program', `its port is open, but that is not enough (${problem}). ${advice}`);
     return false;
+  }
+
+  #answersWell(): boolean {
+    const answer = this.#answers.readLatest(DEADLINES.slowPollMs);
+    if (!answer) return false;
+
+    const isFailing = answer.isServerError === true && answer.health === 'passing';
+    if (isFailing && this.#failingSinceMs === undefined) this.#loop.wake();
+    this.#failingSinceMs = isFailing ? (this.#failingSinceMs ?? this.#loop.nowMs) : undefined;
+
+    // A program that has shown an error must show a good answer. Otherwise its own check has decided.
+    this.#hasShownError ||= answer.isServerError === true;
+    const isGood = !answer.isServerError && (answer.health === 'passing' || !this.#hasShownError);
+    if (this.#hasShownError) this.#reason = isGood ? undefined : answer.reason;
+    return isGood;
   }
 
   #hasPassedCheck(): boolean {

@@ -7,6 +7,7 @@ import {
   type GroupState,
   type Host,
   type PortUsage,
+  type Probe,
   type Program,
 } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
@@ -20,13 +21,17 @@ import {
   chooseGraceMs,
   chooseLeftoversGraceMs,
   chooseSignal,
+  classifyDemand,
+  type Demand,
+  describeCut,
   findSignalTimeMs,
-  hasUnansweredRequest,
   isFinishingRequests,
   isInterruptedBeforeKill,
   type Stop,
   TERMINAL_SIGNALS,
 } from './stop.ts';
+
+const UNKNOWN_USAGE: PortUsage = { isKnown: false, isListening: false, connections: [] };
 
 /** An instance passes these states in this order, and skips those that do not apply. */
 type InstanceState =
@@ -66,6 +71,8 @@ export class Instance {
   startedAtMs: number | undefined;
   /** Whether the supervisor has sent SIGKILL. */
   wasKilled = false;
+  /** Whether the stop has gone on while something was still owed on a connection. */
+  wasCut = false;
 
   readonly #loop: MainLoop;
   readonly #host: Host;
@@ -75,12 +82,14 @@ export class Instance {
   readonly #machine: StateMachine<InstanceState>;
   readonly #usage: Poll<PortUsage>;
   #port: Task<number> | undefined;
+  #probe: Probe | undefined;
   #monitor: HealthMonitor | undefined;
   #exit: Task<Ending> | undefined;
   #group: Poll<GroupState> | undefined;
   #stop: Stop | undefined;
+  #replacesWorking = false;
   #drainBeganAtMs = 0;
-  /** When a server among the leftover processes was last seen finishing its requests. */
+  /** When a server that has had a signal was last seen finishing its requests. */
   #finishingAtMs = Number.NEGATIVE_INFINITY;
   #skipsWaits = false;
   /** When the second Ctrl-C came. */
@@ -162,6 +171,11 @@ export class Instance {
     return this.#monitor?.problem ?? this.#registration.refusal;
   }
 
+  /** Whether the program keeps answering with a server error, where its predecessor answers without one. */
+  get hasRegressed(): boolean {
+    return this.isRunning && this.#monitor?.hasRegressed === true;
+  }
+
   /** Whether no process is left, and none will be started. */
   get hasEnded(): boolean {
     return this.state === 'ended' || this.state === 'leaving' || this.state === 'gone';
@@ -183,11 +197,18 @@ export class Instance {
     this.#registration.publish({ status, url: undefined, health: 'unknown', reason: failure });
   }
 
-  /** Starts the program, unless it has been started or stopped. */
-  start(): void {
+  /** Starts the program, unless it has been started or stopped. With `replacesWorking`, it is not ready while it answers with a server error. */
+  start(replacesWorking = false): void {
     if (this.#port || this.#stop) return;
+    this.#replacesWorking = replacesWorking;
     const { port } = this.spec;
     this.#port = this.#loop.track(port === undefined ? this.#host.ports.reserve() : Promise.resolve(port));
+  }
+
+  /** Sends the program a request, and resolves with whether it has answered without a server error. */
+  async answersWell(): Promise<boolean> {
+    const answer = await this.#probe?.requestAnswer();
+    return answer?.health === 'passing' && !answer.isServerError;
   }
 
   /** Drains the instance, ends its program and deregisters it. Only the first call counts. */
@@ -216,10 +237,11 @@ export class Instance {
     const launch = { id: this.id, label: this.#label, port: this.#port?.value ?? 0 };
     const { program, probe } = this.#host.processes.start(this.spec, launch);
     this.program = program;
+    this.#probe = probe;
     this.startedAtMs = this.#loop.nowMs;
     this.#exit = this.#loop.track(program.exited);
     this.#group = new Poll(this.#loop, () => program.inspectGroup());
-    this.#monitor = new HealthMonitor(this.#loop, this.spec, probe, this.#host.say);
+    this.#monitor = new HealthMonitor(this.#loop, this.spec, probe, this.#host.say, this.#replacesWorking);
   }
 
   #awaitReadiness(): InstanceState | undefined {
@@ -272,7 +294,8 @@ export class Instance {
 
   #awaitDrain(): InstanceState | undefined {
     if (this.ending) return 'exited';
-    if (this.#skipsWaits || this.spec.kind !== 'server') return 'terminating';
+    if (this.spec.kind !== 'server') return 'terminating';
+    if (this.#skipsWaits) return 'finishing';
     if (this.#registration.isDrained) return 'finishing';
 
     const { drainMs } = DEADLINES.stopBy[this.#getStop().cause];
@@ -282,35 +305,61 @@ export class Instance {
 
   #awaitRequests(): InstanceState | undefined {
     if (this.ending) return 'exited';
-    if (this.#skipsWaits || this.spec.finishMs === 0) return 'terminating';
+    if (this.spec.finishMs === 0) return 'terminating';
 
     const usage = this.#usage.readLatest(DEADLINES.pollMs);
-    if (!usage) return this.#machine.hasLasted(DEADLINES.stop.connectionMs) ? 'terminating' : undefined;
-
-    const drain = { beganAtMs: this.#drainBeganAtMs, endedAtMs: this.#machine.sinceMs };
-    if (!this.#loop.hasReached(findSignalTimeMs(this.spec, this.#getStop(), usage, drain))) {
+    const isAwaited = this.#host.registry.isAwaited(this.spec, this.id);
+    const demand = classifyDemand(this.spec, usage ?? UNKNOWN_USAGE, isAwaited);
+    if (!this.#skipsWaits && !this.#isSignalDue(usage, demand)) {
       this.#explainWait(`the connections of ${this.#label} to end`);
       return undefined;
     }
 
-    if (hasUnansweredRequest(this.spec, usage)) {
-      const advice = '`finish` allows them more time';
-      this.#host.say(`${this.spec.name} gets its signal although it has requests in flight. ${advice}`);
-    }
+    if (demand === 'owed') this.#reportCut();
     return 'terminating';
   }
 
+  #isSignalDue(usage: PortUsage | undefined, demand: Demand): boolean {
+    if (!usage && !this.#machine.hasLasted(DEADLINES.stop.inspectMs)) return false;
+
+    const connections = { demand, isKnown: usage?.isKnown === true };
+    const drain = { beganAtMs: this.#drainBeganAtMs, endedAtMs: this.#machine.sinceMs };
+    return this.#loop.hasReached(findSignalTimeMs(this.spec, this.#getStop(), connections, drain));
+  }
+
+  #reportCut(): void {
+    this.wasCut = true;
+    this.#notices.sayOnce(describeCut([this.#label]));
+  }
+
   #signalProgram(): void {
+    this.#host.registry.expectCut(this.spec, this.id);
     this.#send(chooseSignal(this.spec, this.#getStop()));
   }
 
   #awaitExit(): InstanceState | undefined {
     if (this.ending) return 'exited';
-    if (this.#isGraceOver(chooseGraceMs(this.spec, this.#getStop()))) return this.#escalate();
+
+    const graceMs = this.#measureOwnFinishMs() + chooseGraceMs(this.spec, this.#getStop());
+    if (this.#isGraceOver(graceMs)) return this.#escalate();
 
     this.#explainWait(`${this.#label} to end after ${chooseSignal(this.spec, this.#getStop())}`);
     this.#followHangUp();
     return undefined;
+  }
+
+  /** A program that drains itself finishes its requests after its signal. The time that it is seen doing so precedes its usual grace period. */
+  #measureOwnFinishMs(): number {
+    if (this.spec.kind !== 'self-registering' || this.spec.graceMs !== undefined) return 0;
+
+    const usage = this.#usage.takeNew(DEADLINES.pollMs);
+    if (usage && isFinishingRequests(usage)) this.#finishingAtMs = this.#loop.nowMs;
+
+    const finishMs = this.spec.finishMs ?? DEADLINES.stopBy[this.#getStop().cause].unansweredMs;
+    const seenMs = Math.max(0, this.#finishingAtMs - this.#machine.sinceMs);
+    // The SDK cuts its connections at the same time, so the last look at them comes a moment earlier.
+    if (finishMs > 0 && seenMs > 0 && seenMs >= finishMs - DEADLINES.slowPollMs) this.#reportCut();
+    return Math.min(seenMs, finishMs);
   }
 
   /** A program that only reloads at SIGHUP would stay for ever, with no terminal left to stop it from. */

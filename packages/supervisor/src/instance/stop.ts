@@ -1,6 +1,6 @@
 /** The pure decisions of a stop: how long the signal is held back, which signal it is, and when SIGKILL follows. */
 import { DEADLINES } from '../core/deadlines.ts';
-import type { PortUsage } from '../core/host.ts';
+import type { Connection, PortUsage } from '../core/host.ts';
 import { type ServiceSpec, type Signal, speaksHttp } from '../core/service-spec.ts';
 
 /** A request to stop an instance. */
@@ -13,6 +13,8 @@ export type Stop = {
   readonly stopsRegistry?: boolean;
   /** A successor starts once this instance has ended, and calls are to wait for that successor. */
   readonly hasSuccessor?: boolean;
+  /** The supervisor is the first process of a container, which is being stopped. */
+  readonly stopsContainer?: boolean;
 };
 
 /** A terminal sends these signals to the whole process group, so shells and npm do not pass them on. */
@@ -48,40 +50,60 @@ export function chooseLeftoversGraceMs(spec: ServiceSpec, stop: Stop | undefined
 /** When a drain has begun, and when the callers had turned away. */
 type DrainTimes = { readonly beganAtMs: number; readonly endedAtMs: number };
 
-/**
- * Returns the time at which a drained program gets its signal, if its connections stay as they are. The signal is held back because
- * a program without a handler for it would cut its requests in flight.
- */
-export function findSignalTimeMs(spec: ServiceSpec, stop: Stop, usage: PortUsage, drain: DrainTimes): number {
-  const atOnce = drain.endedAtMs;
-  if (usage.isKnown && usage.connections.length === 0) return atOnce;
-  if (spec.finishMs !== undefined) return drain.endedAtMs + spec.finishMs;
-  if (!usage.isKnown) return atOnce;
+/** What a program's connections still need, from the most to the least. */
+export type Demand =
+  /** A request lacks its answer, or bytes still flow. */
+  | 'owed'
+  /** The system does not tell what the connections carry. */
+  | 'unknown'
+  /** The program has answered on every connection, and has been silent since. */
+  | 'silent'
+  | 'none';
 
-  // In HTTP, an idle connection looks like a pause within a response. Only a user at the terminal is too impatient for that.
-  const ignoresIdle = stop.cause === 'interrupt' || !speaksHttp(spec);
-  if (ignoresIdle && areAllIdle(usage)) return atOnce;
+/** `isAwaited` is what the supervisor's own proxy knows. */
+export function classifyDemand(spec: ServiceSpec, usage: PortUsage, isAwaited: boolean): Demand {
+  if (isAwaited || isFinishingRequests(usage)) return 'owed';
 
-  const waitMs = hasUnansweredRequest(spec, usage)
-    ? DEADLINES.stopBy[stop.cause].unansweredMs
-    : DEADLINES.stop.connectionMs;
-  return drain.beganAtMs + (spec.lingerMs ?? 0) + waitMs;
+  // A client of HTTP that closes its side has given up. In other protocols it may have only ended its request.
+  const open = usage.connections.filter(({ isHalfClosed }) => !isHalfClosed);
+  if ((speaksHttp(spec) ? open : usage.connections).some(isBusy)) return 'owed';
+  if (!usage.isKnown || open.some(({ quietMs }) => quietMs === undefined)) return 'unknown';
+  return open.length > 0 ? 'silent' : 'none';
 }
 
-/** Outside HTTP, a question without an answer may be a blocking read of a queue, which does not end by itself. */
-export function hasUnansweredRequest(spec: ServiceSpec, usage: PortUsage): boolean {
-  if (!speaksHttp(spec)) return false;
-  return isFinishingRequests(usage) || usage.connections.some(({ isAnswered }) => !isAnswered);
+function isBusy({ isAnswered, quietMs }: Connection): boolean {
+  return !isAnswered || (quietMs !== undefined && quietMs < DEADLINES.stop.idleMs);
 }
 
 /** A server that has closed its port has closed its idle connections too, so the others have requests. */
 export function isFinishingRequests({ isListening, connections }: PortUsage): boolean {
-  return !isListening && connections.length > 0;
+  return !isListening && connections.some(({ isHalfClosed }) => !isHalfClosed);
 }
 
-function areAllIdle({ isListening, connections }: PortUsage): boolean {
-  return (
-    isListening &&
-    connections.every(({ isAnswered, quietMs }) => isAnswered && quietMs >= DEADLINES.stop.idleMs)
-  );
+/**
+ * Returns the time at which a drained program gets its signal, if its connections stay as they are. The signal is held back because
+ * a program without a handler for it would cut its requests in flight.
+ */
+export function findSignalTimeMs(
+  spec: ServiceSpec,
+  stop: Stop,
+  { demand, isKnown }: { readonly demand: Demand; readonly isKnown: boolean },
+  drain: DrainTimes,
+): number {
+  const atOnce = drain.endedAtMs;
+  if (demand === 'none') return atOnce;
+  if (spec.finishMs !== undefined) return drain.endedAtMs + spec.finishMs;
+  if (demand === 'unknown' && !isKnown) return atOnce;
+  if (demand === 'silent' && !speaksHttp(spec)) return atOnce;
+
+  const { unansweredMs, silentMs } = DEADLINES.stopBy[stop.cause];
+  const owedMs = stop.stopsContainer ? DEADLINES.stop.containerFinishMs : unansweredMs;
+  const waitMs = demand === 'silent' ? silentMs : owedMs;
+  return drain.beganAtMs + (spec.lingerMs ?? 0) + waitMs;
+}
+
+/** Tells the user that the programs with these names were stopped while something was still owed on their connections. */
+export function describeCut(names: readonly string[]): string {
+  const advice = '`finish` gives them more time';
+  return `connections to ${names.join(', ')} were still in use at the stop, and may have been cut. ${advice}`;
 }

@@ -30,6 +30,8 @@ export class Oracle {
   readonly #emptied = new Set<string>();
   /** When a database has had its SIGINT, which begins a second grace period. */
   readonly #interruptedAtMs = new Map<SimulatedProgram, number>();
+  /** The servers that had their signal during a download, because their `finish` was too short. */
+  readonly #cut = new Set<SimulatedProgram>();
   #isShuttingDown = false;
   #hurriedAtMs = Number.POSITIVE_INFINITY;
 
@@ -65,7 +67,7 @@ export class Oracle {
     };
   }
 
-  async checkRestart(version: Version, options: RestartOptions, restart: Promise<void>): Promise<void> {
+  async checkRestart(version: Version, options: RestartOptions, restart: Promise<string[]>): Promise<void> {
     const { key } = version;
     const ended = restart.catch((error: Error) => error);
     if (this.#replacements.has(key) || this.#isShuttingDown) return;
@@ -80,17 +82,17 @@ export class Oracle {
     this.#replacements.set(key, replacement);
     this.#commanded.add(key);
     if (version.replicas === 0) this.#emptied.add(key);
-    this.#expectEnd(`the restart of ${key}`, ended, 380_000);
+    this.#expectEnd(`the restart of ${key}`, ended, 420_000);
 
-    const error = await ended;
+    const outcome = await ended;
     this.#replacements.delete(key);
-    this.#world.log(error ? error.message : `${key} is restarted`);
+    this.#world.log(outcome instanceof Error ? outcome.message : `${key} is restarted`);
     if (replacement.isCancelled) return;
-    if (error) this.#checkFailure(replacement, error);
-    else this.#checkSuccess(replacement);
+    if (outcome instanceof Error) this.#checkFailure(replacement, outcome);
+    else this.#checkSuccess(replacement, outcome);
   }
 
-  async checkStop(key: string, stop: Promise<void>): Promise<void> {
+  async checkStop(key: string, stop: Promise<unknown>): Promise<void> {
     const ended = stop.catch(() => {});
     if (this.#isShuttingDown) return;
     this.#commanded.add(key);
@@ -107,7 +109,7 @@ export class Oracle {
     );
   }
 
-  async checkShutdown(services: readonly Version[], shutDown: () => Promise<void>): Promise<void> {
+  async checkShutdown(services: readonly Version[], shutDown: () => Promise<unknown>): Promise<void> {
     this.#checkProgress(services);
     this.#isShuttingDown = true;
     for (const replacement of this.#replacements.values()) replacement.isCancelled = true;
@@ -179,11 +181,12 @@ export class Oracle {
       'drain',
       `${launch.id} gets its signal before its drain has ended`,
     );
-    this.#world.check(
-      !program.hasRequestInFlight || version.finishMs === 0,
-      'drain',
-      `${launch.id} loses a request`,
-    );
+    if (!program.hasRequestInFlight || version.finishMs === 0) return;
+
+    const hasHadFinish =
+      this.#world.nowMs >= (listing.drainedAtMs ?? 0) + (version.finishMs ?? Number.POSITIVE_INFINITY);
+    this.#world.check(hasHadFinish, 'drain', `${launch.id} loses a request`);
+    this.#cut.add(program);
   }
 
   #checkKill(program: SimulatedProgram): void {
@@ -200,8 +203,27 @@ export class Oracle {
     );
   }
 
-  #checkSuccess({ version, found }: Replacement): void {
+  #checkSuccess({ version, found }: Replacement, cut: readonly string[]): void {
     const { key, kind, replicas } = version;
+    const unreported = found.find((program) => this.#cut.has(program) && !cut.includes(program.launch.label));
+    this.#world.check(
+      !unreported,
+      'success',
+      `the restart does not say that it has cut ${unreported?.launch.id}`,
+    );
+
+    // An old program that fails, or that was not ready yet for the supervisor, is no measure for the new one.
+    const isMeasure = ({ version: { behaviour, health, kind } }: SimulatedProgram) =>
+      kind === 'server' &&
+      health.readiness === 'answer' &&
+      behaviour.flaw === 'none' &&
+      !behaviour.answersError;
+    this.#world.check(
+      !(version.behaviour.answersError && replicas > 0 && !version.rollout && found.some(isMeasure)),
+      'success',
+      `${key} now answers with an error`,
+    );
+
     const hasReplacedServer =
       kind === 'server' && replicas > 0 && found.some(({ failedAtMs }) => failedAtMs === undefined);
     this.#world.check(
@@ -228,6 +250,8 @@ export class Oracle {
     const hasTime = (options.timeoutMs ?? 0) >= 15_000;
     const isSound =
       behaviour.flaw === 'none' &&
+      (!behaviour.answersError ||
+        this.#list(key).every((program) => program.version.behaviour.answersError)) &&
       hasTime &&
       !options.isCanary &&
       !version.isRefused &&
@@ -313,8 +337,8 @@ function computeStopMs(programs: readonly SimulatedProgram[]): number {
   const times = programs.map(({ version }) => {
     const { lingerMs = 0, finishMs, graceMs = GRACE_MS, behaviour, scheme } = version;
     const drainMs = 8_500;
-    const mayAwaitAnswer = scheme === 'http' && ['unanswered', 'request'].includes(behaviour.connection);
-    const usualMs = mayAwaitAnswer ? 30_000 : drainMs;
+    const isQuiet = behaviour.connection === 'none' || (behaviour.connection === 'idle' && scheme === 'tcp');
+    const usualMs = isQuiet ? drainMs : 30_000;
     const signalMs = lingerMs + (finishMs === undefined ? usualMs : drainMs + finishMs);
     // A server whose wrapper has gone may first finish its requests, and then gets a signal of its own.
     const wrapperMs = behaviour.isWrapped ? graceMs : 0;

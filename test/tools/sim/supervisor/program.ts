@@ -11,15 +11,16 @@ import type {
   Signal,
 } from '../../../../packages/supervisor/src/index.ts';
 import type { SimulatedListing } from './registry.ts';
-import type { Version } from './scenario.ts';
+import type { Behaviour, Version } from './scenario.ts';
 import type { World } from './world.ts';
 
-/** A request in flight ends this long after its instance was drained. */
-const REQUEST_MS = 3_000;
+/** The connections that end by themselves do so this long after their instance was drained. */
+const ENDS_AFTER_MS: Partial<Record<Behaviour['connection'], number>> = { request: 3_000, download: 20_000 };
 
 const CONNECTIONS = {
   none: [],
   request: [{ isAnswered: false, quietMs: 9_000 }],
+  download: [{ isAnswered: true, quietMs: 1_000 }],
   unanswered: [{ isAnswered: false, quietMs: 9_000 }],
   idle: [{ isAnswered: true, quietMs: 9_000 }],
   stream: [{ isAnswered: true, quietMs: 0 }],
@@ -74,12 +75,8 @@ export class SimulatedProgram implements Program, Probe {
 
   get hasRequestInFlight(): boolean {
     const { wasOffered, drainedAtMs = Number.NEGATIVE_INFINITY } = this.listing;
-    return (
-      this.#works &&
-      wasOffered &&
-      this.version.behaviour.connection === 'request' &&
-      this.#world.nowMs < drainedAtMs + REQUEST_MS
-    );
+    const lastsMs = ENDS_AFTER_MS[this.version.behaviour.connection] ?? Number.NEGATIVE_INFINITY;
+    return this.#works && wasOffered && this.#world.nowMs < drainedAtMs + lastsMs;
   }
 
   get #works(): boolean {
@@ -88,7 +85,7 @@ export class SimulatedProgram implements Program, Probe {
 
   describePort(): PortUsage {
     const { connection } = this.version.behaviour;
-    const isConnected = connection === 'request' ? this.hasRequestInFlight : this.hasLoaded;
+    const isConnected = connection in ENDS_AFTER_MS ? this.hasRequestInFlight : this.hasLoaded;
     return {
       isKnown: true,
       isListening: this.isListening,
@@ -141,7 +138,7 @@ export class SimulatedProgram implements Program, Probe {
 
     this.hasLoaded = true;
     this.#log('has loaded');
-    this.#firstAnswer.resolve({ health: 'passing' });
+    this.#firstAnswer.resolve({ health: 'passing', isServerError: this.version.behaviour.answersError });
     if (flaw !== 'none') this.#schedule(flawMs, () => this.#fail());
     if (this.version.kind !== 'job') return;
 

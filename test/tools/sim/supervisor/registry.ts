@@ -72,6 +72,13 @@ export class SimulatedRegistry implements Registry {
 
   disconnect(): void {}
 
+  /** The simulated clients do not call through the supervisor's proxy. */
+  isAwaited(): boolean {
+    return false;
+  }
+
+  expectCut(): void {}
+
   async readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined> {
     await this.serve();
     const { rollout, behaviour } = spec as Version;

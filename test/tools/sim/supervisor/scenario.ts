@@ -23,12 +23,14 @@ export type Behaviour = {
   /** A late flaw shows `flawMs` after the program has loaded. */
   readonly flaw: 'none' | 'failsToLoad' | 'hangsLoading' | 'crashesLate' | 'sickensLate';
   readonly flawMs: number;
+  /** The program answers its home page with 500, although it passes its checks. */
+  readonly answersError: boolean;
   /** The time from its signal to its exit, which is infinite if it ignores signals. */
   readonly exitMs: number;
   /** A wrapper such as npm exits at its signal, and leaves the server running. */
   readonly isWrapped: boolean;
-  /** What a client holds when the drain begins. Only a `request` ends by itself. */
-  readonly connection: 'none' | 'request' | 'idle' | 'unanswered' | 'stream';
+  /** What a client holds when the drain begins. Only a `request` and a `download` end by themselves. */
+  readonly connection: 'none' | 'request' | 'download' | 'idle' | 'unanswered' | 'stream';
 };
 
 /** One version of a service. The supervisor sees only the `ServiceSpec`. */
@@ -142,9 +144,10 @@ function drawBehaviour(prng: Prng, role: Role, readiness: string, flawedShare: n
     opensPortEarly: role !== 'sdk' && readiness !== 'port' && prng.chance(0.4),
     flaw: prng.chance(flawedShare) ? prng.pick(flaws) : 'none',
     flawMs: prng.int(1, prng.pick([2_000, 20_000])),
+    answersError: prng.chance(0.1),
     exitMs: prng.pick([1, 1, 300, 4_000, 15_000, Number.POSITIVE_INFINITY]),
     isWrapped: prng.chance(0.2),
-    connection: prng.pick(['none', 'none', 'none', 'request', 'request', 'idle', 'unanswered', 'stream']),
+    connection: prng.pick(['none', 'none', 'none', 'request', 'download', 'idle', 'unanswered', 'stream']),
   };
 }
 

@@ -11,7 +11,8 @@ export const PROMISES = {
   grace: 'A program gets its signal, and its grace period, before it is killed.',
   drain: 'A server gets its signal only after its drain and its requests in flight.',
   overlap: 'Where two copies can run, an old instance is drained only after a new one has served.',
-  success: 'A restart succeeds only with a version that works, and a sound version succeeds.',
+  success:
+    'A restart succeeds only with a version that works, and says what it has cut. A sound version succeeds.',
   ready: 'A server is offered to callers as healthy only after it has loaded.',
   order: 'A service starts after its dependencies, and ends before they get their signal.',
   progress: 'An application of sound programs comes up.',

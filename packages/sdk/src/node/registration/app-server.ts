@@ -93,13 +93,14 @@ export class AppServer {
     guards.get(this.#server)?.connections.announceEnd();
   }
 
-  /** Closes the server when all its registrations have drained. Requests in flight get the longest of their times. */
-  async finish(): Promise<void> {
+  /** Closes the server when all its registrations have drained. Requests in flight get the longest of their times. Resolves with whether any was cut. */
+  async finish(): Promise<boolean> {
     const guarded = guards.get(this.#server);
     const hooks = [...(guarded?.hooks ?? [])];
     for (const { leave } of hooks) void leave();
     await Promise.all(hooks.map(({ drained }) => drained));
-    await guarded?.connections.close(Math.max(...hooks.map(({ getFinishMs }) => getFinishMs())));
+    if (!guarded) return false;
+    return guarded.connections.close(Math.max(...hooks.map(({ getFinishMs }) => getFinishMs())));
   }
 
   /** Makes `server.close()` drain first, because many programs call it as soon as they get SIGTERM. */

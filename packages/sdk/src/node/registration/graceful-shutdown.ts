@@ -1,4 +1,5 @@
 import { deferred, sleep, waitAtMost } from '@muster/base';
+import { DEFAULT_FINISH_MS } from '@muster/calls/finish';
 import { abortable } from '../../core/abort.ts';
 import { type Duration, durationMs } from '../../core/duration.ts';
 import {
@@ -19,6 +20,12 @@ import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import type { AppServer } from './app-server.ts';
 import { computeLingerMs, createEmptyReport, type DrainReport, pollObservers } from './observers.ts';
 import type { RegisterContext } from './register.ts';
+
+/**
+ * Requests in flight may outlast the other steps of a shutdown by this much. Not so in the first process of a container,
+ * which Docker would kill before `stop` has run.
+ */
+const OVERTIME_MS = process.pid === 1 ? 0 : DEFAULT_FINISH_MS - DRAIN_MS - FINISH_MS;
 
 export type DrainOptions = {
   /** Waits until all callers of the service have seen the drain, or until `timeout`. Default: false. */
@@ -48,9 +55,9 @@ export type ShutdownOptions = {
    */
   readonly linger?: Duration;
   /**
-   * How long `server` may take to finish its requests in flight. By default they get until 7.5 s after the signal, and
-   * `stop` until 9 s, so that the process is gone within 10 s. A `linger` or a longer `drain` adds to both. With
-   * `finish`, `stop` has no limit.
+   * How long `server` may take to finish its requests in flight. By default they get until 30 s after the signal, or
+   * 7.5 s in the first process of a container. `stop` gets until 9 s, and at least 1.25 s. A `linger` or a longer `drain`
+   * adds to these times. With `finish`, `stop` has no limit.
    */
   readonly finish?: Duration;
   /**
@@ -92,7 +99,7 @@ export class GracefulShutdown {
   readonly #warn: (text: string) => void;
   readonly #drained = deferred<void>();
   readonly #deregistering = deferred<void>();
-  /** When the requests in flight must have finished, unless `finish` is given. It is set when the shutdown begins. */
+  /** When the requests in flight begin their overtime, unless `finish` is given. It is set when the shutdown begins. */
   #endMs: number | undefined;
   #stopped: Promise<void> | undefined;
   #left: Promise<DrainReport> | undefined;
@@ -123,7 +130,7 @@ export class GracefulShutdown {
     };
     const off = onShutdown(signals, leave);
     const isIdle = () => this.#registration.state === 'gone' && running === 0;
-    const getFinishMs = () => finishMs ?? this.#getLeftMs();
+    const getFinishMs = () => finishMs ?? this.#getLeftMs() + OVERTIME_MS;
     const hook = { leave, drained: this.#drained.promise, getFinishMs, off, isIdle, steps: [signals, stop] };
     this.#server?.beforeClose(hook);
     this.#registration.on('state', ({ state }) => {
@@ -217,7 +224,9 @@ export class GracefulShutdown {
   #stopWork(cut?: AbortSignal): Promise<void> {
     const { stop } = this.#settings;
     const run = async () => {
-      await this.#server?.finish();
+      const hasCut = await this.#server?.finish();
+      if (hasCut)
+        this.#warn('has cut connections that were still in use. To give them more time, set shutdown.finish');
       if (!stop || (await this.#limit(Promise.resolve(stop()), STOP_MS, STOP_MS - HANG_UP_MS))) return;
       this.#warn('no longer waits for shutdown.stop. To give it more time, set shutdown.finish');
     };

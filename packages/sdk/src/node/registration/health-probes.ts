@@ -33,6 +33,8 @@ export type Verdict = {
   readonly reason: string;
   /** The HTTP probe was answered in HTTP/2. Passing this to the next probe spares the server a request in HTTP/1.1. */
   readonly isHttp2?: boolean;
+  /** A probe for any answer has got a status from 500 up, or its equivalent in gRPC. */
+  readonly isServerError?: boolean;
 };
 
 /** A `HealthCheckResponse` takes 7 bytes. The rest leaves room for fields of later versions. */
@@ -57,6 +59,12 @@ const GRPC_CHECK = {
 const GRPC_UNAVAILABLE = '14';
 /** A server that speaks only HTTP/2 answers HTTP/1.1 with a frame, hangs up, or refuses it in the TLS handshake. */
 const NOT_HTTP1 = /^HPE_|^ECONNRESET$|^EPIPE$|no.application.protocol/i;
+/** The statuses of gRPC that stand for HTTP's 500. */
+const GRPC_SERVER_ERRORS: Readonly<Record<string, string>> = {
+  2: 'UNKNOWN',
+  13: 'INTERNAL',
+  15: 'DATA_LOSS',
+};
 const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
 const REDIRECTS_MAX = 10;
 const PORT = /:\d+$/;
@@ -153,7 +161,11 @@ export function probeHttpAnswer(target: ProbeTarget, path: string, isHttp2 = fal
   return probe(`GET ${path}`, target, async (signal) => {
     try {
       const { status } = await requestHead(target, path, isHttp2, signal);
-      return { health: status === 503 ? 'critical' : 'passing', reason: `status ${status}` };
+      return {
+        health: status === 503 ? 'critical' : 'passing',
+        reason: `status ${status}`,
+        ...(status >= 500 && { isServerError: true }),
+      };
     } catch (error) {
       return acceptTlsAlert(error);
     }
@@ -168,7 +180,10 @@ export function probeGrpcAnswer(target: ProbeTarget): Promise<Verdict> {
       const body = await readAtMost(stream, GRPC_RESPONSE_BYTES_MAX).catch(() => new Uint8Array());
       const { 'grpc-status': code, ':status': status } = { ...headers, ...trailers };
       if (code === GRPC_UNAVAILABLE || Number(status) === 503)
-        return { health: 'critical', reason: 'UNAVAILABLE' };
+        return { health: 'critical', reason: 'UNAVAILABLE', isServerError: true };
+
+      const error = Number(status) >= 500 ? `status ${status}` : GRPC_SERVER_ERRORS[String(code)];
+      if (error) return { health: 'passing', reason: error, isServerError: true };
 
       const reason = orElse(() => SERVING_STATUSES[decodeServingStatus(Buffer.from(body))], undefined);
       return {

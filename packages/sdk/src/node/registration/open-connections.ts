@@ -5,6 +5,7 @@ import type { Server, Socket } from 'node:net';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { deferred } from '@muster/base';
 import { GOING_AWAY, STREAMS_MS } from '@muster/calls';
+import { resetSocket } from '@muster/calls/finish';
 import { BACKLOG_MS, HANG_UP_MS, IDLE_CHECK_MS, IDLE_LINGER_MS } from '../../core/limits.ts';
 import { readHead } from '../process/private-names.ts';
 
@@ -14,7 +15,9 @@ type ClosableServer = Server & Partial<Pick<HttpServer, 'closeIdleConnections' |
 type Exchange = {
   /** Whether it would go on for ever, and its client expects to reconnect. */
   isEndless(): boolean;
-  /** Tells the client that it is over. Whatever the application writes afterwards is dropped. */
+  /** Whether its response is complete, but has not left this process. */
+  isFlushing?(): boolean;
+  /** Tells the client that it is over, with an error unless it is endless. Whatever the application writes afterwards is dropped. */
   end(): void;
 };
 
@@ -32,7 +35,7 @@ export class OpenConnections {
   readonly #sessions = new Set<ServerHttp2Session>();
   #events = 0;
   #isEnding = false;
-  #closing: Promise<void> | undefined;
+  #closing: Promise<boolean> | undefined;
 
   /** A listener for `upgrade` or `request` would change what the server does, so this replaces its `emit`. */
   constructor(server: ClosableServer) {
@@ -54,10 +57,10 @@ export class OpenConnections {
     this.#isEnding = true;
   }
 
-  /** Stops listening, and resolves when no connection is left. Requests get `timeoutMs` to finish. */
-  close(timeoutMs: number): Promise<void> {
+  /** Stops listening, and resolves when no connection is left, with whether one was cut. Requests get `timeoutMs` to finish. */
+  close(timeoutMs: number): Promise<boolean> {
     if (this.#server.listening) this.#closing ??= this.#finish(performance.now() + timeoutMs);
-    return this.#closing ?? Promise.resolve();
+    return this.#closing ?? Promise.resolve(false);
   }
 
   #note(event: string | symbol, first: unknown, second: unknown): void {
@@ -74,7 +77,8 @@ export class OpenConnections {
         const isCarrier =
           'updateSettings' in server || (event === 'connection' && 'setSecureContext' in server);
         // Browsers open HTTP connections in advance. Nothing is known of other protocols.
-        const unused = { isEndless: () => this.#closeIdle !== undefined, end: () => hangUp(socket) };
+        const isHttp = this.#closeIdle !== undefined;
+        const unused = { isEndless: () => isHttp, end: () => (isHttp ? hangUp(socket) : cut(socket)) };
         return this.#add(socket, isCarrier ? undefined : unused);
       }
       case 'request':
@@ -107,32 +111,40 @@ export class OpenConnections {
     this.#open.set(carrier, exchange);
   }
 
-  async #finish(endMs: number): Promise<void> {
+  async #finish(endMs: number): Promise<boolean> {
     this.#isEnding = true;
     await this.#acceptBacklog();
     const sinceMs = performance.now();
     const closed = deferred<void>();
     this.#close(() => closed.resolve());
     let endedMs = Number.POSITIVE_INFINITY;
+    let hasCut = false;
     const sweep = () => {
       const nowMs = performance.now();
       if (nowMs - endedMs >= HANG_UP_MS) return closed.resolve();
       const isLate = nowMs >= endMs;
       if (isLate) endedMs = Math.min(endedMs, nowMs);
       if (isLate || nowMs - sinceMs >= IDLE_LINGER_MS) {
-        this.#closeIdle?.();
+        // Node takes a connection for idle as soon as `end` was called, however much a slow reader has yet to get.
+        if (!this.#listExchanges().some((exchange) => exchange.isFlushing?.())) this.#closeIdle?.();
         for (const session of this.#sessions) session.close();
       }
+      hasCut ||= isLate && this.#listExchanges().some((exchange) => !exchange.isEndless());
       if (isLate || nowMs - sinceMs >= STREAMS_MS) this.#end(isLate);
     };
     // Timers run before I/O, so a connection would look idle although its request has arrived.
     const timer = setInterval(() => setImmediate(sweep), IDLE_CHECK_MS);
     await closed.promise;
     clearInterval(timer);
-    if (endedMs === Number.POSITIVE_INFINITY) return;
+    if (endedMs === Number.POSITIVE_INFINITY) return false;
     for (const carrier of this.#open.keys()) carrier.destroy();
     // This covers the connections from before the registration.
     this.#server.closeAllConnections?.();
+    return hasCut;
+  }
+
+  #listExchanges(): Exchange[] {
+    return [...this.#open].flatMap(([carrier, exchange]) => (exchange && !carrier.destroyed ? exchange : []));
   }
 
   /** Closing the port resets the connections in the kernel's backlog, of which Node may accept only one in each iteration. */
@@ -169,12 +181,20 @@ class Http1Exchange implements Exchange {
     return this.#request.method === 'GET' && this.#isEventStream();
   }
 
+  isFlushing(): boolean {
+    return this.#response.writableEnded && this.#request.socket.writableLength > 0;
+  }
+
   /** Any other body stays without its end, so that the client does not take a part for the whole. */
   end(): void {
     const response = this.#response;
-    if (this.#isEventStream()) response.on('error', () => {}).end();
+    const { socket, httpVersionMinor } = this.#request;
+    if (this.isEndless()) response.on('error', () => {}).end();
     // The application may still set headers, which would throw if the response had been used for this.
-    else hangUp(this.#request.socket, response.headersSent || !response.socket ? undefined : UNAVAILABLE);
+    else if (!response.headersSent && response.socket) hangUp(socket, UNAVAILABLE);
+    // In HTTP/1.0 a body may end with its connection, so only a reset shows that the body is incomplete.
+    else if (httpVersionMinor === 0) cut(socket);
+    else hangUp(socket);
   }
 
   #isEventStream(): boolean {
@@ -190,10 +210,11 @@ function createUpgraded({ headers }: IncomingMessage, socket: Socket): Exchange 
   const before = socket.bytesWritten;
   const end = () => {
     if (socket.bytesWritten === before) return hangUp(socket, UNAVAILABLE);
+    if (!isWebSocket) return cut(socket);
     // Libraries write whole frames, but a proxy's pipe may be in the middle of one.
-    hangUp(socket, isWebSocket && socket.listenerCount('unpipe') === 0 ? GOING_AWAY : undefined);
+    hangUp(socket, socket.listenerCount('unpipe') === 0 ? GOING_AWAY : undefined);
   };
-  return { isEndless: () => true, end };
+  return { isEndless: () => isWebSocket, end };
 }
 
 class Http2Exchange implements Exchange {
@@ -211,7 +232,9 @@ class Http2Exchange implements Exchange {
 
   end(): void {
     const stream = this.#stream;
-    if (stream.closed || stream.writableEnded) return;
+    if (stream.closed) return;
+    // The rest of the response waits for a slow reader, and the end of the stream would follow a part of it.
+    if (stream.writableEnded) return void stream.on('error', () => {}).close(NGHTTP2_CANCEL);
     const isGrpc = /^application\/grpc($|[+;])/.test(this.#headers['content-type'] ?? '');
     stream.on('error', () => {});
     if (!stream.headersSent) {
@@ -222,7 +245,7 @@ class Http2Exchange implements Exchange {
     } else if (isGrpc) {
       stream.removeAllListeners('wantTrailers');
       stream.once('wantTrailers', () => stream.sendTrailers(GRPC_UNAVAILABLE)).end();
-    } else if (this.#isEventStream()) stream.end();
+    } else if (this.isEndless()) stream.end();
     else return void stream.close(NGHTTP2_CANCEL);
     Object.assign(stream, { respond() {}, write: () => false, end: () => stream });
   }
@@ -233,6 +256,12 @@ class Http2Exchange implements Exchange {
       ([name, value]) => name.toLowerCase() === 'content-type' && EVENT_STREAM.test(String(value)),
     );
   }
+}
+
+/** Resets a connection. Whatever the application writes afterwards is dropped. */
+function cut(socket: Socket): void {
+  socket.write = () => false;
+  resetSocket(socket);
 }
 
 /** Sends the last bytes and closes this side. A write after that would destroy the socket, perhaps before they have left. */

@@ -1,0 +1,33 @@
+/** The work that a proxy has accepted and not finished. A stop waits for it, whether the proxy stops or an instance does. */
+import type { Socket } from 'node:net';
+import { resetSocket } from '@muster/calls/finish';
+
+/** A request, a connection of HTTP, or two joined sockets. */
+export type Transfer = {
+  /** Whether a peer would lose something if it ended now. */
+  readonly isOwed: boolean;
+  /** The identity of its instance, once that drains. */
+  readonly drainingInstance?: string | undefined;
+  /** Ends it at a moment at which nothing is lost, if it would not end by itself. */
+  drain?(): void;
+  /** Its instance is about to be stopped, so a close from that side no longer shows that the answer is whole. */
+  expectCut?(): void;
+  /** Ends it at once, with an error for its peers. */
+  cut?(): void;
+};
+
+export type Transfers = Set<Transfer>;
+
+/** Follows a client's connection of HTTP, which is owed something until its last response has left the proxy. */
+export function followConnection(transfers: Transfers, socket: Socket, isResponding: () => boolean): void {
+  if (socket.destroyed) return;
+
+  const transfer = {
+    get isOwed() {
+      return isResponding() || socket.writableLength > 0;
+    },
+    cut: () => resetSocket(socket),
+  };
+  transfers.add(transfer);
+  socket.once('close', () => transfers.delete(transfer));
+}
