@@ -179,6 +179,7 @@ export {
   NO_PROBER_WARNING,
   OVERRIDE_SUFFIX,
   PROBER_ELECTION,
+  REGISTRY_PREFIX,
   serviceOfPrefix,
   servicesPrefix,
   toLaneNamespace,

@@ -3,6 +3,8 @@
  * `…/<id>/override` holds the fields that an operator has set for it.
  */
 
+/** The prefix of all namespaces, and of the registry's other keys. */
+export const REGISTRY_PREFIX = '/muster/';
 export const DEFAULT_NAMESPACE = 'default';
 /** An id contains no slash, so this key cannot be mistaken for an instance's. */
 export const OVERRIDE_SUFFIX = '/override';

@@ -1,9 +1,10 @@
 /** The keys of the health checks. They clash with no namespace, because a namespace's name cannot begin with `_`. */
 import { utf8, utf8Text } from '@muster/base';
+import { REGISTRY_PREFIX } from '@muster/contract';
 import type { InstanceId } from './instances.ts';
 
-/** The prefix of all namespaces, and of the keys below. */
-export const REGISTRY_PREFIX = '/muster/';
+export { REGISTRY_PREFIX };
+
 /** Each instance with a check has an empty key under this prefix, so that the prober need not read the instances without a check. */
 export const CHECK_INDEX_PREFIX = `${REGISTRY_PREFIX}_health/checks/`;
 /** Under this prefix, the prober asks the other candidates whether they too find an instance critical, and they answer. */

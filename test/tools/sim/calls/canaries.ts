@@ -102,7 +102,14 @@ class History {
     });
     for (const { id, url } of given) {
       const server = { service: SERVICE, id, latencyMs: 1, waitMs: 0, requests: 0 };
-      this.#network.ports.set(url, { ...server, behaviour: 'healthy', resets: new Set() });
+      this.#network.ports.set(url, {
+        ...server,
+        behaviour: 'healthy',
+        resets: new Set(),
+        confirms: true,
+        questions: new Set(),
+        unanswered: [],
+      });
     }
 
     this.#source.apply({ added: createFixedSource(SERVICE, given).all });

@@ -46,6 +46,12 @@ export function Versions(props: VersionsProps) {
 
 type CardProps = VersionsProps & Routing & { readonly versions: readonly string[] };
 
+/** Unless the operator or the rules name the canary, it is the last target of a split, or else the highest version. */
+function chooseVersion({ routes, canary }: Routing, versions: readonly string[], chosen?: string): string {
+  const candidates = [chosen, canary, routes.find(isCatchAll)?.to.slice(1).at(-1)?.version, versions.at(-1)];
+  return candidates.find((name) => name && versions.includes(name)) ?? '';
+}
+
 function VersionsCard(props: CardProps) {
   const { service, instances, routes, canary, rollout } = props;
   // The slider and a rollout divide the calls that stay in this cluster.
@@ -56,9 +62,7 @@ function VersionsCard(props: CardProps) {
   const [change, setChange] = useState<Change>();
   const shares = useMemo(() => computeVersionShares({ routes, canary }, local), [routes, canary, local]);
   const running = rollout?.state === 'running' ? rollout : undefined;
-  // Unless the rules name the canary, it is the last target of a split, or else the highest version.
-  const candidates = [chosen, canary, routes.find(isCatchAll)?.to.slice(1).at(-1)?.version, versions.at(-1)];
-  const version = running?.version ?? candidates.find((name) => name && versions.includes(name)) ?? '';
+  const version = running?.version ?? chooseVersion(props, versions, chosen);
   const present = running?.share ?? Math.round(100 * (shares.get(version) ?? 0));
   const share = draft ?? present;
   const key = `/muster/~rules/${namespace.value}/${service}`;

@@ -1,6 +1,6 @@
 /** Turns the parameters of a request into keys and key ranges. */
 import { compareBytes, EMPTY_BYTES, equalBytes, prefixEnd, toSpan, utf8 } from '@muster/base';
-import { fromBase64, KvError, type KvSelection, leaseIdFromHex } from '@muster/contract';
+import { fromBase64, KvError, type KvSelection, leaseIdFromHex, REGISTRY_PREFIX } from '@muster/contract';
 import { badRequest } from '../../http/problem-details.ts';
 
 /** A range as etcd defines it. Without `rangeEnd` it is a single key. */
@@ -10,8 +10,7 @@ const ZERO = new Uint8Array([0]);
 
 export const ALL_KEYS: Required<KeySpan> = { key: ZERO, rangeEnd: ZERO };
 
-/** The keys of all services, rules and events. */
-const REGISTRY_KEYS = toSpan('/muster/');
+const REGISTRY_KEYS = toSpan(REGISTRY_PREFIX);
 
 function prefixSpan(prefix: Uint8Array): Required<KeySpan> {
   return prefix.length === 0 ? ALL_KEYS : { key: prefix, rangeEnd: prefixEnd(prefix) };

@@ -73,7 +73,7 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
   const target = key ? { key } : (span ?? ALL_KEYS);
   if (coversRegistry(target) && query.all !== true) {
     throw badRequest('this would delete the whole registry: give a longer prefix, or confirm with all=true', [
-      { in: 'query', pointer: '/prefix', expected: 'a prefix that does not cover /muster/, or all=true' },
+      { in: 'query', pointer: '/prefix', expected: 'a longer prefix, or all=true' },
     ]);
   }
   refusePreconditions(request, key ? 'a dry run' : 'a selection of keys');
