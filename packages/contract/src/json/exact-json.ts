@@ -84,7 +84,7 @@ export function restoreNumbers(written: string, source: string, refuse: (number:
 
   const identify = (number: string, name?: string) =>
     `${Number(number)}${name ? `:${JSON.parse(name)}` : ''}`;
-  // Of several numbers with one identity, a rounded one is kept.
+  // A rounded number is preferred among those that share an identity.
   const originals = new Map<string, { readonly number: string; readonly isAmbiguous: boolean }>();
   replaceNumbers(source, (number, name) => {
     for (const id of [identify(number, name), identify(number)]) {

@@ -109,7 +109,8 @@ export function countSignalExitListeners(): number {
  */
 export function keepCatching(signal: string): (() => void) | undefined {
   const emitter: EventEmitter = process;
-  const stop = emitter.listeners('removeListener').find(({ name }) => name === 'stopListeningIfSignal');
+  const listeners = emitter.listeners('removeListener') as ((event: string | symbol) => void)[];
+  const stop = listeners.find(({ name }) => name === 'stopListeningIfSignal');
   if (!stop) return undefined;
   const stopOthers = (event: string | symbol) => event === signal || stop(event);
   emitter.prependListener('removeListener', stopOthers).off('removeListener', stop);
