@@ -2,17 +2,16 @@
 import type { Socket } from 'node:net';
 import { resetSocket } from '@muster/calls/finish';
 import { type Activity, Conversation, isOwed, isQuiet, PAUSE_MS, refusesRequest } from './tcp-drain.ts';
-import type { Transfer, Transfers } from './transfers.ts';
+import type { DrainingInstance, Transfer, Transfers } from './transfers.ts';
 
 /** Either direction may end while the other direction goes on. */
 export class JoinedSockets implements Transfer {
-  drainingInstance: string | undefined;
+  drainingInstance: DrainingInstance | undefined;
   readonly #client: Socket;
   readonly #instance: Socket;
   readonly #conversation = new Conversation(performance.now());
   /** Whether bytes of the client have not reached the instance. */
   #hasRefused = false;
-  #expectsCut = false;
   /** When the drain began, while there is one. */
   #drainingSinceMs: number | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -52,10 +51,6 @@ export class JoinedSockets implements Transfer {
     return () => {
       if (this.#instance.writable) this.#stopDraining();
     };
-  }
-
-  expectCut(): void {
-    this.#expectsCut = true;
   }
 
   cut(): void {
@@ -119,7 +114,7 @@ export class JoinedSockets implements Transfer {
   /** The kernel closes the connections of a program that is killed as cleanly as the program itself would. */
   #isEndPremature(): boolean {
     if (this.#hasRefused) return true;
-    if (this.#expectsCut) return this.isOwed;
+    if (this.drainingInstance?.isCut) return this.isOwed;
     return this.#isDraining && !this.#describe().isAnswered && !this.#client.readableEnded;
   }
 

@@ -23,7 +23,7 @@ import { parseTarget, type RequestTarget } from './request-target.ts';
 import { explainFailure, Forwarder, sendRefusal, sendText } from './responses.ts';
 import { formatServiceList, listCallableServices } from './service-list.ts';
 import { SILENT_CLIENT_MS, TcpForwarder } from './tcp.ts';
-import { followConnection, type Transfer, type Transfers } from './transfers.ts';
+import { followConnection, type Transfers } from './transfers.ts';
 
 /**
  * A client that is silent for this long may be waiting for the server's greeting, as MySQL's clients do. The time depends on
@@ -138,12 +138,15 @@ export class ServiceProxy {
 
   /** Whether a request or a connection through this proxy still waits for the draining instance with that identity. */
   awaits(identity: string): boolean {
-    return this.#listTransfersTo(identity).some(({ isOwed }) => isOwed);
+    return [...this.#transfers].some(
+      (transfer) => transfer.drainingInstance?.identity === identity && transfer.isOwed,
+    );
   }
 
-  /** Call this before a draining instance is stopped. The clients that still wait for it then get an error, and no clean end. */
+  /** Call this before a draining instance is stopped. The clients that still wait for it then get an error, even without a registry. */
   expectCut(identity: string): void {
-    for (const transfer of this.#listTransfersTo(identity)) transfer.expectCut?.();
+    for (const { drainingInstance } of this.#transfers)
+      if (drainingInstance?.identity === identity) drainingInstance.isCut = true;
   }
 
   /** Closes the ports, and gives the accepted work `finishMs` to finish. Resolves with false if some of that work was cut. */
@@ -179,10 +182,6 @@ export class ServiceProxy {
   #drainTransfers(): boolean {
     for (const transfer of this.#transfers) transfer.drain?.();
     return [...this.#transfers].some(({ isOwed }) => isOwed);
-  }
-
-  #listTransfersTo(identity: string): Transfer[] {
-    return [...this.#transfers].filter(({ drainingInstance }) => drainingInstance === identity);
   }
 
   /** Watches a service's instances before its first call, so that the call succeeds even if the registry is down by then. */

@@ -13,7 +13,7 @@ import { GrpcCode } from '@muster/contract';
 import { EventStreamScanner, isEndlessEventStream } from './event-stream.ts';
 import { type Exchange, isGrpc, Refusal, splitHeaders } from './exchange.ts';
 import { JoinedSockets } from './joined-sockets.ts';
-import type { Transfer, Transfers } from './transfers.ts';
+import type { DrainingInstance, Transfer, Transfers } from './transfers.ts';
 
 /** The status of gRPC for a refusal's status of HTTP. Any other refusal is INTERNAL. */
 const GRPC_CODES: Readonly<Record<number, number>> = {
@@ -76,14 +76,13 @@ export class Forwarder implements LegacyHandler, Transfer {
   readonly waitsForBody = true;
   /** The call to a service, which tells when its instance drains. A request for another host has none. */
   call: Call | undefined;
-  drainingInstance: string | undefined;
+  drainingInstance: DrainingInstance | undefined;
   readonly #exchange: Exchange;
   readonly #destination: string;
   readonly #transfers: Transfers;
   #wasSent = false;
   /** Whether only the end of its connection ends the response's body, as in HTTP/1.0. */
   #endsByClose = false;
-  #expectsCut = false;
   #events: EventStreamScanner | undefined;
   #offDrain: (() => void) | undefined;
 
@@ -101,10 +100,6 @@ export class Forwarder implements LegacyHandler, Transfer {
     if (!this.#events) return;
     this.#events.isClosing = true;
     this.#endBetweenEvents();
-  }
-
-  expectCut(): void {
-    this.#expectsCut = true;
   }
 
   isAbandoned(): boolean {
@@ -140,9 +135,9 @@ export class Forwarder implements LegacyHandler, Transfer {
   #followDrain(onDrain: DrainListener): void {
     this.#offDrain?.();
     this.drainingInstance = undefined;
-    this.#offDrain = this.call?.onDrain((identity) => {
-      this.drainingInstance = identity;
-      return onDrain(identity);
+    this.#offDrain = this.call?.onDrain((instance) => {
+      this.drainingInstance = instance;
+      return onDrain(instance);
     });
   }
 
@@ -185,7 +180,7 @@ export class Forwarder implements LegacyHandler, Transfer {
   onComplete(trailers: string[] | null): void {
     this.#stopFollowing();
     this.#exchange.onCancel = undefined;
-    if (this.#expectsCut && this.#endsByClose) this.#exchange.destroy();
+    if (this.drainingInstance?.isCut && this.#endsByClose) this.#exchange.destroy();
     else this.#exchange.end(decodeHeaders(trailers));
   }
 

@@ -107,8 +107,8 @@ export class TcpForwarder {
     screenClient(this.#client, listener, proxy, (refusal) => this.#refuse(instance, refusal));
 
     const joined = new JoinedSockets(this.#client, instance, transfers);
-    const offDrain = call.onDrain((identity) => {
-      joined.drainingInstance = identity;
+    const offDrain = call.onDrain((draining) => {
+      joined.drainingInstance = draining;
       return joined.drain();
     });
     instance.once('close', offDrain);

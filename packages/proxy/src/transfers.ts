@@ -1,17 +1,18 @@
 /** The work that a proxy has accepted and not finished. A stop waits for it, whether the proxy stops or an instance does. */
 import type { Socket } from 'node:net';
+import type { DrainListener } from '@muster/calls';
 import { resetSocket } from '@muster/calls/finish';
+
+export type DrainingInstance = Parameters<DrainListener>[0];
 
 /** A request, a connection of HTTP, or two joined sockets. */
 export type Transfer = {
   /** Whether a peer would lose something if it ended now. */
   readonly isOwed: boolean;
-  /** The identity of its instance, once that drains. */
-  readonly drainingInstance?: string | undefined;
+  /** Its instance, once that drains. */
+  readonly drainingInstance?: DrainingInstance | undefined;
   /** Ends it at a moment at which nothing is lost, if it would not end by itself. */
   drain?(): void;
-  /** Its instance is about to be stopped, so a close from that side no longer shows that the answer is whole. */
-  expectCut?(): void;
   /** Ends it at once, with an error for its peers. */
   cut?(): void;
 };

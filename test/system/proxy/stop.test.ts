@@ -89,6 +89,25 @@ describe('a WebSocket', { concurrency: true, timeout: 60_000 }, () => {
   });
 });
 
+test('a download over TCP that outlasts the finish of musterd run is reset, also by another proxy', {
+  timeout: 60_000,
+}, async (t) => {
+  const program = `require('node:net').createServer((peer) => peer.once('data', () => setInterval(() => peer.write('x'), 100))).listen(process.env.PORT);
+    process.on('SIGTERM', () => process.exit(0));`;
+  const args = [MUSTERD, 'run', 'files', '--scheme=tcp', '--finish=1', '--', process.execPath, '-e', program];
+  const child = new Child(process.execPath, args, { env: { MUSTER_ENDPOINTS: stage.endpoint } });
+  t.after(() => child.stop('SIGKILL'));
+  await awaitOutput(child, /is registered at/);
+  const { socket, ended, receive } = openSocket(stage.proxy.port);
+  socket.write('CONNECT files.muster:1 HTTP/1.1\r\n\r\n*1');
+  await receive(/xx/);
+
+  assert.equal(await child.stop(), 'exit code 1');
+  await awaitOutput(child, /connections to files were still in use/);
+  await ended;
+  assert.match(String(socket.errored), /ECONNRESET/);
+});
+
 describe('Ctrl-C of the proxy', { concurrency: true, timeout: 60_000 }, () => {
   for (const [index, version] of VERSIONS.entries())
     test(`lets a response of ${version} run to its end`, async (t) => {

@@ -1,6 +1,7 @@
 /** The supervisor's `Listing` on the SDK. An instance has one entry, with one id, from before its start until after its end. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { deferred } from '@muster/base';
+import { CUT_REASON } from '@muster/calls/finish';
 import { type InstancePut, parseSeconds, REGISTRATION_TTL_MS } from '@muster/contract';
 import type { Lease, Registration } from '@muster/sdk';
 import { deregisterInstance, getInstance, putInstance, send } from '@muster/sdk/admin';
@@ -12,7 +13,7 @@ import type { Access, Agent } from './agent.ts';
 /** The registry refuses a longer reason. */
 const REASON_CHARS_MAX = 500;
 
-const UNLISTED: Listing = { async update() {}, async drain() {}, async close() {} };
+const UNLISTED: Listing = { async update() {}, async drain() {}, async announceCut() {}, async close() {} };
 
 export function createListing(access: Access | undefined, spec: ServiceSpec, id: string): Listing {
   if (!access?.mayRegister) return UNLISTED;
@@ -78,6 +79,11 @@ class OwnListing implements Listing {
     await drained.promise;
   }
 
+  async announceCut(): Promise<void> {
+    const registration = await this.#stopRegistering();
+    await registration?.change({ healthReason: CUT_REASON }).catch(() => {});
+  }
+
   async close(): Promise<void> {
     const registration = await this.#stopRegistering();
     await registration?.close();
@@ -135,6 +141,8 @@ class SharedListing implements Listing {
   }
 
   async drain(): Promise<void> {}
+
+  async announceCut(): Promise<void> {}
 
   async close(): Promise<void> {
     await this.#writing;

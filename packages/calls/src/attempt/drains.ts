@@ -3,6 +3,7 @@ import { instanceIdentity, isServing } from '@muster/contract';
 import type { Off } from '@muster/contract/client';
 import type { Instance } from '../source/source.ts';
 import type { CallClock } from './connect-timer.ts';
+import { CUT_REASON } from './finish.ts';
 
 /** At a stop, streams such as WebSockets get this long to end by themselves. */
 export const STREAMS_MS = 2_000;
@@ -12,12 +13,18 @@ export const STREAMS_MS = 2_000;
  */
 const SECOND_ROUND_MS = 8_000;
 
-/** Begins to end a connection to the instance with that identity. The result is called if the instance serves again, or when the connection has ended. */
-export type DrainListener = (identity: string) => Off;
-
-type Connection = {
-  /** The identity of its instance. */
+/** What a connection knows of its draining instance. */
+export type DrainingInstance = {
+  /** The identity of the instance. */
   readonly identity: string;
+  /** Whether the instance is stopped under its clients, so that a close from its side no longer shows that an answer is whole. */
+  isCut: boolean;
+};
+
+/** Begins to end a connection. The result is called if the instance serves again, or when the connection has ended. */
+export type DrainListener = (instance: DrainingInstance) => Off;
+
+type Connection = DrainingInstance & {
   readonly listener: DrainListener;
   /** The listener's result, while the connection is being drained. */
   cancel?: Off | undefined;
@@ -45,7 +52,7 @@ export class Drains {
 
   /** Follows a connection to an instance. Call the result when the connection has ended. */
   follow(identity: string, listener: DrainListener): Off {
-    const connection: Connection = { identity, listener };
+    const connection: Connection = { identity, isCut: false, listener };
     const siblings = this.#connections.get(identity) ?? new Set();
     this.#connections.set(identity, siblings.add(connection));
 
@@ -63,6 +70,7 @@ export class Drains {
   /** Takes an instance's latest registration, and the one before it. */
   set(instance: Instance, before: Instance | undefined): void {
     const identity = instanceIdentity(instance);
+    if (instance.healthReason === CUT_REASON) this.#connections.get(identity)?.forEach(noteCut);
     if (instance.status === 'draining') return this.#noteDrain(identity, instance.weight > 0);
 
     const wasDraining = this.#drains.delete(identity);
@@ -112,7 +120,12 @@ export class Drains {
 }
 
 function beginDrain(connection: Connection): void {
-  connection.cancel ??= connection.listener(connection.identity);
+  connection.cancel ??= connection.listener(connection);
+}
+
+function noteCut(connection: Connection): void {
+  connection.isCut = true;
+  beginDrain(connection);
 }
 
 function cancelDrain(connection: Connection): void {

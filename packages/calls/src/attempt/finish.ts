@@ -4,6 +4,9 @@ import type { Socket } from 'node:net';
 /** By default, a stop gives requests and connections this long to finish. */
 export const DEFAULT_FINISH_MS = 30_000;
 
+/** A supervisor gives a draining instance this `healthReason` before it stops the program under its clients, so that all proxies know. */
+export const CUT_REASON = 'it is stopped while its connections are in use';
+
 /** Closes a connection so that its peer gets an error. After an orderly close, the peer would take a part for the whole. */
 export function resetSocket(socket: Socket): void {
   // A reset fails, and leaks the handle, while the system call for `end` is pending.

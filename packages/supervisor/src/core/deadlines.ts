@@ -75,6 +75,8 @@ export const DEADLINES = {
     containerFinishMs: 7_500,
     /** The signal waits this long for the first look at the program's connections. */
     inspectMs: 7_500,
+    /** Other proxies get this long to learn that connections are about to be cut. */
+    cutNoticeMs: 1_000,
     /** A connection is silent if the program has spoken last, and this long ago. */
     idleMs: 3_000,
     /** A program that outlives the SIGHUP of a closed terminal this long gets SIGTERM too. */

@@ -135,6 +135,8 @@ export interface Listing {
   update(state: ListingState): Promise<void>;
   /** Marks the instance as `draining`, and resolves when its callers have turned to others. */
   drain(how: Drain): Promise<void>;
+  /** Tells the proxies of other processes that the draining instance is about to be stopped under its clients. */
+  announceCut(): Promise<void>;
   /** Deregisters the instance for good. */
   close(): Promise<void>;
 }

@@ -45,6 +45,8 @@ type InstanceState =
   | 'draining'
   /** The signal is held back for the requests in flight. */
   | 'finishing'
+  /** Some requests have outlasted that wait. Their proxies are being told, so that the clients get an error. */
+  | 'cutting'
   /** The program has had its signal, and its grace period runs. */
   | 'terminating'
   /** The program has exited. Other processes of its group may be left, as the server is when npm exits. */
@@ -113,6 +115,7 @@ export class Instance {
       serving: { enter: () => this.#reportServing(), next: () => this.#serve() },
       draining: { enter: () => this.#drain(), next: () => this.#awaitDrain() },
       finishing: { next: () => this.#awaitRequests() },
+      cutting: { enter: () => this.#announceCut(), next: () => this.#awaitCutNotice() },
       terminating: { enter: () => this.#signalProgram(), next: () => this.#awaitExit() },
       exited: { enter: () => this.#reportExit(), next: () => this.#awaitLeftovers() },
       terminatingLeftovers: {
@@ -315,8 +318,7 @@ export class Instance {
       return undefined;
     }
 
-    if (demand === 'owed') this.#reportCut();
-    return 'terminating';
+    return demand === 'owed' ? 'cutting' : 'terminating';
   }
 
   #isSignalDue(usage: PortUsage | undefined, demand: Demand): boolean {
@@ -325,6 +327,17 @@ export class Instance {
     const connections = { demand, isKnown: usage?.isKnown === true };
     const drain = { beganAtMs: this.#drainBeganAtMs, endedAtMs: this.#machine.sinceMs };
     return this.#loop.hasReached(findSignalTimeMs(this.spec, this.#getStop(), connections, drain));
+  }
+
+  #announceCut(): void {
+    this.#reportCut();
+    this.#registration.announceCut();
+  }
+
+  #awaitCutNotice(): InstanceState | undefined {
+    if (this.ending) return 'exited';
+    const isHopeless = this.#skipsWaits || this.#registration.isRegistryAway;
+    return isHopeless || this.#machine.hasLasted(DEADLINES.stop.cutNoticeMs) ? 'terminating' : undefined;
   }
 
   #reportCut(): void {

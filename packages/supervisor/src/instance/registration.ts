@@ -82,6 +82,10 @@ export class Registration {
     this.#checkReachability();
   }
 
+  announceCut(): void {
+    void this.#listing.announceCut();
+  }
+
   remove(): void {
     if (this.#removal) return;
     this.#removal = this.#loop.track(this.#listing.close());

@@ -343,7 +343,8 @@ function computeStopMs(programs: readonly SimulatedProgram[]): number {
     // A server whose wrapper has gone may first finish its requests, and then gets a signal of its own.
     const wrapperMs = behaviour.isWrapped ? graceMs : 0;
     const interruptMs = scheme === 'tcp' ? graceMs : 0;
-    return signalMs + wrapperMs + graceMs + interruptMs;
+    const cutNoticeMs = isQuiet ? 0 : 1_000;
+    return signalMs + cutNoticeMs + wrapperMs + graceMs + interruptMs;
   });
   return Math.max(0, ...times) + SLACK_MS;
 }

@@ -137,6 +137,8 @@ export class SimulatedListing implements Listing {
     this.drainedAtMs = this.#world.nowMs;
   }
 
+  async announceCut(): Promise<void> {}
+
   close(): Promise<void> {
     this.isLeaving = true;
     this.leftAtMs = Math.min(this.leftAtMs, this.#world.nowMs);
