@@ -142,7 +142,7 @@ describe("a stranger at an expired instance's port gets no call", { concurrency:
 test('a program under `musterd run` keeps its calls without the registry, until it ends', async (t) => {
   const { client, relayUrl, cut } = await rig(t);
   const program = `require('node:http').createServer((_, response) => response.end(String(process.pid))).listen(process.env.PORT, '127.0.0.1')`;
-  const args = [MUSTERD, 'run', '--name=orders', '--ttl=2s', '--', process.execPath, '-e', program];
+  const args = [MUSTERD, 'run', 'orders', '--ttl=2s', '--', process.execPath, '-e', program];
   const env = { ...process.env, MUSTER_ENDPOINTS: relayUrl };
   const run = spawn(process.execPath, args, { env, cwd: temporaryDirectory('run'), stdio: 'ignore' });
   t.after(() => run.kill('SIGKILL'));
