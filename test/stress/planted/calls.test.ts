@@ -11,6 +11,7 @@ const script = fileURLToPath(new URL('../../tools/sim/calls/main.ts', import.met
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'blocked-loop-goes-unnoticed': 380,
   'call-does-not-wait-for-news': 1259,
+  'connection-proves-a-server': 873,
   'small-instance-takes-all': 440,
   'timeout-is-no-failure': 174,
 };

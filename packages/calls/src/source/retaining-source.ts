@@ -121,6 +121,12 @@ export class RetainingSource implements Source {
     this.#publish();
   }
 
+  /** Returns what is left of a suspect's lease. That is 0 unless a wipe or a restore has removed the instance. */
+  getLeaseLeftMs({ url = '' }: Instance): number {
+    const leaseEndMs = this.#retained.get(url)?.standing.leaseEndMs ?? 0;
+    return Math.max(0, leaseEndMs - this.#options.clock.nowMs());
+  }
+
   /** Stops probing, and closes the source. */
   close(): Promise<void> {
     this.#off();

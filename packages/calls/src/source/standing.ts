@@ -47,6 +47,8 @@ type StandingOptions = {
 
 export class Standing {
   state: StandingState = 'valid';
+  /** When the instance's lease ends or has ended. */
+  readonly leaseEndMs: number;
   readonly #options: StandingOptions;
   #failures = 0;
   #confirmedAtMs = 0;
@@ -59,6 +61,7 @@ export class Standing {
   constructor(options: StandingOptions) {
     const { clock, leaseLeftMs, onChange } = options;
     this.#options = options;
+    this.leaseEndMs = clock.nowMs() + leaseLeftMs;
     if (leaseLeftMs === Number.POSITIVE_INFINITY) return;
 
     const begin = () => {

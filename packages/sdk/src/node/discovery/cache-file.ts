@@ -20,9 +20,12 @@ export type Origin = {
   readonly revision: number;
 };
 
+export type SavedInstance = Instance & { readonly leaseEndsAt?: number };
+
 /** What a view held. */
 export type Saved = Origin & {
-  readonly instances: readonly Instance[];
+  /** A suspect that a wipe has removed has the time at which its lease ends, in milliseconds since 1970. */
+  readonly instances: readonly SavedInstance[];
   readonly routing?: readonly Routing[];
 };
 /** The last valid text of a configuration, or `null` if its key did not exist. */

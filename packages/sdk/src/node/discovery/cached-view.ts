@@ -1,5 +1,5 @@
 import { onAbort, sleep } from '@muster/base';
-import { getLeaseMs } from '@muster/calls';
+import { getLeaseMs, type RetainingSource } from '@muster/calls';
 import { instanceIdentity } from '@muster/contract';
 import { type MusterError, toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
@@ -13,7 +13,7 @@ import {
 } from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
-import type { CacheFile, Origin, Saved } from './cache-file.ts';
+import type { CacheFile, Origin, Saved, SavedInstance } from './cache-file.ts';
 import type { View, WithdrawalTest } from './permitted-view.ts';
 
 type Position = Pick<View, 'epoch' | 'revision'>;
@@ -86,15 +86,27 @@ export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Origin): boole
   urls.some((url) => endpoints.includes(url));
 
 /** Returns the saved instances that the view lacks. */
-export function findMissing(view: View, saved: Saved): readonly Instance[] {
+function findMissing(view: View, saved: Saved): readonly SavedInstance[] {
   const shown = new Set(view.all.map(instanceIdentity));
   return saved.instances.filter((instance) => !shown.has(instanceIdentity(instance)));
 }
 
-/** Returns what is left of the lease of a saved instance that a view lacks. Only a store that was replaced loses one before that ends. */
-export function findLeaseLeftMs(instance: Saved['instances'][number], saved: Saved, nowMs: number): number {
-  const isKnownToHaveEnded = instance.unconfirmed || (instance.suspect && !instance.permanent);
-  return isKnownToHaveEnded ? 0 : saved.savedAt + getLeaseMs(instance) - nowMs;
+/** Retains the saved instances that the registry has not removed, because it does not know them or because they had expired before. */
+export function retainSaved(source: RetainingSource, view: View, saved: Saved, nowMs: number): void {
+  for (const { leaseEndsAt = 0, ...instance } of findMissing(view, saved)) {
+    if (instance.suspect) source.retain(instance, leaseEndsAt - nowMs || 0);
+    else if (!isSameStore(view, saved)) source.retain(instance, saved.savedAt + getLeaseMs(instance) - nowMs);
+  }
+}
+
+/** Returns the instances of a source as they are saved. */
+export function listToSave(source: RetainingSource, nowMs: number): SavedInstance[] {
+  return source.all.map((instance) => {
+    if (!instance.suspect) return instance;
+    const leftMs = source.getLeaseLeftMs(instance);
+    // JSON has no infinity for a permanent instance.
+    return { ...instance, leaseEndsAt: leftMs && Math.min(nowMs + leftMs, Number.MAX_SAFE_INTEGER) };
+  });
 }
 
 type ViewState = Omit<View, 'on' | 'close' | 'routingChanged'>;

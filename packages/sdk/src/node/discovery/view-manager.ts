@@ -29,10 +29,9 @@ import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
 import {
   type Discover,
-  findLeaseLeftMs,
-  findMissing,
   isSameCluster,
-  isSameStore,
+  listToSave,
+  retainSaved,
   watchStore,
   withCache,
 } from './cached-view.ts';
@@ -104,11 +103,8 @@ export class ViewManager {
       unfiltered,
     );
     followRouting(pool, name, view, filter);
-    // The registry has not removed instances that it does not know, or that had expired before.
     if (saved && isSameCluster(this.#options.restClient.endpoints, saved))
-      for (const missing of findMissing(view, saved))
-        if (missing.suspect || !isSameStore(view, saved))
-          retaining.retain(missing, findLeaseLeftMs(missing, saved, Date.now()));
+      retainSaved(retaining, view, saved, Date.now());
     this.#keepSaved(name, filter, view, retaining);
     return { view, pool, retaining };
   }
@@ -190,7 +186,7 @@ export class ViewManager {
       endpoints: restClient.endpoints.urls,
       epoch: view.epoch,
       revision: view.revision,
-      instances: (retaining ?? view).all,
+      instances: retaining ? listToSave(retaining, Date.now()) : view.all,
       ...(view.routing.size > 0 && { routing: [...view.routing.values()] }),
     });
     const save = () => cache.save(name, filter, current);
