@@ -110,7 +110,7 @@ for (const page of ['operating/access.md', 'reference/access.md'])
     assert.equal((await applyAccess(url, file, ROOT)).stdout, dry.stdout);
     const applied = await readRevision();
     assert.notEqual(applied, before);
-    assert.doesNotMatch((await applyAccess(url, file, ROOT, '--prune')).stdout, /created|, changed|removed/);
+    assert.doesNotMatch((await applyAccess(url, file, ROOT)).stdout, /created|, changed|removed/);
     assert.equal(await readRevision(), applied);
     await applyAccess(url, {}, ROOT, '--prune');
   });
@@ -162,37 +162,53 @@ test('an invalid file gets all its problems with their places, and writes nothin
   assert.equal(await readRevision(), before);
 });
 
-test('a line is applied exactly, and only --prune removes what is left out, though nothing made by hand', async () => {
+test('a line is applied exactly, and what is left out is removed, though nothing made by hand', async () => {
   for (const name of ['legacy', 'manual']) await asRoot(url, 'auth/user/add', { name, password: 'pw' });
   await asRoot(url, 'auth/role/add', { name: 'own' });
   for (const user of ['legacy', 'manual']) await asRoot(url, 'auth/user/grant', { user, role: 'own' });
   const first = {
     services: { legacy: { calls: ['a', 'b'] }, 'staging/gone': { calls: ['a'] } },
-    users: { bob: { role: 'operator' } },
+    users: { bob: { role: 'admin' } },
   };
+  await asRoot(url, 'auth/user/add', { name: 'bob', password: 'pw' });
   await applyAccess(url, first, ROOT);
   const readCode = async (name: string) =>
     (await call(url, await logIn(url, 'legacy'), `GET /v1/services/${name}/instances`)).code;
   assert.deepEqual([await readCode('a'), await readCode('b')], [undefined, undefined]);
 
-  const { stdout, stderr } = await applyAccess(url, { services: { legacy: { calls: ['a'] } } }, ROOT);
-  assert.equal(
+  const bob = await logIn(url, 'bob');
+  const second = { services: { legacy: { calls: ['a'] } } };
+  const dry = await applyAccess(url, second, ROOT, '--dry-run');
+  assert.equal((await call(url, bob, 'GET /v1/kv?prefix=a')).code, undefined);
+  const { stdout, stderr } = await applyAccess(url, second, ROOT);
+  assert.equal((await call(url, bob, 'GET /v1/kv?prefix=a')).code, 'INVALID_AUTH_TOKEN');
+  assert.equal(dry.stdout, stdout);
+  assert.match(
     stdout,
-    'KIND, NAME, RESULT, CHANGES\nservice, legacy, changed, -read /muster/default/services/b/*\nservice, staging/gone, not in the file, \nuser, bob, not in the file, \n',
+    /^service, legacy, changed, -read \S+\/b\/\*\nservice, staging\/gone, removed, .*-user staging\/gone\nuser, bob, removed, -user bob\n$/m,
   );
   assert.match(stderr, /drains and rollouts ignore the calls of manual:/);
-  assert.match(stderr, /legacy may do more than its line says, by the role own.*--prune removes it/s);
+  assert.match(stderr, /legacy may do more than its line says, by the role own/);
   assert.deepEqual([await readCode('a'), await readCode('b')], [undefined, 'PERMISSION_DENIED']);
   const show = promisify(execFile)(MUSTERCTL, [
     `--endpoints=${secure}`,
-    ...listCertificateFlags('staging/gone'),
+    ...listCertificateFlags('legacy'),
     'service',
     'show',
     'b',
   ]);
   await assert.rejects(show, { stderr: /calls: \[.*b\]/ });
 
-  await applyAccess(url, {}, ROOT, '--prune');
+  const before = await readRevision();
+  for (const wrong of [{}, { users: { eve: { role: 'viewer' } } }]) {
+    const refused = await runAccessApply(url, wrong, ROOT);
+    assert.match(`${refused.status} ${refused.stderr}`, /^[1-9].*nothing was written.*\(legacy\).*--prune/s);
+  }
+  assert.equal(await readRevision(), before);
+  assert.match(
+    (await applyAccess(url, {}, ROOT, '--prune')).stderr,
+    /legacy stays a user, with the role own/,
+  );
   const { users } = await askAuth('user/list');
   assert.deepEqual(users, ['legacy', 'manual', 'root']);
   assert.deepEqual((await askAuth('user/get', { name: 'legacy' })).roles, ['own']);
@@ -218,11 +234,11 @@ test('it refuses to lock out its own user, whether that has a password, a certif
   const demoted = { users: { ann: { role: 'operator' } }, issuers };
   for (const [endpoint, changed, ...flags] of [
     [url, demoted, '--user=ann:pw'],
-    [url, { issuers }, '--user=ann:pw', '--prune'],
+    [url, { issuers }, '--user=ann:pw'],
     [url, { services: { ann: {} } }, `--token=${await logIn(url, 'ann')}`],
     [secure, demoted, '--dry-run', ...listCertificateFlags('ann')],
     [url, { ...file, issuers: [{ ...issuers[0], rules: [{ ...rule, role: 'operator' }] }] }, eve],
-    [url, { users: file.users }, eve, '--prune'],
+    [url, { users: file.users }, eve],
   ] as const)
     assert.match(
       (await runAccessApply(endpoint, changed, ...flags)).stderr,

@@ -163,7 +163,7 @@ describe('with registries of their own', { concurrency: true }, () => {
     t.after(() => importer.stop('SIGKILL'));
     await awaitOutput(importer, /`sync` in the access file/);
     const permit = (sync: unknown) =>
-      applyAccess(`${urls.us}`, { services: { importer: { sync } } }, '--user=root:root');
+      applyAccess(`${urls.us}`, { services: { ...services, importer: { sync } } }, '--user=root:root');
     await assert.rejects(permit(true), /importer.sync: expected a list/);
     await permit(['orders']);
     assert.match(`${(await awaitState(us, 'refused')).reason}`, /password.*--from-user/);
@@ -177,7 +177,7 @@ describe('with registries of their own', { concurrency: true }, () => {
       await permit(['orders', 'ledger']);
       await awaitIds(us, 'ledger', ['a@eu']);
     }
-    await applyAccess(`${urls.eu}`, { services: { reader: {} } }, '--user=root:root');
+    await applyAccess(`${urls.eu}`, { services: { ...services, reader: {} } }, '--user=root:root');
     await awaitState(us, 'refused');
     assert.deepEqual(await listIds(us, 'orders'), ['a@eu']);
 

@@ -26,8 +26,9 @@ export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
   const { text, name } = await readInput(path, call.io);
   const file = parseAccessFile(text, name, dirname(path));
   const client = await call.connect();
-  const plan = planAccess(file, await readState(client, call.signal), call.flags.prune);
+  const plan = planAccess(file, await readState(client, call.signal));
   await refuseLockout(call, plan);
+  if (!call.flags.prune) refuseReplacement(plan, name);
   for (const [done, write] of call.flags['dry-run'] ? [] : plan.writes.entries()) {
     await write(client.api, client.options(call.signal)).catch((error) => {
       throw new Failure(
@@ -38,8 +39,6 @@ export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
   const rows = plan.steps.map(({ kind, name, result, changes }) => [kind, name, result, changes.join('; ')]);
   await call.printer.print(listView(['KIND', 'NAME', 'RESULT', 'CHANGES'], rows, () => plan.steps));
   for (const warning of plan.warnings) call.io.err(`Warning: ${warning}.\n`);
-  if (plan.steps.some(({ result }) => result === 'not in the file'))
-    call.io.err('What is not in the file keeps its access. --prune removes it.\n');
   if (call.flags['dry-run']) call.io.err('This was a dry run, so nothing was written.\n');
   const status = await client.api.authStatus(client.options(call.signal)).catch(() => undefined);
   if (status?.enabled === false)
@@ -69,6 +68,16 @@ export async function readState({ api, options }: EtcdClient, signal: AbortSigna
     ),
     roles: await readAll(roles, async (role) => (await api.roleGet({ role }, options(signal))).permissions),
   };
+}
+
+/** Throws if the file keeps no entry of the former one, as an empty or a wrong file does. A deleted user's password is gone for good. */
+function refuseReplacement({ steps }: Plan, file: string): void {
+  const former = steps.filter(({ kind, result }) => kind !== 'role' && result !== 'created');
+  if (former.length === 0 || former.some(({ result }) => result !== 'removed')) return;
+  const names = former.map(({ name }) => name).join(', ');
+  throw new Failure(
+    `nothing was written, because ${file} would remove all that the former file has declared (${names}): if it is the right file, add --prune`,
+  );
 }
 
 /** Throws if this command's own login could not apply another file afterwards. */

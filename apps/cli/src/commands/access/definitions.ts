@@ -13,6 +13,7 @@ export const ACCESS: Group = {
       description:
         'The file is YAML or JSON, and - reads standard input. For example: ' +
         '{services: {orders: {calls: [payments], config: [orders]}}, users: {ann: {role: operator}}}. ' +
+        'What the former file declared and this one does not is removed. ' +
         'Nothing is written unless the whole file is valid, and only what differs is written.',
       flags: ACCESS_FLAGS,
       formats: FORMATS,

@@ -49,7 +49,7 @@ type Write = (api: AuthWriter, options: CallOptions) => Promise<unknown>;
 export type Step = {
   readonly kind: 'role' | 'service' | 'user' | 'issuer';
   readonly name: string;
-  readonly result: 'created' | 'changed' | 'unchanged' | 'removed' | 'not in the file';
+  readonly result: 'created' | 'changed' | 'unchanged' | 'removed';
   /** Each begins with `+` or `-`. */
   readonly changes: readonly string[];
 };
@@ -70,10 +70,10 @@ const describe = ({ type, key, rangeEnd }: Permission): string =>
   `${type} ${utf8Text(key)}${rangeEnd?.length ? '*' : ''}`;
 
 /** Throws a `Failure` if a role that the file needs belongs to somebody else, or if a service would have the role root. */
-export function planAccess(file: AccessFile, state: AuthState, prunes: boolean): Plan {
+export function planAccess(file: AccessFile, state: AuthState): Plan {
   const before = decodeAccess(state.roles.get(ACCESS_ROLE) ?? []);
   const planner = new Planner(state);
-  const planning = { file, state, before, planner, prunes };
+  const planning = { file, state, before, planner };
   const grantees = [...file.users.values(), ...file.issuers.flatMap(({ rules }) => rules)];
   const grants = grantees.flatMap((grantee) => grantee.grants ?? []);
   const document = buildDocument(planning);
@@ -84,17 +84,21 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
     ...planIssuers(planning),
     ...planUnlisted(planning),
   ];
-  if (prunes) {
-    pruneRuleUsers(planning, document);
-    steps.push(...pruneGrantRoles(planning, grants));
-  }
+  pruneRuleUsers(planning, document);
+  steps.push(...pruneGrantRoles(planning, grants));
   const writes = planner.takeWrites();
 
   // The document comes last, so that a run that was cut short still knows what it has to remove.
   planDocument(planning, document);
   writes.push(...planner.takeWrites());
 
-  return { steps, warnings: listWarnings(planning), writes, demoted: planner.demoted, document };
+  return {
+    steps,
+    warnings: [...listWarnings(planning), ...planner.warnings],
+    writes,
+    demoted: planner.demoted,
+    document,
+  };
 }
 
 type Planning = {
@@ -106,8 +110,6 @@ type Planning = {
   readonly before: AccessDocument;
   /** Collects the writes of all steps. */
   readonly planner: Planner;
-  /** Whether entries that the file no longer lists are removed. */
-  readonly prunes: boolean;
 };
 
 function toStep(kind: Step['kind'], name: string, existed: boolean, changes: readonly string[]): Step {
@@ -161,31 +163,23 @@ function planIssuers({ file, before, planner }: Planning): Step[] {
   });
 }
 
-/** Returns the users and issuers of earlier files that this file does not list. */
-function findUnlisted({ file, before }: Planning): Pick<AccessDocument, 'users' | 'issuers'> {
-  return {
-    users: before.users.filter((name) => !file.services.has(name) && !file.users.has(name)),
-    issuers: before.issuers.filter((old) => !file.issuers.some((issuer) => isSameIssuer(issuer, old))),
-  };
-}
-
-/** Removes the services, users and issuers that the file no longer lists. Without pruning, it only reports them. */
+/** Removes the services, users and issuers of the former file that this one does not list. */
 function planUnlisted(planning: Planning): Step[] {
-  const { file, state, planner, prunes } = planning;
-  const { users, issuers } = findUnlisted(planning);
+  const { file, state, before, planner } = planning;
+  const users = before.users.filter((name) => !file.services.has(name) && !file.users.has(name));
+  const issuers = before.issuers.filter((old) => !file.issuers.some((issuer) => isSameIssuer(issuer, old)));
   const services = [...state.roles.keys()]
     .flatMap((role) => parseServiceRole(role) ?? [])
     .filter((name) => !file.services.has(name));
-
-  const drop = (kind: Step['kind'], name: string, remove: () => readonly string[]): Step =>
-    prunes
-      ? { kind, name, result: 'removed', changes: remove() }
-      : { kind, name, result: 'not in the file', changes: [] };
   return [
-    ...services.map((name) => drop('service', name, () => deleteService(planning, name))),
-    ...users.map((name) => drop('user', name, () => planner.deleteUser(name))),
-    ...issuers.map(({ url }) => drop('issuer', url, () => [])),
+    ...services.map((name) => toRemoval('service', name, deleteService(planning, name))),
+    ...users.map((name) => toRemoval('user', name, planner.deleteUser(name))),
+    ...issuers.map(({ url }) => toRemoval('issuer', url, [])),
   ];
+}
+
+function toRemoval(kind: Step['kind'], name: string, changes: readonly string[]): Step {
+  return { kind, name, result: 'removed', changes };
 }
 
 function deleteService({ file, planner }: Planning, name: string): string[] {
@@ -204,21 +198,17 @@ function pruneRuleUsers({ state, planner }: Planning, document: AccessDocument):
 function pruneGrantRoles({ state, planner }: Planning, grants: readonly string[]): Step[] {
   return [...state.roles.keys()]
     .filter((role) => parseGrantRole(role) && !grants.includes(role))
-    .map((name) => ({ kind: 'role', name, result: 'removed', changes: planner.deleteRole(name) }));
+    .map((name) => toRemoval('role', name, planner.deleteRole(name)));
 }
 
 /** Returns the new document, which still has the version of the old one. */
-function buildDocument(planning: Planning): AccessDocument {
-  const { file, before, prunes } = planning;
-  const kept = prunes
-    ? { users: [], issuers: [], calls: {} }
-    : { ...findUnlisted(planning), calls: before.calls };
-  const calls = Object.entries({ ...kept.calls, ...file.calls }).sort();
+function buildDocument({ file, before }: Planning): AccessDocument {
+  const calls = Object.entries(file.calls).sort();
   return {
     version: before.version,
-    users: [...file.users.keys(), ...kept.users].sort(),
+    users: [...file.users.keys()].sort(),
     ...(calls.length > 0 && { calls: Object.fromEntries(calls) }),
-    issuers: [...file.issuers, ...kept.issuers],
+    issuers: file.issuers,
   };
 }
 
@@ -264,6 +254,7 @@ class Planner {
   readonly #additions: Write[] = [];
   readonly #removals: Write[] = [];
   readonly demoted = new Set<string>();
+  readonly warnings: string[] = [];
   readonly #users: Map<string, readonly string[]>;
   readonly #roles: Map<string, readonly Permission[]>;
 
@@ -317,7 +308,13 @@ class Planner {
     const held = this.#users.get(name);
     if (name === ROOT || !held) return [];
     // A gateway in front of etcd marks the issuers of scoped tokens with an empty role.
-    if (!held.every((role) => isGiven(role) || isTokenRole(role))) return this.#revoke(name, isGiven);
+    const others = held.filter((role) => !isGiven(role) && !isTokenRole(role));
+    if (others.length > 0) {
+      this.warnings.push(
+        `${name} stays a user, with the role ${others.join(' and ')} that no file gave: user delete ends that access`,
+      );
+      return this.#revoke(name, isGiven);
+    }
     if (held.includes(ROOT)) this.demoted.add(name);
     this.#removals.push((api, options) => api.userDelete({ name }, options));
     return [`-user ${name}`];

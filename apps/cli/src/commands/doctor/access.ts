@@ -21,11 +21,11 @@ export const checkAccess: Check = async (survey) => {
   const root = [...file.services.keys()].find((name) => state.users.get(name)?.includes(ROOT));
   const revoke = `musterd ctl user revoke-role ${root} root`;
   if (root) return [{ problem: `The service ${root} may do everything.`, remedy: revoke }];
-  const { steps, warnings, document } = planAccess(file, state, true);
+  const { steps, warnings, document } = planAccess(file, state);
   const ruleUsers = document.issuers.flatMap(({ rules }) => rules.map(toRuleUser));
   const planned = steps.filter(({ kind }) => kind !== 'role').map(({ name }) => name);
   const known = new Set([...FOUNDERS, ...ruleUsers, ...planned]);
-  const apply = `musterd ctl access apply ${path} --prune`;
+  const apply = `musterd ctl access apply ${path}`;
   const remarks = warnings
     .filter((text) => text.includes('revoke-role'))
     .map((text) => ({ problem: `${text}.`, remedy: 'Revoke that role.' }));

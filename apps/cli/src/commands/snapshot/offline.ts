@@ -10,7 +10,7 @@ export { type BackupInfo, editBackup, type Revisions, readRevisions } from '@mus
 /** Does what `access apply --prune` does. Resolves with the users who remain although the file does not list them. */
 export async function applyAccessOffline(machine: StateMachine, file: AccessFile): Promise<string[]> {
   const writer = createWriter(machine);
-  for (const write of planAccess(file, readState(machine), true).writes) await write(writer, {});
+  for (const write of planAccess(file, readState(machine)).writes) await write(writer, {});
 
   const isDeclared = (name: string) => file.users.has(name) || file.services.has(name) || isRuleUser(name);
   return [...readState(machine).users.keys()].filter((name) => !isDeclared(name));
