@@ -211,8 +211,8 @@ Logins and permissions:
     cause: The user's roles or the token's scope do not cover the key, lease or service, or the call needs root. A gRPC call from a [web page](access.md#web-pages) whose origin is not allowed gets it too.
     remedy: Grant the permission with `musterd ctl role grant-permission`, or issue a wider token. For a page, add its origin to `--cors`.
   NOT_CAPABLE:
-    cause: A server lacks the secret that signs scoped tokens, or a gateway lacks the root login with which it checks them and certificates. etcd itself raises it if its cluster's version is too old for a call.
-    remedy: Start the server with the flag that the detail names, `--token-secret-file` or `--token-user`, or upgrade etcd.
+    cause: A server lacks the secret that signs scoped tokens, or a gateway lacks the root login with which it checks them and certificates. A logout gets it if the token stays valid. etcd itself raises it if its cluster's version is too old for a call.
+    remedy: Start the server with the flag that the detail names, `--token-secret-file` or `--token-user`, or upgrade etcd. To end a token that a logout cannot end, give its user a new password.
 
 Managing users and roles:
   ROOT_USER_MISSING:

@@ -2040,6 +2040,32 @@ paths:
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
+  /v1/auth/logout:
+    post:
+      operationId: logout
+      tags: [auth]
+      summary: End the request's token and its watches
+      description: |
+        Afterwards every member refuses the token, and the user's other logins go on. The response is 401 if the token has
+        ended already. It is 409 `NOT_CAPABLE` if the token stays valid: a signed token, a certificate, an OIDC token, any
+        token of etcd, and any token while a member runs a release without this call.
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
+      responses:
+        "204": { description: The token has ended }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+
   /v1/auth/user:
     get:
       operationId: getUser

@@ -112,6 +112,8 @@ export const LIMITS = /* @__PURE__ */ named({
 
   // The checks share their threads with the log's writes.
   tokenChecks: { counts: 'calls that wait for the first check of a JWT', capacity: 16_384, concurrency: 1 },
+  // Each is a change of permissions, after which every member checks all of its watches.
+  logouts: { counts: 'logouts that wait for their turn', capacity: 256, concurrency: 1 },
   // A check takes about 60 ms of a core.
   passwordChecks: { counts: 'distinct passwords that wait to be checked', capacity: 768 },
   knownUserChecks: {

@@ -32,6 +32,9 @@ export const ACCESS_ROLE = 'muster-access';
 /** Nobody holds this role, and every user may read it. The key in each permission is the fingerprint of a revoked public key. */
 export const REVOKED_ROLE = 'muster-revoked';
 
+/** Nobody holds this role. The key in each permission names a token that was logged out lately. */
+export const LOGOUTS_ROLE = 'muster-logouts';
+
 /** The roles as the access file names them. Each includes those before it. */
 export const BUILT_IN_ROLES = ['viewer', 'operator', 'admin'] as const;
 export type BuiltInRole = (typeof BUILT_IN_ROLES)[number];

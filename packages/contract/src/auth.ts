@@ -38,6 +38,10 @@ export function unless<T>(code: KvError['code'], asked: Promise<T>): Promise<T |
 export const NO_SPACE_REMEDY =
   'the store has reached --quota-backend-bytes (alarm NOSPACE): compact it, delete what is not needed, and run `musterd ctl alarm disarm`';
 
+/** Explains why a logout fails for a certificate or an OIDC token. */
+export const NO_PASSWORD_LOGIN =
+  "only the token of a login by password can be ended: a certificate or an issuer's token stays valid until it expires";
+
 /** Whether the store has refused the credentials (HTTP 401 or 403), as opposed to being unable to answer. */
 export function isRefusal(thrown: unknown): boolean {
   const { http } = KvError.from(thrown).row;

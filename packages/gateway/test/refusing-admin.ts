@@ -9,6 +9,7 @@ export class RefusingAdmin implements AuthApi, AdminApi {
   authDisable = refused;
   authStatus = refused;
   authenticate = refused;
+  logout = refused;
   createToken = refused;
   askMembers = refused;
   userAdd = refused;

@@ -1,7 +1,8 @@
 import { utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, PermissionType, WatchResponse } from '@muster/kv';
-import type { SimCluster, SimMember } from './sim-cluster.ts';
+import { simAuth } from './sim-auth.ts';
+import { SimCluster, type SimMember } from './sim-cluster.ts';
 
 /** The code with which a call ends, or `ok`. */
 export async function codeOf(call: Promise<unknown>): Promise<string> {
@@ -25,6 +26,31 @@ export async function withUsers(
     await cluster.wait(api.roleGrantPermission({ name: 'r', permission: permissionOf(...permission) }));
   }
   await cluster.wait(api.authEnable());
+}
+
+export async function cluster3(seed: number): Promise<SimCluster> {
+  const cluster = new SimCluster(3, seed);
+  await withUsers(cluster);
+  return cluster;
+}
+
+/** Returns a cluster whose signed tokens are their claims as JSON. All such clusters share this "key". */
+export async function signing(size: number, seed: number): Promise<SimCluster> {
+  const cluster = new SimCluster(size, seed);
+  cluster.auth = {
+    ...simAuth(cluster.prng),
+    signedTokens: {
+      sign: async (claims) => JSON.stringify(claims),
+      recall: () => undefined,
+      verify: async (token) => (token.startsWith('{') ? JSON.parse(token) : undefined),
+    },
+  };
+  for (const m of cluster.members) {
+    cluster.crash(m);
+    cluster.start(m);
+  }
+  await withUsers(cluster);
+  return cluster;
 }
 
 export function permissionOf(type: PermissionType, key: string, end?: string) {

@@ -5,7 +5,17 @@ import { expectMarks } from '@muster/base/testing';
 import { type CallOptions, createConcurrency } from '@muster/kv';
 import { type AuthPorts, localApi } from '../src/index.ts';
 import type { Member } from '../src/main-loop/member.ts';
-import { codeOf, get, login, permissionOf, put, watched, withUsers } from './auth-harness.ts';
+import {
+  cluster3,
+  codeOf,
+  get,
+  login,
+  permissionOf,
+  put,
+  signing,
+  watched,
+  withUsers,
+} from './auth-harness.ts';
 import { simAuth } from './sim-auth.ts';
 import { SimCluster, type SimMember } from './sim-cluster.ts';
 
@@ -13,31 +23,6 @@ const INTERNAL: CallOptions = { internal: true };
 const DENIED = 'canceled: rpc error: code = PermissionDenied desc = etcdserver: permission denied';
 const NOBODY = 'canceled: rpc error: code = InvalidArgument desc = etcdserver: user name is empty';
 const BAD_TOKEN = 'canceled: rpc error: code = Unauthenticated desc = etcdserver: invalid auth token';
-
-async function cluster3(seed: number): Promise<SimCluster> {
-  const cluster = new SimCluster(3, seed);
-  await withUsers(cluster);
-  return cluster;
-}
-
-/** Returns a cluster whose signed tokens are their claims as JSON. All such clusters share this "key". */
-async function signing(size: number, seed: number): Promise<SimCluster> {
-  const cluster = new SimCluster(size, seed);
-  cluster.auth = {
-    ...simAuth(cluster.prng),
-    signedTokens: {
-      sign: async (claims) => JSON.stringify(claims),
-      recall: () => undefined,
-      verify: async (token) => (token.startsWith('{') ? JSON.parse(token) : undefined),
-    },
-  };
-  for (const m of cluster.members) {
-    cluster.crash(m);
-    cluster.start(m);
-  }
-  await withUsers(cluster);
-  return cluster;
-}
 
 /** Deletes the user ann, and adds another user with that name and the same role. */
 async function replaceAnn(cluster: SimCluster, { api }: SimMember, by: CallOptions): Promise<void> {
@@ -74,8 +59,6 @@ describe('tokens', () => {
     const cluster = await cluster3(2);
     const [a] = cluster.members as [SimMember];
     const used = await login(cluster, a, 'ann');
-    assert.deepEqual(await login(cluster, a, 'ann'), used, 'logins of a moment share a token');
-    await cluster.run(1000);
     const idle = await login(cluster, a, 'ann');
     for (let i = 0; i < 4; i++) {
       await cluster.run(100_000);
@@ -198,8 +181,9 @@ describe('a token that has ended', () => {
       const leaders = recipes.observe({ name }, ann)[Symbol.asyncIterator]();
       await cluster.wait(leaders.next());
       const waiting = codeOf(recipes.lock({ name, lease: 2n }, ann));
-      await cluster.run(500);
-      await cluster.wait(m.api.userChangePassword({ name: 'ann', password: 'new' }, INTERNAL));
+      // A simple token expires, and a signed one ends with any change of roles.
+      await cluster.run(301_000);
+      await cluster.wait(m.api.roleAdd({ name: 'unrelated' }, INTERNAL));
       await resign();
       assert.equal(await cluster.wait(waiting), 'ok');
       assert.equal(utf8Text((await cluster.wait(leaders.next())).value.kv.key), 'a/2');
@@ -551,13 +535,12 @@ describe('watches', () => {
     }
   });
 
-  test('end with their user, not with a password; those of nobody end when users come to count', async () => {
+  test('end with their user; those of nobody end when users come to count', async () => {
     const cluster = await cluster3(35);
     const [a] = cluster.members as [SimMember];
     const ann = await login(cluster, a, 'ann');
     const root = await login(cluster, a, 'root');
     const anns = watched(a, 'a', undefined, ann);
-    await cluster.wait(a.api.userChangePassword({ name: 'ann', password: 'new' }, root));
     await cluster.wait(put(a, 'a', root));
     await cluster.run(100);
     assert.deepEqual(anns, ['created', 'put a@2']);
@@ -605,7 +588,6 @@ describe('watches', () => {
     await cluster.run(500);
     for (const m of cluster.members) if (m !== cut) cluster.network.cut(m.id, cut.id);
     await replaceAnn(cluster, leader, root);
-    await cluster.wait(leader.api.userChangePassword({ name: 'root', password: 'new' }, root));
     await cluster.wait(put(leader, 'a', INTERNAL));
     const { wal } = (cut.member as Member).options;
     const reset = t.mock.method(wal, 'reset', () => {});

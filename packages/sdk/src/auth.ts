@@ -1,4 +1,5 @@
 import type { Duration } from './core/duration.ts';
+import type { MusterError } from './core/errors.ts';
 import { checkOptions } from './core/options.ts';
 import { ttlSeconds } from './leases/leases.ts';
 import {
@@ -34,6 +35,12 @@ export interface AuthApi {
    * `PERMISSION_DENIED` if the user may not read the scope, or if this client has such a token itself.
    */
   createToken(options: TokenOptions): Promise<ScopedToken>;
+  /**
+   * Ends this client's token on every member, with its watches (`POST /v1/auth/logout`). The user's other logins go on, and a
+   * client with a password logs in again if it is used further. Rejects with `NOT_CAPABLE` if the token stays valid, as a
+   * signed token, an OIDC token and a token of etcd do.
+   */
+  logout(options?: CallOptions): Promise<void>;
 }
 
 export function createAuth(restClient: RestClient): AuthApi {
@@ -56,6 +63,14 @@ export function createAuth(restClient: RestClient): AuthApi {
         lacksRevision: true,
       } as const;
       return parseJsonBody(await restClient.call(spec, options));
+    },
+    async logout(options = {}) {
+      checkOptions('logout', options, CALL_OPTIONS);
+      const spec = { method: 'POST', path: '/v1/auth/logout', repeat: 'safe', lacksRevision: true } as const;
+      await restClient.call(spec, options).catch((error: MusterError) => {
+        // The token has ended already, perhaps by an earlier attempt of this call.
+        if (error.status !== 401) throw error;
+      });
     },
   };
 }

@@ -393,16 +393,24 @@ export function testIdentities(
     assert.match(await readAll(), /"kv".*invalid auth token/s);
   });
 
-  test("a certificate's watch ends when its user is given a lesser role", async (t) => {
-    if (!(await fetch(`${server.store}/v1/auth/issuers`)).ok) return t.skip('etcd ends no watch');
+  test("a certificate's watch ends when its user is given a lesser role", async () => {
+    const file = declare();
     const giveRole = (role: string) =>
-      applyAccess(server.store, { users: { cat: { role } } }, '--user=root:pw');
+      applyAccess(server.store, { ...file, users: { ...file.users, cat: { role } } }, '--user=root:pw');
     const cat = issue('cat');
     await giveRole('admin');
     await until(async () => (await ask(cat, ORDERS)).status === 200);
     const readAll = await openStream(cat, '/v1/watch?prefix=flags/');
     await giveRole('viewer');
     assert.match(await readAll(), /"subd".*PERMISSION_DENIED/s);
+  });
+
+  test('a logout says that it cannot end a certificate or an OIDC token', async () => {
+    for (const login of [certificates.orders as ClientTls, await issuer.sign({ sub: 'orders' })]) {
+      const { status, body } = await ask(login, 'POST /v1/auth/logout');
+      assert.match(`${status} ${body.detail}`, /^409 .*stays valid/);
+      assert.equal((await ask(login, 'GET /v1/kv?prefix=flags/')).status, 200);
+    }
   });
 
   test('only the role admin administers the store', async () => {
@@ -428,6 +436,8 @@ export function testIdentities(
       const wrong: string[] = [];
       for (const [i, probe] of plain.entries()) {
         if (name === 'orders' && probe.kind !== 'write') continue;
+        // Only the token of a password can be logged out.
+        if (/logout/.test(probe.name)) continue;
         const tries = [[probe, twin], [probe, token], ...(isEtcdJson(probe) ? [] : [[certified[i], '']])] as [
           Probe,
           string,

@@ -76,6 +76,7 @@ const ROWS: readonly Row[] = [
   ['GET /v1/members/status', 200, 200],
   ['GET /v1/status', 200, 200],
   ['DELETE /v1/leases/7', 403, 204],
+  ['POST /v1/auth/logout', 204, 204],
 ];
 
 /** These need no login. */
@@ -188,6 +189,8 @@ describe('permissions under /v1', () => {
       const expected = [401, 401, powerless, root];
       if (got.join() !== expected.join()) wrong.push({ request, got, expected });
     }
+    // The last row has ended the tokens.
+    tokens = tokens.with(2, await login('powerless')).with(3, await login('root'));
     assert.deepEqual(wrong, []);
   });
 

@@ -24,7 +24,7 @@ export const session = signal<Session | undefined>(
 /** While this is set, the person is asked to log in. Unless that `isOptional`, requests wait for `done`. */
 export const loginPrompt = signal<Prompt | undefined>(undefined);
 
-/** If a logout has reloaded the page, this says what stays valid of the sign-in. */
+/** If a logout has reloaded the page, this says what stays valid of the login. */
 export const logoutNotice = sessionStorage.getItem(LOGGED_OUT);
 sessionStorage.removeItem(LOGGED_OUT);
 if (logoutNotice) offerLogin();
@@ -162,15 +162,25 @@ export function forgetSession(): void {
 }
 
 export async function logOut(): Promise<void> {
-  const signIn = session.peek()?.signIn;
+  const current = session.peek();
   // Until the reload, requests wait without a prompt, and a refresh that is under way stores nothing.
   renewal = new Promise(() => {});
   session.value = userName.value = credentials = undefined;
   sessionStorage.removeItem(STORED);
-  // The refresh token is forgotten either way, so an issuer that fails does not keep the person waiting.
-  const revoking = signIn && loadSignIn().then(({ revokeSignIn }) => revokeSignIn(signIn, REVOKE_WAIT_MS));
-  await revoking?.then((notice) => sessionStorage.setItem(LOGGED_OUT, notice)).catch(() => {});
+  // The tokens are forgotten either way, so a server that fails does not keep the person waiting.
+  const notice =
+    current &&
+    (await endSession(current).catch((error) => `The token was not ended: ${getErrorMessage(error)}`));
+  if (notice) sessionStorage.setItem(LOGGED_OUT, notice);
   location.reload();
+}
+
+/** Resolves with what stays valid of the session, if anything does. */
+async function endSession({ token, signIn }: Session): Promise<string | undefined> {
+  if (signIn) return (await loadSignIn()).revokeSignIn(signIn, REVOKE_WAIT_MS);
+  const client = connect({ endpoints: endpoint.peek(), auth: { token }, allowCleartextPassword: true });
+  await client.auth.logout({ timeout: REVOKE_WAIT_MS });
+  return undefined;
 }
 
 /** Replaces a token that was refused, and asks the person if neither a password nor a refresh token gets a new one. */

@@ -1,6 +1,7 @@
 /** `musterd login` signs a person in through their browser, with a redirect to loopback (RFC 8252). `musterd logout` ends that. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { deferred, orElse, printableLines } from '@muster/base';
@@ -17,7 +18,13 @@ import {
   type SignIn,
 } from '@muster/sign-in';
 import type { CommandBody } from '../process/command.ts';
-import { findLogins, findOtherCredentials, removeLogin, saveLogin } from './login-store.ts';
+import {
+  dropInheritedLogin,
+  findLogins,
+  findOtherCredentials,
+  removeLogin,
+  saveLogin,
+} from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 import { describeTlsFailure, openRegistry, REGISTRY_FLAGS } from './registry-client.ts';
 
@@ -42,7 +49,12 @@ export const LOGIN: CommandBody<typeof FLAGS> = {
   run: ({ flags }) => logIn(flags),
 };
 
-export const LOGOUT: CommandBody = { arity: [0, 0], flags: REGISTRY_FLAGS, run: logOut };
+export const LOGOUT: CommandBody<typeof REGISTRY_FLAGS> = {
+  arity: [0, 0],
+  description: 'It also ends the token in MUSTER_TOKEN or MUSTER_TOKEN_FILE, and fails if that stays valid.',
+  flags: REGISTRY_FLAGS,
+  run: ({ flags }) => logOut(flags),
+};
 
 const say = (text: string) => void process.stderr.write(`${printableLines(text)}\n`);
 
@@ -160,13 +172,35 @@ function openBrowser(url: string): void {
     .unref();
 }
 
-async function logOut(): Promise<void> {
+async function logOut(flags: FlagValues<typeof REGISTRY_FLAGS>): Promise<void> {
+  dropInheritedLogin(process.env);
+  const hasToken = Boolean(process.env.MUSTER_TOKEN || process.env.MUSTER_TOKEN_FILE);
   const found = findLogins(endpoints(), 'some');
-  if (found.length === 0) say(`You are not logged in to ${endpoints().join(', ')}.`);
+  if (found.length === 0 && !hasToken) say(`You are not logged in to ${endpoints().join(', ')}.`);
   for (const { folder } of found) {
     const login = await removeLogin(folder);
     if (!login) continue;
     say(`${login.name} is logged out of ${login.endpoints.join(', ')}.`);
     say(await revokeSignIn(login));
   }
+  if (hasToken) await endToken(flags);
+}
+
+/** Ends the token that the variables name, whatever other credentials there are. */
+async function endToken(flags: FlagValues<typeof REGISTRY_FLAGS>): Promise<void> {
+  const { MUSTER_TOKEN: given, MUSTER_TOKEN_FILE: file = '' } = process.env;
+  const token = given || (await readFile(file, 'utf8').catch(failLogout)).trim();
+  const registry = await openRegistry(flags, { auth: { token } });
+  try {
+    const foreign = describeForeign(registry);
+    if (foreign) throw new Failure(foreign);
+    await registry.muster.auth.logout().catch(failLogout);
+    say(`The token is logged out of ${endpoints(registry).join(', ')}.`);
+  } finally {
+    await registry.muster.close();
+  }
+}
+
+function failLogout({ message }: Error): never {
+  throw new Failure(`the token was not ended: ${message}`);
 }

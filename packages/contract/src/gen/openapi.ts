@@ -859,6 +859,28 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/auth/logout": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * End the request's token and its watches
+         * @description Afterwards every member refuses the token, and the user's other logins go on. The response is 401 if the token has
+         *     ended already. It is 409 `NOT_CAPABLE` if the token stays valid: a signed token, a certificate, an OIDC token, any
+         *     token of etcd, and any token while a member runs a release without this call.
+         */
+        post: operations["logout"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/auth/user": {
         parameters: {
             query?: never;
@@ -4891,6 +4913,44 @@ export interface operations {
             410: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    logout: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The token has ended */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
             431: components["responses"]["HeadTooLarge"];

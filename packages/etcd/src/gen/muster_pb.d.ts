@@ -72,6 +72,34 @@ export declare type AskMembersResponse_Answer = Message<"muster.AskMembersRespon
 export declare const AskMembersResponse_AnswerSchema: GenMessage<AskMembersResponse_Answer>;
 
 /**
+ * @generated from message muster.LogoutRequest
+ */
+export declare type LogoutRequest = Message<"muster.LogoutRequest"> & {
+};
+
+/**
+ * Describes the message muster.LogoutRequest.
+ * Use `create(LogoutRequestSchema)` to create a new message.
+ */
+export declare const LogoutRequestSchema: GenMessage<LogoutRequest>;
+
+/**
+ * @generated from message muster.LogoutResponse
+ */
+export declare type LogoutResponse = Message<"muster.LogoutResponse"> & {
+  /**
+   * @generated from field: etcdserverpb.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+};
+
+/**
+ * Describes the message muster.LogoutResponse.
+ * Use `create(LogoutResponseSchema)` to create a new message.
+ */
+export declare const LogoutResponseSchema: GenMessage<LogoutResponse>;
+
+/**
  * @generated from message muster.CreateTokenRequest
  */
 export declare type CreateTokenRequest = Message<"muster.CreateTokenRequest"> & {
@@ -139,6 +167,14 @@ export declare const Auth: GenService<{
     methodKind: "unary";
     input: typeof CreateTokenRequestSchema;
     output: typeof CreateTokenResponseSchema;
+  },
+  /**
+   * @generated from rpc muster.Auth.Logout
+   */
+  logout: {
+    methodKind: "unary";
+    input: typeof LogoutRequestSchema;
+    output: typeof LogoutResponseSchema;
   },
 }>;
 

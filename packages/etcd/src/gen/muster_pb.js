@@ -11,7 +11,7 @@ import { file_rpc } from "./rpc_pb.js";
  * Describes the file muster.proto.
  */
 export const file_muster = /*@__PURE__*/
-  fileDesc("CgxtdXN0ZXIucHJvdG8SBm11c3RlciIlChFBc2tNZW1iZXJzUmVxdWVzdBIQCghxdWVzdGlvbhgBIAEoDCKgAQoSQXNrTWVtYmVyc1Jlc3BvbnNlEiwKBmhlYWRlchgBIAEoCzIcLmV0Y2RzZXJ2ZXJwYi5SZXNwb25zZUhlYWRlchIyCgdhbnN3ZXJzGAIgAygLMiEubXVzdGVyLkFza01lbWJlcnNSZXNwb25zZS5BbnN3ZXIaKAoGQW5zd2VyEg4KBnNlcnZlchgBIAEoCRIOCgZhbnN3ZXIYAiABKAwiXQoSQ3JlYXRlVG9rZW5SZXF1ZXN0EhAKCHByZWZpeGVzGAEgAygJEgsKA1RUTBgCIAEoAxIZChFub3RfYWZ0ZXJfc2Vjb25kcxgDIAEoAxINCgVsb2dpbhgEIAMoCSJuChNDcmVhdGVUb2tlblJlc3BvbnNlEiwKBmhlYWRlchgBIAEoCzIcLmV0Y2RzZXJ2ZXJwYi5SZXNwb25zZUhlYWRlchINCgV0b2tlbhgCIAEoCRIaChJleHBpcmVzX2F0X3NlY29uZHMYAyABKAMyTgoEQXV0aBJGCgtDcmVhdGVUb2tlbhIaLm11c3Rlci5DcmVhdGVUb2tlblJlcXVlc3QaGy5tdXN0ZXIuQ3JlYXRlVG9rZW5SZXNwb25zZTJPCghSZWdpc3RyeRJDCgpBc2tNZW1iZXJzEhkubXVzdGVyLkFza01lbWJlcnNSZXF1ZXN0GhoubXVzdGVyLkFza01lbWJlcnNSZXNwb25zZWIGcHJvdG8z", [file_rpc]);
+  fileDesc("CgxtdXN0ZXIucHJvdG8SBm11c3RlciIlChFBc2tNZW1iZXJzUmVxdWVzdBIQCghxdWVzdGlvbhgBIAEoDCKgAQoSQXNrTWVtYmVyc1Jlc3BvbnNlEiwKBmhlYWRlchgBIAEoCzIcLmV0Y2RzZXJ2ZXJwYi5SZXNwb25zZUhlYWRlchIyCgdhbnN3ZXJzGAIgAygLMiEubXVzdGVyLkFza01lbWJlcnNSZXNwb25zZS5BbnN3ZXIaKAoGQW5zd2VyEg4KBnNlcnZlchgBIAEoCRIOCgZhbnN3ZXIYAiABKAwiDwoNTG9nb3V0UmVxdWVzdCI+Cg5Mb2dvdXRSZXNwb25zZRIsCgZoZWFkZXIYASABKAsyHC5ldGNkc2VydmVycGIuUmVzcG9uc2VIZWFkZXIiXQoSQ3JlYXRlVG9rZW5SZXF1ZXN0EhAKCHByZWZpeGVzGAEgAygJEgsKA1RUTBgCIAEoAxIZChFub3RfYWZ0ZXJfc2Vjb25kcxgDIAEoAxINCgVsb2dpbhgEIAMoCSJuChNDcmVhdGVUb2tlblJlc3BvbnNlEiwKBmhlYWRlchgBIAEoCzIcLmV0Y2RzZXJ2ZXJwYi5SZXNwb25zZUhlYWRlchINCgV0b2tlbhgCIAEoCRIaChJleHBpcmVzX2F0X3NlY29uZHMYAyABKAMyhwEKBEF1dGgSRgoLQ3JlYXRlVG9rZW4SGi5tdXN0ZXIuQ3JlYXRlVG9rZW5SZXF1ZXN0GhsubXVzdGVyLkNyZWF0ZVRva2VuUmVzcG9uc2USNwoGTG9nb3V0EhUubXVzdGVyLkxvZ291dFJlcXVlc3QaFi5tdXN0ZXIuTG9nb3V0UmVzcG9uc2UyTwoIUmVnaXN0cnkSQwoKQXNrTWVtYmVycxIZLm11c3Rlci5Bc2tNZW1iZXJzUmVxdWVzdBoaLm11c3Rlci5Bc2tNZW1iZXJzUmVzcG9uc2ViBnByb3RvMw", [file_rpc]);
 
 /**
  * Describes the message muster.AskMembersRequest.
@@ -35,18 +35,32 @@ export const AskMembersResponse_AnswerSchema = /*@__PURE__*/
   messageDesc(file_muster, 1, 0);
 
 /**
+ * Describes the message muster.LogoutRequest.
+ * Use `create(LogoutRequestSchema)` to create a new message.
+ */
+export const LogoutRequestSchema = /*@__PURE__*/
+  messageDesc(file_muster, 2);
+
+/**
+ * Describes the message muster.LogoutResponse.
+ * Use `create(LogoutResponseSchema)` to create a new message.
+ */
+export const LogoutResponseSchema = /*@__PURE__*/
+  messageDesc(file_muster, 3);
+
+/**
  * Describes the message muster.CreateTokenRequest.
  * Use `create(CreateTokenRequestSchema)` to create a new message.
  */
 export const CreateTokenRequestSchema = /*@__PURE__*/
-  messageDesc(file_muster, 2);
+  messageDesc(file_muster, 4);
 
 /**
  * Describes the message muster.CreateTokenResponse.
  * Use `create(CreateTokenResponseSchema)` to create a new message.
  */
 export const CreateTokenResponseSchema = /*@__PURE__*/
-  messageDesc(file_muster, 3);
+  messageDesc(file_muster, 5);
 
 /**
  * @generated from service muster.Auth

@@ -193,6 +193,7 @@ export const METHODS = {
   authDisable: method(Auth.method.authDisable, ['auth/disable']),
   authStatus: method(Auth.method.authStatus, ['auth/status'], { onlyReads }),
   authenticate: method(Auth.method.authenticate, ['auth/authenticate'], { repeatable }),
+  logout: method(MusterAuth.method.logout, [], { repeatable }),
   createToken: method(MusterAuth.method.createToken, [], { onlyReads }),
   userAdd: method(Auth.method.userAdd, ['auth/user/add'], { request: userAddRequest }),
   userGet: method(Auth.method.userGet, ['auth/user/get'], { onlyReads }),

@@ -13,7 +13,7 @@ import {
   type WatchSink,
 } from '@muster/kv';
 import { type Call, interceptCalls } from '../tokens/scoped-api.ts';
-import { toCanceled } from '../tokens/scoped-watches.ts';
+import { toCanceled, wrapHandle } from '../tokens/scoped-watches.ts';
 import { withoutCredentials } from '../tokens/token-checker.ts';
 import type { Identities, Identity } from './identities.ts';
 
@@ -66,7 +66,8 @@ export function actAs(identities: Identities, options: CallOptions, nth = 0): Ac
     const user = identity.proof?.users?.[nth] ?? identity.user;
     if (login && !login.isProven) {
       login.user = { username: user, authRevision: 0 };
-      login.ended = identities.follow(identity);
+      const ended = identities.follow(identity);
+      if (ended) login.onEnded = (listener) => onAbort(ended, () => listener(ended.reason));
     }
     const call = identities.accounts.actAs(user, anonymous);
     return call instanceof Promise
@@ -206,15 +207,6 @@ async function chooseWatchUser(
       return acting;
   }
 }
-
-const wrapHandle = (handle: WatchHandle | undefined, cancel: () => void): WatchHandle => ({
-  cancel,
-  resume: () => handle?.resume(),
-  requestProgress: () => handle?.requestProgress(),
-  get nextRevision() {
-    return handle?.nextRevision ?? 0;
-  },
-});
 
 /** Adds to a refusal the line of the access file that would permit the request. */
 function explain(

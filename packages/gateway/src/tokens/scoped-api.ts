@@ -6,6 +6,7 @@ import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnReque
 import { badRequest } from '../http/problem-details.ts';
 import type { Issuers, Logins } from './issuers.ts';
 import { described, explained, explainMissingSecret, ONLY_READS } from './refusals.ts';
+import { ReviewedWatches } from './reviewed-watches.ts';
 import { ScopedWatches } from './scoped-watches.ts';
 import { IGNORED, type Span, TokenChecker, withoutCredentials } from './token-checker.ts';
 import { signToken, TOKEN_LIMITS } from './token-format.ts';
@@ -26,8 +27,8 @@ const READS: Readonly<Record<string, (request: never) => readonly Span[] | undef
 };
 
 /**
- * Returns `api` with `createToken`, and with calls that accept its tokens. Other credentials pass through untouched.
- * Properties of `api` that are no calls stay as they are.
+ * Returns `api` with `createToken`, and with calls that accept its tokens. Other credentials pass through, but
+ * a gateway reviews their watches. Properties of `api` that are no calls stay as they are.
  */
 export function withScopedTokens<Api extends EtcdApi>(
   api: Api,
@@ -37,13 +38,14 @@ export function withScopedTokens<Api extends EtcdApi>(
 ): Api {
   const layer = { api, issuers, checker: new TokenChecker(issuers, logins, clock) };
   const watches = new ScopedWatches(api, issuers, layer.checker, clock);
+  const others = issuers.kind === 'gateway' ? new ReviewedWatches(api, issuers.reader, clock) : api;
   const inner: EtcdApi = Object.create(api, { createToken: { value: makeCreateToken(layer, clock) } });
   const calls = interceptCalls(() => inner, isScopedToken, callScoped.bind(undefined, layer));
   const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
     watch: (request, sink, options) =>
       isScopedToken(options?.token)
         ? watches.open(options.token, request, sink, options)
-        : api.watch(request, sink, options),
+        : others.watch(request, sink, options),
     snapshot: (options) =>
       isScopedToken(options?.token) ? scopedSnapshot(layer, options) : api.snapshot(options),
   };

@@ -215,3 +215,13 @@ export function toCanceled(error: unknown, header: WatchResponse['header']): Wat
   const reason = watchReason(error);
   return { type: 'canceled', header, compactRevision: 0, reason, ...(detail && { detail }) };
 }
+
+/** Returns a handle that has its own `cancel`. */
+export const wrapHandle = (handle: WatchHandle | undefined, cancel: () => void): WatchHandle => ({
+  cancel,
+  resume: () => handle?.resume(),
+  requestProgress: () => handle?.requestProgress(),
+  get nextRevision() {
+    return handle?.nextRevision ?? 0;
+  },
+});

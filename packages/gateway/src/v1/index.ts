@@ -8,7 +8,7 @@ import { StatusSampler } from './context/cluster-status.ts';
 import { V1Context, type V1Deps } from './context/context.ts';
 import { loadDocument, type OpenApiDocument } from './openapi/document.ts';
 import { requireQueryKey } from './params/keys.ts';
-import { createToken, getUser, listIssuers, login } from './routes/auth.ts';
+import { createToken, getUser, listIssuers, login, logout } from './routes/auth.ts';
 import { getClusterStatus, getStatus, listMembers } from './routes/cluster.ts';
 import { deleteKey, getEntry, getKey, putEntry, putKey } from './routes/kv.ts';
 import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
@@ -55,6 +55,7 @@ export function createV1(deps: V1Deps): V1 {
     watch: (_, request) => watch.stream(request),
     listMembers: (_, request) => listMembers(context, cluster, request),
     getClusterStatus: (_, request) => getClusterStatus(context, sampler, request),
+    logout: (_, request) => logout(context, deps, request),
     getUser: (_, request) => getUser(context, deps, request),
     listIssuers: (_, request) => listIssuers(context, deps, request),
     getDocument: () => ({ status: 200, headers: headerMap(documentHeaders), body: [document.json] }),

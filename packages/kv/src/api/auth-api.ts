@@ -1,7 +1,14 @@
 import type { ParameterlessCall, UnaryCall } from './etcd-api.ts';
 
 /** A user, and the auth revision at which the user was identified. */
-export type Identity = { readonly username: string; readonly authRevision: number };
+export type Identity = {
+  readonly username: string;
+  readonly authRevision: number;
+  /** The user's password at that revision, if the client has logged in with it. A new one ends the client's watches. */
+  readonly hashedPassword?: string;
+  /** The token whose logout ends the client's watches. Like the password, it is never part of a command. */
+  readonly token?: string | undefined;
+};
 
 /**
  * Where a command comes from: the servers themselves, who may do anything; a request that named no user, as all do
@@ -27,6 +34,11 @@ export interface AuthApi {
   authDisable: ParameterlessCall;
   authStatus: ParameterlessCall<{ readonly enabled: boolean; readonly authRevision: number }>;
   authenticate: UnaryCall<{ readonly name: string; readonly password: string }, { readonly token: string }>;
+  /**
+   * Ends the call's token on every member, with its watches. It fails with NOT_CAPABLE if the token stays valid, as all but
+   * simple tokens do. This is Muster's extension: etcd answers UNIMPLEMENTED.
+   */
+  logout: ParameterlessCall;
   /**
    * Issues a token that can only read and watch the keys under `prefixes`, and only while the caller may. This is Muster's
    * extension, which `withScopedTokens` of the gateway package adds to a store: etcd answers UNIMPLEMENTED.

@@ -1,4 +1,5 @@
 import type { ClientId } from '@muster/admission';
+import type { KvError } from '@muster/contract';
 import type { AuthApi, Origin } from './auth-api.ts';
 import type {
   Alarm,
@@ -139,10 +140,14 @@ export type CallOptions = {
   readonly token?: string;
   /**
    * Shared by the calls of one long request, such as a wait for a lock. A member notes here whose `token` it is. Once a
-   * call has succeeded and `isProven` is set, later ones run as that user even if the token has ended, as a watch does.
-   * `ended` fires with a `KvError` if watches must not outlast the token.
+   * call has succeeded and `isProven` is set, later ones run as that user even if the token has expired, as a watch does.
+   * `onEnded` calls its listener once watches must not go on with this login, and returns a function that stops listening.
    */
-  readonly login?: { user?: Exclude<Origin, string>; isProven: boolean; ended?: AbortSignal | undefined };
+  readonly login?: {
+    user?: Exclude<Origin, string>;
+    isProven: boolean;
+    onEnded?: (listener: (reason: KvError) => void) => () => void;
+  };
   /** The common name of the verified client certificate. As in etcd, it is the user of calls without a token. */
   readonly certificateName?: string;
   /** That certificate in DER. Scoped tokens and registrations end when its key is revoked. */

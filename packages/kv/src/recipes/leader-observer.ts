@@ -1,4 +1,5 @@
 import { equalBytes, mark, prefixEnd } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, WithHeader } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
 import { onAbort, throwIfAborted } from './abort.ts';
@@ -46,7 +47,9 @@ export class LeaderObserver implements AsyncIterator<Leader, undefined> {
         if (value !== undefined) return { done: false, value };
       }
     } catch (error) {
-      if (this.#stop.signal.aborted && error !== this.#login.ended?.reason) return this.return();
+      const { aborted, reason } = this.#stop.signal;
+      // Only the end of the login gives a reason of this kind.
+      if (aborted && !(reason instanceof KvError)) return this.return();
       void this.return();
       throw error;
     }
@@ -72,7 +75,7 @@ export class LeaderObserver implements AsyncIterator<Leader, undefined> {
     const { header, kvs } = await this.#api.range(firstUnder(this.#prefix), this.#options);
     this.#login.isProven = true;
     throwIfAborted(this.#stop.signal);
-    this.#stopFollowingLogin ??= onAbort(this.#login.ended, (reason) => this.#stop.abort(reason));
+    this.#stopFollowingLogin ??= this.#login.onEnded?.((reason) => this.#stop.abort(reason));
     const now = kvs[0] === undefined ? await this.#firstPut(revisionOf(header)) : { header, kv: kvs[0] };
     if (now === undefined) return undefined;
     const { key, modRevision } = now.kv;

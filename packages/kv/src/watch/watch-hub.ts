@@ -215,6 +215,12 @@ export class WatchHub implements ChangeListener {
     return watcher;
   }
 
+  /** Whether a watch is open whose holder `matches`. */
+  hasHolder(matches: (holder: Origin) => boolean): boolean {
+    for (const watcher of this.#watchers) if (matches(watcher.holder)) return true;
+    return false;
+  }
+
   /** Cancels at once every watch for which `reasonAgainst` gives a reason. Its undelivered events are dropped. */
   revoke(reasonAgainst: (holder: Origin, range: WatchRange) => string | undefined): void {
     for (const watcher of [...this.#watchers]) {

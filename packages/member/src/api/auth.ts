@@ -12,6 +12,7 @@ import {
 } from '@muster/kv';
 import type { Calls, Check } from './calls.ts';
 import { Logins } from './logins.ts';
+import { Logouts } from './logouts.ts';
 
 /** Names become keys in backups, and this is bbolt's limit for a key. */
 const NAME_BYTES_MAX = 32_768;
@@ -32,6 +33,7 @@ type ChangeCommand = Extract<
 /** etcd's Auth service. Every call that goes through `change` needs the role root. */
 export function authService(calls: Calls) {
   const logins = new Logins(calls);
+  const logouts = new Logouts(calls);
   return {
     ...userCalls(calls, logins),
     ...roleCalls(calls),
@@ -54,6 +56,11 @@ export function authService(calls: Calls) {
 
     async authenticate(credentials, options = {}) {
       return calls.withHeader({ token: await logins.logIn(credentials, options) });
+    },
+
+    async logout(options = {}) {
+      await logouts.logOut(options);
+      return calls.withHeader({});
     },
 
     /** A member has no cryptography of its own. The server adds this call, with `withScopedTokens`. */

@@ -6,7 +6,7 @@ import { Authenticator } from './authenticator.ts';
 
 test('a signed token of a revision that is not applied here yet waits until it is', async (t) => {
   expectMarks(t, 'member: signed-token-of-a-revision-not-applied-yet');
-  const auth = { enabled: true, revision: 4 };
+  const auth = { enabled: true, revision: 4, user: () => ({ hashedPassword: 'hash' }) };
   const member = {
     id: 1n,
     applied: 0,
@@ -23,9 +23,10 @@ test('a signed token of a revision that is not applied here yet waits until it i
     barriers++;
     auth.revision = 5;
   });
-  assert.deepEqual(await gate.identify({ token: '4' }), { username: 'ann', authRevision: 4 });
+  const ann = { username: 'ann', hashedPassword: 'hash' };
+  assert.deepEqual(await gate.identify({ token: '4' }), { ...ann, authRevision: 4, token: '4' });
   assert.equal(barriers, 0);
-  assert.deepEqual(await gate.identify({ token: '5' }), { username: 'ann', authRevision: 5 });
+  assert.deepEqual(await gate.identify({ token: '5' }), { ...ann, authRevision: 5, token: '5' });
   assert.equal(barriers, 1);
   assert.throws(() => gate.identify({ token: '4' }), { code: 'AUTH_OLD_REVISION' });
 });

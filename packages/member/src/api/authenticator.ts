@@ -1,12 +1,13 @@
 import { mark } from '@muster/base';
 import { formatEpoch, KvError } from '@muster/contract';
 import { type CallOptions, changesPermissions, type Origin } from '@muster/kv';
+import { hasLoginEnded } from '../apply/ended-logins.ts';
+import { SIMPLE_TOKEN } from '../apply/simple-tokens.ts';
+import { onLoginEnded } from '../apply/watch-permissions.ts';
 import type { Member } from '../main-loop/member.ts';
 import { entriesAfter } from '../replication/recovery.ts';
 import type { AuthPorts, SignedTokens, TokenClaims } from './auth-ports.ts';
 import { SignedTokenVerifier } from './signed-token-verifier.ts';
-
-const SIMPLE_TOKEN = /^[A-Za-z]{16}\.(\d{1,15})$/;
 
 /** Identifies the client of a request by its token or certificate. */
 export class Authenticator {
@@ -102,19 +103,18 @@ export class Authenticator {
     return this.identify(options);
   }
 
-  /** Returns the user of an earlier call of the same request, unless that user has been deleted since. */
+  /** Returns the user of an earlier call of the same request, unless its login has ended since. */
   #proven({ login }: CallOptions): Origin | undefined {
     if (!login?.isProven || login.user === undefined) return undefined;
-    const { username, authRevision } = login.user;
-    const now = this.#member.machine.auth.user(username);
-    return now !== undefined && now.addedAt <= authRevision ? this.#user(username) : undefined;
+    const { auth } = this.#member.machine;
+    return hasLoginEnded(auth, login.user) ? undefined : { ...login.user, authRevision: auth.revision };
   }
 
   #ofToken(token: string, options: CallOptions): Origin | Promise<Origin> {
     if (this.signed !== undefined) return this.#ofSigned(this.signed, token, options);
     const known = this.#ofKnownToken(token, options);
     if (known !== undefined) return known;
-    // A token ends in the index of the entry that issued it, which this member may not have applied yet.
+    // This member may not have applied the entry that issued the token yet.
     const index = SIMPLE_TOKEN.exec(token)?.[1];
     if (index === undefined || Number(index) <= this.#member.applied) return invalidToken();
     mark('member: token-of-an-entry-not-applied-yet');
@@ -148,9 +148,15 @@ export class Authenticator {
     return claims instanceof Promise ? claims.then(finish) : finish(claims);
   }
 
-  #noted(username: string, { login }: CallOptions): Origin {
-    const user = this.#user(username);
-    if (login) login.user = user;
+  /** Returns the user of a valid token, with what ends that login. */
+  #noted(username: string, { token, login }: CallOptions): Origin {
+    const { auth } = this.#member.machine;
+    const hashedPassword = auth.user(username)?.hashedPassword ?? '';
+    const user = { username, authRevision: auth.revision, hashedPassword, token };
+    if (login) {
+      login.user = user;
+      login.onEnded = (listener) => onLoginEnded(this.#member, user, listener);
+    }
     return user;
   }
 

@@ -5,23 +5,30 @@ import type { Calls } from './calls.ts';
 import { PasswordVerifier } from './password-verifier.ts';
 
 const TOKEN_LETTERS = 16;
-/** Logins of one user within this time get the same token. */
-const SHARED_MS = 1000;
+/** One user gets at most `TOKENS_PER_WINDOW` new tokens within this time. Further logins share the last of them. */
+const WINDOW_MS = 1000;
+const TOKENS_PER_WINDOW = 16;
 const BCRYPT_TEXT = /^\$2[abxy]\$\d\d\$[./A-Za-z0-9]{53}$/;
 const TOO_LATE =
   'a password was not checked in time: this member is overloaded, or --bcrypt-cost is too high for it';
 
 type Credentials = { readonly name: string; readonly password: string };
 
+type Issued = {
+  readonly token: Promise<string | undefined>;
+  /** The auth revision at which the password was checked. */
+  readonly revision: number;
+  /** The end of the window, and the number of its tokens so far. */
+  readonly untilMs: number;
+  readonly count: number;
+};
+
 /** Hashes and checks passwords, and issues tokens. Passwords never leave this member: the log carries only hashes. */
 export class Logins {
   readonly #calls: Calls;
   readonly #guard: PasswordVerifier;
   /** The newest token of each user who has logged in just now. */
-  readonly #lately = new Map<
-    string,
-    { readonly token: Promise<string | undefined>; readonly revision: number; readonly untilMs: number }
-  >();
+  readonly #lately = new Map<string, Issued>();
 
   constructor(calls: Calls) {
     this.#calls = calls;
@@ -112,15 +119,24 @@ export class Logins {
     throw new KvError('AUTH_FAILED');
   }
 
-  /** Logins in quick succession share a token, because each new one costs a write and may evict an old one. */
+  /**
+   * A login gets a token of its own, so that its logout ends no other. Only a flood of them shares one, because each new token
+   * costs a write and may evict an old one.
+   */
   #tokenFor(name: string, revision: number): Promise<string | undefined> {
     const now = this.#calls.member.clock.nowMs();
     const last = this.#lately;
     const known = last.get(name);
-    if (known?.revision === revision && now < known.untilMs) return known.token;
+    const recent = known?.revision === revision && now < known.untilMs ? known : undefined;
+    if (recent?.count === TOKENS_PER_WINDOW) return recent.token;
     const token = this.#issue(name, revision);
-    const issued = { token, revision, untilMs: now + SHARED_MS };
-    last.delete(name);
+    const issued = {
+      token,
+      revision,
+      untilMs: recent?.untilMs ?? now + WINDOW_MS,
+      count: (recent?.count ?? 0) + 1,
+    };
+    if (!recent) last.delete(name);
     last.set(name, issued);
     token.catch(() => last.get(name) === issued && last.delete(name));
     for (const [oldest, { untilMs }] of last) {

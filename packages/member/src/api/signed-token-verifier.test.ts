@@ -23,7 +23,10 @@ function slowGate() {
     clock,
     timeoutMs: () => TIMEOUT_MS,
     memoryLog: { lastIndex: 0 },
-    machine: { members: () => [{ id: 1n }], auth: { enabled: true, revision: 1 } },
+    machine: {
+      members: () => [{ id: 1n }],
+      auth: { enabled: true, revision: 1, user: () => ({ hashedPassword: 'hash' }) },
+    },
   } as unknown as Member;
   const begun: string[] = [];
   const running: (() => void)[] = [];
@@ -61,6 +64,8 @@ test('forged tokens take one thread, and keep no valid token or login waiting be
   assert.deepEqual(gate.identify({ token: 'known', ...from('2001:db8::1') }), {
     username: 'ann',
     authRevision: 1,
+    hashedPassword: 'hash',
+    token: 'known',
   });
   const valid = Array.from({ length: 50 }, () => ask('valid', from('10.0.0.1')));
   const token = gate.signed?.sign(ANN);

@@ -12,11 +12,12 @@ import {
   type WatchSink,
   watchReason,
 } from '@muster/kv';
-import { ANY_USER_OF_THE_NAME, reasonAgainstWatch } from '../apply/watch-permissions.ts';
+import { ANY_USER_OF_THE_NAME } from '../apply/ended-logins.ts';
+import { reasonAgainstWatch } from '../apply/watch-permissions.ts';
 import type { Member } from '../main-loop/member.ts';
 import type { Calls, Check } from './calls.ts';
 
-/** etcd's Watch service. A watch needs read access to its range for as long as it lasts (see `revokeWatches`). */
+/** etcd's Watch service. A watch needs its login, and read access to its range, for as long as it lasts (see `revokeWatches`). */
 export function watchService(calls: Calls) {
   return {
     watch(request, sink, options = {}) {

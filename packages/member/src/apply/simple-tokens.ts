@@ -1,5 +1,10 @@
 import { type Clock, setRecent } from '@muster/base';
+import { LOGOUTS_ROLE } from '@muster/contract';
 import type { ApplyResult, Command } from '@muster/kv';
+import { toLoggedOutToken } from './ended-logins.ts';
+
+/** A token ends in the index of the entry that issued it. */
+export const SIMPLE_TOKEN = /^[A-Za-z]{16}\.(\d{1,15})$/;
 
 /** The default of etcd's `--auth-token-ttl`. */
 const TOKEN_TTL_SECONDS = 300;
@@ -58,6 +63,10 @@ export class SimpleTokens {
     return this.#tokens.get(token)?.username;
   }
 
+  forget(token: string): void {
+    this.#tokens.delete(token);
+  }
+
   /** Drops the tokens of a user who was deleted or has a new password. */
   forgetUser(username: string): void {
     for (const [token, held] of this.#tokens) if (held.username === username) this.#tokens.delete(token);
@@ -83,6 +92,8 @@ export function followTokens(tokens: SimpleTokens, command: Command, result: App
     tokens.install(result.token, command.name);
   } else if (command.type === 'userDelete' || command.type === 'userChangePassword') {
     tokens.forgetUser(command.name);
+  } else if (command.type === 'roleGrantPermission' && command.name === LOGOUTS_ROLE) {
+    tokens.forget(toLoggedOutToken(command.permission));
   } else if (command.type === 'authDisable') {
     tokens.clear();
   }

@@ -1,20 +1,42 @@
 import { KvError } from '@muster/contract';
 import { type AuthStore, type Identity, type Origin, watchReason } from '@muster/kv';
 import type { MemberState } from '../state/member-state.ts';
-
-/** The auth revision of a holder who was never identified: a certificate's name while authentication was off. */
-export const ANY_USER_OF_THE_NAME = 0;
-
-/** Cancels every watch whose user has lost permission to read its range, for example with a role. */
-export function revokeWatches({ hub, machine }: MemberState): void {
-  hub.revoke((holder, range) => reasonAgainstWatch(machine.auth, holder, range));
-}
+import type { Applying } from './effects.ts';
+import { hasLoginEnded, isUserGone } from './ended-logins.ts';
 
 /** One change of permissions can end all watches at once, which would take over a second with an error for each. */
+const LOGIN_ENDED = new KvError('INVALID_AUTH_TOKEN');
+const ENDED = watchReason(LOGIN_ENDED);
 const DENIED = watchReason(new KvError('PERMISSION_DENIED'));
 const NO_USER = watchReason(new KvError('USER_EMPTY'));
 
-/** Returns the cancel reason if the current permissions forbid the watch. A changed password does not end a watch. */
+/** Cancels every watch whose login has ended, or whose user has lost permission to read its range, for example with a role. */
+export function revokeWatches({ hub, machine: { auth }, loginListeners }: MemberState): void {
+  hub.revoke((holder, range) => reasonAgainstWatch(auth, holder, range));
+  for (const [listener, holder] of loginListeners) {
+    if (auth.enabled && hasLoginEnded(auth, holder) && loginListeners.delete(listener)) listener(LOGIN_ENDED);
+  }
+}
+
+/** Calls `listener` when the holder's login ends, or at once if it has. Returns a function that stops listening. */
+export function onLoginEnded(
+  { machine: { auth }, loginListeners }: MemberState,
+  holder: Identity,
+  listener: (reason: KvError) => void,
+): () => void {
+  if (auth.enabled && hasLoginEnded(auth, holder)) listener(LOGIN_ENDED);
+  else loginListeners.set(listener, holder);
+  return () => loginListeners.delete(listener);
+}
+
+/** Whether this member would accept the token, or serves a watch that was opened with it. */
+export function holdsToken(member: Applying, token: string): boolean {
+  const matches = (holder: Origin) => typeof holder === 'object' && holder.token === token;
+  if (member.tokens.whose(token) !== undefined || member.hub.hasHolder(matches)) return true;
+  return [...member.loginListeners.values()].some(matches);
+}
+
+/** Returns the cancel reason if the current users and permissions forbid the watch. An expired token does not end a watch. */
 export function reasonAgainstWatch(
   auth: AuthStore,
   holder: Origin,
@@ -22,15 +44,8 @@ export function reasonAgainstWatch(
 ): string | undefined {
   if (!auth.enabled || holder === 'internal') return undefined;
   if (holder === 'anonymous') return NO_USER;
-  const permissions = isReplaced(auth, holder) ? undefined : auth.permissionsOf(holder.username);
-  return permissions?.mayRead(range.key, range.rangeEnd) ? undefined : DENIED;
-}
-
-/**
- * Returns whether another user has the holder's name by now. The deletion of a user ends no watch if a snapshot stands for
- * it, or if authentication is off at the time.
- */
-function isReplaced(auth: AuthStore, holder: Identity): boolean {
-  if (holder.authRevision === ANY_USER_OF_THE_NAME) return false;
-  return (auth.user(holder.username)?.addedAt ?? 0) > holder.authRevision;
+  const permissions = isUserGone(auth, holder) ? undefined : auth.permissionsOf(holder.username);
+  if (!permissions?.mayRead(range.key, range.rangeEnd)) return DENIED;
+  // Clients log in again after this reason, and then resume.
+  return hasLoginEnded(auth, holder) ? ENDED : undefined;
 }

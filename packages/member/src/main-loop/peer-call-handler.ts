@@ -3,6 +3,7 @@ import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { checkLease, checkUser, type HashKvResult, publishedMemberOf } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
+import { holdsToken } from '../apply/watch-permissions.ts';
 import { hashKeys } from '../maintenance/hashing.ts';
 import { isCaughtUp } from '../membership/reconfig-checks.ts';
 import { entriesAfter } from '../replication/recovery.ts';
@@ -36,6 +37,8 @@ export class PeerCallHandler {
     if (call.type === 'isKnown') {
       return done(this.#isKnown(call.id));
     }
+    if (call.type === 'holdsToken')
+      return done({ type: 'holdsToken', isHeld: holdsToken(this.#member, call.token) });
     if (call.type === 'room') {
       const reply = (hasRoom: boolean) => done({ type: 'room', hasRoom });
       if (call.id === 0n) return reply(this.#member.writeFailure === undefined);

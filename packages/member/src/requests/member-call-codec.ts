@@ -16,6 +16,8 @@ export type MemberCall =
   | { readonly type: 'hashKv'; readonly id: bigint }
   /** Asks whether the disk takes writes, or a snapshot of `id` bytes if that is not 0. */
   | { readonly type: 'room'; readonly id: bigint }
+  /** Asks whether a logout of this token would end anything. */
+  | { readonly type: 'holdsToken'; readonly token: string }
   /** One gateway asks another. The bytes are opaque to the members. */
   | { readonly type: 'gateway'; readonly question: Uint8Array };
 
@@ -46,6 +48,7 @@ export type MemberAnswer =
   | { readonly type: 'learnerReady'; readonly ready: boolean }
   | { readonly type: 'hashKv'; readonly result: HashKvResult }
   | { readonly type: 'room'; readonly hasRoom: boolean }
+  | { readonly type: 'holdsToken'; readonly isHeld: boolean }
   | { readonly type: 'gateway'; readonly answer: Uint8Array };
 
 const CALLS = [
@@ -57,6 +60,7 @@ const CALLS = [
   'gateway',
   'room',
   'renewals',
+  'holdsToken',
 ] as const;
 const ANSWERS = [
   'keepAlive',
@@ -68,6 +72,7 @@ const ANSWERS = [
   'gateway',
   'room',
   'renewals',
+  'holdsToken',
 ] as const;
 
 const FLAG = { anonymous: 2, user: 4 } as const;
@@ -75,14 +80,14 @@ const FLAG = { anonymous: 2, user: 4 } as const;
 const writer = new ByteWriter();
 
 /**
- * Layout: kind u8, then a gateway's question as it is, or id i64 and flags u8. A user follows as auth revision i64 and
+ * Layout: kind u8, then a gateway's question or a token as it is, or id i64 and flags u8. A user follows as auth revision i64 and
  * name. Big-endian. A table of renewals is a list of id i64 and flags u8, where a user follows as varint and text.
  */
 export function encodeCall(call: MemberCall): Uint8Array {
   writer.drop();
   writer.u8(CALLS.indexOf(call.type));
-  if (call.type === 'gateway') {
-    writer.raw(call.question);
+  if (call.type === 'gateway' || call.type === 'holdsToken') {
+    writer.raw(call.type === 'gateway' ? call.question : utf8(call.token));
     return writer.take();
   }
   if (call.type === 'renewals') {
@@ -106,6 +111,7 @@ export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
     const type = CALLS[reader.u8()];
     if (type === undefined) return undefined;
     if (type === 'gateway') return { type, question: bytes.slice(1) };
+    if (type === 'holdsToken') return { type, token: utf8Text(reader.rest()) };
     if (type === 'renewals') {
       const renewals = reader.list(() => readRenewal(reader));
       reader.finish();
@@ -179,6 +185,9 @@ export function encodeAnswer(answer: MemberAnswer): Uint8Array {
     case 'room':
       writer.bool(answer.hasRoom);
       break;
+    case 'holdsToken':
+      writer.bool(answer.isHeld);
+      break;
     case 'hashKv':
       for (const shift of HASH_SHIFTS) writer.u8((answer.result.hash >>> shift) & 0xff);
       writer.u64(BigInt(answer.result.compactRevision));
@@ -209,6 +218,8 @@ export function decodeAnswer(bytes: Uint8Array): MemberAnswer {
         return { type, ready: reader.u8() === 1 };
       case 'room':
         return { type, hasRoom: reader.u8() === 1 };
+      case 'holdsToken':
+        return { type, isHeld: reader.u8() === 1 };
       case 'hashKv': {
         const hash = HASH_SHIFTS.reduce((sum, shift) => sum + reader.u8() * 2 ** shift, 0);
         return { type, result: { hash, compactRevision: number(), hashRevision: number() } };

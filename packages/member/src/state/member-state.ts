@@ -1,6 +1,7 @@
 import { getScheduler, type Scheduler } from '@muster/admission';
 import type { Clock } from '@muster/base';
-import { type Engine, type ResponseHeader, type StateMachine, WatchHub } from '@muster/kv';
+import type { KvError } from '@muster/contract';
+import { type Engine, type Identity, type ResponseHeader, type StateMachine, WatchHub } from '@muster/kv';
 import {
   type HardState,
   type MemoryLog,
@@ -43,6 +44,8 @@ export abstract class MemberState {
   /** The durable entries that raft may still need. */
   readonly memoryLog: MemoryLog;
   readonly hub: WatchHub;
+  /** Those who wait for the end of a login and have no watch of their own, such as the subscribers of a shared one. */
+  readonly loginListeners = new Map<(reason: KvError) => void, Identity>();
   readonly counters: Counters;
 
   /** The main loop writes these two. */

@@ -1,6 +1,5 @@
 /** Lets all subscribers of a service share one watch of the store. */
 import { getClientAddress, LIMITS, Limiter } from '@muster/admission';
-import { onAbort } from '@muster/base';
 import { ERRORS, isScopedToken, KvError } from '@muster/contract';
 import { type CallOptions, type WatchHandle, type WatchSink, watchReason } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
@@ -102,11 +101,11 @@ export class ServiceFeeds implements FeedHost {
     // A scoped token has its own permissions and expiry, so it shares no feed with its user.
     if (login.user && !isScopedToken(call.token)) {
       subscriber.holder = `user ${login.user.authRevision} ${login.user.username}`;
-      subscriber.call = { ...call, login: { ...login, isProven: true } };
+      // The feed serves all logins of the user, so a logout ends only the subscribers with that token.
+      subscriber.call = { ...call, login: { user: { ...login.user, token: undefined }, isProven: true } };
     } else if (call.token !== undefined) subscriber.holder = `token ${call.token}`;
     this.attach(subscriber);
-    const { ended } = login;
-    if (ended) subscriber.onCancel = onAbort(ended, () => refuseWith(subscriber, ended.reason));
+    subscriber.onCancel = login.onEnded?.((reason) => refuseWith(subscriber, reason));
   }
 }
 

@@ -179,6 +179,21 @@ describe('the console', NEEDS_CHROMIUM, () => {
     await page.close();
   });
 
+  test('ends its token on every member at Log out', async () => {
+    const page = await world.open('#/services/orders', { user: 'reader' });
+    await link(page, 'i1').waitFor();
+    const stored = await page.evaluate<string>(
+      'Object.values(sessionStorage).find((text) => /"token"/.test(text))',
+    );
+    const headers = { authorization: `Bearer ${JSON.parse(stored).token}` };
+    const readStatus = async (url: string) => (await fetch(`${url}/v1/members`, { headers })).status;
+    const { endpoints } = world.cluster;
+    assert.deepEqual(await Promise.all(endpoints.map(readStatus)), [200, 200, 200]);
+    await page.getByRole('button', { name: 'Log out reader' }).click();
+    for (const url of endpoints) await until(async () => (await readStatus(url)) === 401);
+    await page.close();
+  });
+
   test('forgets the login and its limits once users are disabled', async () => {
     const page = await world.open('#/services/orders', { user: 'reader' });
     await link(page, 'i1').waitFor();

@@ -3,6 +3,7 @@ import {
   type IssuerList,
   KvError,
   type LoginResult,
+  NO_PASSWORD_LOGIN,
   parseSeconds,
   ROOT,
   type ScopedToken,
@@ -10,7 +11,7 @@ import {
   unless,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { headerMap, type Reply } from '../../http/reply.ts';
+import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
 import { withoutCredentials } from '../../tokens/token-checker.ts';
 import { type Claims, readClaims, TOKEN_LIMITS } from '../../tokens/token-format.ts';
 import type { V1Context, V1Deps } from '../context/context.ts';
@@ -24,6 +25,28 @@ export async function login(context: V1Context, request: V1Request<'login'>): Pr
   const { token } = await context.api.authenticate({ name, password }, call);
   const body: LoginResult = { token };
   return json(body, 200, headerMap({ 'cache-control': 'no-store' }));
+}
+
+const NO_TOKEN = 'send the token that is to be ended as `Authorization: Bearer TOKEN`';
+const NO_LOGOUTS =
+  'the cluster behind this gateway cannot end a token, because it is etcd or an earlier Muster: the token stays valid until it expires, or until its user gets a new password';
+
+export async function logout(
+  context: V1Context,
+  { identities }: V1Deps,
+  request: V1Request<'logout'>,
+): Promise<Reply> {
+  const { epoch: _, ...call } = request.call;
+  // A stand-alone gateway would send a token of its own in place of a missing one, or of a certificate.
+  if (!call.token) throw new KvError('USER_EMPTY', { detail: NO_TOKEN });
+  if (identities?.covers(call.token)) {
+    // An invalid login gets the refusal that it gets everywhere.
+    await unless('PERMISSION_DENIED', context.api.status(call));
+    throw new KvError('NOT_CAPABLE', { detail: NO_PASSWORD_LOGIN });
+  }
+  const ended = await unless('UNIMPLEMENTED', context.api.logout(call));
+  if (!ended) throw new KvError('NOT_CAPABLE', { detail: NO_LOGOUTS });
+  return emptyReply(204, headerMap({ 'cache-control': 'no-store' }));
 }
 
 export async function createToken(context: V1Context, request: V1Request<'createToken'>): Promise<Reply> {
