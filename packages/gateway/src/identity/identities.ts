@@ -68,6 +68,8 @@ export class Identities {
   readonly #known = new Map<string, Identity>();
   /** The tokens for which watches may be open. */
   readonly #watched = new Map<Identity, AbortController>();
+  /** The user of each open watch whose roles a gateway copies to a user of its own in etcd. */
+  readonly #watchers = new Set<{ readonly user: string }>();
   #keys = new Map<OidcIssuer, IssuerKeys>();
   #access: Accounts['access'];
   readonly #stopReviews: () => void;
@@ -187,6 +189,13 @@ export class Identities {
     this.#watched.set(identity, ended);
     setMaxListeners(0, ended.signal);
     return ended.signal;
+  }
+
+  /** Keeps the roles with which etcd sees a watch equal to its user's, until the returned function is called. */
+  followRoles(user: string): () => void {
+    const watcher = { user };
+    if (this.accounts.forget && !this.accounts.takesTokens) this.#watchers.add(watcher);
+    return () => this.#watchers.delete(watcher);
   }
 
   /** Resolves with the issuers at which people can sign in. */
@@ -335,6 +344,8 @@ export class Identities {
       const refusal = this.#findRefusal(identity);
       if (refusal && this.#watched.delete(identity)) ended.abort(refusal);
     }
+    // A gateway copies a user's roles when it acts as that user. If that fails, the next review tries again.
+    for (const { user } of this.#watchers) Promise.resolve(this.accounts.actAs(user, {})).catch(() => {});
     // The oldest tokens come first, and usually end first.
     for (const [token, { proof }] of this.#known) if (proof && this.recall(token)) break;
   }

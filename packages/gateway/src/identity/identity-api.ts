@@ -135,7 +135,7 @@ type Layer = {
   readonly clock: Clock;
 };
 
-/** The watch ends when its token does. */
+/** The watch ends when its token does, or its user's permission. */
 function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
   const { chooseApi, identities, clock } = layer;
   const open = ({ identity, user, call }: Acting): WatchHandle => {
@@ -169,7 +169,12 @@ function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: 
       cancel();
       sink(toCanceled(ended?.reason, header));
     };
-    if (ended && !options.signal?.aborted) listeners = [onAbort(options.signal, forget), onAbort(ended, end)];
+    if (!options.signal?.aborted)
+      listeners = [
+        identities.followRoles(user ?? identity.user),
+        onAbort(options.signal, forget),
+        onAbort(ended, end),
+      ];
     return wrapHandle(handle, cancel);
   };
 
