@@ -97,5 +97,6 @@ assert call("get_cluster_status").members[0].metrics.watchers >= 0
 assert call("list_members").leader == call("get_status").member_id
 assert call("get_document")["openapi"] == "3.1.0"
 assert call("login", body=m.Login("ann", "secret"), expect=[409]).code == "AUTH_NOT_ENABLED"
+assert call("logout", expect=[401]).code == "USER_EMPTY"
 assert call("create_token", body=m.TokenRequest(services=["orders"], ttl="1m")).ttl == 60
 assert not uncalled, uncalled
