@@ -17,7 +17,7 @@ export type Confirm = (url: string, name: string, report: (isConfirmed: boolean)
  * - `overdue`: it is still being asked, but nobody waits for it.
  * - `denied`: it is not asked any more.
  */
-export type StandingState = 'valid' | 'awaited' | 'overdue' | 'denied';
+type StandingState = 'valid' | 'awaited' | 'overdue' | 'denied';
 
 /** An answer is awaited for this long. */
 export const CONFIRMATION_MS = 1_000;

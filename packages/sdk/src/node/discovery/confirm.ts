@@ -7,7 +7,7 @@ import { connect as connectTls } from 'node:tls';
 import { type Confirm, INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/calls/retaining';
 import { hostAndPort } from '@muster/contract';
 import { suppressedAtStart } from '../process/trace-context.ts';
-import { formatConfirmation, formatQuestion } from './confirmation-exchange.ts';
+import { formatConfirmation, formatQuestion } from '../registration/confirmation-exchange.ts';
 
 /** A process asks, or stays connected to, at most this many expired instances. */
 const INSTANCES_MAX = 10_000;

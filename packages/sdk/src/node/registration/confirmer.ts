@@ -7,8 +7,8 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { hostAndPort, type InstancePut } from '@muster/contract';
 import type { Off } from '@muster/contract/client';
 import type { RegistrationState } from '../../services/registration-session.ts';
-import { formatConfirmation, formatQuestion, QUESTION_HEADER } from '../discovery/confirmation-exchange.ts';
 import { interceptRequests } from '../process/private-names.ts';
+import { formatConfirmation, formatQuestion, QUESTION_HEADER } from './confirmation-exchange.ts';
 
 /** An owner's port closes a connection that has not brought its question in this time. */
 const QUESTION_MS = 5_000;
