@@ -1,5 +1,5 @@
 import { MusterError } from '../core/errors.ts';
-import { noteRead } from './rounded-reads.ts';
+import { noteRead, roundingCodecs } from './rounded-reads.ts';
 
 /** A stored value: a string if its bytes are valid UTF-8, and the bytes otherwise. */
 export type RawValue = string | Uint8Array;
@@ -79,9 +79,6 @@ export type JsonFormat = {
   /** Takes the place of `JSON.stringify`. */
   stringify(value: unknown): string | undefined;
 };
-
-/** The codecs that write with `JSON.stringify`, and so cannot mean the last digits of a long number. */
-export const roundingCodecs = /* @__PURE__ */ new WeakSet<object>();
 
 /**
  * Returns a JSON codec that validates with `schema`, which must be synchronous. Numbers with more than 15 digits are

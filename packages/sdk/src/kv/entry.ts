@@ -48,7 +48,7 @@ export function decodeKey(wire: WireKey): DecodedKey {
 }
 
 /** `epoch` identifies the store that the entry was read from. */
-export function toEntry<T>(wire: EntryResource, codec: Codec<T>, epoch?: string): Entry<T> {
+export function toEntry<T>(wire: EntryResource, codec: Pick<Codec<T>, 'decode'>, epoch?: string): Entry<T> {
   const { createRevision, modRevision, version, lease } = wire;
   const key = decodeKey(wire);
   return {

@@ -1,3 +1,4 @@
+import { utf8Text } from '@muster/base';
 import {
   type EntryResource,
   type KeyPage,
@@ -18,7 +19,7 @@ import {
   type RestClient,
 } from '../transport/rest-client.ts';
 import type { RetryPolicy } from '../transport/retry.ts';
-import { type Codec, chooseCodec, type RawValue, rawCodec, roundingCodecs } from './codec.ts';
+import { type Codec, chooseCodec, type RawValue, rawCodec } from './codec.ts';
 import { type Entry, type Key, toEntry } from './entry.ts';
 import { roundedReads } from './rounded-reads.ts';
 
@@ -348,7 +349,7 @@ function list<T>(restClient: RestClient, selection: Selection, options: ListOpti
       options,
     );
     const wire = parseJsonBody<KeyPage>(response);
-    const codec = options.keysOnly ? undecoded<T>() : chooseCodec(options.codec);
+    const codec = options.keysOnly ? { decode: () => undefined as T } : chooseCodec(options.codec);
     const items = wire.items.map((item) => toEntry(item, codec, readEpoch(response)));
     const { revision } = wire;
     return { revision, cursor: wire.cursor, items, ...(wire.nextCursor && { nextCursor: wire.nextCursor }) };
@@ -446,10 +447,6 @@ async function commit(restClient: RestClient, txn: Txn, options: TxnOptions): Pr
   return toTxnResult(wire);
 }
 
-function undecoded<T>(): Codec<T> {
-  return { encode: () => '', decode: () => undefined as T };
-}
-
 function encodeValue<T>(key: Key, value: T, codec: Codec<T> | undefined): RawValue {
   const isRaw = typeof value === 'string' || value instanceof Uint8Array;
   const raw = codec ? codec.encode(value) : isRaw ? value : JSON.stringify(value);
@@ -461,12 +458,12 @@ function encodeValue<T>(key: Key, value: T, codec: Codec<T> | undefined): RawVal
   if (typeof raw !== 'string' && !(raw instanceof Uint8Array))
     throw new MusterError('BAD_REQUEST', `value: expected text, bytes or JSON, got ${raw}`);
   requireCharacters(raw, 'value');
-  const mayBeRounded = codec ? roundingCodecs.has(codec) : !isRaw;
-  return (mayBeRounded && roundedReads.get(formatKey(key))?.restore(raw as string)) || raw;
+  if (isRaw && !codec) return raw;
+  return roundedReads.get(formatKey(key))?.restore(raw as string, codec) ?? raw;
 }
 
 /** Returns a key as `Entry.key` has it. */
-const formatKey = (key: Key): string => (typeof key === 'string' ? key : new TextDecoder().decode(key));
+const formatKey = (key: Key): string => (typeof key === 'string' ? key : utf8Text(key));
 
 function readQuery<T>(query: URLSearchParams, { at, consistency }: GetOptions<T>): URLSearchParams {
   if (at !== undefined) query.set('at', String(at));

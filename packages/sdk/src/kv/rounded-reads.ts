@@ -12,9 +12,12 @@ const ENTRY_CHARS = 200;
 type RoundedRead = {
   /** What the read counts against the limit. */
   readonly chars: number;
-  /** Puts the digits into JSON that is about to be written. As a method it stays out of pages without `jsonCodec`. */
-  restore(written: string): string;
+  /** Puts the digits into what `codec`, or else `JSON.stringify`, has written. As a method it stays out of pages without `jsonCodec`. */
+  restore(written: string, codec: object | undefined): string;
 };
+
+/** The codecs that write with `JSON.stringify`, and so cannot mean the last digits of a long number. */
+export const roundingCodecs = /* @__PURE__ */ new WeakSet<object>();
 
 /** The keys whose last read as JSON has rounded a number, with the oldest read first. */
 export const roundedReads = /* @__PURE__ */ new Map<string, RoundedRead>();
@@ -31,7 +34,9 @@ export function noteRead(key: string, text: string): void {
     forget(oldest);
   }
   totalChars += chars;
-  roundedReads.set(key, { chars, restore: (written) => restoreNumbers(written, text, refuse(key)) });
+  const restore: RoundedRead['restore'] = (written, codec) =>
+    codec && !roundingCodecs.has(codec) ? written : restoreNumbers(written, text, refuse(key));
+  roundedReads.set(key, { chars, restore });
 }
 
 function forget(key: string): void {
