@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Project } from '../../support/application.ts';
+import { portsInARow } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
 
 const SLEEPER = ['sleep', '601'];
@@ -20,6 +21,12 @@ const HANG_IN_SPAWN = `
   };
   require('node:module').syncBuiltinESMExports();`;
 
+/** Keeps one member from its first line until its parent is gone. Alone, it never has a quorum. */
+const LOAD_UNTIL_ORPHANED = `if (process.argv.includes('--name=m1')) {
+  console.log('loading');
+  await new Promise((resolve) => process.once('disconnect', resolve));
+}`;
+
 describe('SIGKILL', { concurrency: 2 }, () => {
   for (const [what, service] of Object.entries({
     'a program': { command: SLEEPER.join(' '), register: false },
@@ -35,4 +42,27 @@ describe('SIGKILL', { concurrency: 2 }, () => {
       await until(() => assert.deepEqual([...project.listProcesses()], []));
     });
   }
+
+  test('of exec ends its command', async () => {
+    using project = await Project.create();
+    project.write({ api: {} });
+    await project.up();
+    const exec = project.spawn('exec', 'api', '--', 'sh', '-c', `${SLEEPER.join(' ')}; echo done`);
+    await until(() => hasSleeper(project));
+    exec.process.kill('SIGKILL');
+    await until(() => !hasSleeper(project));
+  });
+
+  test('of musterd ends a member that is still loading', async () => {
+    using project = await Project.create({ NODE_OPTIONS: '--import=./slow.mjs' });
+    writeFileSync(join(project.cwd, 'slow.mjs'), LOAD_UNTIL_ORPHANED);
+    const musterd = project.spawn(
+      '--members=3',
+      `--port=${await portsInARow(6)}`,
+      `--local-proxy=${project.proxyPort}`,
+    );
+    await until(() => musterd.output.includes('loading'));
+    musterd.process.kill('SIGKILL');
+    await until(() => assert.deepEqual([...project.listProcesses()], []));
+  });
 });

@@ -1,9 +1,9 @@
 /** `musterd exec`: runs a command, or a service itself, in the user's terminal with what `up` gives that service. */
-import { spawn } from 'node:child_process';
 import { connect } from 'node:net';
 import { Failure } from '@muster/cli/command-line';
+import { WatchedProgram } from '@muster/cli/watchdog';
 import { foregroundClock } from '@muster/sdk/node-clock';
-import { type Ending, type Environment, Instance, MainLoop } from '@muster/supervisor';
+import { DEADLINES, type Ending, type Environment, Instance, MainLoop } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import type { CommandBody } from '../process/command.ts';
 import { Agent } from '../supervisor/agent.ts';
@@ -44,12 +44,14 @@ instances of the service meanwhile, so that this one gets all calls, and starts 
   },
 };
 
-/** The command stays in this process group, so the terminal is its own and sends it Ctrl-C. */
+/** The command stays in this process group, so the terminal is its own and sends it Ctrl-C. It ends if `exec` is killed. */
 function runCommand(context: ServiceContext, [file = '', ...args]: readonly string[]): Promise<Ending> {
   const { spec, ports, port } = context;
   const findPort = (service: string) => ports[service] as number;
   const { env } = planLaunch(spec, { id: '', port, findPort, env: chooseEnvironment(context) });
-  const child = spawn(file, args, { cwd: spec.directory, env, stdio: 'inherit' });
+  const program = new WatchedProgram(DEADLINES.stop.watchdogGraceMs);
+  const child = program.spawn(file, args, { cwd: spec.directory, env, stdio: 'inherit' });
+  child.once('exit', () => program.release());
 
   for (const signal of ['SIGINT', 'SIGQUIT'] as const) process.on(signal, () => {});
   for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR1'] as const)

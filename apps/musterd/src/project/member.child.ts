@@ -2,11 +2,15 @@
 import { rmSync } from 'node:fs';
 import { configureEngine } from '../process/engine.ts';
 
-process.on('disconnect', () => {
+function stop(): void {
   const passing = process.env.MUSTERD_REMOVE;
   if (passing) process.on('exit', () => rmSync(passing, { recursive: true, force: true }));
   process.kill(process.pid, 'SIGTERM');
-});
+}
+
+// The parent may have gone while this file was loading.
+if (process.connected === false) stop();
+else process.on('disconnect', stop);
 
 // Loading the member would grow the heap, so the import below must not be static.
 await configureEngine();

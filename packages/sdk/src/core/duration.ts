@@ -21,5 +21,5 @@ export function durationMs(value: Duration, option: string): number {
 }
 
 /** Prepares a duration for REST, which would take a bare number for seconds. Text is left to REST's own checks. */
-export const formatDuration = (value: Duration | undefined, option = 'warmup'): string | undefined =>
+export const formatDuration = (value: Duration | undefined, option: string): string | undefined =>
   typeof value === 'number' ? `${durationMs(value, option)}ms` : value;

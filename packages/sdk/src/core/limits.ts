@@ -57,7 +57,6 @@ export const BURST_PAUSE_MS = 100;
 
 /** The default ttl of an instance. */
 export const REGISTRATION_TTL = `${REGISTRATION_TTL_MS}ms` as const;
-export { REGISTRATION_TTL as REGISTRATION_TTL_MS };
 /** The shortest ttl of any lease. */
 export const LEASE_TTL_MIN_MS = 1_000;
 /** A lease is renewed when this fraction of its ttl has passed. */

@@ -5,7 +5,7 @@ import { type Duration, durationMs, formatDuration } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import type { FirstReads } from '../core/first-reads.ts';
-import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
+import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL, WAIT_WARN_MS } from '../core/limits.ts';
 import { checkOptions, checkWatchable } from '../core/options.ts';
 import { ttlSeconds } from '../leases/leases.ts';
 import type { Connection } from '../transport/connection.ts';
@@ -211,7 +211,7 @@ async function register(
   begun?: (registration: InternalRegistration) => void,
   isPortOptional = false,
 ): Promise<InternalRegistration> {
-  const { name, id, ttl = REGISTRATION_TTL_MS, warmup, healthInterval, signal, ...description } = what;
+  const { name, id, ttl = REGISTRATION_TTL, warmup, healthInterval, signal, ...description } = what;
   checkName(name);
   checkOptions('services.register', what, REGISTER_OPTIONS);
   const hasAddress = what.address !== undefined && (what.port !== undefined || isPortOptional);
@@ -227,7 +227,7 @@ async function register(
       // An id, like a name, has at most 128 characters.
       id: id ?? `${name.slice(0, 119)}-${idToHex(options.randomId()).slice(-8)}`,
       ttlSeconds: ttlSeconds(ttl),
-      document: { status: 'up', ...toDocument({ ...description, warmup: formatDuration(warmup) }) },
+      document: { status: 'up', ...toDocument({ ...description, warmup: formatDuration(warmup, 'warmup') }) },
       ...(typeof what.health === 'function' && { health: what.health }),
       ...(healthInterval && { healthIntervalMs: durationMs(healthInterval, 'healthInterval') }),
     },
