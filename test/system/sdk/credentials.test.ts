@@ -139,8 +139,9 @@ test('everything that lasts comes back if the password file is rewritten late', 
 
   await setPassword('late', 'new');
   await held.release();
-  const refused = () => warnings.filter((line) => /(leader|getHolder) .*authentication failed/.test(line));
-  await reach(() => registration.state === 'lost' && refused().length === 3);
+  const countWarnings = (pattern: RegExp) => warnings.filter((line) => pattern.test(line)).length;
+  await reach(() => registration.state === 'lost' && countWarnings(/leader .*authentication failed/) === 2);
+  await reach(() => countWarnings(/has been waiting .*Check name and password/) > 0);
   writeFileSync(file, 'new');
   await root.kv.put('config/late', '7');
   await reach(() => leads.size === 2 && holder === 'late' && config.value === 7);

@@ -357,9 +357,14 @@ export class Connection {
     link.send({ t: 'unsub', id });
     const subscribe = (error?: MusterError): void => {
       if (entry.timer !== timer) return;
-      if (error?.status === 401) subscriber.refused?.(error);
       if (error) {
         const cause = `login failed: ${error.message}`;
+        // A new password has ended all subscriptions, so the socket as a whole retries, and warns that it does.
+        if (error.status === 401) {
+          subscriber.refused?.(error);
+          link.problem = error.problem;
+          return link.fail(cause);
+        }
         this.#lastFailure = { endpoint: link.endpoint, cause, opened: true, problem: error.problem };
         subscriber.detached(cause);
       }
