@@ -131,8 +131,8 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
     const { AdapterFallbacks } = await import('@muster/registry/fallbacks');
     const warn = throttleWarnings(log, clock, NETWORK_WARNINGS.lines, NETWORK_WARNINGS.periodMs);
     const isAllowed = networks.length > 0 ? parseNetworks(networks.join()) : () => true;
-    const { probe, resolve } = (await import('./network.ts')).networkWithin(isAllowed, warn);
-    const options = { probe, resolve: needsAddresses ? resolve : undefined, credentials };
+    const { resolve, ...checks } = (await import('./network.ts')).networkWithin(isAllowed, warn);
+    const options = { ...checks, resolve: needsAddresses ? resolve : undefined, credentials };
     const fallbacks = new AdapterFallbacks(registry.context, registry, options);
     registry.cache.useOverlays(fallbacks);
     return { addresses: networks, close: async () => fallbacks.close() };

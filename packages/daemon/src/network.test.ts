@@ -13,8 +13,12 @@ function setup(networks: string, answer: string[] | string) {
     const found = answer.map((address) => ({ address, family: isIP(address) }));
     done(null, found);
   };
-  const { resolve, probe } = networkWithin(parseNetworks(networks), () => {}, lookup);
-  return { resolve, probe: (url: string) => new Promise((done) => probe(url, done)) };
+  const { resolve, probe, confirm } = networkWithin(parseNetworks(networks), () => {}, lookup);
+  return {
+    resolve,
+    probe: (url: string) => new Promise((done) => probe(url, done)),
+    confirm: (url: string) => new Promise((done) => confirm(url, 'default/orders/a', done)),
+  };
 }
 
 test('a name reveals only its allowed addresses, and a failure of the resolver says nothing', async () => {
@@ -40,6 +44,7 @@ test('an expired instance is probed only within the networks, at each address of
       'refused',
       host,
     );
+  assert.equal(await setup('10.0.0.0/8', ['127.0.0.1']).confirm(`http://db.test:${port}`), false);
   assert.equal(connections, 0);
   const { probe } = setup('127.0.0.0/8,::1', ['::1', '127.0.0.1']);
   for (const host of ['127.0.0.1', 'db.test'])

@@ -3,6 +3,7 @@ import { isIP, type LookupFunction } from 'node:net';
 import type { Log } from '@muster/base';
 import { hostAndPort, isWildcard } from '@muster/contract';
 import type { Network } from '@muster/registry/fallbacks';
+import { confirm } from '@muster/sdk/confirm';
 import { sharedLookup } from '@muster/sdk/lookup';
 import { createTcpProbe } from '@muster/sdk/tcp-probe';
 import { NO_SUCH_NAME, resolve } from './probe.ts';
@@ -30,24 +31,47 @@ export function networkWithin(
       warn({ host }, 'an instance is in no allowed network: add its network to --health-check-networks');
     return [...new Set(allowed)].sort().slice(0, ADDRESSES_MAX);
   };
-  const probe: Network['probe'] = (url, done) => {
+  /** Asks at each allowed address of a URL in turn, until `isFound` accepts a result. It passes on all results from there. */
+  function askEach<Result>(
+    url: string,
+    ask: (url: string, report: (result: Result) => void) => () => void,
+    isFound: (result: Result) => boolean,
+    without: { readonly address: Result; readonly resolver: Result },
+    report: (result: Result) => void,
+  ): () => void {
     const { host, port } = hostAndPort({ url }) ?? {};
     const scheme = url.slice(0, url.indexOf(':'));
     let cancel: (() => void) | undefined = () => {};
+    let hasFound = false;
     const tryEach = ([address, ...rest]: readonly string[]): void => {
-      if (address === undefined) return done('refused');
+      if (address === undefined) return report(without.address);
       const literal = address.includes(':') ? `[${address}]` : address;
-      cancel = dial(`${scheme}://${literal}:${port}`, (result) =>
-        result === 'accepted' || rest.length === 0 ? done(result) : tryEach(rest),
-      );
+      cancel = ask(`${scheme}://${literal}:${port}`, (result) => {
+        hasFound ||= isFound(result);
+        if (hasFound || rest.length === 0) report(result);
+        else tryEach(rest);
+      });
     };
     void Promise.resolve(host && port ? resolveAllowed(host) : []).then((addresses) => {
-      if (cancel) addresses ? tryEach(addresses) : done('silent');
+      if (cancel) addresses ? tryEach(addresses) : report(without.resolver);
     });
     return () => {
       cancel?.();
       cancel = undefined;
     };
+  }
+
+  return {
+    resolve: resolveAllowed,
+    probe: (url, done) =>
+      askEach(url, dial, (result) => result === 'accepted', { address: 'refused', resolver: 'silent' }, done),
+    confirm: (url, name, report) =>
+      askEach<boolean>(
+        url,
+        (at, tell) => confirm(at, name, tell),
+        Boolean,
+        { address: false, resolver: false },
+        report,
+      ),
   };
-  return { probe, resolve: resolveAllowed };
 }

@@ -177,6 +177,7 @@ const EXCEPTIONS = new Set([
   'packages/registry @muster/calls/rules',
   'packages/registry @muster/calls/instance-filter',
   'packages/registry @muster/calls/retaining',
+  'packages/daemon @muster/sdk/confirm',
   'packages/daemon @muster/sdk/tcp-probe',
   'packages/daemon contract:hostAndPort',
   'packages/gateway registry:REGISTRY_LIMITS', // one table has all limits that flags can set

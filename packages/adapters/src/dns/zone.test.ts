@@ -95,8 +95,9 @@ async function setup(user?: Credentials) {
       const timer = cluster.clock.schedule(1, () => done('accepted'));
       return () => cluster.clock.cancel(timer);
     };
+    const confirm: Network['confirm'] = (url, _, report) => probe(url, () => report(true));
     registry.cache.useOverlays(
-      new AdapterFallbacks(context, registry, { probe, resolve: async () => addresses }),
+      new AdapterFallbacks(context, registry, { probe, confirm, resolve: async () => addresses }),
     );
     return cluster.run(200);
   };

@@ -228,6 +228,7 @@ test('an assignment follows a host name, and falls back on a critical instance, 
   registry.cache.useOverlays(
     new AdapterFallbacks(registry.context, registry, {
       probe: () => () => {},
+      confirm: () => () => {},
       resolve: async () => [address],
     }),
   );

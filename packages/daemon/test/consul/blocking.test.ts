@@ -37,7 +37,11 @@ test('an expired instance that runs stays in the lists, and the index rises when
     probed.resolve(done);
     return () => {};
   };
-  const fallbacks = new AdapterFallbacks(registry.context, registry, { probe });
+  const confirm: Network['confirm'] = (_url, _name, report) => {
+    setImmediate(report, true);
+    return () => {};
+  };
+  const fallbacks = new AdapterFallbacks(registry.context, registry, { probe, confirm });
   t.after(() => fallbacks.close());
   registry.cache.useOverlays(fallbacks);
   const { lease } = await registry.register(

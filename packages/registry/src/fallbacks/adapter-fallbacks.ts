@@ -16,12 +16,11 @@ import { ExpiredInstances } from './expired-instances.ts';
 import { HostNames, RESOLVE_MS, type Resolve } from './host-names.ts';
 
 /** These functions must keep to the networks that the operator has allowed. */
-export type Network = { readonly probe: Probe; readonly confirm?: Confirm; readonly resolve: Resolve };
+export type Network = { readonly probe: Probe; readonly confirm: Confirm; readonly resolve: Resolve };
 
 type Options = {
   readonly probe: Probe;
-  /** Without it, no expired instance is confirmed. */
-  readonly confirm?: Confirm | undefined;
+  readonly confirm: Confirm;
   /** Without it, host names stay as they are. */
   readonly resolve?: Resolve | undefined;
   /** A stand-alone gateway needs these if the cluster has users. */
@@ -35,12 +34,6 @@ const STEP_INSTANCES = 256;
 const SUSPECT_BYTES = 512;
 const NEEDS_NO_LOOKUP = /^(?:[\d.]+|localhost)$|:/;
 
-const neverConfirm: Confirm = (_url, _name, report) => {
-  let isHungUp = false;
-  queueMicrotask(() => isHungUp || report(false));
-  return () => void (isHungUp = true);
-};
-
 /** Works from its construction until `close`. Give it to `ServiceCache.useOverlays`. */
 export class AdapterFallbacks implements OverlayProvider {
   readonly context: RegistryContext;
@@ -49,11 +42,7 @@ export class AdapterFallbacks implements OverlayProvider {
   /** The listeners of each `<namespace>/<service>`. */
   readonly listeners = new Map<string, Set<() => void>>();
 
-  constructor(
-    context: RegistryContext,
-    sources: Sources,
-    { probe, confirm = neverConfirm, resolve, credentials }: Options,
-  ) {
+  constructor(context: RegistryContext, sources: Sources, { probe, confirm, resolve, credentials }: Options) {
     const session = new Session(context, credentials);
     this.context = context;
     this.hosts = resolve && new HostNames(resolve, context.clock);
