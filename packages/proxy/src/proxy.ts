@@ -23,7 +23,7 @@ import { parseTarget, type RequestTarget } from './request-target.ts';
 import { explainFailure, Forwarder, sendRefusal, sendText } from './responses.ts';
 import { formatServiceList, listCallableServices } from './service-list.ts';
 import { SILENT_CLIENT_MS, TcpForwarder } from './tcp.ts';
-import { followConnection, type Transfers } from './transfers.ts';
+import { followConnection, type Transfers } from './transfers/transfers.ts';
 
 /**
  * A client that is silent for this long may be waiting for the server's greeting, as MySQL's clients do. The time depends on

@@ -12,8 +12,8 @@ import {
 import { GrpcCode } from '@muster/contract';
 import { EventStreamScanner, isEndlessEventStream } from './event-stream.ts';
 import { type Exchange, isGrpc, Refusal, splitHeaders } from './exchange.ts';
-import { JoinedSockets } from './joined-sockets.ts';
-import type { DrainingInstance, Transfer, Transfers } from './transfers.ts';
+import { JoinedSockets } from './transfers/joined-sockets.ts';
+import type { DrainingInstance, Transfer, Transfers } from './transfers/transfers.ts';
 
 /** The status of gRPC for a refusal's status of HTTP. Any other refusal is INTERNAL. */
 const GRPC_CODES: Readonly<Record<number, number>> = {

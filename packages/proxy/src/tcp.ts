@@ -7,10 +7,10 @@ import type { CallsByName } from '@muster/sdk/calls';
 import { checkPlainRequest } from './access.ts';
 import { Refusal, type RequestHead, splitHeaders } from './exchange.ts';
 import { formatHead, formatStatus } from './http1-exchange.ts';
-import { JoinedSockets } from './joined-sockets.ts';
 import type { Listener, ProxyIdentity } from './listener.ts';
 import { explainFailure, formatProblem, PROBLEM_TYPE } from './responses.ts';
-import type { Transfers } from './transfers.ts';
+import { JoinedSockets } from './transfers/joined-sockets.ts';
+import type { Transfers } from './transfers/transfers.ts';
 
 /** A client that has sent nothing for this long probably waits for a greeting. */
 export const SILENT_CLIENT_MS = 2000;

@@ -20,7 +20,7 @@ const PROGRAMS = {
     if (url === '/health') return response.end();
     if (url === '/large') return response.end(Buffer.alloc(2 ** 25));
     response.write('begun, ');
-    setTimeout(() => response.end('finished'), 9000);
+    setTimeout(() => response.end('finished'), 12000);
   }).listen(process.env.PORT);`,
   http10: `require('node:net').createServer((peer) => peer.on('error', () => {}).once('data', (request) => {
     peer.write('HTTP/1.0 200 OK\\r\\n\\r\\nbegun');
@@ -65,13 +65,13 @@ async function download({ proxyPort }: Project, service: string, path: string): 
 describe('a command', { concurrency: true, timeout: 120_000 }, () => {
   test('waits for a response that pauses, and Ctrl-C also for a slow reader', async () => {
     using project = await createProject();
-    project.write({ a: describeService('http'), b: describeService('http') });
+    project.write({ a: describeService('http'), b: describeService('http'), c: describeService('http') });
     const up = await project.up();
     const [first, second] = await Promise.all([
       download(project, 'a', '/slow'),
       download(project, 'b', '/slow'),
     ]);
-    const large = await download(project, 'b', '/large');
+    const large = await download(project, 'c', '/large');
 
     const stop = project.spawn('stop', 'a');
     await awaitOutput(stop, /is stopping/);

@@ -19,7 +19,7 @@ export type Activity = {
   /** Whether the instance has spoken last, and is not known to be in the middle of an answer or a transaction. */
   readonly isAnswered: boolean;
   /** How long the latest request or the latest answer has flowed, whichever is longer. */
-  readonly turnMs: number;
+  readonly flowMs: number;
   /** Whether the protocol shows where an answer ends, so that no silence has to prove that. */
   readonly marksEnds: boolean;
 };
@@ -36,12 +36,12 @@ export function isQuiet(activity: Activity): boolean {
 }
 
 /**
- * Whether the client's next bytes are refused, so that a connection that is never quiet ends too. A client that takes turns with its
+ * Whether the client's next bytes are refused, so that a connection that is never quiet ends too. A client that alternates with its
  * instance has got its whole answer when it asks again. Bytes that keep flowing are an upload or a download, and go on.
  */
-export function refusesRequest({ drainMs, isAnswered, turnMs, marksEnds }: Activity): boolean {
+export function refusesRequest({ drainMs, isAnswered, flowMs, marksEnds }: Activity): boolean {
   if (!isAnswered) return false;
-  return marksEnds ? drainMs >= RESTLESS_MS : drainMs >= STREAMS_MS && turnMs < PAUSE_MS;
+  return marksEnds ? drainMs >= RESTLESS_MS : drainMs >= STREAMS_MS && flowMs < PAUSE_MS;
 }
 
 /** PostgreSQL ends each answer with these bytes and a status, which is `I` outside a transaction ("ReadyForQuery" in its protocol). */
@@ -55,8 +55,8 @@ export class Conversation {
   #isAnswered = true;
   #isPostgres = false;
   #speaker: 'client' | 'instance' | undefined;
-  #turnBeganAtMs = 0;
-  readonly #turnMs = { client: 0, instance: 0 };
+  #flowBeganAtMs = 0;
+  readonly #flowMs = { client: 0, instance: 0 };
   #silentSinceMs: number;
 
   constructor(nowMs: number) {
@@ -65,7 +65,7 @@ export class Conversation {
 
   hearClient(nowMs: number): void {
     this.#isAnswered = false;
-    this.#noteTurn('client', nowMs);
+    this.#noteFlow('client', nowMs);
   }
 
   hearInstance(chunk: Buffer, nowMs: number): void {
@@ -73,7 +73,7 @@ export class Conversation {
     const isUnasked = this.#isAnswered && UNASKED_TYPES.includes(chunk[0] as number);
     this.#isPostgres ||= isReady;
     this.#isAnswered = !this.#isPostgres || isReady || isUnasked;
-    this.#noteTurn('instance', nowMs);
+    this.#noteFlow('instance', nowMs);
     this.restartSilence(nowMs);
   }
 
@@ -87,14 +87,14 @@ export class Conversation {
       drainMs,
       silentMs: nowMs - this.#silentSinceMs,
       isAnswered: this.#isAnswered,
-      turnMs: Math.max(this.#turnMs.client, this.#turnMs.instance),
+      flowMs: Math.max(this.#flowMs.client, this.#flowMs.instance),
       marksEnds: this.#isPostgres,
     };
   }
 
-  #noteTurn(speaker: 'client' | 'instance', nowMs: number): void {
-    if (speaker !== this.#speaker) this.#turnBeganAtMs = nowMs;
+  #noteFlow(speaker: 'client' | 'instance', nowMs: number): void {
+    if (speaker !== this.#speaker) this.#flowBeganAtMs = nowMs;
     this.#speaker = speaker;
-    this.#turnMs[speaker] = nowMs - this.#turnBeganAtMs;
+    this.#flowMs[speaker] = nowMs - this.#flowBeganAtMs;
   }
 }
