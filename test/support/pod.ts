@@ -108,6 +108,7 @@ export class Pod {
   #child: Child | undefined;
   #isWanted = false;
   #output = '';
+  #added: Pod['env'] = {};
 
   constructor(
     container: Container,
@@ -119,7 +120,14 @@ export class Pod {
     this.#addresses = addresses;
   }
 
-  create(restartPolicy: 'Always' | 'OnFailure' = 'Always'): void {
+  /** What the containers of this pod have written since it was created. */
+  get output(): string {
+    return this.#output + (this.#child?.output ?? '');
+  }
+
+  /** `added` are variables that only this pod has, and not its successors. */
+  create(restartPolicy: 'Always' | 'OnFailure' = 'Always', added: Pod['env'] = {}): void {
+    this.#added = added;
     this.#isWanted = true;
     this.#output = '';
     this.#start(restartPolicy === 'OnFailure');
@@ -142,7 +150,7 @@ export class Pod {
   /** Retries `look` until it succeeds, and returns its result. */
   async until<T>(look: () => Promise<T>): Promise<T> {
     return until(look).catch((cause) => {
-      throw new Error(`the pod has said:\n${this.#output}${this.#child?.output}`, { cause });
+      throw new Error(`the pod has said:\n${this.output}`, { cause });
     });
   }
 
@@ -150,7 +158,7 @@ export class Pod {
     const { command = ['musterd', 'container'], args } = this.#container;
     assert.equal(command[0], 'musterd');
     const child = new Child(process.execPath, [MUSTERD, ...command.slice(1), ...args], {
-      env: this.env,
+      env: { ...this.env, ...this.#added },
     });
     this.#child = child;
     void child.exited.then((how) => {

@@ -151,7 +151,7 @@ metadata:
 spec:
   serviceName: muster-headless
   replicas: 3
-  # The pods of a new cluster must start together: none is ready until a majority runs.
+  # The pods of a new cluster must start together: none is ready until all of them run.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate

@@ -1,9 +1,11 @@
 /** The container's entry points run a member with support for Bitnami's variables and for StatefulSets. */
 import { readFileSync } from 'node:fs';
 import { checkReady } from '@muster/daemon/health-check';
+import type { Server } from './compose/server.ts';
 import { readCommandLine, StartRefused } from './config/command-line.ts';
 import { buildConfig } from './config/config.ts';
 import { archiveData } from './container/archive-data.ts';
+import type { JoinContext } from './container/auto-join.ts';
 import { bitnamiDataDir, needsLogin, takeBitnamiVariables } from './container/bitnami.ts';
 import { isUnconfigured, promoteLearners, secure } from './container/housekeeping.ts';
 import { leaveOnScaleDown } from './container/scale-down.ts';
@@ -21,6 +23,7 @@ export async function runContainer(argv: readonly string[], program: string): Pr
   let password: string | undefined;
   const isStrict = needsLogin(env);
   let isSecured = false;
+  let joinContext: JoinContext;
   await runMember(flags, {
     program,
     prepare: () => {
@@ -42,13 +45,24 @@ export async function runContainer(argv: readonly string[], program: string): Pr
       (isStrict || isUnconfigured(auth.users().map(({ name }) => name))),
     ...(joins && {
       adjustConfig: async (context) => {
+        joinContext = context;
         const { autoJoin } = await import('./container/auto-join.ts');
         return autoJoin(context, await admin(password));
       },
-      onStarted: ({ api }, log) => void promoteLearners(api, log),
+      onStarted: ({ api, member }, log) => {
+        void promoteLearners(api, log);
+        void rejoinIfFounded(joinContext, member);
+      },
       onDataRejected: archiveData,
     }),
   });
+}
+
+/** Ends a member without data that waits to found a cluster which runs already. Its next start joins that cluster. */
+async function rejoinIfFounded(context: JoinContext, member: Server['member']): Promise<void> {
+  const { findsClusterFounded } = await import('./container/auto-join.ts');
+  if (!(await findsClusterFounded(context, member))) return;
+  member.joinCheck.refuse('this member has no data, and its cluster was founded already');
 }
 
 /** Loading the gRPC client on first use shortens the start. */

@@ -157,3 +157,63 @@ for (let seed = 1; seed <= 10; seed++) {
       assert.deepEqual((await cluster.wait(m.api.range({ key: utf8('first') }))).kvs, []);
   });
 }
+
+const ALL_FOUNDERS = { awaitsAllFounders: true };
+
+/** Crashes all members, and empties the disks of those given. */
+function loseDisks(cluster: SimCluster, lost: readonly SimMember[]): void {
+  for (const m of cluster.members) cluster.crash(m);
+  for (const m of lost) m.disk.wipe();
+}
+
+for (const forceNewCluster of [false, true]) {
+  test(`two members that lost their disks wait for the third${forceNewCluster ? ', even if forced' : ''}`, async () => {
+    const cluster = new SimCluster(3, 'lost disks');
+    const [kept, ...lost] = cluster.members as [SimMember, SimMember, SimMember];
+    await cluster.wait(put(kept, 'acknowledged', 'x'));
+    await cluster.run(500);
+    loseDisks(cluster, lost);
+    for (const m of lost) cluster.start(m, { ...ALL_FOUNDERS, forceNewCluster });
+    assert.equal(await cluster.run(20_000, () => cluster.leader !== undefined), false);
+    assert.match(cluster.logs.join('\n'), /waits for all members of --initial-cluster/);
+
+    const fatal: string[] = [];
+    cluster.onFatal = (m, { message }) => {
+      cluster.clock.defer(() => cluster.crash(m));
+      fatal.push(message);
+    };
+    cluster.start(kept, ALL_FOUNDERS);
+    assert.ok(await cluster.run(5000, () => fatal.length === 2));
+    for (const message of fatal) assert.match(message, /musterd cluster recover/);
+
+    cluster.crash(kept);
+    cluster.start(kept, { ...ALL_FOUNDERS, forceNewCluster: true });
+    await cluster.elect();
+    assert.equal((await cluster.wait(kept.api.range({ key: utf8('acknowledged') }))).kvs.length, 1);
+  });
+}
+
+test('founders that wait for each other serve once the last has started', async () => {
+  const cluster = new SimCluster(3, 'late founder');
+  loseDisks(cluster, cluster.members);
+  for (const m of cluster.members) {
+    assert.equal(await cluster.run(3000, () => cluster.leader !== undefined), false);
+    cluster.start(m, ALL_FOUNDERS);
+  }
+  for (const m of cluster.members) await cluster.wait(put(m, 'key', 'x'));
+});
+
+for (let seed = 1; seed <= 10; seed++) {
+  test(`two empty founders follow the one member that was restored, seed ${seed}`, async () => {
+    const cluster = new SimCluster(3, `one restored ${seed}`);
+    const [restored, ...empty] = cluster.members as [SimMember, SimMember, SimMember];
+    loseDisks(cluster, empty);
+    restore(cluster, restored);
+    const [restoredAs] = restored.member?.machine.epochs ?? [];
+    for (const m of empty) cluster.start(m, ALL_FOUNDERS);
+    for (const m of cluster.members) {
+      await cluster.wait(put(m, 'key', 'x'));
+      assert.equal(m.member?.machine.epochs.at(-1), restoredAs);
+    }
+  });
+}

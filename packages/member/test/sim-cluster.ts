@@ -100,7 +100,7 @@ export class SimCluster {
 
   start(
     m: SimMember,
-    options: Pick<MemberOptions, 'forceNewCluster' | 'isCopy' | 'onCopySettled'> = {},
+    options: Pick<MemberOptions, 'forceNewCluster' | 'isCopy' | 'onCopySettled' | 'awaitsAllFounders'> = {},
   ): void {
     // The member crashed before it received any state, so it asks for the members again.
     if (m.joining && awaitsFirstSnapshot(m.disk.engine)) m.joining = this.#anyTable() ?? m.joining;

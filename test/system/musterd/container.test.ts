@@ -75,6 +75,31 @@ describe('the pods of a StatefulSet', () => {
     await voters(...NAMES, 'muster-3');
     assert.ok(readdirSync(fourth.env.ETCD_DATA_DIR as string).includes('removed'));
   });
+
+  stressTest('wait for the one that has the data, and go on from it as the chart describes', async () => {
+    // The survivor was replaced above, so its id is not the one that the flags give it.
+    const [first, survivor, third] = pods as [Pod, Pod, Pod];
+    const lost = [first, third];
+    const recreate = async (env: Readonly<Record<string, string>>) => {
+      await Promise.all(pods.map((pod) => pod.delete('SIGKILL')));
+      for (const pod of [survivor, ...lost]) pod.create('Always', env);
+    };
+    const survivorId = (await admin.members()).find(({ name }) => name === 'muster-1')?.id;
+    await Promise.all(pods.map((pod) => pod.delete('SIGKILL')));
+    for (const pod of lost) rmSync(pod.env.ETCD_DATA_DIR as string, { recursive: true });
+
+    for (const pod of lost) pod.create();
+    for (const pod of lost) await pod.until(async () => assert.match(pod.output, /waits for all members/));
+    await assert.rejects(first.probe('readinessProbe'));
+    await first.probe('livenessProbe');
+
+    survivor.create();
+    await first.until(async () => assert.match(first.output, /cannot join.*ETCD_FORCE_NEW_CLUSTER=true/));
+    await recreate({ ETCD_FORCE_NEW_CLUSTER: 'true' });
+    await voters('muster-1');
+    await recreate({});
+    assert.equal((await voters(...NAMES)).get('muster-1'), survivorId);
+  });
 });
 
 /** As much of Kubernetes' API as a pod asks: a StatefulSet that is to have as many pods as there were founders. */

@@ -64,7 +64,7 @@ autoCompactionMode: periodic
 # How much history is kept.
 autoCompactionRetention: 8h
 initialClusterToken: muster
-# Set it to existing once the cluster runs: pods that have lost their disks then never found a new, empty one.
+# etcd's flag. Without it, a new cluster needs all of its pods. With new, a majority without data founds one.
 initialClusterState: ""
 logLevel: info
 

@@ -87,6 +87,7 @@ function createMember(
     name: config.name,
     clientUrls: config.advertiseClientUrls,
     initialMembers: start.founding,
+    awaitsAllFounders: config.awaitsAllFounders,
     ...(start.joining && { joining: start.joining }),
     forceNewCluster: config.membership.forceNewCluster,
     isCopy: parts.copyDetection.isCopy,

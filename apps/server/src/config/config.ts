@@ -3,6 +3,7 @@ import { goDurationMs, orElse } from '@muster/base';
 import type { AdapterValues } from '@muster/daemon/adapters';
 import { BadValue, parseUnsigned } from '@muster/daemon/flag-values';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
+import { defaultDataDir } from '@muster/disk/member-ids';
 import type { GrpcLimits } from '@muster/etcd/grpc-server';
 import { DEFAULT_LIMITS, type GatewayLimits } from '@muster/gateway';
 import { StartRefused } from '@muster/http-server/start-refused';
@@ -41,7 +42,7 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
   checkSizes(line, warnings);
   return {
     name: values.name,
-    dataDir: values['data-dir'] || `${values.name}.muster`,
+    dataDir: values['data-dir'] || defaultDataDir(values.name),
     listenPeerUrls: values['listen-peer-urls'],
     /** By default the WAL is inside the data directory. */
     walDir: values['wal-dir'] || undefined,
@@ -60,6 +61,8 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
     /** If set, DNS records replace `initialCluster`. */
     discoverySrv: readDiscovery(line),
     initialClusterState: values['initial-cluster-state'],
+    /** Only an explicit `--initial-cluster-state=new` lets a majority found the cluster, as it does in etcd. */
+    awaitsAllFounders: !line.given.has('initial-cluster-state') || values['initial-cluster-state'] !== 'new',
     initialClusterToken: values['initial-cluster-token'],
     membership: {
       strictReconfig: values['strict-reconfig-check'],

@@ -123,7 +123,7 @@ const CLUSTERING = {
   'initial-cluster-state': flag(
     parseChoice(['new', 'existing']),
     'new',
-    'Whether the first start founds a cluster (new) or joins one (existing).',
+    'Whether the first start founds a cluster (new) or joins one (existing). Founding waits for all members, or for a majority if new is given explicitly.',
   ),
   'initial-cluster-token': flag(
     parseText,

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Logger } from '@muster/daemon/logger';
 import type { ClusterInfo } from '@muster/peer';
+import { foundedCluster } from '../bootstrap/bootstrap.ts';
 import { readCommandLine } from '../config/command-line.ts';
-import { buildConfig } from '../config/config.ts';
+import { buildConfig, type Config } from '../config/config.ts';
 import { autoJoin } from './auto-join.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 
@@ -62,4 +63,42 @@ test('a member without data does not remove the one that still runs at its peer 
     /another process answers at http:\/\/127.0.0.1:2380.*--initial-advertise-peer-urls/,
   );
   assert.deepEqual(rest, ['removed 1', 'existing']);
+});
+
+const OWN_FLAGS = ['--name=m1', '--initial-advertise-peer-urls=http://127.0.0.1:2380'];
+const BOTH = `--initial-cluster=${MEMBERS.map(({ name, peerUrls }) => `${name}=${peerUrls}`)}`;
+const configure = (...flags: string[]) => buildConfig(readCommandLine([...OWN_FLAGS, ...flags], {}));
+
+/** Joins a member without data to the cluster that m2 reports. It rejects with the first reason to wait. */
+function joinBesideSurvivor(config: Config, clusterId: bigint, remove: ClusterAdmin['remove']) {
+  const ask = async (url: string) => {
+    if (url === MEMBERS[0]?.peerUrls[0]) throw new Error('away');
+    return { members: MEMBERS, clusterId } as unknown as ClusterInfo;
+  };
+  const admin = { members: async () => MEMBERS, addLearner: async () => MEMBERS, remove };
+  const log = { info: (_: unknown, text: string) => assert.fail(text), warn() {} } as unknown as Logger;
+  return autoJoin({ config, isKnown: false, ask, log }, admin);
+}
+
+test('a member that cannot join for want of a majority says how to recover', async () => {
+  const joining = joinBesideSurvivor(configure(BOTH), 1n, () => Promise.reject(new Error('no leader')));
+  await assert.rejects(joining, /no leader.*ETCD_FORCE_NEW_CLUSTER=true.*cluster recover/);
+});
+
+test('a member without data neither founds nor joins with --force-new-cluster', async () => {
+  const joining = joinBesideSurvivor(configure(BOTH, '--force-new-cluster'), 1n, async () => {});
+  await assert.rejects(joining, /waiting for a start without --force-new-cluster/);
+});
+
+test('a lone founder that has lost its disk rejoins those that came later, and no other cluster', async () => {
+  const config = configure('--initial-cluster=m1=http://127.0.0.1:2380');
+  const { clusterId } = await foundedCluster(config);
+  const stateBeside = async (id: bigint) =>
+    (await joinBesideSurvivor(config, id, async () => {})).initialClusterState;
+  assert.deepEqual([await stateBeside(clusterId), await stateBeside(clusterId + 1n)], ['existing', 'new']);
+});
+
+test('only an explicit --initial-cluster-state=new lets a majority found the cluster', () => {
+  assert.equal(configure(BOTH).awaitsAllFounders, true);
+  assert.equal(configure(BOTH, '--initial-cluster-state=new').awaitsAllFounders, false);
 });

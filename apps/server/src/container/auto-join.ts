@@ -1,9 +1,11 @@
 /** Lets a member found, join or rejoin a cluster without an operator, as pods and their disks come and go. */
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import type { MemberInfo } from '@muster/kv';
 import type { ClusterInfo } from '@muster/peer';
+import { foundedCluster } from '../bootstrap/bootstrap.ts';
 import type { AskMember } from '../bootstrap/join.ts';
 import { sameUrls } from '../bootstrap/peer-urls.ts';
 import type { Config } from '../config/config.ts';
@@ -32,11 +34,16 @@ export async function autoJoin(context: JoinContext, admin: ClusterAdmin): Promi
     if (why !== told) log.info({ name: config.name }, why);
     told = why;
   };
+  const founderUrls = listOtherFounders(config);
   for (;;) {
-    const found = await runningCluster(context);
-    if (isKnown) return found ? configureMember(config, found.members) : config;
-    if (found === undefined) {
-      // A first start and a cluster whose other members are away look the same. Only the operator can tell.
+    const ofFounders = await runningCluster(context, founderUrls);
+    if (isKnown) return ofFounders ? configureMember(config, ofFounders.members) : config;
+    const found = founderUrls.length > 0 ? ofFounders : await grownCluster(context, admin);
+    if (config.membership.forceNewCluster) {
+      // The pods of a StatefulSet share their flags. One that joined now would split off again at its next start.
+      tell('waiting for a start without --force-new-cluster, because this member has no data to go on from');
+    } else if (found === undefined) {
+      // The member then waits for the other founders, which may be away with the data: see `JoinCheck`.
       const mayFound = config.initialClusterState === 'new';
       if (mayFound && config.initialCluster.has(config.name)) return config;
       const why = mayFound
@@ -54,28 +61,72 @@ export async function autoJoin(context: JoinContext, admin: ClusterAdmin): Promi
             { member: idText(self.id) },
             'the data of this member is gone: it is replaced by a new one',
           );
-          await admin.remove(self.id);
+          await admin.remove(self.id).catch(addRecoveryAdvice);
         }
         return configureMember(config, await admin.addLearner(config.advertisePeerUrls));
       } catch (error) {
         tell(`cannot join the cluster yet: ${(error as Error).message}`);
       }
     }
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await delay(PAUSE_MS);
   }
 }
 
+/**
+ * Resolves with `true` once a founder that still waits for the others finds their cluster running without a place for it.
+ * The flags' ids are outdated if members were replaced, and then the others never connect to tell it so.
+ */
+export async function findsClusterFounded(
+  context: JoinContext,
+  founder: { readonly id: bigint; readonly joinCheck: { readonly awaitsFounders: boolean } },
+): Promise<boolean> {
+  while (founder.joinCheck.awaitsFounders) {
+    const found = await runningCluster(context, listOtherFounders(context.config));
+    const isExpected = found?.members.some(
+      ({ id, clientUrls }) => id === founder.id && clientUrls.length === 0,
+    );
+    if (isExpected === false) return founder.joinCheck.awaitsFounders;
+    await delay(PAUSE_MS, undefined, { ref: false });
+  }
+  return false;
+}
+
+function listOtherFounders({ initialCluster, name: own }: Config): string[] {
+  return [...initialCluster].flatMap(([name, peerUrls]) => (name === own ? [] : peerUrls));
+}
+
+/** The survivor may lack acknowledged writes, and a lost disk may come back. So only an operator may go on without them. */
+function addRecoveryAdvice({ message }: Error): never {
+  throw new Error(
+    `${message}. If most members have lost their data for good, start the member that has it once with ` +
+      'ETCD_FORCE_NEW_CLUSTER=true, as `musterd cluster recover` does on a host. This member then joins by itself',
+  );
+}
+
 /** Returns the first response from a member whose cluster has begun to serve. */
-async function runningCluster({ config, ask }: JoinContext): Promise<ClusterInfo | undefined> {
-  const others = [...config.initialCluster].filter(([name]) => name !== config.name);
-  const asked = others
-    .flatMap(([, urls]) => urls)
-    .map(async (url) => {
-      const info = await ask(url);
-      if (info.members.every(({ clientUrls }) => clientUrls.length === 0)) throw new Error('not founded yet');
-      return info;
-    });
+async function runningCluster(
+  { ask }: JoinContext,
+  peerUrls: readonly string[],
+): Promise<ClusterInfo | undefined> {
+  const asked = peerUrls.map(async (url) => {
+    const info = await ask(url);
+    if (info.members.every(({ clientUrls }) => clientUrls.length === 0)) throw new Error('not founded yet');
+    return info;
+  });
   return Promise.any(asked).catch(() => undefined);
+}
+
+/** The flags of a lone founder name nobody who has joined it since, so it finds those at the clients' endpoints. */
+async function grownCluster(context: JoinContext, admin: ClusterAdmin): Promise<ClusterInfo | undefined> {
+  const members = await admin.members().catch(() => []);
+  const found = await runningCluster(
+    context,
+    members.flatMap(({ peerUrls }) => peerUrls),
+  );
+  if (found === undefined) return undefined;
+  // The endpoints may be those of an unrelated cluster.
+  const { clusterId } = await foundedCluster(context.config);
+  return found.clusterId === clusterId ? found : undefined;
 }
 
 /** Throws if the member runs elsewhere. This process does not listen yet, so an answer is not its own. */

@@ -12,6 +12,8 @@ export type MemberOptions = {
   readonly clientUrls: readonly string[];
   /** The members of a new cluster. The list is empty for a joining member, and ignored once there is data. */
   readonly initialMembers: readonly MemberInfo[];
+  /** A new cluster needs an answer from each of `initialMembers`, and not only from a majority: see `JoinCheck`. */
+  readonly awaitsAllFounders?: boolean;
   /** The members as peers reported them to a joining member. They count until it has received the state. */
   readonly joining?: readonly MemberInfo[];
   readonly membership: MembershipPolicy;

@@ -178,7 +178,7 @@ export class Member extends MemberState {
     this.#lastTickMs = now;
     this.counters.onTick(since, this.isLeader);
     this.options.onTick?.(since - this.options.heartbeatMs);
-    if (this.joinCheck.admitted) this.raft.tick();
+    if (this.joinCheck.mayCampaign) this.raft.tick();
     this.joinCheck.ask();
     this.proposer.expire(now);
     this.proposer.retryUnsent();

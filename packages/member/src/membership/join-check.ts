@@ -1,5 +1,5 @@
 import { mark, orElse } from '@muster/base';
-import type { NodeId } from '@muster/raft';
+import { NONE, type NodeId } from '@muster/raft';
 import { decodeAnswer, encodeCall } from '../requests/member-call-codec.ts';
 import type { MemberState } from '../state/member-state.ts';
 
@@ -23,6 +23,9 @@ class DataLost extends Error {
  * A peer that never ran or lags knows nobody, and two such members must not start afresh beside one that has the data.
  * So every connected peer must answer, and the others get an election timeout to connect. The voters may also have
  * changed since this member was configured: the newest answer that lists it as a member decides.
+ *
+ * A majority that has lost its disks looks like a first start, and only the member that is away can tell them apart. So
+ * with `awaitsAllFounders` a cluster is founded only once every founder has answered, and none has data.
  */
 export class JoinCheck {
   readonly #member: Host;
@@ -35,6 +38,7 @@ export class JoinCheck {
   #state: 'asking' | 'admitted' | 'refused';
   #freshlyRestored: boolean;
   #hasWarned = false;
+  #hasNamedAbsent = false;
 
   constructor(member: Host) {
     this.#member = member;
@@ -50,6 +54,23 @@ export class JoinCheck {
 
   get admitted(): boolean {
     return this.#state === 'admitted';
+  }
+
+  /** Whether this member has no entry, and has not yet heard enough to take part in the cluster that its flags found. */
+  get awaitsFounders(): boolean {
+    return this.#isFounder && !this.admitted;
+  }
+
+  /** A founder does not campaign against a peer with data, such as the only one that was restored from a backup. */
+  get mayCampaign(): boolean {
+    const leavesItToPeer = this.#isFounder && this.#view.index > 0 && this.#member.soft.leader === NONE;
+    return this.admitted && !leavesItToPeer;
+  }
+
+  /** Whether this member has no entry yet, and may found a cluster only with all the others. */
+  get #isFounder(): boolean {
+    const { options, memoryLog } = this.#member;
+    return options.awaitsAllFounders === true && options.joining === undefined && memoryLog.lastIndex === 0;
   }
 
   /**
@@ -101,8 +122,7 @@ export class JoinCheck {
     }
     if (answer.known) {
       mark('member: wiped-member-refused');
-      this.#state = 'refused';
-      this.#member.options.onFatal(new DataLost(refusalText(this.#member, from)));
+      this.refuse(refusalText(this.#member, from));
       return true;
     }
     this.#unknownTo.add(from);
@@ -112,6 +132,12 @@ export class JoinCheck {
     }
     this.#decide();
     return true;
+  }
+
+  /** Ends this member, because its cluster has gone on with data that it lacks. */
+  refuse(reason: string): void {
+    this.#state = 'refused';
+    this.#member.options.onFatal(new DataLost(reason));
   }
 
   get #isAsking(): boolean {
@@ -130,17 +156,34 @@ export class JoinCheck {
   #decide(): void {
     if (this.admitted) return;
     const others = this.#view.voters.filter((id) => id !== this.#member.id);
-    const heard = others.filter((id) => this.#unknownTo.has(id)).length;
-    if (heard < Math.ceil(others.length / 2)) return;
+    const absent = others.filter((id) => !this.#unknownTo.has(id));
+    if (this.#isFounder && this.#view.index === 0 && absent.length > 0) return this.#nameAbsent(absent);
+    if (absent.length > others.length / 2) return;
     const silent = [...this.#asked].filter((id) => !this.#unknownTo.has(id));
     if (silent.some((id) => this.#member.isConnected(id))) return;
-    const now = this.#member.clock.nowMs();
-    if (silent.length > 0 && now - (this.#sinceMs ?? now) < this.#member.options.electionMs) {
+    if (silent.length > 0 && !this.#hasWaited) {
       mark('member: new-member-gives-others-time');
       return;
     }
     this.#state = 'admitted';
     this.start();
+  }
+
+  /** Whether the peers have had an election timeout to connect. */
+  get #hasWaited(): boolean {
+    const now = this.#member.clock.nowMs();
+    return now - (this.#sinceMs ?? now) >= this.#member.options.electionMs;
+  }
+
+  #nameAbsent(absent: readonly NodeId[]): void {
+    if (this.#hasNamedAbsent || !this.#hasWaited) return;
+    this.#hasNamedAbsent = true;
+    const members = this.#member.machine.members().filter(({ id }) => absent.includes(id));
+    const text =
+      'this member has no data, and waits for all members of --initial-cluster, because one of them may have it. ' +
+      'If most members have lost their data, `musterd cluster recover` goes on from the one that has it. ' +
+      'If none has, --initial-cluster-state=new founds an empty cluster with a majority of them';
+    this.#member.options.log('info', text, { absent: members.map(({ name }) => name).join() });
   }
 }
 
@@ -156,6 +199,8 @@ function refusalText({ id, applied }: MemberState, from: NodeId): string {
   return (
     `${known}, but its data ` +
     'directory is empty. It has lost its votes and the writes that it acknowledged, so it must not take part under the ' +
-    'same id: put back its own data directory, not a copy, or remove the member and add it anew.'
+    'same id: put back its own data directory, not a copy, or remove the member and add it anew. If most members have lost ' +
+    'their data, first run `musterd cluster recover` on the host of the member that has it, or start that member once ' +
+    'with --force-new-cluster.'
   );
 }

@@ -91,7 +91,8 @@ export function awaitsFirstSnapshot(engine: EngineReader): boolean {
  * @throws DataUnusable if the member was removed
  */
 function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Recovered {
-  if (awaitsFirstSnapshot(engine)) return start;
+  // A member without any entry has nothing to go on from, and alone it would serve an empty store.
+  if (awaitsFirstSnapshot(engine) || start.log.lastIndex === 0) return start;
   mark('member: goes-on-alone');
   const { log, machine } = start;
   const meta = start.resetLog

@@ -19,7 +19,7 @@ metadata:
 spec:
   serviceName: {{ include "muster.fullname" . }}-headless
   replicas: {{ .Values.replicaCount }}
-  # The pods of a new cluster must start together: none is ready until a majority runs.
+  # The pods of a new cluster must start together: none is ready until all of them run.
   podManagementPolicy: Parallel
   updateStrategy:
     {{- toYaml .Values.updateStrategy | nindent 4 }}

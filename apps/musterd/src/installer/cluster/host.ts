@@ -34,7 +34,7 @@ const PEM_FILES = ['peer-ca', 'ca', 'peer-key', 'peer', 'member-key', 'member'].
 const REVISION_BUMP = 1_000_000_000;
 const ANSWER_MS = 2000;
 const POLL_MS = 200;
-/** A member that has met no majority after this many polls is taken to be one of the first. */
+/** A member that has met too few others after this many polls is taken to be one of the first. */
 const POLLS_ALONE = 15;
 const POLLS_MAX = 300;
 
@@ -111,7 +111,7 @@ export async function install(folder: string, start: boolean): Promise<void> {
     say('The member restarts, which ends the connections and tokens of the former authority.');
     run('systemctl', ['stop', 'muster']);
   }
-  if (start) await startMember(env);
+  if (start) await startMember(env, { mayFound: !env.ETCD_INITIAL_CLUSTER_STATE });
   else say(`${env.ETCD_NAME} is installed.`);
 }
 
@@ -396,17 +396,27 @@ async function readMetric(env: Environment, name: string): Promise<number> {
   return Number(new RegExp(`^${name} (\\S+)`, 'm').exec(metrics ?? '')?.[1]);
 }
 
-/** Starts the unit, and waits until the member serves, or plainly lacks a majority. Throws with its log if it fails. */
-async function startMember(env: Environment): Promise<void> {
+/** Whether the member has neither data nor a committed entry. */
+async function isUntouched(env: Environment): Promise<boolean> {
+  const revision = await readMetric(env, 'etcd_debugging_mvcc_current_revision');
+  return revision === 1 && (await readMetric(env, 'etcd_server_proposals_committed_total')) === 0;
+}
+
+/** Starts the unit, and waits until the member serves, or plainly lacks other members. Throws with its log if it fails. */
+async function startMember(env: Environment, { mayFound = false } = {}): Promise<void> {
   const { ETCD_NAME: name, ETCD_INITIAL_CLUSTER: cluster = '' } = env;
   run('systemctl', ['start', 'muster']);
   if (findMetricsUrl(env) === undefined) return void say(`${name} was started.`);
   const size = new Set(cluster.split(',').map((pair) => pair.split('=')[0])).size;
   for (let polls = 0, alone = 0; polls < POLLS_MAX && isActive(); polls++) {
     const peers = await readMetric(env, 'etcd_network_active_peers');
-    if (peers + 1 <= size / 2) alone++;
+    const isFounding = mayFound && (await isUntouched(env));
+    // Founding a cluster takes all of its members.
+    const needed = isFounding ? size : Math.floor(size / 2) + 1;
+    if (peers + 1 < needed) alone++;
     else if ((await askMember(env, '/health'))?.ok) return void say(`${name} is serving.`);
-    if (alone > POLLS_ALONE) return void say(`${name} is running, and serves once most members are up.`);
+    if (alone > POLLS_ALONE)
+      return void say(`${name} is running, and serves once ${isFounding ? 'all' : 'most'} members are up.`);
     await delay(POLL_MS);
   }
   const log = run('journalctl', ['--unit=muster', '--lines=15', '--output=cat', '--no-pager']);
