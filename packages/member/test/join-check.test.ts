@@ -4,11 +4,10 @@ import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { expectMarks, ManualClock } from '@muster/base/testing';
 import type { NodeId } from '@muster/raft';
-import { BackendImport } from '../../disk/src/backup/import-buckets.ts';
 import { JoinCheck } from '../src/membership/join-check.ts';
-import { encodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
 import { encodeAnswer } from '../src/requests/member-call-codec.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
+import { restoreEmptyBackup } from './sim-restore.ts';
 import { standIn } from './stand-in.ts';
 
 test('one that joins goes by the members that there are, not by those of when it asked', async () => {
@@ -98,24 +97,8 @@ for (let seed = 1; seed <= 20; seed++) {
   });
 }
 
-/** Gives a member the disk that a restore of an empty backup leaves. */
 function restore(cluster: SimCluster, m: SimMember): void {
-  cluster.crash(m);
-  m.disk.wipe();
-  const voters = cluster.members.map(({ id }) => id);
-  const members = voters.map((id) => ({ id, name: '', peerUrls: [], clientUrls: [], isLearner: false }));
-  const { engine } = m.disk;
-  new BackendImport(engine).finish({ members });
-  const confState = { voters, learners: [] };
-  engine.put('meta', RAFT_META_KEY, encodeRaftMeta({ index: 3, term: 1, confState }));
-  engine.commit(3);
-  engine.flush(() => {});
-  m.disk.log = {
-    entries: [],
-    hardState: { term: 1, vote: 0n, commit: 3 },
-    compactedIndex: 3,
-    compactedTerm: 1,
-  };
+  restoreEmptyBackup(cluster, m);
   cluster.start(m);
 }
 

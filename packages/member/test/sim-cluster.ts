@@ -100,7 +100,10 @@ export class SimCluster {
 
   start(
     m: SimMember,
-    options: Pick<MemberOptions, 'forceNewCluster' | 'isCopy' | 'onCopySettled' | 'awaitsAllFounders'> = {},
+    options: Pick<
+      MemberOptions,
+      'forceNewCluster' | 'isCopy' | 'onCopySettled' | 'awaitsAllFounders' | 'unixMs'
+    > = {},
   ): void {
     // The member crashed before it received any state, so it asks for the members again.
     if (m.joining && awaitsFirstSnapshot(m.disk.engine)) m.joining = this.#anyTable() ?? m.joining;

@@ -53,7 +53,7 @@ describe('acceptance checks', () => {
     const output = await checkEtcdctl(dir, [one, three], {
       ETCD_BIN: wrapper(dir, 'muster-server', SERVER),
       REAL_ETCD: debianProgram('etcd') as string,
-      RESTORE_CMD: `'${MUSTERCTL}' snapshot restore $SNAP --name $NAME --data-dir $DIR --initial-cluster $NAME=$PEER --initial-advertise-peer-urls $PEER`,
+      RESTORE_CMD: `'${MUSTERCTL}' snapshot restore $SNAP --bump-revision 0 --name $NAME --data-dir $DIR --initial-cluster $NAME=$PEER --initial-advertise-peer-urls $PEER`,
     });
     assert.match(output, /^0 sections skipped$/m);
   });

@@ -1,7 +1,7 @@
 /** `musterd ctl snapshot restore` without any flag that it does not need, followed by a start. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { renameSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { temporaryDirectory } from '../../support/at-exit.ts';
@@ -64,4 +64,26 @@ test('a member finds the data that was restored under its name', async (t) => {
 
   await member.start();
   assert.equal(await ask(member, 'get', 'key'), 'key\nvalue\n');
+});
+
+const takeFence = async (member: MusterMember) =>
+  Number(await ask(member, 'lock', 'invoice', '--', 'printenv', 'MUSTER_LOCK_FENCE'));
+
+test('fences grow across two restores of one backup, which the members make one by one', async (t) => {
+  const { members, restore } = await planCluster(2);
+  const stopAll = () => Promise.all(members.map((member) => member.stop('SIGKILL')));
+  t.after(stopAll);
+  const fences = [1_000_000_000];
+  for (let round = 0; round < 2; round++) {
+    for (const member of members) await restore(member);
+    await Promise.all(members.map((member) => member.start()));
+    for (const member of members) fences.push(await takeFence(member));
+    await stopAll();
+    for (const { name } of members) rmSync(`${name}.muster`, { recursive: true });
+  }
+  assert.ok(fences.every(Number.isSafeInteger));
+  assert.deepEqual(
+    fences,
+    [...new Set(fences)].sort((a, b) => a - b),
+  );
 });

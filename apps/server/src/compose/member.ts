@@ -120,6 +120,7 @@ function createMember(
       logCatchUpEntries: config.snapshotCatchUpEntries,
     },
     clock,
+    unixMs: Date.now,
     prng,
     engine: parts.engine,
     wal: parts.wal,

@@ -28,6 +28,7 @@ import {
   type Revision,
   revisionKey,
   roleKey,
+  SKIP_REVISIONS_KEY,
   STORE_META_KEY,
   userKey,
 } from '@muster/kv/storage';
@@ -52,6 +53,8 @@ type ImportOptions = {
   readonly bumpRevision?: number;
   /** Everything up to the current revision counts as compacted: watches that resume below it are told so. */
   readonly markCompacted?: boolean;
+  /** The first leader chooses a revision that the old cluster cannot have reached, and compacts up to it. */
+  readonly skipsRevisions?: boolean;
 };
 
 /**
@@ -130,10 +133,14 @@ export class BackendImport {
         compaction: isDone ? undefined : { target, cursor },
       }),
     );
+    if (options.skipsRevisions) this.#engine.put('meta', SKIP_REVISIONS_KEY, EMPTY_BYTES);
     // The restored store has no epoch yet. It gets a distinct former one, so that the original's members cannot join.
     const ids = options.members.map(({ id }) => id).sort((a, b) => (a < b ? -1 : 1));
     // Members that were restored from one file with the same flags agree on it without having met.
-    const flags = concatBytes(...ids.map(idKey), revisionKey(currentRevision, 0));
+    const flags = concatBytes(
+      ...ids.map(idKey),
+      revisionKey(currentRevision, options.skipsRevisions ? 1 : 0),
+    );
     const restoredAs = (BigInt(crc32c(flags)) << 32n) | BigInt(this.#checksum);
     this.#engine.put('meta', EPOCH_KEY, encodeEpochs([0n, restoredAs]));
     return currentRevision;

@@ -37,6 +37,8 @@ type RestoreOptions = {
   readonly bumpRevision?: number;
   /** Marks everything up to the new revision as compacted, so that watches of the old cluster notice. */
   readonly markCompacted?: boolean;
+  /** Leaves both of these to the first leader, which takes the revision from its clock. */
+  readonly skipsRevisions?: boolean;
   /** Receives the number of records restored so far. */
   readonly onProgress?: (records: number) => void;
   readonly fs?: Fs;

@@ -104,6 +104,6 @@ export const COMMAND_FIELDS: Fields<Command> = {
   memberPromote: { id: u64, ifVoters: optional(list(u64)) },
   memberUpdate: { id: u64, peerUrls: list(text) },
   ...AUTH_FIELDS,
-  storeEpoch: { epoch: u64, instead: optional(u64) },
+  storeEpoch: { epoch: u64, instead: optional(u64), revision: optional(u64) },
   leaseRevokeUnused: { id: i64 },
 };

@@ -51,7 +51,13 @@ export type Command =
   | { readonly type: 'memberUpdate'; readonly id: bigint; readonly peerUrls: readonly string[] }
   | AuthCommand
   /** Sets the store's epoch if the current one is `instead` (absent: none). The leader proposes a random number. */
-  | { readonly type: 'storeEpoch'; readonly epoch: bigint; readonly instead?: bigint }
+  | {
+      readonly type: 'storeEpoch';
+      readonly epoch: bigint;
+      readonly instead?: bigint;
+      /** A store that `mustSkipRevisions` skips to this one. The encoding needs `instead` with it. */
+      readonly revision?: bigint;
+    }
   | { readonly type: 'noop' };
 
 /** The commands for users, roles and credentials. Passwords are already hashed. */

@@ -82,7 +82,15 @@ export function eventsBetween(
     bytes += OBJECT_BYTES + record.length + (event.prevKv?.value.length ?? 0);
   }
   if (bytes > options.maxBytes && whole > 0) return cut(events, whole, revision);
-  return { events, nextRevision: Math.max(from, last + 1) };
+  const next = revision < 0 && last < to ? findNextRevision(store, last + 1, to) : last + 1;
+  return { events, nextRevision: Math.max(from, next) };
+}
+
+/** Passes over revisions that the store has skipped, of which there may be trillions. */
+function findNextRevision(store: MvccStore, from: number, to: number): number {
+  const end = Math.min(to, store.currentRevision) + 1;
+  const [first] = store.engine.iterate('revisions', { from: revisionKey(from, 0), to: revisionKey(end, 0) });
+  return first === undefined ? end : revisionMain(first[0]);
 }
 
 /** Drops `revision`, which exceeded the limit, unless it is the only one with events. */

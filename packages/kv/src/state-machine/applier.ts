@@ -49,7 +49,7 @@ type ApplierOptions = {
   readonly auth: AuthStore;
   readonly minLeaseTtlSeconds: number;
   readonly onCompact: (revision: number) => void;
-  readonly onEpoch: (epoch: bigint, instead: bigint) => void;
+  readonly onEpoch: (epoch: bigint, instead: bigint, revision: number) => void;
 };
 
 const NO_EVENTS: readonly Event[] = [];
@@ -104,7 +104,7 @@ export class Applier {
         this.#options.cluster.change(command);
         return { result: { type: 'members', members: this.#options.cluster.members() }, events: NO_EVENTS };
       case 'storeEpoch':
-        this.#options.onEpoch(command.epoch, command.instead ?? 0n);
+        this.#options.onEpoch(command.epoch, command.instead ?? 0n, Number(command.revision ?? 0n));
         return { result: { type: 'storeEpoch' }, events: NO_EVENTS };
       case 'noop':
         return { result: { type: 'noop' }, events: NO_EVENTS };

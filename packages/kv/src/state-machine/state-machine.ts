@@ -1,4 +1,4 @@
-import { assert, mark, runSteps, type Steps } from '@muster/base';
+import { assert, EMPTY_BYTES, mark, runSteps, type Steps } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
 import type { Origin } from '../api/auth-api.ts';
 import type { HashKvResult } from '../api/etcd-api.ts';
@@ -29,6 +29,7 @@ import {
   encodeEpochs,
   encodeStoreMeta,
   readStoreMeta,
+  SKIP_REVISIONS_KEY,
   STORE_META_KEY,
   type StoreMeta,
 } from '../storage/state-records.ts';
@@ -94,6 +95,7 @@ export class StateMachine {
   #metaChanged = false;
   /** The epochs that this store has had, the current one first. */
   #epochs: readonly bigint[];
+  #mustSkipRevisions: boolean;
   #printed: { readonly name: bigint; readonly text: string | undefined } = { name: 0n, text: undefined };
   /** The size of the engine's sealed units, and an estimate of the bytes written since the last `flushMeta`. */
   #bytesInUse = 0;
@@ -118,9 +120,10 @@ export class StateMachine {
       auth: this.auth,
       minLeaseTtlSeconds: options.minLeaseTtlSeconds,
       onCompact: (revision) => this.#compact(revision),
-      onEpoch: (epoch, instead) => this.#setEpoch(epoch, instead),
+      onEpoch: (epoch, instead, revision) => this.#setEpoch(epoch, instead, revision),
     });
     this.#epochs = decodeEpochs(engine.get('meta', EPOCH_KEY));
+    this.#mustSkipRevisions = engine.get('meta', SKIP_REVISIONS_KEY) !== undefined;
   }
 
   get currentRevision(): number {
@@ -148,10 +151,21 @@ export class StateMachine {
     return this.#epochs.filter((name) => name !== 0n);
   }
 
+  /** Whether the store may lack writes, and so its next revisions may have been used before. Its first epoch ends that. */
+  get mustSkipRevisions(): boolean {
+    return this.#mustSkipRevisions;
+  }
+
   /** Makes this a new store, for when acknowledged writes may have been lost. */
   forgetEpoch(): void {
     this.#engine.delete('meta', EPOCH_KEY);
     this.#epochs = [];
+  }
+
+  /** Makes the store skip to an unused revision with its next epoch. */
+  requireSkip(): void {
+    this.#engine.put('meta', SKIP_REVISIONS_KEY, EMPTY_BYTES);
+    this.#mustSkipRevisions = true;
   }
 
   /** The counters start at zero when the state machine is opened. */
@@ -370,11 +384,22 @@ export class StateMachine {
   }
 
   /** Sets the epoch only if the current one is `instead` (0n: none), since two leaders may each have proposed one. */
-  #setEpoch(epoch: bigint, instead: bigint): void {
+  #setEpoch(epoch: bigint, instead: bigint, revision: number): void {
     if ((this.#epochs[0] ?? 0n) !== instead) return mark('kv: epoch-proposed-twice');
+    const wasRestored = this.#epochs[0] === 0n;
     const record = encodeEpochs([epoch, ...this.epochs]);
     this.#engine.put('meta', EPOCH_KEY, record);
     this.#epochs = decodeEpochs(record);
+    if (this.#mustSkipRevisions) this.#skipTo(revision, wasRestored);
+  }
+
+  /** After a restore, the compaction tells watchers of the lost store to read again. */
+  #skipTo(revision: number, wasRestored: boolean): void {
+    this.#engine.delete('meta', SKIP_REVISIONS_KEY);
+    this.#mustSkipRevisions = false;
+    if (revision <= this.currentRevision) return;
+    this.#store.currentRevision = revision;
+    if (wasRestored) this.#compact(revision);
   }
 
   #compact(revision: number): void {

@@ -34,5 +34,6 @@ export {
   leaseOfAttachment,
   NEVER_COMPACTED,
   readStoreMeta,
+  SKIP_REVISIONS_KEY,
   STORE_META_KEY,
 } from './state-records.ts';

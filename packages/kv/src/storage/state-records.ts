@@ -18,6 +18,8 @@ const HAS_PUT_TOTAL = 2;
 export const STORE_META_KEY: Uint8Array = utf8('store');
 /** This record is absent in a new store, and after `forgetEpoch`. */
 export const EPOCH_KEY: Uint8Array = utf8('epoch');
+/** This empty record is present from a restore or a recovery until the store has skipped the revisions that the lost one may have used. */
+export const SKIP_REVISIONS_KEY: Uint8Array = utf8('skipRevisions');
 /** A store remembers this many of its most recent epochs. */
 const EPOCHS_MAX = 8;
 

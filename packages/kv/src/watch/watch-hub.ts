@@ -172,7 +172,11 @@ export class WatchHub implements ChangeListener {
       for (const group of touched) this.#deliver(group, revision, header);
     }
     for (const watcher of this.#future.take(revision)) {
-      if (watcher.state === 'future') this.#settle(watcher);
+      if (watcher.state !== 'future') continue;
+      // Only a restored store skips the start of a watch and compacts it in one step.
+      const { compactRevision } = this.#source;
+      if (watcher.next < Math.min(revision, compactRevision)) this.#finish(watcher, compactRevision, '');
+      else this.#settle(watcher);
     }
     // These are only queued, because progress must follow the events.
     for (const watcher of this.#awaitingFloor.take(revision)) this.#enqueue(watcher);

@@ -45,6 +45,8 @@ export type MemberOptions = {
   readonly onTick?: (lateMs: number) => void;
   readonly limits?: Partial<MemberLimits>;
   readonly clock: Clock;
+  /** The wall clock, in milliseconds since 1970. A restored or recovered store takes its first revision from it. */
+  readonly unixMs?: () => number;
   /** The scheduler for long work. By default all users of `clock` share one. */
   readonly scheduler?: Scheduler;
   readonly prng: Prng;

@@ -106,6 +106,8 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
         'Go on from another member, or restore a backup into a new cluster.',
     );
   }
+  // The others may have handed out fences that this member has not seen.
+  if (machine.members().length > 1) machine.requireSkip();
   for (const { id } of machine.members()) if (id !== self) machine.cluster.removeMember(id);
   machine.cluster.setMember({ ...member, isLearner: false });
   // Writes that the others acknowledged may be missing, so this is a different store from now on.

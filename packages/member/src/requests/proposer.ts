@@ -217,6 +217,11 @@ export class Proposer {
         this.#drop(write);
         continue;
       }
+      // A lock that was taken now would repeat a fence. The skip itself is a decision of the leader.
+      if (this.#member.machine.mustSkipRevisions && write.onlyInTerm === undefined) {
+        this.#postpone([write]);
+        continue;
+      }
       batch.push(write);
       bytes += write.data.length;
     }

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { defaultDataDir } from '@muster/disk/member-ids';
 import type { SnapshotChunk } from '@muster/kv';
 import { type EtcdClient, fileErrorText } from '../../client/connect.ts';
-import { bool, filePath, int, string } from '../../flags/flag.ts';
+import { bool, type Flag, filePath, int, string } from '../../flags/flag.ts';
 import { FORMATS } from '../../flags/globals.ts';
 import { verb } from '../../parser/command.ts';
 import { humanBytes } from '../../print/go-text.ts';
@@ -87,7 +87,12 @@ export const SNAPSHOT_VERBS = [
     summary: 'Restores a member snapshot to a Muster data directory',
     usage: 'FILE',
     flags: {
-      'bump-revision': int('How much to increase the latest revision after restore'),
+      'bump-revision': {
+        ...int(
+          'How much to increase the latest revision after restore. Without it, the cluster skips all revisions that it may have used, so that fences keep growing. 0 keeps the revision and the history, as etcd does',
+        ),
+        fallback: undefined,
+      } as Flag<number | undefined>,
       'data-dir': filePath(`Path to the output data directory (${defaultDataDir('NAME')} if none given)`),
       'initial-advertise-peer-urls': string(
         "List of this member's peer URLs to advertise to the rest of the cluster",
@@ -114,8 +119,9 @@ export const SNAPSHOT_VERBS = [
       const path = onlyArg(args, 'snapshot restore requires exactly one argument');
       const dataDir = flags['data-dir'] || defaultDataDir(flags.name);
       const walDir = flags['wal-dir'] || undefined;
-      if (flags['bump-revision'] < 0) throw badArgs('--bump-revision: expected a positive number');
-      if (flags['bump-revision'] > 0 !== flags['mark-compacted']) {
+      const bumpRevision = flags['bump-revision'] ?? 0;
+      if (bumpRevision < 0) throw badArgs('--bump-revision: expected a positive number');
+      if (bumpRevision > 0 !== flags['mark-compacted']) {
         throw badArgs('--mark-compacted required if --revision-bump');
       }
       const { parseInitialCluster, restoreBackup } = await import('@muster/disk');
@@ -130,7 +136,9 @@ export const SNAPSHOT_VERBS = [
           dataDir,
           walDir,
           skipHashCheck: flags['skip-hash-check'],
-          ...(flags['bump-revision'] > 0 && { bumpRevision: flags['bump-revision'], markCompacted: true }),
+          bumpRevision,
+          markCompacted: flags['mark-compacted'],
+          skipsRevisions: flags['bump-revision'] === undefined,
           onProgress: (records) => progress.update(`${records} records restored`),
         });
       } catch (error) {

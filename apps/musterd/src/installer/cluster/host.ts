@@ -30,8 +30,6 @@ const UNIT_FILE = '/etc/systemd/system/muster.service';
 const CERTIFICATES = '/etc/muster';
 /** The peers' authority comes first, because it marks the host as this cluster's. */
 const PEM_FILES = ['peer-ca', 'ca', 'peer-key', 'peer', 'member-key', 'member'].map((name) => `${name}.pem`);
-/** A restored store skips more revisions than the lost one can have reached since the backup. */
-const REVISION_BUMP = 1_000_000_000;
 const ANSWER_MS = 2000;
 const POLL_MS = 200;
 /** A member that has met too few others after this many polls is taken to be one of the first. */
@@ -370,7 +368,7 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
   );
   try {
     for (const path of listDataDirectories(env)) ensureDirectory(path, owner);
-    snapshot('restore', backup, ...flags, `--bump-revision=${REVISION_BUMP}`, '--mark-compacted');
+    snapshot('restore', backup, ...flags);
   } catch (error) {
     putBack();
     throw new Failure(
