@@ -33,6 +33,7 @@ for (const [name, expected, nowMs, ...messages] of [
   ['a transaction of PostgreSQL', 'is owed', 60_000, [0, `<${READY}`], [1, '>'], [2, '<Z\0\0\0\x05T']],
   ['a busy session of PostgreSQL', 'waits for a pause', 2_010, [2_000, `<${READY}`]],
   ['a session of PostgreSQL that pauses', 'ends', 2_100, [2_000, `<${READY}`]],
-  ['a session of PostgreSQL that never pauses', 'ends at its next request', 3_000, [3_000, `<${READY}`]],
+  ['a session of PostgreSQL that never pauses', 'ends', 3_000, [3_000, `<${READY}`]],
+  ['a busy subscriber of Redis', 'ends', 3_000, [0, '>'], [0, '<*3\r\n$10\r\npsubscribe\r\n'], [3_000, '<*4']],
 ] as const)
   test(`${name} ${expected}`, () => assert.equal(judge(messages, nowMs), expected));

@@ -32,7 +32,8 @@ export function isOwed({ isAnswered, marksEnds, silentMs }: Activity): boolean {
 /** Whether the connection can end now, before its client's next request. */
 export function isQuiet(activity: Activity): boolean {
   const { drainMs, silentMs } = activity;
-  return !isOwed(activity) && silentMs >= (drainMs < STREAMS_MS ? IDLE_MS : PAUSE_MS);
+  if (isOwed(activity)) return false;
+  return drainMs >= RESTLESS_MS || silentMs >= (drainMs < STREAMS_MS ? IDLE_MS : PAUSE_MS);
 }
 
 /**
@@ -48,12 +49,16 @@ export function refusesRequest({ drainMs, isAnswered, flowMs, marksEnds }: Activ
 const READY_FOR_QUERY = Buffer.from('Z\0\0\0\x05I');
 /** It sends notifications, notices and changed parameters without having been asked. */
 const UNASKED_TYPES = Buffer.from('ANS');
+/** Redis confirms a subscription in this way. The messages that follow are no parts of an answer. */
+const SUBSCRIBED = /^[*>]3\r\n\$(?:9\r\n|10\r\n[ps])subscribe\r\n/;
+const SUBSCRIBED_BYTES_MAX = 21;
 
 /** Follows who has spoken on a connection, and when. */
 export class Conversation {
   /** A client that has not spoken yet awaits no answer. */
   #isAnswered = true;
   #isPostgres = false;
+  #isSubscribed = false;
   #speaker: 'client' | 'instance' | undefined;
   #flowBeganAtMs = 0;
   readonly #flowMs = { client: 0, instance: 0 };
@@ -72,6 +77,7 @@ export class Conversation {
     const isReady = READY_FOR_QUERY.every((byte, i) => chunk.at(i - READY_FOR_QUERY.length) === byte);
     const isUnasked = this.#isAnswered && UNASKED_TYPES.includes(chunk[0] as number);
     this.#isPostgres ||= isReady;
+    this.#isSubscribed ||= SUBSCRIBED.test(chunk.toString('latin1', 0, SUBSCRIBED_BYTES_MAX));
     this.#isAnswered = !this.#isPostgres || isReady || isUnasked;
     this.#noteFlow('instance', nowMs);
     this.restartSilence(nowMs);
@@ -88,7 +94,7 @@ export class Conversation {
       silentMs: nowMs - this.#silentSinceMs,
       isAnswered: this.#isAnswered,
       flowMs: Math.max(this.#flowMs.client, this.#flowMs.instance),
-      marksEnds: this.#isPostgres,
+      marksEnds: this.#isPostgres || this.#isSubscribed,
     };
   }
 
