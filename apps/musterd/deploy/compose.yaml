@@ -28,7 +28,6 @@ x-environment: &environment
   ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION: "true"
   ETCD_INITIAL_CLUSTER: m1=https://m1:2380,m2=https://m2:2380,m3=https://m3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: muster
-  ETCD_AUTO_COMPACTION_RETENTION: 8h
 
 services:
   # Makes the one certificate that the peer port admits, and ends. Whoever has it can write anything, so mount its volume

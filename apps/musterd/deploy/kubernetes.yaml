@@ -220,10 +220,6 @@ spec:
               value: "muster"
             - name: ETCD_LISTEN_METRICS_URLS
               value: http://0.0.0.0:2381
-            - name: ETCD_AUTO_COMPACTION_MODE
-              value: periodic
-            - name: ETCD_AUTO_COMPACTION_RETENTION
-              value: "8h"
             - name: ETCD_LOG_LEVEL
               value: info
             - name: ETCD_CERT_FILE

@@ -93,7 +93,7 @@ const COMMANDS = groupCommands<Branch>({
     },
     {
       name: 'logout',
-      summary: 'Deletes your login, and asks the issuer to revoke its refresh token',
+      summary: 'Ends your login, and says what stays valid of it',
       load: async () => (await import('./client/login-commands.ts')).LOGOUT,
     },
   ],

@@ -37,6 +37,7 @@ test('hosts may be addresses and names, and each gets settings that a member tak
     assert.deepEqual([...config.initialCluster.keys()], HOSTS);
     assert.deepEqual(config.initialCluster.get(host), config.advertisePeerUrls);
     assert.deepEqual([config.adminUser, config.autoCompaction.mode], ['admin', 'periodic']);
+    assert.equal(config.historyYieldsToQuota, true);
   }
   const keys = globSync('**/*-key.pem', { cwd: folder });
   for (const key of keys) assert.equal(statSync(join(folder, key)).mode & 0o777, 0o600);

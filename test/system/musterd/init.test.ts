@@ -87,6 +87,7 @@ it('writes a compose file whose members know each other and keep their data', ()
     assert.deepEqual([...config.initialCluster.keys()], Object.keys(services));
     assert.deepEqual(config.initialCluster.get(name), config.advertisePeerUrls);
     assert.deepEqual(config.autoCompaction, { mode: 'periodic', retentionMs: 8 * 3_600_000 });
+    assert.equal(config.historyYieldsToQuota, true);
     assert.deepEqual(mounted, [`${name}:${volume}`, 'peer-tls:/etc/muster/peer:ro']);
     assert.ok(name in volumes);
     assert.deepEqual(config.pages.hosts, [...Object.keys(services), 'localhost', '127.0.0.1']);

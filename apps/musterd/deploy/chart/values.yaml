@@ -61,8 +61,8 @@ hostWhitelist: []
 allowCleartext: false
 
 autoCompactionMode: periodic
-# How much history is kept.
-autoCompactionRetention: 8h
+# How much history is kept, even if it fills the quota. Empty keeps 8 hours, or less if the quota needs the room.
+autoCompactionRetention: ""
 initialClusterToken: muster
 # etcd's flag. Without it, a new cluster needs all of its pods. With new, a majority without data founds one.
 initialClusterState: ""
@@ -261,7 +261,7 @@ access:
     url: https://kubernetes.default.svc.cluster.local
     jwksUrl: https://kubernetes.default.svc/openid/v1/jwks
     audience: muster
-  # Removes the services, users and issuers of earlier access files that are not listed here.
+  # Applies these values even if they keep none of the services, users and issuers that were applied before.
   prune: false
 
 # Not Bitnami's. Serves the console and the HTTP API outside the cluster.

@@ -109,7 +109,7 @@ spec:
             {{- end }}
             - name: ETCD_LISTEN_METRICS_URLS
               value: http://0.0.0.0:2381
-            {{- if .Values.autoCompactionRetention }}
+            {{- if or .Values.autoCompactionRetention (eq (toString .Values.autoCompactionRetention) "0") }}
             - name: ETCD_AUTO_COMPACTION_MODE
               value: {{ default "periodic" .Values.autoCompactionMode }}
             - name: ETCD_AUTO_COMPACTION_RETENTION
