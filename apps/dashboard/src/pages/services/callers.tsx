@@ -150,7 +150,8 @@ function describeVerdict(
       `${id} may still get calls.`,
       `${seen > 0 ? progress : ''} Nothing is known of ${unknown.join('; ')}.`,
     ];
-  const others = 'Web pages, and clients that poll or cache, are not counted.';
+  const others =
+    'Calls that have begun run to their end. Web pages, and clients that poll or cache, are not counted.';
   if (seen === 0) return ['good', `No known caller calls ${id}.`, others];
   return ['good', `Nobody calls ${id} any more.`, `${progress} ${others}`];
 }
