@@ -25,7 +25,6 @@ export class Slot {
   readonly #start: (release: Release) => Promise<Stop>;
   readonly #stopsFirst: boolean;
   #stop: Stop | undefined;
-  release: Release | undefined;
 
   constructor(name: string, start: (release: Release) => Promise<Stop>, { stopsFirst = false } = {}) {
     this.name = name;
@@ -38,7 +37,6 @@ export class Slot {
     const stop = await this.#start(release);
     await this.stop();
     this.#stop = stop;
-    this.release = release;
   }
 
   async stop(): Promise<void> {
@@ -60,7 +58,7 @@ export class Fleet {
   readonly gatewayUrl: string;
   /** The ids of the instances that run, and the names under which the running clients and the proxy report their calls. */
   readonly instanceIds = new Set<string>();
-  readonly callers = new Map<string, Release>();
+  readonly callers = new Set<string>();
   /** The number of acknowledged writes of each client that has ended. */
   readonly acknowledged = new Map<string, number>();
   readonly #faults: Faults;
@@ -171,7 +169,7 @@ export class Fleet {
     this.#kills.push(() => ended.abort());
     const report = (fault: string) => this.#faults.add(name, fault);
     const calls = keepCalling((init) => fetch(`http://127.0.0.1:${port}/`, init), report, ended.signal);
-    this.callers.set(name, release);
+    this.callers.add(name);
     return async () => {
       this.callers.delete(name);
       ended.abort();
@@ -198,7 +196,7 @@ export class Fleet {
       if (line.startsWith('fault ')) this.#faults.add(name, line.slice('fault '.length));
     });
     await awaitOutput(child, /^started$/m);
-    this.callers.set(name, release);
+    this.callers.add(name);
     return async () => {
       this.callers.delete(name);
       child.process.stdin?.end();

@@ -1,6 +1,6 @@
 /**
  * A fleet of an earlier release is replaced by this build, one program at a time, and then goes back. Calls, writes, watches and a
- * rollout go on meanwhile. Both directions begin with the members, so old clients meet new servers, and new clients meet old servers.
+ * rollout go on meanwhile. The order is that of docs/operating/upgrading.md.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -12,9 +12,7 @@ import { Fleet, type Slot } from './fleet.ts';
 import { installRelease, type Release, THIS_BUILD } from './releases.ts';
 
 /** The earlier release, with which this build must work. After a release, name its commit here. */
-const EARLIER_COMMIT = process.env.UPGRADE_FROM ?? 'b3819a78';
-/** The servers of this commit drop a report that has a field which they do not know. Later ones ignore the field. */
-const DROPS_NEWER_REPORTS = EARLIER_COMMIT === 'b3819a78';
+const EARLIER_COMMIT = process.env.UPGRADE_FROM ?? '4a030255';
 /** The first step outlasts the test, so any change of the rollout is a fault. */
 const ROLLOUT = { version: VERSIONS.canary, steps: [25, 50], every: 86_400 };
 const REPORTS = { everyMs: 500, withinMs: 30_000 };
@@ -54,12 +52,6 @@ async function awaitReports(server: string, callerNames: Iterable<string>): Prom
   assert.fail(`no report of ${[...silent].join(', ')} has arrived: ${JSON.stringify(before)}`);
 }
 
-/** Lists the callers whose reports must arrive. */
-function listReporters({ members, gateway, callers }: Fleet): string[] {
-  const mayDrop = DROPS_NEWER_REPORTS && [...members, gateway].some(({ release }) => release !== THIS_BUILD);
-  return [...callers].flatMap(([name, release]) => (mayDrop && release === THIS_BUILD ? [] : name));
-}
-
 /** Returns a function that checks at every server what must hold in each mixed state. */
 async function createCheck(fleet: Fleet, started: Rollout) {
   const readRules = async (server: string) =>
@@ -82,7 +74,7 @@ async function createCheck(fleet: Fleet, started: Rollout) {
       );
       assert.deepEqual([state, share, changedAt], ['running', started.share, started.changedAt], reason);
     },
-    traffic: (server) => awaitReports(server, listReporters(fleet)),
+    traffic: (server) => awaitReports(server, fleet.callers),
   };
   const servers = [
     ...fleet.memberUrls.map((url, i) => [`m${i + 1}`, url]),
@@ -117,12 +109,9 @@ test(`a fleet goes from ${EARLIER_COMMIT} to this build and back, under calls an
       await check();
     }
   };
-  const programs = [proxy, ...instances, ...clients];
-  await replace([...members, gateway, ...programs], THIS_BUILD);
-  await replace([...members, gateway], earlier);
-  // A program that starts now has never seen a server of its own release.
-  await replace(programs, THIS_BUILD);
-  await replace(programs, earlier);
+  const order = [...members, gateway, proxy, ...instances, ...clients];
+  await replace(order, THIS_BUILD);
+  await replace(order.toReversed(), earlier);
 
   for (const slot of [proxy, ...clients]) await slot.stop();
   for (const [name, count] of fleet.acknowledged) {
