@@ -48,8 +48,6 @@ export type ReportRow = {
   readonly avoided?: string;
   /** The instance has expired, and the client has kept it at this URL. */
   readonly unlistedUrl?: string;
-  /** The number of calls with the status 200 that were connections of plain TCP. */
-  readonly connections?: number;
   readonly ejected?: boolean;
   /** The instance is draining, and the client calls it all the same, for this reason. Such a row counts no calls. */
   readonly stillCalled?: StillCalled['reason'];

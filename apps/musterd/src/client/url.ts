@@ -49,11 +49,8 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
     const view = await muster.services.discover(name, { ...filter, signal: AbortSignal.timeout(TIMEOUT_MS) });
     // The URL is untrusted and will end up in a command line.
     const safe = view.all.filter((instance) => isInstanceUrl(instance.url ?? ''));
-    // An older server may not offer rules.
-    const rules = await send(muster, getRules({ service: name }), { timeout: TIMEOUT_MS }).catch((error) =>
-      error.code === 'NOT_FOUND' ? undefined : Promise.reject(error),
-    );
-    const chosen = pickServing(safe, filter, rules?.body ?? { routes: [] }, Math.random());
+    const rules = await send(muster, getRules({ service: name }), { timeout: TIMEOUT_MS });
+    const chosen = pickServing(safe, filter, rules.body, Math.random());
     if (chosen === undefined) {
       if (view.all.length === 0 && Object.keys(filter).length > 0)
         throw new Failure(`no instance of ${name} at ${members.join(', ')} passes the filters`);

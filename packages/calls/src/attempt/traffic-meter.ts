@@ -45,18 +45,14 @@ class Row {
     const latency: number[] = [];
     for (const [bin, count] of this.#bins) latency.push(bin, count);
 
-    // An older server ignores a member that it does not know, but drops the whole report for such a status.
-    const { connected: connections, ...statuses } = Object.fromEntries(this.#statuses);
-    if (connections) statuses[200] = (statuses[200] ?? 0) + connections;
     return {
       service,
       ...this.#labels,
       calls,
       errors,
-      statuses,
+      statuses: Object.fromEntries(this.#statuses),
       latency,
       ...(this.#bodies && { bodies: this.#bodies }),
-      ...(connections && { connections }),
     };
   }
 }

@@ -22,8 +22,8 @@ export type Results = {
   calls: number;
   /** The number of calls with each outcome, and the status of the latest of them. */
   outcomes: Partial<Record<Outcome, { count: number; status: string }>>;
-  /** The number of successes with each status, and with each kind of body. An older server sends none. */
-  answers?: Record<string, number>;
+  /** The number of successes with each status, and with each kind of body. */
+  answers: Record<string, number>;
   /** For each bin of latency, the number of calls in it or above it. */
   latency: number[];
   /** The highest bins of the slowest seconds, and last that of the latest `second`. */
@@ -41,11 +41,18 @@ export type Findings = Sides<Counts> & {
   readonly samples: readonly Sample[];
   readonly ejections: Partial<Sides<string>>;
   readonly elapsedMs: number;
-  /** The latest failure rates, also of earlier steps. An older server sends none. */
-  readonly intervals?: readonly Interval[];
+  /** The latest failure rates, also of earlier steps. */
+  readonly intervals: readonly Interval[];
 };
 
-const createResults = (): Results => ({ calls: 0, outcomes: {}, latency: [], peaks: [], second: 0 });
+const createResults = (): Results => ({
+  calls: 0,
+  outcomes: {},
+  answers: {},
+  latency: [],
+  peaks: [],
+  second: 0,
+});
 
 const createStep = (sinceMs: number) => ({
   sinceMs,
@@ -95,11 +102,12 @@ export class Analysis {
       const row = isAccepted ? acceptChanges(reported) : reported;
       const side = row.version === this.step.version ? 'canary' : 'baseline';
       this.#addToTotals(side, caller, row, atMs);
-      if (!isComparable(row)) continue;
+      // Only calls whose version chance has chosen are compared.
+      if (!row.random) continue;
 
       const sample = this.#findSample(user, caller, row.operation ?? 'other');
       this.#addToResults(sample[side], row, atMs);
-      for (const [status, count] of listStatuses(row))
+      for (const [status, count] of Object.entries(row.statuses ?? {}))
         this.#failureRates.add(side, count, classifyStatus(status) !== 'success', row.cohort);
     }
     this.#failureRates.closeInterval(atMs);
@@ -177,18 +185,8 @@ export class Analysis {
   }
 }
 
-/** Only calls whose version chance has chosen are compared. An older client marks none, and reports neither operations nor statuses. */
-function isComparable({ random, statuses, instance }: ReportRow): boolean {
-  const isOfOlderClient = !statuses && instance !== undefined;
-  return Boolean(random) || isOfOlderClient;
-}
-
-function listStatuses({ calls, errors, statuses }: ReportRow): [status: string, count: number][] {
-  return Object.entries(statuses ?? { OK: Math.max(0, calls - errors), UNKNOWN: errors });
-}
-
 function addStatuses(results: Results, row: ReportRow): void {
-  for (const [status, count] of listStatuses(row)) {
+  for (const [status, count] of Object.entries(row.statuses ?? {})) {
     const outcome = classifyStatus(status);
     results.outcomes[outcome] = { count: count + (results.outcomes[outcome]?.count ?? 0), status };
     results.calls += count;

@@ -20,21 +20,20 @@ type Answer = {
 export function addAnswers(results: Results, { statuses = {}, bodies = {} }: ReportRow): void {
   const successes = Object.entries(statuses).filter(([status]) => classifyStatus(status) === 'success');
   const kinds = Object.entries(bodies).filter(([kind]) => Object.hasOwn(BODIES, kind));
-  results.answers ??= {};
   for (const [key, count] of [...successes, ...kinds])
     results.answers[key] = (results.answers[key] ?? 0) + count;
 }
 
 /** Lists the answers that occur in some results. */
 export function listAnswers(all: readonly Results[]): Answer[] {
-  const keys = all.flatMap(({ answers = {} }) => Object.keys(answers));
+  const keys = all.flatMap(({ answers }) => Object.keys(answers));
   const distinct = new Set(keys.map((key) => (LIKE_200.includes(key) ? '200' : key)));
   return [...distinct].map((key) => (isBody(key) ? createBodyAnswer(key) : createStatusAnswer(key)));
 }
 
 const isBody = (key: string): key is keyof typeof BODIES => Object.hasOwn(BODIES, key);
 
-const countAnswers = ({ answers = {} }: Results, matches: (key: string) => boolean) =>
+const countAnswers = ({ answers }: Results, matches: (key: string) => boolean) =>
   Object.entries(answers).reduce((total, [key, count]) => (matches(key) ? total + count : total), 0);
 
 function createStatusAnswer(status: string): Answer {
@@ -49,8 +48,8 @@ function createStatusAnswer(status: string): Answer {
 function createBodyAnswer(kind: keyof typeof BODIES): Answer {
   return {
     name: BODIES[kind],
-    count: ({ answers }) => Math.min(answers?.[kind] ?? 0, answers?.[200] ?? 0),
-    countComparable: ({ answers }) => answers?.[200] ?? 0,
+    count: ({ answers }) => Math.min(answers[kind] ?? 0, answers[200] ?? 0),
+    countComparable: ({ answers }) => answers[200] ?? 0,
   };
 }
 

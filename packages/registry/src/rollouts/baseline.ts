@@ -34,7 +34,7 @@ export function findBaselineFault(
   changedRate: number,
 ): BaselineFault | undefined {
   const mayCanaryWork = warm + warming > 0 && computeFailureRate(present, 'canary') !== 1;
-  const intervals = findings.flatMap((finding) => finding.intervals ?? []).sort((a, b) => a.ageMs - b.ageMs);
+  const intervals = findings.flatMap((finding) => finding.intervals).sort((a, b) => a.ageMs - b.ageMs);
   const recent = intervals.filter(({ ageMs }) => ageMs < every * 1000);
   if (baselineUptimeSeconds === undefined) {
     const isProven = recent.length === 0 || computeMissedRate(present) > EXCESS.down;

@@ -40,9 +40,8 @@ export type TrafficQuestion = {
 export type PartialRow = Counts & {
   readonly service: string;
   readonly label: Label;
-  /** An older server sends neither `symptoms` nor `problems`. */
-  readonly symptoms?: Symptoms;
-  readonly problems?: readonly TrafficProblem[];
+  readonly symptoms: Symptoms;
+  readonly problems: readonly TrafficProblem[];
   readonly points?: readonly (Counts & { readonly timeMs: number })[];
 };
 
@@ -182,7 +181,7 @@ export class TrafficTable {
     }
     const isFound = instance !== undefined;
     const noInstance = isFound || row.operation ? 0 : calls;
-    const counts = { calls, errors, noInstance, latency, statuses: readStatuses(row) };
+    const counts = { calls, errors, noInstance, latency, statuses: row.statuses };
     const count = (by: Kind, wanted: Label): void => {
       const table = cells[by];
       // A quarter of the room is reserved for versions and errors, which matter most, and another quarter for further services.
@@ -281,13 +280,4 @@ function hasValidBins({ calls, latency = [] }: ReportRow): boolean {
     sum += latency[at + 1] ?? Number.NaN;
   }
   return sum <= calls;
-}
-
-/** Gives the connections of plain TCP their own status. A report counts them under 200. */
-function readStatuses({ statuses, connections }: ReportRow): ReportRow['statuses'] {
-  if (!connections) return statuses;
-
-  const { 200: total = 0, ...others } = statuses ?? {};
-  if (total < connections) return statuses;
-  return { ...others, ...(total > connections && { 200: total - connections }), connected: connections };
 }

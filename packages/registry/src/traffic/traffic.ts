@@ -126,10 +126,10 @@ function mergeRow(parts: readonly PartialRow[], by: TrafficQuestion['by']): Traf
   const { service, label } = parts[0] as PartialRow;
   const isProgram = by === 'caller' && label?.startsWith(PROGRAM);
   const sum = parts.reduce((counters, part) => counters.add(part), new Counters());
-  const problems = selectProblems(parts.flatMap((part) => part.problems ?? []));
+  const problems = selectProblems(parts.flatMap((part) => part.problems));
   // The callers of one server do not outvote those of another, so the worst symptoms count.
   const symptoms = parts
-    .map((part) => part.symptoms ?? {})
+    .map((part) => part.symptoms)
     .sort((a, b) => (a.failingShare ?? 0) - (b.failingShare ?? 0));
   return {
     service,

@@ -69,6 +69,13 @@ test('a bad report is dropped and counted, and its socket stays open', async (t)
   );
 });
 
+test('connections of plain TCP are reported under their own status', async (t) => {
+  const { openCaller, readRows } = await setup(t);
+  const statuses = { connected: 1, refused: 1 };
+  await send(await openCaller(), { t: 'report', rows: [{ ...ROW, statuses }] });
+  assert.deepEqual((await readRows())[0]?.statuses, statuses);
+});
+
 test('a server without rows of traffic asks for no reports, and takes none', async (t) => {
   const { registry, openCaller, readRows } = await setup(t, { deps: { trafficRows: 0 } });
   const caller = await openCaller();

@@ -10,8 +10,8 @@ type Emitter = { emit(event: string | symbol, ...values: unknown[]): boolean };
 /** Returns a request's lane until its response ends. A connection that the request opens keeps the context for longer. */
 type GetLane = {
   (): string | undefined;
-  /** The trace in which the request has arrived. Older copies of the SDK do not set it. */
-  trace?: TraceContext | undefined;
+  /** The trace in which the request has arrived. */
+  readonly trace: TraceContext | undefined;
 };
 type Shared = {
   storage?: AsyncLocalStorage<GetLane | undefined>;
@@ -47,8 +47,8 @@ export function runInLane<T>(headers: IncomingHttpHeaders, streams: readonly unk
     wrapPropagator();
     const response = (streams.at(-1) as ServerResponse).once('close', () => (lane = undefined));
     // HTTP/2 ends the stream of a HEAD request before the response is sent.
-    getLane = () => (response.writableEnded && response.headersSent !== false ? undefined : lane);
-    getLane.trace = readTraceContext(getHeader);
+    const hasEnded = () => response.writableEnded && response.headersSent !== false;
+    getLane = Object.assign(() => (hasEnded() ? undefined : lane), { trace: readTraceContext(getHeader) });
   }
   if (!context.storage) return handle();
   context.storage.run(getLane, () => streams.forEach(bindToLane));
