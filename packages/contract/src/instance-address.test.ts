@@ -83,6 +83,11 @@ test('wildcard and loopback addresses are recognised in any spelling', () => {
   assert.deepEqual(all.filter(isLoopback), loopback);
 });
 
+test('the hostname of a URL is recognised with its brackets', () => {
+  assert.ok(isLoopback(new URL('http://[::1]:2379').hostname));
+  assert.ok(isWildcard(new URL('http://[::]:2379').hostname));
+});
+
 test('a plain host is recognised as wildcard or loopback without a URL parser', (t) => {
   const parser = t.mock.method(globalThis, 'URL');
   const wildcard = ['0.0.0.0', 'http://0.0.0.0:80/'];

@@ -1,4 +1,5 @@
 /** Validates the addresses of instances, which clients will connect to and pass to other programs. */
+import { withBrackets, withoutBrackets } from '@muster/base';
 import { parseUrl } from './parse-url.ts';
 
 /** Requires `scheme://`, so that `localhost:80` does not pass as a URL. */
@@ -43,7 +44,7 @@ export function isInstanceHost(address: string): boolean {
   if (PLAIN_HOST.test(address)) return true;
   const [host = ''] = address.split('%');
   const isOne = !/[\s\p{C}/\\?#@[\]]/u.test(address);
-  const url = `http://${host.includes(':') ? `[${host}]` : host}/`;
+  const url = `http://${withBrackets(host)}/`;
   return isOne && isHarmless(address) && parseUrl(url) !== undefined;
 }
 
@@ -52,11 +53,7 @@ function canonicalHost(location: string): string {
   const plain = PLAIN_HOST.test(location) ? location : PLAIN_URL.exec(location)?.[1];
   if (plain !== undefined) return plain;
   const bare = location.replace(/%.*/, '');
-  const host = URL_BEGINS.test(location)
-    ? parseUrl(location)?.hostname
-    : bare.includes(':')
-      ? `[${bare}]`
-      : bare;
+  const host = URL_BEGINS.test(location) ? parseUrl(location)?.hostname : withBrackets(bare);
   return parseUrl(`http://${host}`)?.hostname ?? '';
 }
 
@@ -85,7 +82,7 @@ export function hostAndPort(instance: {
 }): { readonly host: string; readonly port: number | undefined } | undefined {
   const { address, port } = instance;
   const url = address !== undefined && port !== undefined ? undefined : instance.url;
-  const host = canonicalHost(url ?? address ?? '').replace(/^\[|\]$/g, '');
+  const host = withoutBrackets(canonicalHost(url ?? address ?? ''));
   const named = url === undefined ? undefined : Number(PLAIN_URL.exec(url)?.[2]) || parseUrlPort(url);
   return host === '' ? undefined : { host, port: named || port };
 }

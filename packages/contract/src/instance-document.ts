@@ -1,5 +1,13 @@
 /** The JSON document under an instance's key, and its conversion to an `Instance`. */
-import { createObject, HASHED_CHARS_MAX, isObject, orElse, utf8, utf8TextOrUndefined } from '@muster/base';
+import {
+  createObject,
+  HASHED_CHARS_MAX,
+  isObject,
+  orElse,
+  utf8,
+  utf8TextOrUndefined,
+  withBrackets,
+} from '@muster/base';
 import { KvError } from './errors.ts';
 import { NO_VERDICT, parseCheck, parseVerdict, type StoredCheck } from './health-check.ts';
 import { isHarmless, isInstanceHost, isInstanceUrl } from './instance-address.ts';
@@ -73,8 +81,7 @@ export function shownInstance(
   // Spreads would give each instance a shape of its own, and a server keeps very many of them.
   const shown: Partial<Instance> = { service, id };
   // An instance that gave only an address and a port is assumed to speak HTTP.
-  if (address !== undefined && port !== undefined)
-    shown.url = `http://${address.includes(':') ? `[${address}]` : address}:${port}`;
+  if (address !== undefined && port !== undefined) shown.url = `http://${withBrackets(address)}:${port}`;
   Object.assign(shown, own, computeEffectiveFields(own));
   shown.weight ??= 1;
   shown.tags ??= [];

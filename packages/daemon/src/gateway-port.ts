@@ -7,10 +7,10 @@
 import { constants, createECDH } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, createServer, request } from 'node:https';
-import { type AddressInfo, isIPv6 } from 'node:net';
+import type { AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { LIMITS } from '@muster/admission';
-import { orElse, readAtMost, setRecent } from '@muster/base';
+import { orElse, readAtMost, setRecent, withBrackets, withoutBrackets } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { GatewayEntry } from '@muster/registry';
@@ -55,7 +55,7 @@ export async function openGatewayPort(address: string, advertised: string | unde
     throw new StartRefused(`cannot listen at ${address} (${code}): choose another --listen-peer-address`);
   });
   const published = isWildcard(host) ? findOwnAddress() : host;
-  const own = `${isIPv6(published) ? `[${published}]` : published}:${(server.address() as AddressInfo).port}`;
+  const own = `${withBrackets(published)}:${(server.address() as AddressInfo).port}`;
   const close = () => {
     server.close();
     server.closeAllConnections();
@@ -94,7 +94,7 @@ function createAgent(publicKey: string): Agent {
 
 function splitAddress(address: string): { readonly host: string; readonly port: number } {
   const colon = address.lastIndexOf(':');
-  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ''), port: Number(address.slice(colon + 1)) };
+  return { host: withoutBrackets(address.slice(0, colon)), port: Number(address.slice(colon + 1)) };
 }
 
 /** A host with several networks may need `--advertise-peer-address`. */

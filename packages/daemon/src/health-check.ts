@@ -5,6 +5,7 @@ import { type IncomingMessage, request as plain } from 'node:http';
 import { request as secure } from 'node:https';
 import { isIPv6 } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { withBrackets } from '@muster/base';
 
 const TIMEOUT_MS = 3_000;
 
@@ -33,10 +34,12 @@ export async function checkReady(server: CheckedServer): Promise<void> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   // --host-whitelist need not list the loopback address.
   const [host = '*'] = server.hosts;
+  // An entry of that list may have a port, whose colon needs no brackets.
+  const headers = host === '*' ? {} : { host: isIPv6(host) ? withBrackets(host) : host };
   const asked = isSecure
     ? // The server is in this container, and its certificate need not cover the loopback address.
       secure(url, { signal, cert: read(cert), key: read(key), rejectUnauthorized: false })
-    : plain(url, { signal, headers: host === '*' ? {} : { host: isIPv6(host) ? `[${host}]` : host } });
+    : plain(url, { signal, headers });
   asked.end();
   const [answer] = (await once(asked, 'response').catch(({ code, message }: NodeJS.ErrnoException) => {
     if (signal.aborted) throw new Error(`${url} does not answer within ${TIMEOUT_MS} ms`);

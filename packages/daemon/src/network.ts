@@ -1,6 +1,6 @@
 /** How a server reaches instances on behalf of its adapters' clients. It keeps to the networks of its health checks, if it has any. */
 import { isIP, type LookupFunction } from 'node:net';
-import type { Log } from '@muster/base';
+import { type Log, withBrackets } from '@muster/base';
 import { hostAndPort, isWildcard } from '@muster/contract';
 import type { Network } from '@muster/registry/fallbacks';
 import { confirm } from '@muster/sdk/confirm';
@@ -45,8 +45,7 @@ export function networkWithin(
     let hasFound = false;
     const tryEach = ([address, ...rest]: readonly string[]): void => {
       if (address === undefined) return report(without.address);
-      const literal = address.includes(':') ? `[${address}]` : address;
-      cancel = ask(`${scheme}://${literal}:${port}`, (result) => {
+      cancel = ask(`${scheme}://${withBrackets(address)}:${port}`, (result) => {
         hasFound ||= isFound(result);
         if (hasFound || rest.length === 0) report(result);
         else tryEach(rest);

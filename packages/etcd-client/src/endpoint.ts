@@ -1,4 +1,4 @@
-import { withDefaultHost } from '@muster/base';
+import { withDefaultHost, withoutBrackets } from '@muster/base';
 
 /** The address of a member. */
 export type Endpoint = {
@@ -31,6 +31,6 @@ export function parseEndpoint(url: string): Endpoint {
       `endpoint ${JSON.stringify(url)}: expected http://host:port, https://host:port or host:port`,
     );
   }
-  const host = (match[2] as string).replace(/^\[|\]$/g, '');
+  const host = withoutBrackets(match[2] as string);
   return { url, target: `dns:${match[2]}:${port}`, host, secure: match[1] === 'https' };
 }

@@ -1,3 +1,5 @@
+import { withoutBrackets } from '@muster/base';
+
 /** Where a peer listens. */
 export type PeerAddress = {
   readonly host: string;
@@ -15,6 +17,6 @@ export function parsePeerAddress(url: string): PeerAddress | string {
     return `peer URL ${url} has scheme ${parsed.protocol.slice(0, -1)}; expected http or https`;
   }
   const tls = parsed.protocol === 'https:';
-  const host = parsed.hostname.replace(/^\[(.*)\]$/, '$1');
+  const host = withoutBrackets(parsed.hostname);
   return { host, port: parsed.port === '' ? (tls ? 443 : 80) : Number(parsed.port), tls };
 }

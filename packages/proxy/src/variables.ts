@@ -1,6 +1,6 @@
 /** Writes the variables by which a program finds this proxy, and reads those by which this proxy finds an earlier one. */
 import { BlockList, isIP } from 'node:net';
-import { orElse } from '@muster/base';
+import { orElse, withBrackets, withoutBrackets } from '@muster/base';
 import { isLoopback, parseUrl } from '@muster/contract';
 import { splitAuthority } from './request-target.ts';
 
@@ -37,7 +37,7 @@ export function addProxyVariables(env: NodeJS.ProcessEnv, port: number): NodeJS.
 }
 
 function formatJavaOptions(port: number): string {
-  const hosts = NEVER_PROXIED.map((host) => (host.includes(':') ? `[${host}]` : host));
+  const hosts = NEVER_PROXIED.map(withBrackets);
   return `-Dhttp.proxyHost=127.0.0.1 -Dhttp.proxyPort=${port} -Dhttp.nonProxyHosts=${hosts.join('|')}`;
 }
 
@@ -58,7 +58,7 @@ export function findEarlierProxy(
   const url = parseUrl(address.includes('://') ? address : `http://${address}`);
   if (url?.protocol !== 'http:' && url?.protocol !== 'https:') return undefined;
 
-  const name = hostname.replace(/^\[|\]$/g, '');
+  const name = withoutBrackets(hostname);
   const isExempt = isLoopback(hostname) || readNoProxy(env).some((entry) => coversHost(entry, name, port));
   return isExempt ? undefined : url;
 }

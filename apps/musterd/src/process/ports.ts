@@ -1,4 +1,5 @@
 import { connect, createServer } from 'node:net';
+import { withoutBrackets } from '@muster/base';
 import { sharedLookup } from '@muster/sdk/lookup';
 
 const ANSWER_TIMEOUT_MS = 1_000;
@@ -25,7 +26,7 @@ export function addressTowards(url: string): Promise<string | undefined> {
   const { hostname, port, protocol } = new URL(url);
   return new Promise((resolve) => {
     const socket = connect({
-      host: hostname.replace(/^\[(.*)\]$/, '$1'),
+      host: withoutBrackets(hostname),
       port: Number(port) || (protocol === 'https:' ? 443 : 80),
       lookup: sharedLookup,
     });

@@ -1,5 +1,6 @@
 /** `musterd proxy`: runs the proxy alone, as a sidecar or for a whole host. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { withBrackets } from '@muster/base';
 import { closeWebSockets, STREAMS_MS } from '@muster/calls';
 import { DEFAULT_FINISH_MS } from '@muster/calls/finish';
 import {
@@ -91,7 +92,7 @@ function parseAddress(text: string): Address | undefined {
 }
 
 function formatAddress(host: string, port: number): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  return `${withBrackets(host)}:${port}`;
 }
 
 const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);

@@ -1,6 +1,7 @@
 /** The supervisor's `Probe` for a real program. */
 import { networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
+import { withBrackets, withoutBrackets } from '@muster/base';
 import {
   type Instance,
   type InstancePut,
@@ -108,7 +109,7 @@ export class ProgramProbe implements Probe {
     if (!this.#ownUrl) return { scheme: spec.scheme, host: this.#host, port: launch.port };
 
     const { protocol, hostname, href } = this.#ownUrl;
-    const host = hostname.replace(/^\[|\]$/g, '');
+    const host = withoutBrackets(hostname);
     return { scheme: protocol.slice(0, -1), host, port: parseUrlPort(href) ?? launch.port };
   }
 
@@ -205,8 +206,7 @@ export class ProgramProbe implements Probe {
 }
 
 function formatUrl(scheme: string, address: string, port: number): string {
-  const host = address.includes(':') ? `[${address}]` : address;
-  return `${scheme}://${host}:${port}`;
+  return `${scheme}://${withBrackets(address)}:${port}`;
 }
 
 /** Returns the hosts at which the program may listen: on the routes to the members, and what a fixed location allows. */

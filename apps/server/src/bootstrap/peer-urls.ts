@@ -1,5 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { withBrackets } from '@muster/base';
 
 /** Replaces host names with addresses, except for localhost and names that do not resolve. */
 export async function resolved(urls: readonly string[]): Promise<string[]> {
@@ -7,8 +8,8 @@ export async function resolved(urls: readonly string[]): Promise<string[]> {
     const { hostname, port, protocol } = new URL(url);
     if (hostname === 'localhost' || /^[\d.]+$|^\[/.test(hostname)) return url;
     try {
-      const { address, family } = await lookup(hostname);
-      return `${protocol}//${family === 6 ? `[${address}]` : address}:${port === '' ? '80' : port}`;
+      const { address } = await lookup(hostname);
+      return `${protocol}//${withBrackets(address)}:${port === '' ? '80' : port}`;
     } catch {
       return url;
     }

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { orElse } from '@muster/base';
+import { orElse, withoutBrackets } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import { TlsIdentity } from '@muster/http-server';
 import type { Config } from '../config/config.ts';
@@ -37,7 +37,7 @@ async function open(
   const { selfSignedYears: years, policy } = tls;
   const hosts = urls
     .filter((url) => url.startsWith('https:'))
-    .map((url) => new URL(url).hostname.replace(/^\[(.*)\]$/, '$1'));
+    .map((url) => withoutBrackets(new URL(url).hostname));
   const made =
     years === undefined ? {} : await ensureCertificate(join(dataDir, 'fixtures', port), hosts, years);
   return new TlsIdentity({ name: `${port} port`, files: { ...tls.files, ...made }, policy, log });

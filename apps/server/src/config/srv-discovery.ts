@@ -1,5 +1,6 @@
 /** Implements `--discovery-srv`, which reads a new cluster's members from DNS. */
 import { lookup, resolveSrv } from 'node:dns/promises';
+import { withoutBrackets } from '@muster/base';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { Config } from './config.ts';
 
@@ -50,6 +51,6 @@ export async function discovered(config: Config, dns: Resolver = DNS): Promise<C
 /** Resolves a URL to scheme, address and port. A host that does not resolve is kept. */
 async function resolveLocation(url: string, dns: Resolver): Promise<string> {
   const { protocol, hostname, port } = new URL(url);
-  const address = await dns.address(hostname.replace(/^\[(.*)\]$/, '$1')).catch(() => hostname);
+  const address = await dns.address(withoutBrackets(hostname)).catch(() => hostname);
   return `${protocol}${address}:${port}`;
 }

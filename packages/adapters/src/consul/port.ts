@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { type BudgetShare, getScheduler, identifyClient } from '@muster/admission';
-import { drainedOrClosed, LogThrottle } from '@muster/base';
+import { drainedOrClosed, LogThrottle, withBrackets } from '@muster/base';
 import { isRefusal, KvError, LOCAL_CLUSTER, servicesPrefix } from '@muster/contract';
 import { ClientPort, type HttpHandler } from '@muster/http-server';
 import type { Credentials } from '@muster/registry';
@@ -153,7 +153,7 @@ class Handler {
       return question;
     }
     const { localAddress = '', localPort } = socket;
-    const address = `${localAddress.includes(':') ? `[${localAddress}]` : localAddress}:${localPort}`;
+    const address = `${withBrackets(localAddress)}:${localPort}`;
     const body = about(address, () => this.#listDatacenters(readScope(query, headers).ns));
     return void sendShort(res, 200, [...JSON_HEADERS], textBody(JSON.stringify(body)));
   }

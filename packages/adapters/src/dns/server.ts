@@ -2,7 +2,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, isIPv6, type Server } from 'node:net';
-import { waitAtMost } from '@muster/base';
+import { waitAtMost, withBrackets } from '@muster/base';
 import { bind, bindRefusal, tcpAddress } from '@muster/http-server';
 import type { Listener } from '../shared/context.ts';
 import { SendBatch } from '../shared/send-batch.ts';
@@ -57,7 +57,7 @@ export async function openDns(options: DnsOptions): Promise<Listener & Pick<Zone
   }
   const addresses = bound
     .map(({ tcp }) => tcp.address() as AddressInfo)
-    .map(({ address, port }) => `${isIPv6(address) ? `[${address}]` : address}:${port}`);
+    .map(({ address, port }) => `${withBrackets(address)}:${port}`);
   return { addresses, close, totals: zone.totals };
 }
 

@@ -1,5 +1,5 @@
 /** Instances as target groups of Prometheus' HTTP service discovery (`http_sd_configs`). */
-import { waitAtMost } from '@muster/base';
+import { waitAtMost, withBrackets } from '@muster/base';
 import { hostAndPort, type Instance, KvError, unless } from '@muster/contract';
 import type { Listing, Registry, ServiceQuery, Snapshot } from '@muster/registry';
 
@@ -96,5 +96,5 @@ function toTargetGroup(ns: string, instance: Instance) {
     const safe = name.replace(/\W/g, '_');
     if (safe === name || !Object.hasOwn(metadata, safe)) labels[`${PREFIX}metadata_${safe}`] ??= value;
   }
-  return { targets: [`${host.includes(':') ? `[${host}]` : host}:${port}`], labels };
+  return { targets: [`${withBrackets(host)}:${port}`], labels };
 }

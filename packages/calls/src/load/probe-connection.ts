@@ -3,6 +3,7 @@
  * the application's tracer.
  */
 import type { Socket } from 'node:net';
+import { withoutBrackets } from '@muster/base';
 import { buildConnector } from 'undici/index.js';
 import type { Connections } from '../attempt/connections.ts';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
@@ -28,7 +29,7 @@ const READ_BUFFER = Buffer.alloc(1024);
 
 export const openProbeConnection: OpenProbeConnection = (to, onAnswer) => {
   const { protocol, host, hostname, port } = new URL(to.origin);
-  const address = { protocol, host, hostname: hostname.replace(/^\[|\]$/g, ''), port };
+  const address = { protocol, host, hostname: withoutBrackets(hostname), port };
   const probe = Buffer.from(formatProbe(host));
   let socket: Socket | undefined;
   /** What has come of the answer. It is absent while none is due. */

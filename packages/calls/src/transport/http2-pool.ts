@@ -2,6 +2,8 @@
  * Sends requests to one instance over HTTP/2, with or without TLS. gRPC needs two things that undici's own HTTP/2 lacks: streaming in
  * both directions at once, and an error that tells when a server has refused a request unread.
  */
+
+import { withoutBrackets } from '@muster/base';
 import { type ClientConnection, connectHttp2, type Endpoint } from '@muster/http2';
 import { Agent, Dispatcher } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
@@ -32,7 +34,7 @@ export class Http2Pool extends Dispatcher {
     this.#url = origin;
     this.#origin = { scheme: isSecure ? 'https' : 'http', authority: host };
     this.#endpoint = {
-      host: hostname.replace(/^\[|\]$/g, ''),
+      host: withoutBrackets(hostname),
       port: Number(port || (isSecure ? 443 : 80)),
       tls: isSecure ? { ...tls } : undefined,
     };

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { lstatSync, unlinkSync } from 'node:fs';
 import { connect, type Server } from 'node:net';
-import { deferred } from '@muster/base';
+import { deferred, withBrackets, withoutBrackets } from '@muster/base';
 import { StartRefused } from '../process/start-refused.ts';
 
 /** A TCP address or the path of a Unix socket. */
@@ -15,7 +15,7 @@ export function bindAddress(url: string): BindAddress {
 
 export function tcpAddress(url: string): { readonly host: string; readonly port: number } {
   const match = /^[^:]*:\/\/(.*):(\d+)$/.exec(url);
-  const host = (match?.[1] ?? '').replace(/^\[(.*)\]$/, '$1');
+  const host = withoutBrackets(match?.[1] ?? '');
   return { host: host === 'localhost' ? '127.0.0.1' : host, port: Number(match?.[2]) };
 }
 
@@ -35,9 +35,7 @@ export function bindRefusal(error: unknown, address: BindAddress, network: 'tcp'
   if (reason === undefined) return error;
   if ('path' in address) return new StartRefused(`listen unix ${address.path}: bind: ${reason}`);
   const { host, port } = address;
-  return new StartRefused(
-    `listen ${network} ${host.includes(':') ? `[${host}]` : host}:${port}: bind: ${reason}`,
-  );
+  return new StartRefused(`listen ${network} ${withBrackets(host)}:${port}: bind: ${reason}`);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { connect, isIP } from 'node:net';
-import { groupBy, Prng, utf8TextOrUndefined } from '@muster/base';
+import { groupBy, Prng, utf8TextOrUndefined, withBrackets } from '@muster/base';
 import { hostAndPort, instanceOfKey, isLocal, isServing, KvError } from '@muster/contract';
 import { SCAN_LIMITS, scan } from '@muster/etcd';
 import { decodeInstance, Origins } from '@muster/registry';
@@ -148,7 +148,7 @@ function reportByService(
   );
   const problems = services.slice(0, SERVICES_MAX).map(([, all]) => {
     const { service, id, origin, host, port, error } = all[0] as (typeof all)[number];
-    const address = [host.includes(':') ? `[${host}]` : host, port].filter(Boolean).join(':');
+    const address = [withBrackets(host), port].filter(Boolean).join(':');
     const others =
       all.length > 1
         ? ` So have ${all.length - 1} more ${origin ? `from ${origin}` : 'of its instances'}.`

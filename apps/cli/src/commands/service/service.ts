@@ -1,3 +1,4 @@
+import { withBrackets } from '@muster/base';
 import { pickServing } from '@muster/calls/rules';
 import {
   checkValues,
@@ -168,7 +169,7 @@ export const servicePick: Run<Flags> = async (call) => {
 
 /** Returns the URL as registered, or else the address and the port. The registry shows those two as a URL with `http://`. */
 function formatLocation({ url, address = '', port }: Instance): string {
-  const hostAndPort = `${address.includes(':') ? `[${address}]` : address}:${port}`;
+  const hostAndPort = `${withBrackets(address)}:${port}`;
   return url === `http://${hostAndPort}` ? hostAndPort : (url ?? address);
 }
 

@@ -1,7 +1,7 @@
 /** `musterd init cluster`, `musterd cert` and `musterd cluster`: the life of a cluster on hosts with systemd. */
 import { existsSync } from 'node:fs';
-import { isIPv6 } from 'node:net';
 import { join, resolve } from 'node:path';
+import { withBrackets } from '@muster/base';
 import { bool, Failure, type FlagValues, int, string } from '@muster/cli/command-line';
 import { defineCommand } from '../../process/command.ts';
 import { parseHosts, UNKNOWN_KEYS } from './files.ts';
@@ -272,7 +272,7 @@ async function renew(folder: ClusterFolder, names: readonly string[], replacesKe
 
 function describeInstall(folder: ClusterFolder, hosts: readonly string[]): string {
   const lines = hosts.flatMap((host) => [
-    `  scp -r ${folder.findHost(host)} ${isIPv6(host) ? `[${host}]` : host}:`,
+    `  scp -r ${folder.findHost(host)} ${withBrackets(host)}:`,
     `  ssh ${host} sudo sh ${host}/install.sh`,
   ]);
   const hasProgram = hosts.every((host) => existsSync(join(folder.findHost(host), TARBALL)));

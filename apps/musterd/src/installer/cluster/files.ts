@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { closeSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isIP, isIPv6 } from 'node:net';
+import { withBrackets, withoutBrackets } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 
 export type Owner = { readonly uid: number; readonly gid: number };
@@ -21,10 +22,7 @@ const DNS_NAME = /^(?=.{1,253}$)([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*(?!\d+$)[a-z
 /** Parses addresses and DNS names, separated by commas, and returns them in their canonical form. Throws `Failure`. */
 export function parseHosts(text: string): string[] {
   const hosts = text.split(',').map((given) => {
-    const host = given
-      .trim()
-      .toLowerCase()
-      .replace(/^\[(.*)\]$/, '$1');
+    const host = withoutBrackets(given.trim().toLowerCase());
     const isHost = isIP(host) ? !/^(0\.0\.0\.0|[0:]+)$|%/.test(host) : DNS_NAME.test(host);
     if (isHost) return isIPv6(host) ? readHost(formatUrl(host, 2379)) : host;
     throw new Failure(`"${given}": expected a host's IP address or DNS name, without a scheme or a port`, 2);
@@ -34,10 +32,9 @@ export function parseHosts(text: string): string[] {
   return hosts;
 }
 
-export const formatUrl = (host: string, port: number): string =>
-  `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
+export const formatUrl = (host: string, port: number): string => `https://${withBrackets(host)}:${port}`;
 
-export const readHost = (url: string): string => new URL(url).hostname.replace(/^\[(.*)\]$/, '$1');
+export const readHost = (url: string): string => withoutBrackets(new URL(url).hostname);
 
 /** Returns the value of `--initial-cluster`. Each member is named after its host. */
 export const formatCluster = (hosts: readonly string[]): string =>

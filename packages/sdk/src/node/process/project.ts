@@ -4,7 +4,7 @@ import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { homedir, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
-import { orElse } from '@muster/base';
+import { orElse, withoutBrackets } from '@muster/base';
 
 /** The file that `musterd` writes for a project. Without a `pid`, it has stopped and will try to reuse these URLs. */
 export type Note = {
@@ -81,7 +81,7 @@ function isOwnUrl(url: string, folder: string): boolean {
 }
 
 function isThisMachine(hostname: string): boolean {
-  const host = hostname.replace(/^\[(.*)\]$/, '$1');
+  const host = withoutBrackets(hostname);
   if (host === 'localhost' || (isIPv4(host) && host.startsWith('127.')) || host === '::1') return true;
   return Object.values(networkInterfaces()).some((own) => own?.some(({ address }) => address === host));
 }

@@ -2,7 +2,7 @@
 
 import type { Server } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { deferred } from '@muster/base';
+import { deferred, withBrackets } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { abortable } from '../../core/abort.ts';
 import { MusterError } from '../../core/errors.ts';
@@ -132,7 +132,7 @@ export class AppServer {
 
   urlAt(host: string, port: number): string {
     const scheme = 'setSecureContext' in this.#server ? 'https' : 'http';
-    return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+    return `${scheme}://${withBrackets(host)}:${port}`;
   }
 }
 

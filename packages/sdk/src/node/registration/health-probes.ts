@@ -5,10 +5,10 @@
 import { once, setMaxListeners } from 'node:events';
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
-import { connect, isIP, isIPv6, type LookupFunction, type Socket } from 'node:net';
+import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
-import { orElse, readAtMost } from '@muster/base';
+import { orElse, readAtMost, withBrackets, withoutBrackets } from '@muster/base';
 import { type ClientConnection, connectHttp2, encodeHeaders, Http2Code } from '@muster/http2';
 
 export type ProbeTarget = {
@@ -225,7 +225,7 @@ async function probe(
   return { ...verdict, reason: `${what} at ${formatAuthority(target)}: ${verdict.reason}` };
 }
 
-const formatAuthority = ({ host, port }: ProbeTarget) => `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+const formatAuthority = ({ host, port }: ProbeTarget) => `${withBrackets(host)}:${port}`;
 
 function describeError(error: unknown): string {
   const { code, message, errors, cause, reason } = error as Record<string, unknown>;
@@ -311,7 +311,7 @@ async function requestHttp2(
     Object.entries({ ...given, ...own }).flat(),
   );
 
-  const name = host?.replace(PORT, '').replace(/^\[|\]$/g, '');
+  const name = host && withoutBrackets(host.replace(PORT, ''));
   const tls = target.tls && name && !isIP(name) ? { ...target.tls, servername: name } : target.tls;
   signal.throwIfAborted();
   // The probe's own timeout comes first.

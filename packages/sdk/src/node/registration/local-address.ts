@@ -5,7 +5,7 @@ import { ADDRCONFIG, type LookupAddress } from 'node:dns';
 import { once } from 'node:events';
 import { connect, isIPv4 } from 'node:net';
 import os from 'node:os';
-import { orElse } from '@muster/base';
+import { orElse, withoutBrackets } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
 import { sharedLookup } from '../transport/dns-lookup.ts';
@@ -15,7 +15,7 @@ export async function findAddressTowards(endpoint: string, isIpv4: boolean): Pro
   const { hostname, port, protocol } = new URL(endpoint);
   // These are the options of `net.connect`, whose lookup is thereby shared.
   const remotes = await new Promise<LookupAddress[]>((resolve, reject) =>
-    sharedLookup(hostname.replace(/^\[(.*)\]$/, '$1'), { hints: ADDRCONFIG, all: true }, (error, all) =>
+    sharedLookup(withoutBrackets(hostname), { hints: ADDRCONFIG, all: true }, (error, all) =>
       error ? reject(error) : resolve(all as LookupAddress[]),
     ),
   );

@@ -1,3 +1,4 @@
+import { withBrackets } from '@muster/base';
 import { qualifyName, toConfirmedName } from '@muster/calls';
 import { checkValues, INSTANCE_FIELDS, parseUrlPort } from '@muster/contract';
 import type { InternalClient } from '../../client.ts';
@@ -150,7 +151,7 @@ function toHealthOptions(
   readTls: () => Tls,
 ): Pick<CommonOptions, 'check' | 'health' | 'healthInterval'> {
   if (!check || permanent) return check ? { check: toRestCheck(check) } : {};
-  const given = url ?? `http://${address.includes(':') ? `[${address}]` : address}:${port ?? check.port}`;
+  const given = url ?? `http://${withBrackets(address)}:${port ?? check.port}`;
   const health = createHealthCheck(check, async () => own?.ownUrl() ?? given, {
     warn,
     readTls,

@@ -4,6 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { isDeepStrictEqual, types } from 'node:util';
 import { abortedWhen, Limiter } from '@muster/admission';
+import { withoutBrackets } from '@muster/base';
 import { KvError, WATCH_PROTOCOL } from '@muster/contract';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
 import {
@@ -197,7 +198,7 @@ function connectFirst(
 ): Socket {
   let socket: Socket | undefined;
   let isClosed = false;
-  const to = { host, hostname: hostname.replace(/^\[|\]$/g, ''), protocol, port };
+  const to = { host, hostname: withoutBrackets(hostname), protocol, port };
   const onConnected: buildConnector.Callback = (error, made) => {
     if (isClosed) return;
     if (error) return handlers.onClose(CLOSE_LOST, describe(error), toTransportError(error));

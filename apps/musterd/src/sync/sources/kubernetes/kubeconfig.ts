@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { abridged, orElse } from '@muster/base';
+import { abridged, orElse, withBrackets } from '@muster/base';
 import { parse } from 'yaml';
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -135,7 +135,7 @@ function describePod(env: NodeJS.ProcessEnv): [cluster: Section, user: Section] 
     throw new LoginError(
       'this pod has no token: set automountServiceAccountToken to true, or use --kubeconfig',
     );
-  const server = `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
+  const server = `https://${withBrackets(host)}:${port}`;
   return [
     { folder: SERVICE_ACCOUNT, server, 'certificate-authority': 'ca.crt' },
     { folder: SERVICE_ACCOUNT, tokenFile: 'token' },

@@ -1,5 +1,6 @@
 /** Joins Services, EndpointSlices and pods to instances. */
 import { isDeepStrictEqual } from 'node:util';
+import { withBrackets } from '@muster/base';
 import { isServiceName } from '@muster/contract';
 import type { Sink, SourceInstance } from '../source.ts';
 import {
@@ -174,7 +175,7 @@ export class Translator {
       const instance = {
         service: service.name,
         id,
-        url: `${scheme}://${address.includes(':') ? `[${address}]` : address}:${port}`,
+        url: `${scheme}://${withBrackets(address)}:${port}`,
         address,
         port,
         ...(version && { version }),

@@ -1,6 +1,7 @@
 import http, { type ClientRequest } from 'node:http';
 import https, { type RequestOptions } from 'node:https';
 import { isIP, type Socket } from 'node:net';
+import { withoutBrackets } from '@muster/base';
 import { type Connections, INSTANCE_CONNECT_TIMEOUT_MS, INSTANCE_IDLE_MS } from '@muster/calls';
 import { AGENT_IDLE_MS } from '../../../core/limits.ts';
 import type { Agent } from '../../process/private-names.ts';
@@ -31,7 +32,7 @@ export class InstanceAgent {
 
   constructor({ origin, tls }: Connections) {
     const { protocol, hostname, port } = new URL(origin);
-    const host = hostname.replace(/^\[|\]$/g, '');
+    const host = withoutBrackets(hostname);
     this.#isTls = protocol === 'https:';
     // Without a server name, Node would take the request's `Host`.
     this.#address = { host, port: port || (this.#isTls ? 443 : 80), servername: isIP(host) ? '' : host };
