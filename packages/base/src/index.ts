@@ -32,7 +32,7 @@ export { withDefaultHost } from './default-host.ts';
 export { type Deferred, deferred } from './deferred.ts';
 export { nearest } from './did-you-mean.ts';
 export { goDurationMs } from './go-duration.ts';
-export { withBrackets, withoutBrackets } from './hosts.ts';
+export { isLoopbackHost, withBrackets, withoutBrackets } from './hosts.ts';
 export { type Log, LogThrottle, throttleWarnings } from './log.ts';
 export { orElse } from './or-else.ts';
 export {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import { isInstanceHost, isInstanceUrl, isLoopback, isWildcard } from './instance-address.ts';
+import { isCleartext, isInstanceHost, isInstanceUrl, isLoopback, isWildcard } from './instance-address.ts';
 import { decodeStored } from './instance-document.ts';
 import { parseUrl } from './parse-url.ts';
 
@@ -86,6 +86,15 @@ test('wildcard and loopback addresses are recognised in any spelling', () => {
 test('the hostname of a URL is recognised with its brackets', () => {
   assert.ok(isLoopback(new URL('http://[::1]:2379').hostname));
   assert.ok(isWildcard(new URL('http://[::]:2379').hostname));
+});
+
+test('a password is exposed unless it has TLS or stays on this machine', () => {
+  const local = ['127.1', '[::1]', '[::ffff:127.0.0.1]', '0.0.0.0', '[::]', 'LOCALHOST', 'a.localhost'];
+  const remote = ['10.0.0.7', '[::2]', '127.0.0.1.example', 'localhost.example', 'localhost@a.example'];
+  const exposed = (scheme: string) =>
+    [...local, ...remote].filter((host) => isCleartext(`${scheme}://${host}:2379`));
+  assert.deepEqual(exposed('http'), remote);
+  assert.deepEqual(exposed('https'), []);
 });
 
 test('a plain host is recognised as wildcard or loopback without a URL parser', (t) => {

@@ -1,5 +1,5 @@
 /** Validates the addresses of instances, which clients will connect to and pass to other programs. */
-import { withBrackets, withoutBrackets } from '@muster/base';
+import { isLoopbackHost, withBrackets, withoutBrackets } from '@muster/base';
 import { parseUrl } from './parse-url.ts';
 
 /** Requires `scheme://`, so that `localhost:80` does not pass as a URL. */
@@ -13,6 +13,7 @@ const OPTION_OR_PATTERN = /^(?:-|[^:/]*[*?{[])/;
 /** Browsers and Node end the host at a backslash, and other parsers do not. */
 const BACKSLASH_BEFORE_PATH = /^(?:[^:/]*:\/+)?[^/?#]*\\/;
 const BRACKETED_IPV6 = /^\[[\da-f]*:[\da-f:.]+(?:%\w+)?\]/i;
+const WILDCARD_HOST = /^(0\.0\.0\.0|\[::(ffff:0:0)?\])$/;
 /** Nearly all hosts are plain IPv4 addresses or names. Parsing them as URLs would take a third of the time to read an instance. */
 const PLAIN_HOST = /* @__PURE__ */ matchPlainHost('', '');
 const PLAIN_URL = /* @__PURE__ */ matchPlainHost('https?://', '(?::([1-5]?\\d{1,4}))?/?');
@@ -89,21 +90,23 @@ export function hostAndPort(instance: {
 
 /** Whether a URL or a host has the wildcard address, which a server can listen on but which names no machine. */
 export function isWildcard(location: string): boolean {
-  return /^(0\.0\.0\.0|\[::(ffff:0:0)?\])$/.test(canonicalHost(location));
+  return WILDCARD_HOST.test(canonicalHost(location));
 }
 
-/** Whether a URL or a host means the machine of whoever uses it. Subdomains of `localhost` do too (RFC 6761). */
+/** Whether a URL or a host, in any spelling, means the machine of whoever uses it. */
 export function isLoopback(location: string): boolean {
-  return /^127\.[\d.]+$|^\[::(1|ffff:7f\w\w:\w+)\]$|(^|\.)localhost\.?$/.test(canonicalHost(location));
+  return isLoopbackHost(canonicalHost(location).replace(/\.$/, ''));
 }
 
 /** Whether a connection to a URL or a host stays on the machine of whoever opens it. */
 export const isLocal = (location: string): boolean =>
   /^unixs?:/i.test(location) || isLoopback(location) || isWildcard(location);
 
-/** Whether what is sent to a URL crosses the network without TLS. Pages load this, so it does without the larger `isLocal`. */
-export const isCleartext = (url: string): boolean =>
-  /^http:\/\/(?!(127\.[\d.]+|0\.0\.0\.0|\[::1?\]|(.+\.)?localhost)(:|$))/.test(new URL(url).origin);
+/** Whether what is sent to a URL crosses the network without TLS. Pages load this, so it does without `canonicalHost`. */
+export function isCleartext(url: string): boolean {
+  const { protocol, hostname } = new URL(url);
+  return protocol === 'http:' && !isLoopbackHost(hostname) && !WILDCARD_HOST.test(hostname);
+}
 
 /** Words the refusal to send a password or a token to `url`. `setting` is what would permit it. */
 export const describeCleartext = (url: string, setting = '--allow-cleartext-password'): string =>

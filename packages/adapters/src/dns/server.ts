@@ -2,7 +2,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, isIPv6, type Server } from 'node:net';
-import { waitAtMost, withBrackets } from '@muster/base';
+import { isLoopbackHost, waitAtMost, withBrackets } from '@muster/base';
 import { bind, bindRefusal, tcpAddress } from '@muster/http-server';
 import type { Listener } from '../shared/context.ts';
 import { SendBatch } from '../shared/send-batch.ts';
@@ -18,7 +18,6 @@ type DnsOptions = ZoneOptions &
 
 /** Datagrams to this machine are not fragmented, and nobody outside can have asked for them. */
 const LOOPBACK_BYTES = 8192;
-const LOOPBACK = /^(?:127\.|::1$|::ffff:127\.)/;
 /** The kernel holds a burst of queries here. */
 const RECEIVE_BYTES = 4 * 1024 * 1024;
 /** Responses are dropped while this many wait for the network. */
@@ -97,7 +96,7 @@ async function bindUdp({ host, port }: ReturnType<typeof tcpAddress>, zone: Zone
       address,
       port: from,
       transport: 'udp',
-      udpBytesMax: LOOPBACK.test(address) ? LOOPBACK_BYTES : EDNS_BYTES,
+      udpBytesMax: isLoopbackHost(address) ? LOOPBACK_BYTES : EDNS_BYTES,
       send: (response) =>
         batch.add(() => {
           if (isOpen && socket.getSendQueueCount() < UNSENT_MAX) socket.send(response, from, address);

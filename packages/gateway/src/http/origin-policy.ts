@@ -6,6 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import type { RefusalReason, Refusals } from '@muster/admission';
+import { isLoopbackHost } from '@muster/base';
 import { parseUrl } from '@muster/contract';
 import { firstValue, isEncrypted } from './node-bindings.ts';
 import { isPrivateName, mayBePlainPage } from './rebinding.ts';
@@ -185,7 +186,7 @@ export class OriginPolicy {
     const name = parseHostName(host.toLowerCase());
     if (this.#hosts.has(name)) return true;
     if (!this.#rules.loopbackOnly) return false;
-    if (isIP(name) !== 0 || isLoopback(name)) return true;
+    if (isIP(name) !== 0 || isLoopbackHost(name)) return true;
     return this.#members().some(({ hostname }) => parseHostName(hostname) === name);
   }
 
@@ -193,7 +194,7 @@ export class OriginPolicy {
     return (
       this.#origins.has(origin.origin) ||
       isOwnOrigin(origin, headers, socket) ||
-      (this.#rules.loopbackOnly && isLoopback(parseHostName(origin.hostname))) ||
+      (this.#rules.loopbackOnly && isLoopbackHost(parseHostName(origin.hostname))) ||
       this.#members().some((member) => member.origin === origin.origin)
     );
   }
@@ -215,7 +216,7 @@ function refuseHost(host: string | undefined, remedy: string): OriginRefusal {
 export function listensOnLoopback(urls: readonly string[]): boolean {
   return urls.every((url) => {
     if (url.startsWith('unix')) return true;
-    return isLoopback(parseHostName(parseUrl(url)?.hostname ?? ''));
+    return isLoopbackHost(parseHostName(parseUrl(url)?.hostname ?? ''));
   });
 }
 
@@ -260,7 +261,7 @@ function isBrowser(headers: IncomingHttpHeaders): boolean {
  * Unix sockets and other addresses are exempt, because a metrics port may be reached remotely under unlisted names.
  */
 function mayBePage(socket: Socket | undefined): boolean {
-  return isLoopback(parseHostName(socket?.localAddress ?? ''));
+  return isLoopbackHost(parseHostName(socket?.localAddress ?? ''));
 }
 
 /**
@@ -315,10 +316,4 @@ function parseHostName(host: string): string {
   // A bare IPv6 address has several colons.
   const name = colon < 0 || host.includes(':', colon + 1) ? host : host.slice(0, colon);
   return name.endsWith('.') ? name.slice(0, -1) : name;
-}
-
-/** Subdomains of `localhost` are loopback names too (RFC 6761). `name` must be in lower case. */
-function isLoopback(name: string): boolean {
-  if (isIP(name) !== 0) return /^(::ffff:)?127\.|^::1$|^::ffff:7f[\da-f]{2}:[\da-f]+$/.test(name);
-  return name === 'localhost' || name.endsWith('.localhost');
 }

@@ -1,10 +1,9 @@
 /** Finds the registry that `musterd` runs for the current project. */
 
 import { existsSync, lstatSync, readFileSync } from 'node:fs';
-import { isIPv4 } from 'node:net';
 import { homedir, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
-import { orElse, withoutBrackets } from '@muster/base';
+import { isLoopbackHost, orElse, withoutBrackets } from '@muster/base';
 
 /** The file that `musterd` writes for a project. Without a `pid`, it has stopped and will try to reuse these URLs. */
 export type Note = {
@@ -82,7 +81,8 @@ function isOwnUrl(url: string, folder: string): boolean {
 
 function isThisMachine(hostname: string): boolean {
   const host = withoutBrackets(hostname);
-  if (host === 'localhost' || (isIPv4(host) && host.startsWith('127.')) || host === '::1') return true;
+  // Some resolvers ask the network for a subdomain of `localhost`, so a file that names one is not trusted.
+  if (isLoopbackHost(host) && !host.endsWith('.localhost')) return true;
   return Object.values(networkInterfaces()).some((own) => own?.some(({ address }) => address === host));
 }
 
