@@ -31,6 +31,7 @@ export { crc32c } from './crc32c.ts';
 export { withDefaultHost } from './default-host.ts';
 export { type Deferred, deferred } from './deferred.ts';
 export { nearest } from './did-you-mean.ts';
+export { readDurationMs } from './duration.ts';
 export { goDurationMs } from './go-duration.ts';
 export { isLoopbackHost, withBrackets, withoutBrackets } from './hosts.ts';
 export { type Log, LogThrottle, throttleWarnings } from './log.ts';

@@ -1,11 +1,12 @@
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
-const PATTERN = /^([0-9]{1,12}(?:\.[0-9]{1,3})?)(ms|s|m|h)$/;
+import { readDurationMs } from '@muster/base';
+
+/** A duration in a request or a stored document has at most twelve digits and three decimals. */
+const TOO_MANY_DIGITS = /\d{13}|\.\d{4}/;
 
 /** Milliseconds of `500ms`, `30s`, `1.5m`, `1h`; `undefined` for anything else. Rounded up to a whole number. */
 export function parseDurationMs(text: string): number | undefined {
-  const match = PATTERN.exec(text);
-  if (!match) return undefined;
-  return Math.ceil(Number(match[1]) * (UNIT_MS[match[2] as string] as number));
+  const ms = readDurationMs(text);
+  return ms === undefined || TOO_MANY_DIGITS.test(text) ? undefined : Math.ceil(ms);
 }
 
 /** Parses a duration or a count of seconds into whole seconds, rounded up. Returns `undefined` if invalid. */

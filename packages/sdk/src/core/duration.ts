@@ -1,19 +1,17 @@
+import { readDurationMs } from '@muster/base';
 import { MusterError } from './errors.ts';
 
 /** A time with its unit, such as `'500ms'`, `'15s'`, `'2m'` or `'1h'`. Only 0 needs no unit. */
 export type Duration = `${number}${'ms' | 's' | 'm' | 'h'}` | 0;
-
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
 /**
  * Converts a duration to milliseconds. An invalid value throws `BAD_REQUEST` with the name of the option. So does a bare
  * number, which JavaScript reads as milliseconds and REST as seconds.
  */
 export function durationMs(value: Duration, option: string): number {
-  if (value === 0) return 0;
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(value);
-  if (match) return Number(match[1]) * (UNIT_MS[match[2] as string] as number);
-  const count = /^[\d.]+$/.test(value) ? value : 15;
+  const ms = value === 0 ? 0 : readDurationMs(value);
+  if (ms !== undefined) return ms;
+  const count = /^[\d.]+$/.test(value as string) ? value : 15;
   throw new MusterError(
     'BAD_REQUEST',
     `${option}: expected a time with its unit, such as '${count}ms' or '${count}s'; got ${value}`,
