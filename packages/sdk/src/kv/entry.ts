@@ -66,6 +66,13 @@ function toRawValue(wire: EntryResource): RawValue {
   return wire.valueBase64 === undefined ? (wire.value ?? '') : decodeBase64(wire.valueBase64);
 }
 
+/** Only keys are encoded. They are short, so a page need not load the contract's faster `toBase64`. */
+export function encodeBase64(bytes: Uint8Array): string {
+  let text = '';
+  for (const byte of bytes) text += String.fromCharCode(byte);
+  return btoa(text);
+}
+
 function decodeBase64(base64: string): Uint8Array {
   try {
     return fromBinaryString(atob(base64));

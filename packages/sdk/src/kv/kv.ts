@@ -1,11 +1,5 @@
 import { utf8Text } from '@muster/base';
-import {
-  type EntryResource,
-  type KeyPage,
-  type PutResource,
-  type TxnResultResource,
-  toBase64,
-} from '@muster/contract';
+import type { EntryResource, KeyPage, PutResource, TxnResultResource } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { MusterError, toMusterError } from '../core/errors.ts';
 import { checkOptions, omitUndefined } from '../core/options.ts';
@@ -20,7 +14,7 @@ import {
 } from '../transport/rest-client.ts';
 import type { RetryPolicy } from '../transport/retry.ts';
 import { type Codec, chooseCodec, type RawValue, rawCodec } from './codec.ts';
-import { type Entry, type Key, toEntry } from './entry.ts';
+import { type Entry, encodeBase64, type Key, toEntry } from './entry.ts';
 import { roundedReads } from './rounded-reads.ts';
 
 export type GetOptions<T> = CallOptions & {
@@ -472,7 +466,7 @@ function readQuery<T>(query: URLSearchParams, { at, consistency }: GetOptions<T>
 }
 
 function keyQuery(key: Key): URLSearchParams {
-  return toQuery(ArrayBuffer.isView(key) ? { keyB64: toBase64(key) } : { key });
+  return toQuery(ArrayBuffer.isView(key) ? { keyB64: encodeBase64(key) } : { key });
 }
 
 function selectionQuery(selection: Selection): URLSearchParams {
