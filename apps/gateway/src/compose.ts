@@ -9,16 +9,9 @@ import { failStart } from '@muster/daemon/lifecycle';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import { MUSTER_COMMIT, MUSTER_VERSION } from '@muster/daemon/version';
-import {
-  actAs,
-  Identities,
-  Metrics,
-  withIdentities,
-  withScopedRecipes,
-  withScopedTokens,
-} from '@muster/gateway';
+import { actAs, Identities, Metrics, withScopedRecipes } from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/http-server';
-import { type CallOptions, createConcurrency } from '@muster/kv';
+import { type CallOptions, type ConcurrencyApi, createConcurrency, type EtcdApi } from '@muster/kv';
 import { EtcdAccounts } from './etcd-accounts.ts';
 import { EtcdIssuers } from './etcd-issuers.ts';
 import { type FlagValues, wantsTls } from './flags.ts';
@@ -48,7 +41,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const { clock, metrics, budget } = runtime;
   const upstream = new Upstream(values, clock, log);
   await upstream.poll();
-  const { api, ownApi, concurrency, issuers, accounts, identities } = createApis(upstream, runtime);
+  const { store, ownApi, issuers, accounts, identities } = createApis(upstream, runtime);
   const tls = loadIdentity(values, log);
   accounts.onRevoked = (keys) => tls?.revokeKeys(keys);
   accounts.onRefused = () => requireRevokedKeys(values, accounts);
@@ -57,12 +50,14 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const frontend = await openFrontend(runtime, {
     role: 'gateway',
     tlsPorts: { client: tls },
-    api,
+    store,
+    serverCalls: { authenticate: issuers.authenticate },
+    issuers,
     ownApi,
     entry: peerPort.entry,
     identities,
     identify: (call) => issuers.findName(call),
-    concurrency,
+    createConcurrency: (api) => createLocks(api, upstream, identities, runtime),
     limits,
     dashboardDir: fileURLToPath(new URL('../../dashboard/dist/', import.meta.url)),
     version: () => ({ ...upstream.version, muster: MUSTER_VERSION, commit: MUSTER_COMMIT }),
@@ -135,26 +130,20 @@ function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
   const issuers = new EtcdIssuers(own, clients, user, policy.tokenSecret, clock);
   const accounts = new EtcdAccounts(issuers, clock, () => upstream.isMuster);
   const identities = new Identities(accounts, { clock, log, tokenFiles: policy.tokenFiles });
-  const scoped = withScopedTokens(
-    { ...clients, authenticate: issuers.authenticate },
-    issuers,
-    identities,
-    clock,
-  );
-  const api = withIdentities(scoped, identities, clock, own);
+  return { store: clients, ownApi: own, issuers, accounts, identities };
+}
+
+/** Returns the cluster's locks and elections, and those built on `api` for the logins that the cluster does not know. */
+function createLocks(
+  api: EtcdApi,
+  { remote }: Upstream,
+  identities: Identities,
+  { clock }: Runtime,
+): ConcurrencyApi {
   const recipes = createConcurrency(api, clock);
   // Observing through ranges and watches lets the gateway charge and pace it like those.
   const observe: typeof recipes.observe = (request, options) => recipes.observe(request, options);
-  return {
-    api,
-    ownApi: own,
-    issuers,
-    accounts,
-    identities,
-    concurrency: withScopedRecipes({ ...remote.concurrency, observe }, recipes, (token) =>
-      identities.covers(token),
-    ),
-  };
+  return withScopedRecipes({ ...remote.concurrency, observe }, recipes, (token) => identities.covers(token));
 }
 
 /** Calling in a certificate's name takes root, which the gateway has only if it was given a user for its own work. */

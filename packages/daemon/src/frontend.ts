@@ -19,19 +19,12 @@ import {
   type TlsIdentity,
 } from '@muster/http-server';
 import { nodeClock } from '@muster/http-server/clock';
-import {
-  type AuditOptions,
-  type GatewayEntry,
-  Gateways,
-  Registry,
-  type RegistryOptions,
-  withAudit,
-  withLoginIds,
-} from '@muster/registry';
+import { type AuditOptions, Gateways, Registry, type RegistryOptions } from '@muster/registry';
 import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.ts';
 import { formatExpiries, type TlsPorts } from './certificate-metrics.ts';
 import type { ClientPolicy } from './flags.ts';
 import { createGatewayClient, PUBLIC_KEY } from './gateway-port.ts';
+import { listLayers, type ServerParts, stackLayers } from './layers.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
 import { SecurePrng } from './secure-prng.ts';
@@ -58,50 +51,52 @@ export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metric
 
 type FrontendOptions = Omit<
   GatewayOptions & V1Deps & RegistryOptions,
-  keyof Runtime | 'originPolicy' | 'rate' | 'registry' | 'v1' | 'staticFiles'
-> & {
-  /** Names the server in the response of a failing `/readyz`. */
-  readonly role: 'member' | 'gateway';
-  /** Returns the members' client URLs, whose web pages may call this server. */
-  readonly memberUrls: () => readonly string[];
-  /** Returns whether clients without credentials are refused now. Default: they are not. */
-  readonly requiresLogin?: () => boolean;
-  /** The directory of the built web pages. */
-  readonly dashboardDir: string;
-  /** The port of a proxy on this machine, for the console's links. */
-  readonly proxyPort?: number;
-  readonly tlsPorts?: TlsPorts;
-  readonly identify: AuditOptions['identify'];
-  /** A member has `isLeader` and `queryPeers`, and a stand-alone gateway has `entry` and `ownApi`. */
-  readonly isLeader?: () => boolean;
-  readonly entry?: GatewayEntry;
-};
+  keyof Runtime | 'api' | 'concurrency' | 'originPolicy' | 'rate' | 'registry' | 'v1' | 'staticFiles'
+> &
+  ServerParts & {
+    /** Builds the locks and elections on an API that accepts every kind of login. */
+    readonly createConcurrency: (api: ServerParts['store']) => GatewayOptions['concurrency'];
+    /** Returns the members' client URLs, whose web pages may call this server. */
+    readonly memberUrls: () => readonly string[];
+    /** Returns whether clients without credentials are refused now. Default: they are not. */
+    readonly requiresLogin?: () => boolean;
+    /** The directory of the built web pages. */
+    readonly dashboardDir: string;
+    /** The port of a proxy on this machine, for the console's links. */
+    readonly proxyPort?: number;
+    readonly tlsPorts?: TlsPorts;
+    readonly identify: AuditOptions['identify'];
+    /** A member has `isLeader` and `queryPeers`, and a stand-alone gateway has `entry` and `ownApi`. */
+    readonly isLeader?: () => boolean;
+  };
 
-/** Builds the registry, with the layers that it puts around the store. `api` is what all other protocols are to use. */
+/** Builds the layers around the store, and the registry on them. */
 function openRegistry(runtime: Runtime, options: FrontendOptions) {
-  const { queryPeers: askMembers, entry, isLeader } = options;
-  const compact: typeof options.api.compact = (...args) =>
-    registry.events.guardCompaction(() => audited.compact(...args));
+  const { role, store, ownApi, identities, queryPeers: askMembers, isLeader } = options;
   const findUser = findCurrentUser.bind(undefined, options);
-  const registrants = options.identities && createRegistrants(options.role, options.identities, findUser);
-  const noteLogin: Registry['revocations']['noteLogin'] = (...args) =>
-    registry.revocations.noteLogin(...args);
-  const marked = registrants ? withLoginIds({ api: options.api, registrants, noteLogin }) : options.api;
   const identify: AuditOptions['identify'] = async (call) => (await findUser(call)).name;
-  const audited = withAudit(marked, { ...runtime, identify });
-  const api: typeof audited = Object.create(audited, { compact: { value: compact } });
+  const registrants = createRegistrants(role, identities, findUser);
   const gateways = new Gateways(
-    { ...runtime, api: options.ownApi ?? api },
+    { ...runtime, api: ownApi ?? store },
     { send: createGatewayClient(), expectCallers: () => registry.observers.expectCallers() },
   );
-  const { accounts } = options.identities ?? {};
+
+  const parts = { ...runtime, ...options, identify, registrants, gateways, getRegistry: () => registry };
+  const enterAt = stackLayers(store, listLayers(parts));
+  const apis = {
+    grpc: enterAt['observed watches'],
+    registry: enterAt['gateway entry'],
+    http: enterAt['compaction guard'],
+    locks: enterAt.identities,
+  };
+
   const registry: Registry = new Registry({
     ...runtime,
     ...runtime.policy.history,
     ...options,
-    users: accounts && { api, accounts, identify: findUser },
+    users: { api: apis.http, accounts: identities.accounts, identify: findUser },
     registrants,
-    api: entry ? gateways.serve(entry, api) : api,
+    api: apis.registry,
     allowsLanes: runtime.policy.allowsLanes,
     isMember: isLeader !== undefined,
     publicKey: PUBLIC_KEY,
@@ -111,21 +106,22 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
       return members ? [...members, ...(others ?? [])] : others;
     },
   });
+
   registry.events.record(isLeader ?? (() => gateways.isElected));
   const left = new AbortController();
   registry.rollouts.drive(isLeader ?? gateways.claim, left.signal);
   registry.routing.follow(left.signal);
-  if (registrants) registry.revocations.run(registrants, isLeader ?? gateways.claim, left.signal);
+  registry.revocations.run(registrants, isLeader ?? gateways.claim, left.signal);
   const help = "Callers' reports on their traffic, by what became of them.";
   runtime.metrics.addCounter('muster_traffic_reports_total', help, ['result'], () =>
     Object.entries(registry.traffic.reports).map(([result, total]) => [{ result }, total]),
   );
   const leave = () => {
     left.abort();
-    options.identities?.close();
+    identities.close();
     return Promise.all([registry.events.close(), gateways.close()]);
   };
-  return { api, registry, gateways, leave };
+  return { apis, registry, gateways, leave };
 }
 
 /**
@@ -138,8 +134,9 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const staticFiles = await openStaticFiles(options.dashboardDir, options.proxyPort);
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls, requiresLogin }, refusals);
   const rate = await openRatePolicy({ ...runtime, ...options, ...policy.rate });
-  const { api, registry, gateways, leave } = openRegistry(runtime, options);
-  const shared = { ...runtime, ...options, api, registry, rate };
+  const { apis, registry, gateways, leave } = openRegistry(runtime, options);
+  const concurrency = options.createConcurrency(apis.locks);
+  const shared = { ...runtime, ...options, api: apis.http, concurrency, registry, rate };
   const v1 = createV1(shared);
   const formatMore = formatExpiries.bind(undefined, options.tlsPorts ?? {}, registry);
   const gateway = createGateway({ ...shared, formatMore, originPolicy, v1, staticFiles });
@@ -152,5 +149,17 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const connectionLimiter = new ConnectionLimiter(connections, refusals);
   const serveAdapters = (values: AdapterValues, tls: TlsIdentity | undefined, grpc?: GrpcSettings) =>
     openAdapters(values, { ...shared, connectionLimiter, gateway, v1, tls, grpc });
-  return { registry, gateways, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters, leave };
+  return {
+    grpcApi: apis.grpc,
+    concurrency,
+    registry,
+    gateways,
+    gateway,
+    v1,
+    http,
+    connectionLimiter,
+    failReadiness,
+    serveAdapters,
+    leave,
+  };
 }

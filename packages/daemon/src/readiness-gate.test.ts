@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { it } from 'node:test';
-import { gatewayLimits, Metrics } from '@muster/gateway';
+import { type Accounts, gatewayLimits, Identities, type Issuers, Metrics } from '@muster/gateway';
 import { ClientPort } from '@muster/http-server';
 import { HISTORY_LIMITS } from '@muster/registry';
 import { createConcurrency } from '../../kv/src/index.ts';
@@ -26,12 +26,16 @@ it('a stopping server fails readiness over both HTTP versions, and serves everyt
   // The frontend's layers inherit from the API, through which the private fields of a class cannot be reached.
   const api = new Proxy(new StoreApi(runtime.clock), { get: (of, name) => Reflect.get(of, name)?.bind(of) });
   const limits = gatewayLimits();
-  const { gateway, http, connectionLimiter, failReadiness } = await openFrontend(runtime, {
+  const { gateway, http, connectionLimiter, failReadiness, leave } = await openFrontend(runtime, {
     role: 'member',
     identify: async () => undefined,
-    api,
+    store: api,
+    serverCalls: {},
+    // No request here has credentials.
+    issuers: {} as Issuers,
+    identities: new Identities({ access: 'off' } as Accounts, { ...runtime, tokenFiles: POLICY.tokenFiles }),
     limits,
-    concurrency: createConcurrency(api),
+    createConcurrency,
     memberUrls: () => [],
     dashboardDir: '/nonexistent',
     version: () => ({ server: '3.7.4', cluster: '3.7.0', storage: '3.7.0' }),
@@ -58,5 +62,6 @@ it('a stopping server fails readiness over both HTTP versions, and serves everyt
     session.destroy();
     port.destroy();
     gateway.close();
+    await leave();
   }
 });

@@ -42,7 +42,7 @@ export type GatewayOptions = OpsOptions & {
   readonly budget?: MemoryBudget;
   /** Decides which origins and host names are accepted. Default: the server's own pages, under any host name. */
   readonly originPolicy?: OriginPolicy;
-  /** Lets a certificate log in. `api` must have the layer `withIdentities`. */
+  /** Lets a certificate log in. `api` must have the layer `acceptIdentities`. */
   readonly identities?: Identities;
   /** The rate limit per client. Default: none. */
   readonly rate?: RatePolicy | undefined;

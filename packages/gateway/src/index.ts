@@ -5,7 +5,7 @@ export type { FastPathResponder, RequestHead, Responder } from './http/exchange.
 export { listensOnLoopback, normalOrigin, OriginPolicy } from './http/origin-policy.ts';
 export type { Accounts } from './identity/accounts.ts';
 export { Identities } from './identity/identities.ts';
-export { actAs, withIdentities } from './identity/identity-api.ts';
+export { acceptIdentities, actAs } from './identity/identity-api.ts';
 export type { KeyOptions } from './identity/issuer-keys.ts';
 export { createRegistrants } from './identity/registrants.ts';
 export { defaultClientBytes } from './limits/default-memory-budget.ts';
@@ -17,6 +17,7 @@ export type { StaticFile } from './ops/static-file.ts';
 export { openRatePolicy } from './rate/rate-policy.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
 export type { FoundIssuer, Issuer, Issuers } from './tokens/issuers.ts';
-export { withScopedRecipes, withScopedTokens } from './tokens/scoped-api.ts';
+export { reviewWatches } from './tokens/reviewed-watches.ts';
+export { createScopedTokens, withScopedRecipes } from './tokens/scoped-api.ts';
 export { createV1, type V1, type V1Deps } from './v1/index.ts';
 export { findCurrentUser } from './v1/routes/auth.ts';

@@ -1,10 +1,11 @@
 export type { KnownService } from './cache/cached-service.ts';
 export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';
 export { GATEWAYS_SPAN, type GatewayEntry, Gateways } from './callers/gateways.ts';
+export { observeWatches } from './callers/grpc-observers.ts';
 export type { SocketClient } from './callers/socket-client.ts';
 export type { Listing } from './catalog/listing.ts';
 export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
-export { type AuditOptions, withAudit } from './events/audit.ts';
+export { type AuditOptions, auditWrites } from './events/audit.ts';
 export { EVENTS_SPAN } from './events/event-log.ts';
 export {
   HISTORY_LIMITS,
@@ -14,7 +15,7 @@ export {
   type RegistryLimits,
   type RegistryOptions,
 } from './registry.ts';
-export { withLoginIds } from './revocation/login-ids.ts';
+export { writeLoginIds } from './revocation/login-ids.ts';
 export type { Registrants } from './revocation/revocations.ts';
 export { toRulesKey } from './routing/keys.ts';
 export { Origins } from './routing/origins.ts';

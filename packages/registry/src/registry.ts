@@ -15,7 +15,6 @@ import type { CallOptions, EtcdApi, WatchHandle, WatchSink } from '@muster/kv';
 import { ServiceCache } from './cache/service-cache.ts';
 import { Callers, type ObserversQuery, type ServerOptions } from './callers/callers.ts';
 import type { CallsQuestion } from './callers/calls.ts';
-import { withObservedWatches } from './callers/grpc-observers.ts';
 import type { Users } from './callers/logins.ts';
 import { Observers } from './callers/observers.ts';
 import { SocketClient } from './callers/socket-client.ts';
@@ -350,11 +349,6 @@ export class Registry {
   /** Returns an object that enters the subscriptions of one socket among the `observers`. `address` is the client's address. */
   trackSocket(address: string): SocketClient {
     return new SocketClient(this.observers, this.traffic, address);
-  }
-
-  /** Returns the API for a gRPC server. Drains report its watches of services as callers that they cannot know. */
-  trackWatches(): EtcdApi {
-    return withObservedWatches(this.context.api, this.observers);
   }
 
   /**

@@ -2,7 +2,7 @@ import type { Prng } from '@muster/base';
 import type { EtcdApi } from '@muster/kv';
 import type { LocalApi } from '../../member/src/index.ts';
 import type { SimMember } from '../../member/test/sim-cluster.ts';
-import { Registry, type RegistryOptions, withAudit } from '../src/index.ts';
+import { auditWrites, Registry, type RegistryOptions } from '../src/index.ts';
 
 export type RecordingServer = ReturnType<typeof startRecording>;
 
@@ -13,11 +13,12 @@ export function startRecording(m: SimMember, prng: Prng, options: Partial<Regist
   const lines: object[] = [];
   const note = (fields: object, message: string) => void lines.push({ ...fields, message });
   const log = { debug() {}, info: note, warn: note };
-  const api: EtcdApi = withAudit(store, {
+  const writes = auditWrites(store, {
     clock,
     log,
     identify: (call) => store.asUser(call, (name) => name),
   });
+  const api: EtcdApi = Object.setPrototypeOf(writes, store);
   const registry = new Registry({ api, clock, prng, log, ...options });
   registry.events.record(() => member?.isLeader ?? false);
   return { api, registry, lines };

@@ -2,9 +2,9 @@ import { KvError } from '@muster/contract';
 import type { GrpcSettings } from '@muster/daemon/adapters';
 import { openFrontend } from '@muster/daemon/frontend';
 import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
-import { Identities, withIdentities, withScopedTokens } from '@muster/gateway';
+import { Identities } from '@muster/gateway';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
-import type { LocalApi, Member } from '@muster/member';
+import type { Member } from '@muster/member';
 import { createMemberAccounts, openKeyStore } from '../auth/member-accounts.ts';
 import { memberIssuers } from '../auth/member-issuers.ts';
 import { followRevokedKeys } from '../auth/revoked-keys.ts';
@@ -15,7 +15,7 @@ import { COUNTS } from './count-limits.ts';
 import type { MemberData } from './data.ts';
 import type { OpenMember } from './member.ts';
 import { ownMetrics } from './member-metrics.ts';
-import { queryPeers, withAskMembers } from './other-gateways.ts';
+import { createAskMembers, queryPeers } from './other-gateways.ts';
 import type { Startup } from './startup.ts';
 
 export type Clients = Readonly<Awaited<ReturnType<typeof serveClients>>>;
@@ -27,24 +27,24 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
   const { clock, budget, metrics, log } = runtime;
   const tls = ports.client;
   void followRevokedKeys(member, local, [tls ?? [], ports.peer ?? []].flat(), config.dataDir);
-  const store = withAskMembers(local, member, (question) => frontend.registry.answerMember(question));
-  const { api, identities } = withLogins(startup, opened, store);
-  // HTTP and gRPC share this, because a client may retry a lock over the other protocol.
-  const concurrency = createConcurrency(api, clock);
+  const identities = openIdentities(startup, opened);
+  const askMembers = createAskMembers(local, member, (question) => frontend.registry.answerMember(question));
   const epoch = () => member.machine.epoch;
   const frontend = await openFrontend(runtime, {
     role: 'member',
     tlsPorts: ports,
-    api,
-    concurrency,
+    store: local,
+    serverCalls: { askMembers },
+    issuers: memberIssuers(member, local, config.tokenSecret),
+    createConcurrency: (api) => createConcurrency(api, clock),
     limits: config.gateway,
     etcdJson: config.etcdJson,
-    authEnabled: () => api.authEnabled,
-    requiresLogin: () => api.authEnabled,
-    isEnablingAuth: () => api.isEnablingAuth,
+    authEnabled: () => local.authEnabled,
+    requiresLogin: () => local.authEnabled,
+    isEnablingAuth: () => local.isEnablingAuth,
     epoch,
     identities,
-    findUser: (token) => api.findUser(token) ?? identities.recall(token)?.user,
+    findUser: (token) => local.findUser(token) ?? identities.recall(token)?.user,
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
     memberHealth: (id) => id === member.id || member.isConnected(id),
     queryPeers: queryPeers(member),
@@ -64,7 +64,7 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
     health: () => {
       // etcd's learners refuse this call too.
       if (member.isLearner) throw new KvError('LEARNER_UNSUPPORTED');
-      return isReady && !api.isEnablingAuth ? 'serving' : 'notServing';
+      return isReady && !local.isEnablingAuth ? 'serving' : 'notServing';
     },
     refuse: (headers, socket) => gateway.checks.refuseCall(headers, socket),
     admit: (caller, path) => gateway.checks.admitCall(caller, path, config.isTrustedGateway),
@@ -75,8 +75,9 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
       ...config.grpc,
     },
   };
-  const tracked = registry.trackWatches();
-  const grpc = new GrpcServer({ ...settings, api: tracked, concurrency, clock, budget, log, epoch });
+  // HTTP and gRPC share the locks, because a client may retry one over the other protocol.
+  const { grpcApi: api, concurrency } = frontend;
+  const grpc = new GrpcServer({ ...settings, api, concurrency, clock, budget, log, epoch });
   const port = await openClientPorts({ config, http, grpc, tls, connectionLimiter, budget });
   undo.push(() => port.close(0));
   const adapters = await frontend.serveAdapters(config.adapters, tls, settings);
@@ -88,14 +89,12 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
   return { registry, gateway, v1, port, adapters, failReadiness, leave: frontend.leave };
 }
 
-/** Puts the layers around `store` that take scoped tokens, certificates and OIDC tokens. */
-function withLogins({ config, runtime, undo }: Startup, { member, api: local }: OpenMember, store: LocalApi) {
+function openIdentities({ config, runtime, undo }: Startup, { member, api: local }: OpenMember): Identities {
   const { clock, log } = runtime;
   const options = { clock, log, tokenFiles: config.tokenFiles, keyStore: openKeyStore(config.dataDir, log) };
   const identities = new Identities(createMemberAccounts(member, local), options);
   undo.push(async () => identities.close());
-  const scoped = withScopedTokens(store, memberIssuers(member, local, config.tokenSecret), identities, clock);
-  return { api: withIdentities(scoped, identities, clock), identities };
+  return identities;
 }
 
 /** Sends clients elsewhere, transfers leadership, and finishes running requests. */

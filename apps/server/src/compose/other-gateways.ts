@@ -21,13 +21,13 @@ export function queryPeers(member: Member): QueryPeers {
   };
 }
 
-/** Adds `askMembers` for stand-alone gateways. `answer` gives this member's own part. */
-export function withAskMembers<Api extends EtcdApi>(
-  api: Api,
+/** Returns `askMembers` for stand-alone gateways. `answer` gives this member's own part. */
+export function createAskMembers(
+  api: EtcdApi,
   member: Member,
   answer: (question: Uint8Array) => Promise<Uint8Array | undefined>,
-): Api {
-  const askMembers: EtcdApi['askMembers'] = async ({ question }, call) => {
+): EtcdApi['askMembers'] {
+  return async ({ question }, call) => {
     const { header } = await api.range({ ...GATEWAYS_SPAN, countOnly: true, serializable: true }, call);
     if (question.length > QUESTION_BYTES_MAX) throw new KvError('REQUEST_TOO_LARGE');
     const own = await answer(question).catch(() => Promise.reject(new KvError('BAD_REQUEST')));
@@ -38,7 +38,6 @@ export function withAskMembers<Api extends EtcdApi>(
     ];
     return { header, answers: answers.map(({ server, answer = new Uint8Array() }) => ({ server, answer })) };
   };
-  return Object.create(api, { askMembers: { value: askMembers } });
 }
 
 function ask(member: Member, id: bigint, question: Uint8Array): Promise<Uint8Array | undefined> {

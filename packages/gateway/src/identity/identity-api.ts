@@ -23,15 +23,15 @@ type Acting = { readonly identity: Identity | undefined; readonly call: CallOpti
 const PROBE_TIMEOUT_MS = 5000;
 
 /**
- * Returns `api` with calls that accept what `identities` covers. Other credentials pass through untouched. Calls that impersonate a
+ * Returns the calls that accept what `identities` covers. Other credentials pass through untouched. Calls that impersonate a
  * user go to `ownApi`, which has a stand-alone gateway's own login.
  */
-export function withIdentities<Api extends EtcdApi>(
-  api: Api,
+export function acceptIdentities(
+  api: EtcdApi,
   identities: Identities,
   clock: Clock,
   ownApi: EtcdApi = api,
-): Api {
+): Partial<EtcdApi> {
   const layer: Layer = { chooseApi: (call) => (call.impersonate ? ownApi : api), identities, clock };
   const covers = (token: string | undefined) => identities.covers(token);
   const calls = interceptCalls(layer.chooseApi, covers, (name, request, options, call) =>
@@ -54,7 +54,7 @@ export function withIdentities<Api extends EtcdApi>(
     const login = [...(request.login ?? []), ...ids];
     return (calls.createToken as EtcdApi['createToken'])({ ...request, notAfterSeconds, login }, options);
   };
-  return Object.create(api, Object.getOwnPropertyDescriptors({ ...calls, ...streams, createToken }));
+  return { ...calls, ...streams, createToken };
 }
 
 /** Returns the options with which the store is called for a covered token, as its `nth` user. It waits only if it must, to keep calls in order. */

@@ -1,6 +1,6 @@
 /** etcd checks a watch only when it creates it. A gateway in front of etcd checks it again whenever users or roles have changed. */
 import { type Clock, onAbort, sleep } from '@muster/base';
-import { isRefusal } from '@muster/contract';
+import { isRefusal, isScopedToken } from '@muster/contract';
 import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
 import { toCanceled, wrapHandle } from './scoped-watches.ts';
 
@@ -20,11 +20,24 @@ type OpenWatch = {
   end(refusal: unknown): void;
 };
 
+/** Returns a `watch` that is reviewed. `own` calls with the gateway's own login. The watches of scoped tokens have their own checks. */
+export function reviewWatches(
+  api: Store,
+  own: Pick<EtcdApi, 'authStatus'>,
+  clock: Clock,
+): Pick<EtcdApi, 'watch'> {
+  const reviewed = new ReviewedWatches(api, own, clock);
+  return {
+    watch: (request, sink, options) =>
+      (isScopedToken(options?.token) ? api : reviewed).watch(request, sink, options),
+  };
+}
+
 /**
- * Ends the watches whose tokens etcd refuses after such a change, as it does after a new password. etcd does not tell that from
+ * Ends the watches whose tokens etcd refuses after a change of users or roles, as it does after a new password. etcd does not tell that from
  * expiry, so tokens are tried at no other time.
  */
-export class ReviewedWatches {
+class ReviewedWatches {
   readonly #api: Store;
   readonly #own: Pick<EtcdApi, 'authStatus'>;
   readonly #clock: Clock;
@@ -33,7 +46,6 @@ export class ReviewedWatches {
   #revision: number | undefined;
   #isReviewing = false;
 
-  /** `own` calls with the gateway's own login. */
   constructor(api: Store, own: Pick<EtcdApi, 'authStatus'>, clock: Clock) {
     this.#api = api;
     this.#own = own;

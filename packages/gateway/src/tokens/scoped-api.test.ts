@@ -5,7 +5,7 @@ import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { ALL_PERMISSIONS, type CallOptions, type EtcdApi, type WatchResponse } from '@muster/kv';
 import type { FoundIssuer, Logins } from './issuers.ts';
-import { withScopedTokens } from './scoped-api.ts';
+import { createScopedTokens } from './scoped-api.ts';
 
 import { signToken } from './token-format.ts';
 
@@ -23,8 +23,7 @@ function laggingMember() {
       catchUp().then(() => state.reads.push(options) && { header }),
     watch: () => ({ cancel() {} }),
   } as unknown as EtcdApi;
-  const api = withScopedTokens(
-    store,
+  const { issue, check } = createScopedTokens(
     {
       kind: 'member',
       reader: store,
@@ -38,6 +37,7 @@ function laggingMember() {
     {} as Logins,
     clock,
   );
+  const api = check({ ...store, ...issue(store) }) as EtcdApi;
   const mint = async (ttlSeconds = 60) => (await api.createToken({ prefixes: ['flags/'], ttlSeconds })).token;
   return { api, clock, state, mint };
 }

@@ -6,7 +6,6 @@ import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnReque
 import { badRequest } from '../http/problem-details.ts';
 import type { Issuers, Logins } from './issuers.ts';
 import { described, explained, explainMissingSecret, ONLY_READS } from './refusals.ts';
-import { ReviewedWatches } from './reviewed-watches.ts';
 import { ScopedWatches } from './scoped-watches.ts';
 import { IGNORED, type Span, TokenChecker, withoutCredentials } from './token-checker.ts';
 import { signToken, TOKEN_LIMITS } from './token-format.ts';
@@ -26,30 +25,29 @@ const READS: Readonly<Record<string, (request: never) => readonly Span[] | undef
   authStatus: () => [],
 };
 
-/**
- * Returns `api` with `createToken`, and with calls that accept its tokens. Other credentials pass through, but
- * a gateway reviews their watches. Properties of `api` that are no calls stay as they are.
- */
-export function withScopedTokens<Api extends EtcdApi>(
-  api: Api,
-  issuers: Issuers,
-  logins: Logins,
-  clock: Clock,
-): Api {
-  const layer = { api, issuers, checker: new TokenChecker(issuers, logins, clock) };
-  const watches = new ScopedWatches(api, issuers, layer.checker, clock);
-  const others = issuers.kind === 'gateway' ? new ReviewedWatches(api, issuers.reader, clock) : api;
-  const inner: EtcdApi = Object.create(api, { createToken: { value: makeCreateToken(layer, clock) } });
-  const calls = interceptCalls(() => inner, isScopedToken, callScoped.bind(undefined, layer));
+/** Returns two layers. `issue` has `createToken`, and `check`, which belongs outside it, has the calls that accept its tokens. */
+export function createScopedTokens(issuers: Issuers, logins: Logins, clock: Clock) {
+  const checker = new TokenChecker(issuers, logins, clock);
+  return {
+    issue: (api: EtcdApi) => ({ createToken: makeCreateToken({ api, issuers, checker }, clock) }),
+    check: (api: EtcdApi) => checkScopes({ api, issuers, checker }, clock),
+  };
+}
+
+/** Other credentials than scoped tokens pass through untouched. */
+function checkScopes(layer: Layer, clock: Clock): Partial<EtcdApi> {
+  const { api, issuers, checker } = layer;
+  const watches = new ScopedWatches(api, issuers, checker, clock);
+  const calls = interceptCalls(() => api, isScopedToken, callScoped.bind(undefined, layer));
   const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
     watch: (request, sink, options) =>
       isScopedToken(options?.token)
         ? watches.open(options.token, request, sink, options)
-        : others.watch(request, sink, options),
+        : api.watch(request, sink, options),
     snapshot: (options) =>
       isScopedToken(options?.token) ? scopedSnapshot(layer, options) : api.snapshot(options),
   };
-  return Object.create(api, Object.getOwnPropertyDescriptors({ ...calls, ...streams }));
+  return { ...calls, ...streams };
 }
 
 /** Returns the unary calls of the API that `chooseApi` returns. A call whose token is covered goes to `intercept` instead. */

@@ -4,7 +4,7 @@ import { after, test } from 'node:test';
 import { utf8Text } from '@muster/base';
 import { type CallList, KvError, type ObserverList, servicesPrefix } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import { serviceSpan } from '@muster/registry';
+import { observeWatches, serviceSpan } from '@muster/registry';
 import { json, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
 
 const servers: TestServer[] = [];
@@ -79,8 +79,9 @@ test('the reports of members are added up, and what is not known is said', async
   });
   for (const at of [server, other]) {
     await connect(at, { registers: ['orders'], calls: ['payments'] });
+    const { watch } = observeWatches(at.registry.context.api, () => at.registry.observers);
     await new Promise((created) =>
-      at.registry.trackWatches().watch(serviceSpan('default', 'payments'), (first) => {
+      watch(serviceSpan('default', 'payments'), (first) => {
         created(first);
         return true;
       }),

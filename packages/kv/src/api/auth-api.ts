@@ -41,7 +41,7 @@ export interface AuthApi {
   logout: ParameterlessCall;
   /**
    * Issues a token that can only read and watch the keys under `prefixes`, and only while the caller may. This is Muster's
-   * extension, which `withScopedTokens` of the gateway package adds to a store: etcd answers UNIMPLEMENTED.
+   * extension, which `createScopedTokens` of the gateway package adds to a store: etcd answers UNIMPLEMENTED.
    */
   createToken: UnaryCall<CreateTokenRequest, { readonly token: string; readonly expiresAtSeconds: number }>;
   userAdd: UnaryCall<UserAddRequest>;

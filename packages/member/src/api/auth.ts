@@ -63,7 +63,7 @@ export function authService(calls: Calls) {
       return calls.withHeader({});
     },
 
-    /** A member has no cryptography of its own. The server adds this call, with `withScopedTokens`. */
+    /** A member has no cryptography of its own. The server adds this call, with `createScopedTokens`. */
     async createToken() {
       throw new KvError('UNIMPLEMENTED');
     },

@@ -98,10 +98,10 @@ export class Gateways {
   }
 
   /**
-   * Makes this server a gateway, and returns the API for its `Registry`. The gateway writes its key only at the first read of a
+   * Makes this server a gateway, and returns the reads for its `Registry`. The gateway writes its key only at the first read of a
    * service, so that it leaves no trace in a cluster that is not used as a registry.
    */
-  serve(own: GatewayEntry, api: EtcdApi): EtcdApi {
+  serve(own: GatewayEntry, api: EtcdApi): Pick<EtcdApi, 'range' | 'watch'> {
     this.#own = own;
     void this.#expectFormerCallers();
     const findService = ({ key }: { key: Uint8Array }) => serviceOfPrefix(utf8Text(key.subarray(0, 512)));
@@ -117,7 +117,7 @@ export class Gateways {
       const options: CallOptions = { ...call, ...(this.#state !== 'refused' && { calls: false }) };
       return this.#track(`${service.ns}/${service.name}`, api.watch(request, sink, options));
     };
-    return Object.create(api, { range: { value: range }, watch: { value: watch } });
+    return { range, watch };
   }
 
   /** See `ServerOptions.catchUp`. `also` is a further watch that the callers depend on. */

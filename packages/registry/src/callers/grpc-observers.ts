@@ -8,10 +8,10 @@ import type { Observers } from './observers.ts';
 const PREFIX_BYTES_MAX = 512;
 
 /**
- * Returns `api` with a `watch` that enters watches of one service, or of a namespace's services, as observers that
+ * Returns a `watch` that enters watches of one service, or of a namespace's services, as observers that
  * acknowledge nothing. A watch counts once it has been created, so a client without permission leaves no trace.
  */
-export function withObservedWatches(api: EtcdApi, observers: Observers): EtcdApi {
+export function observeWatches(api: EtcdApi, getObservers: () => Observers): Pick<EtcdApi, 'watch'> {
   const watch: EtcdApi['watch'] = (request, sink, options) => {
     const { key, rangeEnd } = request;
     const service = rangeEnd?.length && key.length <= PREFIX_BYTES_MAX && serviceOfPrefix(binaryString(key));
@@ -25,7 +25,7 @@ export function withObservedWatches(api: EtcdApi, observers: Observers): EtcdApi
     };
     let leave: ((isLost: boolean) => void) | undefined;
     const observed: WatchSink = (response) => {
-      if (response.type === 'created') leave = observers.add(followed, { client: '', address: '' });
+      if (response.type === 'created') leave = getObservers().add(followed, { client: '', address: '' });
       else if (response.type === 'canceled') leave?.(false);
       return sink(response);
     };
@@ -37,5 +37,5 @@ export function withObservedWatches(api: EtcdApi, observers: Observers): EtcdApi
     };
     return handle;
   };
-  return Object.create(api, { watch: { value: watch } });
+  return { watch };
 }

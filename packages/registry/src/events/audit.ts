@@ -28,8 +28,8 @@ const ACTIONS = {
   rules: 'changed traffic rules',
 };
 
-/** Returns `api` with writes that fill in the `changedBy` of a document, and log a line for each change by an operator. */
-export function withAudit(api: EtcdApi, { clock, log, identify }: AuditOptions): EtcdApi {
+/** Returns the writes that fill in the `changedBy` of a document, and log a line for each change by an operator. */
+export function auditWrites(api: EtcdApi, { clock, log, identify }: AuditOptions): Partial<EtcdApi> {
   const throttle = new LogThrottle(CONFIG_LINES.lines, CONFIG_LINES.periodMs);
   const describe = async ({ author }: Audited, call: CallOptions) => ({
     user: (await identify(call).catch(() => undefined)) ?? author?.user,
@@ -70,7 +70,7 @@ export function withAudit(api: EtcdApi, { clock, log, identify }: AuditOptions):
     if (result.succeeded && !isIdle) await write(audited, call, result.header.revision, author);
     return result;
   };
-  const calls: Partial<EtcdApi> = {
+  return {
     put(request, call = {}) {
       const audited = findAudited(request, call);
       return audited ? logWhenDone(audited, call, api.put(request, call)) : api.put(request, call);
@@ -88,7 +88,6 @@ export function withAudit(api: EtcdApi, { clock, log, identify }: AuditOptions):
       return audited ? auditTxn(audited, request, call) : api.txn(request, call);
     },
   };
-  return Object.create(api, Object.getOwnPropertyDescriptors(calls));
 }
 
 const findSource = ({ source }: CallOptions) => source?.replace(/^::ffff:(?=.*\.)/, '');

@@ -15,11 +15,14 @@ type Layer = {
   readonly noteLogin: Revocations['noteLogin'];
 };
 
-/** Returns `api` with writes that set the `loginId` of an instance, whatever its writer claims. */
-export function withLoginIds(layer: Layer): EtcdApi {
-  const { api, registrants } = layer;
+/** Returns the writes that set the `loginId` of an instance, whatever its writer claims. */
+export function writeLoginIds(
+  api: EtcdApi,
+  { registrants, noteLogin }: Omit<Layer, 'api'>,
+): Partial<EtcdApi> {
+  const layer: Layer = { api, registrants, noteLogin };
   const isCovered = (call: CallOptions) => !call.internal && registrants.covers(call);
-  const calls: Partial<EtcdApi> = {
+  return {
     put(request, call = {}) {
       if (!isCovered(call) || !findInstance(request)) return api.put(request, call);
       const write = new InstanceWrite(layer, call);
@@ -31,7 +34,6 @@ export function withLoginIds(layer: Layer): EtcdApi {
       return write.markTxn(request).then((marked) => write.finish(api.txn(marked, call)));
     },
   };
-  return Object.create(api, Object.getOwnPropertyDescriptors(calls));
 }
 
 function findInstance({ key }: PutRequest) {

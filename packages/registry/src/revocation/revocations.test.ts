@@ -6,7 +6,7 @@ import { unless } from '@muster/contract';
 import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Registry } from '../registry.ts';
-import { withLoginIds } from './login-ids.ts';
+import { writeLoginIds } from './login-ids.ts';
 import { type Registrants, toLoginId } from './revocations.ts';
 
 const INSTANCE = { ns: 'default', service: 'orders', id: 'a' };
@@ -23,12 +23,13 @@ function setup(t: TestContext) {
     hasEnded: ({ ids }) => ids.some((id) => revokedKeys.has(id)),
     refresh: async () => {},
   };
-  const api = withLoginIds({
-    // The layer inherits from the store, whose methods use private fields.
-    api: new Proxy(new StoreApi(clock), { get: (store, name) => Reflect.get(store, name)?.bind(store) }),
+  // A layer inherits from the store, whose methods use private fields.
+  const store = new Proxy(new StoreApi(clock), { get: (of, name) => Reflect.get(of, name)?.bind(of) });
+  const writes = writeLoginIds(store, {
     registrants,
     noteLogin: (...args) => registry.revocations.noteLogin(...args),
   });
+  const api: StoreApi = Object.setPrototypeOf(writes, store);
 
   let hasDroppedLogin = false;
   const warn = (_: unknown, message: string): void => {

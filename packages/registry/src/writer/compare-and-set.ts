@@ -21,7 +21,7 @@ export type Change = {
   readonly precondition: Precondition | undefined;
 };
 
-/** Returns the `changedBy` for a document that replaces `kv`. `withAudit` adds the user and the address. */
+/** Returns the `changedBy` for a document that replaces `kv`. `auditWrites` adds the user and the address. */
 export function buildAuthor(action: Author['action'], kv: KeyValue | undefined): Author {
   return { action, replaces: kv?.modRevision ?? 0 };
 }

@@ -1,0 +1,120 @@
+/** The layers around `EtcdApi`, for both servers. docs/internals/architecture.md shows which protocol enters where. */
+
+import type { Clock, Log } from '@muster/base';
+import {
+  acceptIdentities,
+  createScopedTokens,
+  type Identities,
+  type Issuers,
+  reviewWatches,
+} from '@muster/gateway';
+import {
+  type AuditOptions,
+  auditWrites,
+  type GatewayEntry,
+  type Gateways,
+  observeWatches,
+  type Registrants,
+  type Registry,
+  type RegistryOptions,
+  writeLoginIds,
+} from '@muster/registry';
+
+type EtcdApi = RegistryOptions['api'];
+
+type Layer<Name extends string> = {
+  readonly name: Name;
+  /** Returns the calls that the layer replaces, which pass on to `inner`, or nothing if this server has no such layer. */
+  readonly wrap: (inner: EtcdApi) => Partial<EtcdApi> | undefined;
+};
+
+/** What a server brings to the layers. */
+export type ServerParts = {
+  readonly role: 'member' | 'gateway';
+  /** A member's own store, or a gateway's client of the cluster with its limits for each client. */
+  readonly store: EtcdApi;
+  /** The calls that this server answers in its own way. */
+  readonly serverCalls: Partial<EtcdApi>;
+  /** The users who sign scoped tokens. */
+  readonly issuers: Issuers;
+  /** The users for whom certificates and OIDC tokens stand. */
+  readonly identities: Identities;
+  /** Calls with a stand-alone gateway's own login. */
+  readonly ownApi?: EtcdApi;
+  /** How the other servers reach a stand-alone gateway. */
+  readonly entry?: GatewayEntry;
+};
+
+export type LayerParts = ServerParts & {
+  readonly clock: Clock;
+  readonly log: Log<'info'>;
+  /** Names the user who makes a call. */
+  readonly identify: AuditOptions['identify'];
+  /** Tells which login makes a call. */
+  readonly registrants: Registrants;
+  /** The cluster's stand-alone gateways. */
+  readonly gateways: Gateways;
+  /** The registry is built on the layers, so they may ask for it only when a call passes. */
+  readonly getRegistry: () => Registry;
+};
+
+/**
+ * Lists the layers in the order in which a call passes them. The order is a matter of security: the layers that name an author must
+ * see the client's own credentials, which `identities` replaces. A new layer gets a row here, and one on the architecture page.
+ */
+export function listLayers(parts: LayerParts) {
+  const { role, serverCalls, issuers, identities, ownApi, entry } = parts;
+  const { clock, log, identify, registrants, gateways, getRegistry } = parts;
+  const tokens = createScopedTokens(issuers, identities, clock);
+  const noteLogin: Registry['revocations']['noteLogin'] = (...args) =>
+    getRegistry().revocations.noteLogin(...args);
+
+  return [
+    // A member counts a gRPC client that watches a service among its callers, so that drains report it.
+    layer('observed watches', (inner) =>
+      role === 'member' ? observeWatches(inner, () => getRegistry().observers) : undefined,
+    ),
+    // A stand-alone gateway makes itself known to the other servers when it first reads a service.
+    layer('gateway entry', (inner) => entry && gateways.serve(entry, inner)),
+    // A compaction waits until the events of the history that it discards are recorded.
+    layer('compaction guard', (inner) => ({
+      compact: (...args) => getRegistry().events.guardCompaction(() => inner.compact(...args)),
+    })),
+    // An operator's change gets its user and address in `changedBy`, and a line in the log.
+    layer('audit', (inner) => auditWrites(inner, { clock, log, identify })),
+    // An instance gets the `loginId` of the login that writes it, so that revoking the login ends its calls.
+    layer('login ids', (inner) => writeLoginIds(inner, { registrants, noteLogin })),
+    // A call with a certificate or an OIDC token becomes the call of a user of the store.
+    layer('identities', (inner) => acceptIdentities(inner, identities, clock, ownApi)),
+    // A stand-alone gateway ends the watches that etcd would refuse after a change of users or roles.
+    layer('reviewed watches', (inner) =>
+      role === 'gateway' ? reviewWatches(inner, issuers.reader, clock) : undefined,
+    ),
+    // A scoped token may only read and watch, and only within its scope.
+    layer('scoped tokens', tokens.check),
+    // `createToken` signs a scoped token for keys that its caller may read.
+    layer('token issuing', tokens.issue),
+    // A member answers `askMembers`, and a stand-alone gateway notes whose token `authenticate` returns.
+    layer('server calls', () => serverCalls),
+  ];
+}
+
+const layer = <Name extends string>(name: Name, wrap: Layer<Name>['wrap']): Layer<Name> => ({ name, wrap });
+
+/**
+ * Puts the layers around `store`, with the first one outermost. Returns, for each name, the API whose calls enter at that layer.
+ * A layer inherits what it does not replace, so such a call costs nothing there, and the store's getters stay current.
+ */
+export function stackLayers<Name extends string>(
+  store: EtcdApi,
+  layers: readonly Layer<Name>[],
+): Record<Name, EtcdApi> {
+  const entrances = {} as Record<Name, EtcdApi>;
+  let api = store;
+  for (const { name, wrap } of layers.toReversed()) {
+    const calls = wrap(api);
+    if (calls) api = Object.create(api, Object.getOwnPropertyDescriptors(calls));
+    entrances[name] = api;
+  }
+  return entrances;
+}
