@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { Session } from 'node:inspector/promises';
 import { after, type TestContext, test } from 'node:test';
+import type { LayerParts } from '../../../packages/daemon/src/layers.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { freePorts } from '../../support/ports.ts';
 
@@ -21,6 +22,8 @@ const { startServer } = await import('../../../apps/server/src/compose/server.ts
 const { openStorage } = await import('../../../apps/server/src/compose/storage.ts');
 const { readCommandLine } = await import('../../../apps/server/src/config/command-line.ts');
 const { buildConfig } = await import('../../../apps/server/src/config/config.ts');
+const { ManualClock } = await import('@muster/base/testing');
+const { listLayers } = await import('../../../packages/daemon/src/layers.ts');
 const { createLogger } = await import('../../../packages/daemon/src/logger.ts');
 const { ServiceProxy } = await import('../../../packages/proxy/src/index.ts');
 const { connectWithCalls } = await import('@muster/sdk/calls');
@@ -31,21 +34,26 @@ const { Output } = await import('../../../apps/musterd/src/application/output.ts
 const { COMMAND, Project } = await import('../../support/application.ts');
 const { call } = await import('../proxy/stage.ts');
 
-const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
-const flags = [
-  `--data-dir=${temporaryDirectory('paths')}`,
-  `--listen-client-urls=${url}`,
-  `--advertise-client-urls=${url}`,
-];
-const server = await startServer({
-  config: { ...buildConfig(readCommandLine(flags, {})), listenPeerUrls: [] },
-  logger: createLogger({ level: 'error', format: 'console', outputs: ['stderr'] }),
-  openStorage,
-  onFatal: assert.ifError,
-  onRemoved: () => {},
-});
-after(() => server.stop());
-await server.serving();
+async function startMember() {
+  const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const flags = [
+    `--data-dir=${temporaryDirectory('paths')}`,
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+  ];
+  const server = await startServer({
+    config: { ...buildConfig(readCommandLine(flags, {})), listenPeerUrls: [] },
+    logger: createLogger({ level: 'error', format: 'console', outputs: ['stderr'] }),
+    openStorage,
+    onFatal: assert.ifError,
+    onRemoved: () => {},
+  });
+  await server.serving();
+  return { url, stop: () => server.stop() };
+}
+
+const { url, stop } = await startMember();
+after(stop);
 
 const post = (path: string, body: object) =>
   fetch(url + path, { method: 'POST', body: JSON.stringify(body) });
@@ -60,6 +68,56 @@ async function watch(): Promise<void> {
     if (text.includes('"events"')) return;
   }
   assert.fail(`the watch ended without an event: ${text}`);
+}
+
+/** Turns a member's users on, and returns a function that sends a request as root. */
+async function logInAsRoot(origin: string) {
+  const headers: Record<string, string> = { 'content-type': 'application/json' };
+  const send = async (method: string, path: string, body?: object) => {
+    const signal = AbortSignal.timeout(30_000);
+    const response = await fetch(origin + path, { method, headers, body: JSON.stringify(body), signal });
+    if (!response.ok) assert.fail(`${path}: ${await response.text()}`);
+    return response;
+  };
+
+  const root = { name: 'root', password: 'correct horse' };
+  await send('POST', '/v3/auth/user/add', root);
+  await send('POST', '/v3/auth/user/grant', { user: 'root', role: 'root' });
+  await send('POST', '/v3/auth/enable', {});
+  const login = await send('POST', '/v3/auth/authenticate', root);
+  headers.authorization = `Bearer ${((await login.json()) as { token: string }).token}`;
+  return send;
+}
+
+/** Returns a function that reads a stream until it has sent a text. */
+function readStream({ body }: Response) {
+  const reader = (body ?? assert.fail('the response has no body')).getReader();
+  let text = '';
+  return async (wanted: string) => {
+    while (!text.includes(wanted)) {
+      const { value } = await reader.read();
+      text += Buffer.from(value ?? assert.fail(`the stream ended without ${wanted}: ${text}`));
+    }
+  };
+}
+
+async function prepareRegistration(t: TestContext): Promise<Action> {
+  const member = await startMember();
+  t.after(member.stop);
+  const send = await logInAsRoot(member.url);
+  const readUntil = readStream(await send('GET', '/v1/watch?service=orders&snapshot=true'));
+  await readUntil('"snap"');
+
+  return async () => {
+    await send('PUT', '/v1/services/orders/instances/leased', { url: 'http://127.0.0.1:1' });
+    await send('PUT', '/v1/services/orders/instances/declared', {
+      url: 'http://127.0.0.1:2',
+      permanent: true,
+    });
+    await readUntil('declared');
+    assert.match(await (await send('GET', '/v1/services/orders/instances')).text(), /declared/);
+    assert.match(await (await send('GET', '/v1/events?service=orders')).text(), /"registered"/);
+  };
 }
 
 async function prepareProxiedCall(t: TestContext): Promise<Action> {
@@ -103,6 +161,7 @@ type Action = () => Promise<void>;
 const PATHS: Record<string, (t: TestContext) => Action | Promise<Action>> = {
   'A put': () => put,
   'A watch': () => watch,
+  'A registration': prepareRegistration,
   'A call through the proxy': prepareProxiedCall,
   'A service of `muster.yaml`': prepareService,
 };
@@ -131,6 +190,15 @@ test('every file and folder that the page names exists', () => {
     named.filter((path) => !existsSync(new URL(path, ROOT))),
     [],
   );
+});
+
+test('the page shows the layers around EtcdApi in their order', () => {
+  const section = SECTIONS.find((text) => text.startsWith('The layers around')) ?? '';
+  const shown = [...section.matchAll(/^\| ([a-z ]+) \| `/gm)].map(([, name]) => name);
+  const parts: Partial<LayerParts> = { clock: new ManualClock() };
+  // Only stacking the layers needs the other parts.
+  const listed = listLayers(parts as LayerParts).map(({ name }) => name);
+  assert.deepEqual(shown, listed);
 });
 
 test('every table of steps is checked', () => {
