@@ -1,15 +1,14 @@
 /** A member never uses or passes on a record that its disk has changed. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { PASSWORDS, unpackStoredData } from '../../smoke/releases/stored-data.ts';
 import { base64, post, putKey, readAll } from '../../support/etcd-json.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
+import { callRest } from '../../support/reports.ts';
 import { until } from '../../support/until.ts';
 
-/** The data directory of a single member, as 1.0.0-rc.2 (commit 4a030255) wrote it, and the hash that this release gave for it. */
-const FORMAT_2 = { archive: join(import.meta.dirname, 'data-format-2.tar.gz'), hash: 1592970233 };
 const DAMAGED =
   /data\.mdb is damaged \(a record of the table \w+ does not match its checksum\).*restore a backup/;
 const key = base64('f/account');
@@ -47,29 +46,16 @@ test('a member that reads a changed value exits, and the others serve', async (t
   assert.equal((await readAll(other.clientUrl, 'f/')).get('f/account')?.value, 'balance=1000');
 });
 
-test('data without checksums opens whole, and is protected on every way out from then on', async (t) => {
+test('data without checksums is protected on every way out once it is migrated', async (t) => {
+  const stored = unpackStoredData();
   const cluster = await startMuster(1, {
-    async prepare({ dataDir }) {
-      mkdirSync(dataDir);
-      execFileSync('tar', ['-xzf', FORMAT_2.archive, '-C', dataDir]);
-    },
+    prepare: async ({ dataDir }) => renameSync(stored.dataDir, dataDir),
   });
   t.after(() => cluster.close());
   const member = cluster.members[0] as MusterMember;
-  const call = async (path: string, body: object) =>
-    (await post(member.clientUrl, `/v3/${path}`, body)) as Record<string, unknown>;
-  const { kvs } = await call('kv/range', { key: base64('f/'), range_end: base64('f0') });
-  const texts = (kvs as { key: string; value?: string }[]).map((kv) => [atob(kv.key), atob(kv.value ?? '')]);
-  assert.deepEqual(Object.fromEntries(texts), {
-    'f/account': 'balance=1000',
-    'f/empty': '',
-    'f/large': 'v'.repeat(100_000),
-    'f/leased': 'leased',
-    [`f/${'long'.repeat(2000)}`]: 'long',
-  });
-  assert.equal((await call('maintenance/hashkv', { revision: 9 })).hash, FORMAT_2.hash);
-  assert.deepEqual((await call('lease/timetolive', { ID: 7, keys: true })).keys, [base64('f/leased')]);
-  assert.deepEqual((await call('auth/user/get', { name: 'alice' })).roles, ['reader']);
+  const login = { name: 'root', password: PASSWORDS.root };
+  const { token } = (await post(member.clientUrl, '/v3/auth/authenticate', login)) as { token: string };
+  await callRest(`${member.clientUrl}/v3/auth/disable`, token, 'POST', {});
 
   await stopAndChange(member, 'balance=1000', 'balance=9000');
   await assertEndsAt(member, 'watch', { create_request: { key, start_revision: 1 } });

@@ -1,0 +1,60 @@
+/**
+ * Has a release write a data directory and a backup, and packs both for `stored-data.test.ts`:
+ * `node test/smoke/releases/write-data.ts PATH/TO/musterd.js ARCHIVE`.
+ */
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { base64, post, putKey } from '../../support/etcd-json.ts';
+import { makeMember } from '../../support/muster.ts';
+import { freePorts } from '../../support/ports.ts';
+import { callRest } from '../../support/reports.ts';
+import { CONFIGS, INSTANCES, KEYS, LEASE, PASSWORDS, RULES } from './stored-data.ts';
+
+const [musterd, archive] = process.argv.slice(2).map((path) => resolve(path));
+if (!musterd || !archive) throw new Error('Usage: write-data.ts PATH/TO/musterd.js ARCHIVE');
+
+const directory = temporaryDirectory('stored-data');
+const [url, peerUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
+const member = makeMember({
+  ...{
+    name: 'm1',
+    clientUrl: url,
+    peerUrl,
+    initialCluster: `m1=${peerUrl}`,
+    dataDir: join(directory, 'data'),
+  },
+  ...{ flags: [], env: {}, server: musterd, command: ['server'] },
+});
+const ctl = (...args: string[]) =>
+  execFileSync(process.execPath, [musterd, 'ctl', `--endpoints=${url}`, ...args]);
+await member.start();
+
+for (const [key, value] of Object.entries(KEYS)) await putKey(url, key, value);
+await post(url, '/v3/lease/grant', { ID: LEASE.id, TTL: LEASE.ttlSeconds });
+await post(url, '/v3/kv/put', { key: base64(LEASE.key), value: base64(KEYS[LEASE.key]), lease: LEASE.id });
+
+for (const [id, fields] of Object.entries(INSTANCES))
+  await callRest(`${url}/v1/services/orders/instances/${id}`, undefined, 'PUT', fields);
+await callRest(`${url}/v1/services/orders/rules`, undefined, 'PUT', RULES);
+for (const { value, by, note } of CONFIGS)
+  ctl('config', 'set', 'orders', JSON.stringify(value), '--by', by, '--note', note);
+
+for (const [user, password] of Object.entries(PASSWORDS)) ctl('user', 'add', `${user}:${password}`);
+ctl('role', 'add', 'reader');
+ctl('role', 'grant-permission', 'reader', 'read', 'f/', '--prefix');
+ctl('user', 'grant-role', 'alice', 'reader');
+ctl('user', 'grant-role', 'root', 'root');
+
+const { header, hash } = (await post(url, '/v3/maintenance/hashkv', {})) as {
+  header: { revision: string };
+  hash: number;
+};
+writeFileSync(join(directory, 'hash.json'), JSON.stringify({ revision: Number(header.revision), hash }));
+ctl('auth', 'enable');
+ctl(`--user=root:${PASSWORDS.root}`, 'snapshot', 'save', join(directory, 'backup.db'));
+await member.stop();
+
+const anonymous = ['--owner=0', '--group=0', '--numeric-owner'];
+execFileSync('tar', ['-czf', archive, ...anonymous, '-C', directory, 'data', 'backup.db', 'hash.json']);
