@@ -1,6 +1,6 @@
 /**
- * What could fail by chance is left to `npm run test:stress`. Besides its own folder, that tier runs every test file that
- * imports this module, directly or not, with a new seed and with its time limits enforced.
+ * What could fail by chance is left to `npm run test:stress`. Besides its own folder, that tier runs every test that
+ * uses this module, directly or not, with a new seed and with its time limits enforced.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -5,7 +5,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { files, read } from '../../apps/dev/src/repository.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
-import { findImporters, getTestLimitMs, testFiles } from '../tools/runner/tiers.ts';
+import {
+  findImporters,
+  findRepeatedFiles,
+  getTestLimitMs,
+  selectShard,
+  testFiles,
+} from '../tools/runner/tiers.ts';
 
 test('npm test uses no program that has to be installed or downloaded', () => {
   for (const module of ['missing', 'npm', 'packed']) {
@@ -22,10 +28,20 @@ test('npm test uses no program that has to be installed or downloaded', () => {
 });
 
 test('the stress tier repeats the tests that have a seed or a time limit, and no others', () => {
-  const stress = testFiles('stress');
-  assert.ok(stress.includes('packages/raft/test/dumb-twin.test.ts'));
-  assert.ok(stress.includes('test/system/sdk/locks.test.ts'));
-  assert.ok(!stress.includes('test/system/tiers.test.ts'));
+  const repeated = findRepeatedFiles();
+  assert.ok(repeated.has('packages/raft/test/dumb-twin.test.ts'));
+  assert.ok(repeated.has('test/system/sdk/locks.test.ts'));
+  assert.ok(repeated.get('packages/kv/src/txn/write-txn.test.ts')?.length, 'its other tests are left out');
+  assert.ok(!repeated.has('test/system/tiers.test.ts'));
+});
+
+test('the shards of a tier have each file once', () => {
+  const paths = testFiles('stress');
+  assert.deepEqual(
+    ['1/3', '2/3', '3/3'].flatMap((shard) => selectShard(paths, shard)).sort(),
+    paths.toSorted(),
+  );
+  for (const shard of ['0/3', '4/3', '2']) assert.throws(() => selectShard(paths, shard), /expected a part/);
 });
 
 test('a missing program is a warning that names the remedy, and a failure in CI', () => {

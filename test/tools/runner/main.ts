@@ -1,8 +1,9 @@
-/** Runs one tier of tests, or the named files: `main.ts TIER [--test-name-pattern=REGEX] [FILE or FOLDER ...]`. */
+/** Runs one tier of tests, or the named files: `main.ts TIER [--test-name-pattern=REGEX] [--test-shard=2/8] [FILE or FOLDER ...]`. */
 import { execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
+import { Readable } from 'node:stream';
 import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
@@ -10,7 +11,7 @@ import { files, ROOT } from '../../../apps/dev/src/repository.ts';
 import { groupByPackage } from './groups.ts';
 import { bundlePrograms } from './programs.ts';
 import { Summary } from './summary.ts';
-import { getTestLimitMs, type Tier, testFiles } from './tiers.ts';
+import { findRepeatedFiles, getTestLimitMs, selectShard, type Tier, testFiles } from './tiers.ts';
 
 /** One file more than there are cores keeps them busy while tests wait. The cap bounds the memory. */
 const CONCURRENCY = Math.min(availableParallelism() + 1, 8);
@@ -32,14 +33,15 @@ process.env.DOWNLOAD_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS ?? '';
 delete process.env.NODE_EXTRA_CA_CERTS;
 if (tier === 'stress') process.env.SEED ??= String(randomInt(2 ** 31));
 
-if (named.length > 0) await runTests(named.flatMap(testFilesAt));
+if (named.length > 0) await runTests(selectShard(named.flatMap(testFilesAt), values['test-shard']));
 else {
   const checks = tier === 'unit' ? Object.entries(CHECKS).map(runCheck) : [];
   process.env.PROGRAMS_UNDER_TEST = await bundlePrograms();
-  const paths = testFiles(tier);
+  const repeated = tier === 'stress' ? findRepeatedFiles() : undefined;
+  const paths = selectShard([...testFiles(tier), ...(repeated?.keys() ?? [])], values['test-shard']);
   // A group waits for each of its suites, and a pattern can keep one from running.
   const isGrouped = tier === 'unit' && values['test-name-pattern'] === undefined;
-  await runTests(isGrouped ? groupByPackage(paths) : paths);
+  await runTests(isGrouped ? groupByPackage(paths) : paths, repeated);
   for (const report of await Promise.all(checks)) process.stdout.write(report);
 }
 console.log(`\n${summary} It took ${Math.round(process.uptime())} s.`);
@@ -50,11 +52,14 @@ process.stdout.write('', () => process.exit(summary.failures.length > 0 ? 1 : 0)
 function readArguments() {
   try {
     return parseArgs({
-      options: { 'test-name-pattern': { type: 'string', multiple: true } },
+      options: {
+        'test-name-pattern': { type: 'string', multiple: true },
+        'test-shard': { type: 'string', default: '1/1' },
+      },
       allowPositionals: true,
     });
   } catch {
-    console.error('Usage: npm test -- [--test-name-pattern=REGEX] [FILE or FOLDER ...]');
+    console.error('Usage: npm test -- [--test-name-pattern=REGEX] [--test-shard=2/8] [FILE or FOLDER ...]');
     process.exit(2);
   }
 }
@@ -80,7 +85,8 @@ function runCheck([name, args]: [string, string[]]): Promise<string> {
   });
 }
 
-async function runTests(paths: readonly string[]): Promise<void> {
+/** `leftOut` has the names of the tests that do not run, by file. */
+async function runTests(paths: readonly string[], leftOut?: ReadonlyMap<string, RegExp[]>): Promise<void> {
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     process.once(signal, () => {
@@ -93,16 +99,23 @@ async function runTests(paths: readonly string[]): Promise<void> {
   process.env.TEST_LIMIT_MS = String(limitMs);
   // The watchdog cannot help if a file has crashed, and a program that the file started holds its output open.
   const silence = setTimeout(() => stop.abort(new Error('a test file did not end')), 3 * limitMs).unref();
-  const events = run({
-    files: paths,
-    concurrency: tier === 'stress' ? 1 : CONCURRENCY,
-    execArgv: [`--import=${new URL('./watchdog.ts', import.meta.url)}`],
-    testNamePatterns: values['test-name-pattern'],
-    signal: stop.signal,
-  }).map((event: TestEvent) => {
-    silence.refresh();
-    summary.add(event);
-    return event;
-  });
-  for await (const text of events.compose(new spec())) process.stdout.write(text);
+  async function* runBatches() {
+    // The stress tier runs one file at a time, so that each has the machine for itself.
+    for (const batch of tier === 'stress' ? paths.map((path) => [path]) : [paths]) {
+      const events = run({
+        files: batch,
+        concurrency: CONCURRENCY,
+        execArgv: [`--import=${new URL('./watchdog.ts', import.meta.url)}`],
+        testNamePatterns: values['test-name-pattern'],
+        testSkipPatterns: batch.flatMap((path) => leftOut?.get(path) ?? []),
+        signal: stop.signal,
+      });
+      for await (const event of events as AsyncIterable<TestEvent>) {
+        silence.refresh();
+        summary.add(event);
+        yield event;
+      }
+    }
+  }
+  for await (const text of Readable.from(runBatches()).compose(new spec())) process.stdout.write(text);
 }

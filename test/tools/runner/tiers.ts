@@ -1,6 +1,7 @@
 /** A test's folder decides its tier. docs/internals/testing.md says what each tier may need. */
 import { dirname, join } from 'node:path';
 import { files, read } from '../../../apps/dev/src/repository.ts';
+import { findRepeatedCases } from './stress-cases.ts';
 
 const TIERS = ['unit', 'system', 'interop', 'stress'] as const;
 export type Tier = (typeof TIERS)[number];
@@ -20,10 +21,23 @@ export function getTestLimitMs(tier: Tier, paths: readonly string[]): number {
   return 60_000 * Math.max(...[tier, ...paths.map(getTier)].map((name) => LIMIT_MINUTES[name]));
 }
 
-/** Returns the test files of a tier. The stress tier also repeats those that have a seed or a time limit. */
+/** Returns the test files of a tier. */
 export function testFiles(tier: Tier): string[] {
-  const repeated = tier === 'stress' ? findImporters('test/support/stress.ts') : undefined;
-  return files.filter((file) => file.endsWith('.test.ts') && (getTier(file) === tier || repeated?.has(file)));
+  return files.filter((file) => file.endsWith('.test.ts') && getTier(file) === tier);
+}
+
+/** Returns the files of other tiers that the stress tier runs again, each with the names of the tests that it leaves out. */
+export function findRepeatedFiles(): ReadonlyMap<string, RegExp[]> {
+  const importers = findImporters('test/support/stress.ts');
+  const paths = files.filter((file) => file.endsWith('.test.ts') && getTier(file) !== 'stress');
+  return findRepeatedCases(paths, (path) => (importers.has(path) ? read(path) : undefined));
+}
+
+/** Returns one of several parts that together have each path once. `shard` is a text such as `2/8`. */
+export function selectShard(paths: readonly string[], shard: string): string[] {
+  const [index = 0, total = 0] = /^(\d+)\/(\d+)$/.exec(shard)?.slice(1).map(Number) ?? [];
+  if (index < 1 || index > total) throw new Error(`--test-shard: expected a part such as 2/8, got ${shard}`);
+  return paths.filter((_, at) => at % total === index - 1);
 }
 
 /** Returns `module` and all files that reach it through relative imports of values. */

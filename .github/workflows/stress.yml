@@ -1,0 +1,42 @@
+name: Stress
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}
+
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      image: golang:1.26-bookworm
+      # As in ci.yml. These tests also create namespaces and mount file systems.
+      options: --init --shm-size=1g --privileged
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          # The test of an upgrade builds the last release from its commit.
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+          package-manager-cache: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Let Git read a checkout that another user owns
+        run: git config --global --add safe.directory '*'
+      - run: npm run setup:interop
+      - run: npm run test:stress -- --test-shard=${{ matrix.shard }}/${{ strategy.job-total }}
