@@ -1,4 +1,4 @@
-/** A data directory and a backup that 1.0.0-rc.2 (commit 4a030255) wrote with `write-data.ts`, and what they hold. */
+/** A data directory and a backup that 1.0.0-rc.2 (commit 4a030255) wrote with `test/tools/stored-data`, and what they hold. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,19 +1,19 @@
 /**
- * Has a release write a data directory and a backup, and packs both for `stored-data.test.ts`:
- * `node test/smoke/releases/write-data.ts PATH/TO/musterd.js ARCHIVE`.
+ * Has a release write a data directory and a backup, and packs both for `test/smoke/releases/stored-data.test.ts`:
+ * `node test/tools/stored-data/main.ts PATH/TO/musterd.js ARCHIVE`.
  */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { CONFIGS, INSTANCES, KEYS, LEASE, PASSWORDS, RULES } from '../../smoke/releases/stored-data.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { base64, post, putKey } from '../../support/etcd-json.ts';
 import { makeMember } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { callRest } from '../../support/reports.ts';
-import { CONFIGS, INSTANCES, KEYS, LEASE, PASSWORDS, RULES } from './stored-data.ts';
 
 const [musterd, archive] = process.argv.slice(2).map((path) => resolve(path));
-if (!musterd || !archive) throw new Error('Usage: write-data.ts PATH/TO/musterd.js ARCHIVE');
+if (!musterd || !archive) throw new Error('Usage: main.ts PATH/TO/musterd.js ARCHIVE');
 
 const directory = temporaryDirectory('stored-data');
 const [url, peerUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
