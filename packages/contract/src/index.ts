@@ -141,7 +141,7 @@ export {
   REASON,
   type Registration,
 } from './instance-schema.ts';
-export { parseAnyNames } from './json/exact-json.ts';
+export { JsonText, parseAnyNames, writeJson } from './json/exact-json.ts';
 export {
   countParts,
   hasInexactNumber,

@@ -12,7 +12,7 @@ import { KvError } from './errors.ts';
 import { NO_VERDICT, parseCheck, parseVerdict, type StoredCheck } from './health-check.ts';
 import { isHarmless, isInstanceHost, isInstanceUrl } from './instance-address.ts';
 import { DAY_SECONDS, INSTANCE_FIELDS, isWithin } from './instance-schema.ts';
-import { parseAnyNames, parseExactJson } from './json/exact-json.ts';
+import { parseAnyNames, parseExactJson, writeJson } from './json/exact-json.ts';
 import { passedBound } from './json/json-bounds.ts';
 import { idToHex } from './json/json-codec.ts';
 import type { Instance, InstanceHealth, InstanceOverride, InstancePut } from './resources.ts';
@@ -106,7 +106,7 @@ export function withMembers(
   changedBy?: Author,
 ): Uint8Array {
   const own = parseExactJson(documentText(value) as string) as object;
-  const changed = utf8(JSON.stringify({ ...own, ...members, changedBy }));
+  const changed = utf8(writeJson({ ...own, ...members, changedBy }));
   if (!passedBound(changed, DOCUMENT_BOUNDS)) return changed;
   const detail = `the instance's document would have more than ${DOCUMENT_BOUNDS.parts} parts: replace it with PUT`;
   throw new KvError('CONFLICT', { detail });

@@ -1,13 +1,28 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesOfEach } from '../../../../test/support/garbage.ts';
-import { findRoundedNumbers, parseAnyNames, parseExactJson } from './exact-json.ts';
+import { findRoundedNumbers, JsonText, parseAnyNames, parseExactJson, writeJson } from './exact-json.ts';
 
 test('an escaped member name is not taken for a name of an earlier text', () => {
   JSON.parse(String.raw`{"team\\/nam":"earlier"}`);
   const text = String.raw`{"team\/name":1e400}`;
   assert.deepEqual(Object.keys(parseAnyNames(text) as object), ['team/name']);
-  assert.equal(JSON.stringify(parseExactJson(text)), '{"team/name":1e400}');
+  assert.equal(writeJson(parseExactJson(text)), '{"team/name":1e400}');
+});
+
+test('numbers keep their digits where the reviver gets no source text, as in Node 20', (t) => {
+  const { parse } = JSON;
+  const withoutSource: typeof parse = (text, revive) =>
+    parse(text, revive && ((name, value) => revive(name, value)));
+  t.mock.method(JSON, 'parse', withoutSource);
+  const text = '{"id":12345678901234567890,"list":[1e400,-0,1.50,7,"1.50"]}';
+  assert.equal(writeJson(parseExactJson(text)), text);
+});
+
+test('a text is written as it is, and no string passes for one', () => {
+  const text = '{ "a":1.0, "a":"$&" }';
+  assert.equal(writeJson([new JsonText(text), 'json 1-2-3-4 0']), `[${text},"json 1-2-3-4 0"]`);
+  assert.throws(() => parseExactJson('[01]'), SyntaxError);
 });
 
 test('a text with escaped names keeps its order, its duplicates, its strings and its errors', () => {

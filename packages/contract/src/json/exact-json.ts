@@ -1,15 +1,59 @@
+/**
+ * JSON whose numbers keep their digits. JavaScript rounds a number of twenty digits, and writes 1e400 as null. What must stay
+ * as it was written is a `JsonText`. The source text of `JSON.parse` and `JSON.rawJSON` are no help, because Node 20 lacks them.
+ */
 import { createObject } from '@muster/base';
 
-/** Node has `JSON.rawJSON`, but TypeScript has no type for it yet. */
-type ExactJson = { rawJSON(text: string): unknown };
+/** A JSON value as it was written, which `writeJson` inserts verbatim. */
+export class JsonText {
+  readonly text: string;
 
-/**
- * Parses JSON that will be written back. A number that JavaScript would alter becomes an object, which `JSON.stringify`
- * writes with the original digits. Use it in Node only: some browsers lack `JSON.rawJSON`.
- */
-export function parseExactJson(text: string): unknown {
-  return parseAnyNames(text, exact);
+  constructor(text: string) {
+    this.text = text;
+  }
+
+  toJSON(): string {
+    return `${getMark().prefix}${inserted.push(this.text) - 1}`;
+  }
 }
+
+/** The texts that the running `writeJson` has met. */
+let inserted: string[] = [];
+let mark: { readonly prefix: string; readonly placeholders: RegExp } | undefined;
+
+/** A string with this prefix stands for a `JsonText` inside `JSON.parse` and `JSON.stringify`. It is random, so that clients cannot forge it. */
+function getMark(): NonNullable<typeof mark> {
+  if (mark) return mark;
+  const prefix = `json ${crypto.getRandomValues(new Uint32Array(4)).join('-')} `;
+  mark = { prefix, placeholders: new RegExp(`"${prefix}(\\d+)"`, 'g') };
+  return mark;
+}
+
+/** Works like `JSON.stringify`, for a value that may contain `JsonText`. */
+export function writeJson(value: unknown): string {
+  inserted = [];
+  const written = JSON.stringify(value);
+  const texts = inserted;
+  inserted = [];
+  if (texts.length === 0) return written;
+  return written.replaceAll(getMark().placeholders, (_, index) => texts[Number(index)] as string);
+}
+
+/** Parses JSON in which each number that JavaScript would write differently becomes a `JsonText`. Throws `SyntaxError`. */
+export function parseExactJson(text: string): unknown {
+  const parsed = parseAnyNames(text);
+  const { prefix } = getMark();
+  const marked = replaceNumbers(text, (number) =>
+    String(Number(number)) === number ? number : `"${prefix}${number}"`,
+  );
+  if (marked.length === text.length) return parsed;
+
+  return parseAnyNames(marked, (_, value) =>
+    typeof value === 'string' && value.startsWith(prefix) ? new JsonText(value.slice(prefix.length)) : value,
+  );
+}
+
+type Reviver = (name: string, value: unknown, context?: { readonly source?: string }) => unknown;
 
 /** In valid JSON this matches every string, with the colon that makes it a member name. */
 const STRING = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g;
@@ -19,7 +63,7 @@ const STRING = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g;
  * (findings/node-json-parse-escaped-name.sh). Such texts are parsed with numbers for names, which is up to about
  * twenty times slower, so bound their parts first. Throws `SyntaxError`. `revive` must leave objects and arrays as they are.
  */
-export function parseAnyNames(text: string, revive?: typeof exact): unknown {
+export function parseAnyNames(text: string, revive?: Reviver): unknown {
   const parsed = JSON.parse(text, revive);
   if (!text.includes('\\')) return parsed;
   const names: string[] = [];
@@ -27,7 +71,7 @@ export function parseAnyNames(text: string, revive?: typeof exact): unknown {
     colon ? `"${names.push(name) - 1}":` : whole,
   );
   if (!names.some((name) => name.includes('\\'))) return parsed;
-  return JSON.parse(numbered, (name, value, context?: Parameters<typeof exact>[2]) => {
+  return JSON.parse(numbered, (name, value, context?: Parameters<Reviver>[2]) => {
     if (typeof value !== 'object' || value === null) return revive ? revive(name, value, context) : value;
     if (Array.isArray(value)) return value;
     return createObject(
@@ -36,17 +80,11 @@ export function parseAnyNames(text: string, revive?: typeof exact): unknown {
   });
 }
 
-function exact(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
-  const source = context?.source;
-  const isChanged = typeof value === 'number' && source !== undefined && String(value) !== source;
-  return isChanged ? (JSON as unknown as ExactJson).rawJSON(source) : value;
-}
-
 /** In valid JSON this matches every string as `STRING` does, and every number. */
 const STRING_OR_NUMBER = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|-?\d[\d.eE+-]*/g;
 
-/** Replaces the numbers in valid JSON. `name` is that of the member that began last, in quotes. It works in browsers too. */
-export function replaceNumbers(text: string, replace: (number: string, name: string) => string): string {
+/** Replaces the numbers in valid JSON. `name` is that of the member that began last, in quotes. */
+function replaceNumbers(text: string, replace: (number: string, name: string) => string): string {
   let name = '""';
   return text.replace(STRING_OR_NUMBER, (token, quoted?: string, colon?: string) => {
     if (quoted && colon) name = quoted;

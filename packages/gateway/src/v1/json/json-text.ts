@@ -1,39 +1,10 @@
 /**
- * Preserves JSON values as the client wrote them. Parsing and serializing would change them: a number of twenty digits
- * loses precision, 1e400 becomes null, and duplicate members are dropped.
+ * Reads in a request's text what parsing it loses: the `json` members, which are stored as the client wrote them, and
+ * repeated names.
  */
 
 import { TextMap, utf8TextOrUndefined } from '@muster/base';
 import { tokenEnd, tokenStart } from '@muster/etcd';
-
-/** A placeholder used during serialization. It is random, so that clients cannot forge it. */
-const MARK = `json ${crypto.randomUUID()} `;
-const MARKED = new RegExp(`"${MARK}(\\d+)"`, 'g');
-let texts: string[] = [];
-
-/** JSON text that `writeJson` inserts verbatim. */
-export class JsonText {
-  readonly #text: string;
-
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  toJSON(): string {
-    texts.push(this.#text);
-    return `${MARK}${texts.length - 1}`;
-  }
-}
-
-export function writeJson(body: unknown): string {
-  texts = [];
-  const written = JSON.stringify(body);
-  const parts = texts;
-  texts = [];
-  return parts.length === 0
-    ? written
-    : written.replaceAll(MARKED, (_, index) => parts[Number(index)] as string);
-}
 
 /** Finds the source text of the members named `json` in a request body. */
 export class JsonMembers {

@@ -1,10 +1,9 @@
 /** Renders keys and values as JSON and as raw bodies. */
 import { isUtf8 } from 'node:buffer';
 import { type Steps, utf8TextOrUndefined } from '@muster/base';
-import { type EntryResource, idToHex, toBase64 } from '@muster/contract';
+import { type EntryResource, idToHex, JsonText, toBase64 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import { jsonError, jsonErrorSteps, skipWhitespace } from './json-check.ts';
-import { JsonText } from './json-text.ts';
 
 export type Encoding = 'auto' | 'base64' | 'json';
 type KeyName = { key: string } | { keyBase64: string };

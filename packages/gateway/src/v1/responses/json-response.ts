@@ -1,8 +1,7 @@
-import { KvError } from '@muster/contract';
+import { KvError, writeJson } from '@muster/contract';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
 import { type Reply, ReplyHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
-import { writeJson } from '../json/json-text.ts';
 import { formatCursor } from '../params/cursors.ts';
 import { keyEtag } from '../params/etags.ts';
 

@@ -1,14 +1,13 @@
 /** Serializes large responses in parts, as fast as the client reads them. */
 import { abortedWhen } from '@muster/admission';
 import { utf8 } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { KvError, writeJson } from '@muster/contract';
 import type { Listing } from '@muster/registry';
 import type { Context } from 'hono';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import type { Chunk, Reply, ReplyHeaders } from '../../http/reply.ts';
 import { clientIdIn } from '../../http/request-body.ts';
 import type { V1Context } from '../context/context.ts';
-import { writeJson } from '../json/json-text.ts';
 
 /** A response with at most this much data is serialized at once. */
 export const SHORT_BYTES = 64 * 1024;
