@@ -1,5 +1,6 @@
 /** Writes what is made from the document: `npm run generate`. */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';
 import { compileFrameSchemas, compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
@@ -44,12 +45,51 @@ function formatNames(yaml: string): string {
   const lines = Object.entries(lists).map(
     ([name, list]) => `export const ${name} = ${JSON.stringify(list)} as const;\n`,
   );
-  return `// Generated from openapi/gateway.v1.yaml by \`npm run generate\`.\n${lines.join('')}`;
+  const patterns = Object.entries({
+    INSTANCE_ID: schemas.InstanceId,
+    LANE_NAME: schemas.LaneName,
+    NAMESPACE: schemas.Namespace,
+    SERVICE_NAME: schemas.ServiceName,
+  }).map(([name, { pattern }]) => `export const ${name}_PATTERN = ${new RegExp(pattern)};\n`);
+  return `// Generated from openapi/gateway.v1.yaml by \`npm run generate\`.\n${[...lines, ...patterns].join('')}`;
+}
+
+/** Returns the schemas from which the fields of a registration and the filters of a lookup take their types and bounds. */
+function formatInstanceSchemas(yaml: string, frames: string): string {
+  const { schemas } = parse(yaml).components;
+  const { $defs } = JSON.parse(frames);
+  // A query cannot spell every filter as one parameter, and a frame can.
+  const { name, ns, calls, ...filters } = $defs.ServiceSelection.properties;
+  const { check, ...fields } = schemas.InstancePut.properties;
+  const tables = {
+    CHECK_SCHEMAS: schemas.HealthCheck.properties,
+    FIELD_SCHEMAS: fields,
+    FILTER_SCHEMAS: filters,
+  };
+
+  const formatRow = ([member, schema]: [string, unknown]) =>
+    `  ${member}: ${JSON.stringify(schema, (key, value) => inlineRules(key, value, { ...$defs, ...schemas }))},\n`;
+  const lines = Object.entries(tables).map(
+    ([table, members]) =>
+      `export const ${table} = {\n${Object.entries(members).map(formatRow).join('')}} as const;\n`,
+  );
+  return `// Generated from the documents in openapi/ by \`npm run generate\`.\n${lines.join('')}`;
+}
+
+const ANNOTATIONS = ['title', 'description', 'example', 'examples', 'default'];
+
+/** A replacer for `JSON.stringify`, which resolves references and leaves out what is only for readers. */
+function inlineRules(key: string, value: { readonly $ref?: string }, named: Record<string, object>): unknown {
+  if (ANNOTATIONS.includes(key)) return undefined;
+  if (!value?.$ref) return value;
+  const { $ref, ...own } = value;
+  return { ...named[basename($ref)], ...own };
 }
 
 /** The generated files: types and names for both sides of the wire, the document as the gateway serves it, its validators, and the references of routes, fields, limiters, errors and flags. */
 export async function generate(): Promise<Generated[]> {
   const yaml = readFileSync(SOURCE, 'utf8');
+  const frames = readFileSync(FRAMES, 'utf8');
   const types = await openapiTS(withShorthands(yaml), { silent: true, defaultNonNullable: false });
   const json = `${JSON.stringify(parse(yaml), null, 1)}\n`;
   return [
@@ -68,6 +108,10 @@ export async function generate(): Promise<Generated[]> {
     },
     { target: new URL('../packages/contract/src/gen/names.ts', import.meta.url), text: formatNames(yaml) },
     {
+      target: new URL('../packages/contract/src/gen/instance-schemas.ts', import.meta.url),
+      text: formatInstanceSchemas(yaml, frames),
+    },
+    {
       target: new URL('../packages/gateway/src/v1/gen/openapi.json', import.meta.url),
       text: json,
     },
@@ -77,7 +121,7 @@ export async function generate(): Promise<Generated[]> {
     },
     {
       target: new URL('../packages/gateway/src/v1/gen/frame-validators.ts', import.meta.url),
-      text: compileFrameSchemas(readFileSync(FRAMES, 'utf8')),
+      text: compileFrameSchemas(frames),
     },
   ];
 }

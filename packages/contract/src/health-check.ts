@@ -1,5 +1,6 @@
 /** The checks that the registry runs, as an instance's document holds them. */
 import { parseDurationMs } from './durations.ts';
+import { CHECK_SCHEMAS } from './gen/instance-schemas.ts';
 import { INSTANCE_HEALTHS } from './gen/names.ts';
 import type { HealthCheck, Verdict } from './resources.ts';
 
@@ -10,13 +11,11 @@ export type StoredCheck = HealthCheck &
 const INTERVAL_MS = { least: 1000, most: 3_600_000 };
 const TIMEOUT_MS = { least: 100, most: 60_000 };
 const DEFAULT_TIMEOUT_MS = 2000;
-const RESULTS_MAX = 100;
-const PATH = /^\/[!-~]{0,1023}$/;
-const GRPC_SERVICE = /^[ -~]{1,256}$/;
+const PATH = /^\/[!-~]*$/;
+const GRPC_SERVICE = /^[ -~]+$/;
 const REASON_CHARS_MAX = 2048;
-const HEADERS_MAX = 16;
 const HEADER_NAME = /^[a-z\d][\w.-]{0,127}$/i;
-const HEADER_VALUE = /^[!-~]([ -~]{0,4094}[!-~])?$/;
+const HEADER_VALUE = /^[!-~]([ -~]*[!-~])?$/;
 const HOST = /^([\w.-]{1,255}|\[[\da-f:.]{2,45}\])(:\d{1,5})?$/i;
 /** These describe the connection or a body, which are the probe's own business. */
 const FRAMING_HEADER =
@@ -37,12 +36,13 @@ export function parseCheck(from: Readonly<Record<string, unknown>>): StoredCheck
   const { http, tcp, grpc, port, tls, headers, interval = '10s', failures = 3, passes = 2 } = from;
   if ([http, tcp, grpc].filter((kind) => kind !== undefined).length !== 1)
     return ['check', 'exactly one of http, tcp and grpc'];
-  if (http !== undefined && !matches(http, PATH))
+  if (http !== undefined && !matches(http, PATH, CHECK_SCHEMAS.http))
     return ['check.http', 'a path such as /healthz, in ASCII and without spaces'];
   if (tcp !== undefined && tcp !== true) return ['check.tcp', 'true'];
-  if (grpc !== undefined && grpc !== true && !matches(grpc, GRPC_SERVICE))
+  if (grpc !== undefined && grpc !== true && !matches(grpc, GRPC_SERVICE, CHECK_SCHEMAS.grpc.oneOf[1]))
     return ['check.grpc', 'true or the name of a service'];
-  if (port !== undefined && !isCount(port, 65_535)) return ['check.port', '1 to 65535'];
+  if (port !== undefined && !isCount(port, CHECK_SCHEMAS.port))
+    return ['check.port', formatRange(CHECK_SCHEMAS.port)];
   if (tls !== undefined && (typeof tls !== 'boolean' || tcp))
     return ['check.tls', 'true or false, and only with http or grpc'];
   const expected = headers !== undefined && (tcp ? 'http or grpc with it' : findHeaderMistake(headers));
@@ -52,25 +52,31 @@ export function parseCheck(from: Readonly<Record<string, unknown>>): StoredCheck
   const { timeout = intervalMs < DEFAULT_TIMEOUT_MS ? interval : '2s' } = from;
   if ((durationWithin(timeout, TIMEOUT_MS) ?? Number.POSITIVE_INFINITY) > intervalMs)
     return ['check.timeout', '100ms to 1m, and no more than the interval'];
-  if (!isCount(failures, RESULTS_MAX)) return ['check.failures', `1 to ${RESULTS_MAX}`];
-  if (!isCount(passes, RESULTS_MAX)) return ['check.passes', `1 to ${RESULTS_MAX}`];
+  if (!isCount(failures, CHECK_SCHEMAS.failures))
+    return ['check.failures', formatRange(CHECK_SCHEMAS.failures)];
+  if (!isCount(passes, CHECK_SCHEMAS.passes)) return ['check.passes', formatRange(CHECK_SCHEMAS.passes)];
   const fields = Object.entries({ http, tcp, grpc, port, tls, headers, interval, timeout, failures, passes });
   return Object.fromEntries(fields.filter(([, value]) => value !== undefined)) as StoredCheck;
 }
 
 /** Returns what was expected of the headers, if they are wrong. It quotes no value, which may be a secret. */
 function findHeaderMistake(headers: unknown): string | undefined {
+  const {
+    minProperties: minimum,
+    maxProperties: maximum,
+    additionalProperties: text,
+  } = CHECK_SCHEMAS.headers;
   const isMap = Object.prototype.toString.call(headers) === '[object Object]';
   const entries = isMap ? Object.entries(headers as object) : [];
   const names = new Set(entries.map(([name]) => name.toLowerCase()));
-  if (!isCount(entries.length, HEADERS_MAX) || names.size < entries.length)
-    return `1 to ${HEADERS_MAX} different names with values, such as { Host: 'shop.example' }, or in a flag headers.Host=shop.example`;
+  if (!isCount(entries.length, { minimum, maximum }) || names.size < entries.length)
+    return `${minimum} to ${maximum} different names with values, such as { Host: 'shop.example' }, or in a flag headers.Host=shop.example`;
   for (const [name, value] of entries) {
     if (!HEADER_NAME.test(name)) return "names of letters, digits and '._-'";
     if (FRAMING_HEADER.test(name)) return `no ${name}, because the probe manages its connection itself`;
-    if (!matches(value, HEADER_VALUE))
-      return `for ${name} a text of 1 to 4096 ASCII characters, without a line break or surrounding spaces`;
-    if (name.toLowerCase() === 'host' && value !== HIDDEN_VALUE && !matches(value, HOST))
+    if (!matches(value, HEADER_VALUE, text))
+      return `for ${name} a text of 1 to ${text.maxLength} ASCII characters, without a line break or surrounding spaces`;
+    if (name.toLowerCase() === 'host' && value !== HIDDEN_VALUE && !matches(value, HOST, text))
       return `for ${name} a name such as shop.example or shop.example:8080`;
   }
   return undefined;
@@ -94,11 +100,15 @@ export function parseVerdict(from: Readonly<Record<string, unknown>>): Verdict |
   };
 }
 
-const matches = (value: unknown, pattern: RegExp): boolean =>
-  typeof value === 'string' && pattern.test(value);
+const matches = (value: unknown, pattern: RegExp, { maxLength }: { readonly maxLength: number }): boolean =>
+  typeof value === 'string' && value.length <= maxLength && pattern.test(value);
 
-const isCount = (value: unknown, most: number): boolean =>
-  Number.isInteger(value) && (value as number) >= 1 && (value as number) <= most;
+type Range = { readonly minimum: number; readonly maximum: number };
+
+const isCount = (value: unknown, { minimum, maximum }: Range): boolean =>
+  Number.isInteger(value) && (value as number) >= minimum && (value as number) <= maximum;
+
+const formatRange = ({ minimum, maximum }: Range): string => `${minimum} to ${maximum}`;
 
 function durationWithin(value: unknown, { least, most }: typeof INTERVAL_MS): number | undefined {
   const ms = typeof value === 'string' ? parseDurationMs(value) : undefined;

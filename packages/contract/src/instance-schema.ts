@@ -1,17 +1,19 @@
 /**
  * The fields of a registration and the filters of a lookup. REST, the SDK and the commands take their rules, flags and
- * variables from these tables, so that a bad value gets the same sentence everywhere.
+ * variables from these tables, so that a bad value gets the same sentence everywhere. Types and bounds come from the OpenAPI
+ * document, and a row adds only what JSON Schema cannot say.
  */
 import { abridged, orElse } from '@muster/base';
 import { parseSeconds } from './durations.ts';
 import { KvError } from './errors.ts';
-import { CHECK_MEMBERS, INSTANCE_HEALTHS, INSTANCE_STATUSES } from './gen/names.ts';
+import { FIELD_SCHEMAS, FILTER_SCHEMAS } from './gen/instance-schemas.ts';
+import { CHECK_MEMBERS } from './gen/names.ts';
 import { HIDDEN_VALUE, parseCheck } from './health-check.ts';
 import { hostAndPort, isInstanceHost, isInstanceUrl, isWildcard } from './instance-address.ts';
 import { leaseIdFromHex } from './json/json-codec.ts';
 import { parseUrl } from './parse-url.ts';
 import type { InstanceFilter, InstancePut } from './resources.ts';
-import { isInstanceId, isLaneName, isNamespace, isServiceName } from './service-keys.ts';
+import { isInstanceId, isNamespace, isServiceName } from './service-keys.ts';
 import { REGISTRATION_TTL_MS } from './serving.ts';
 
 /** A field or a filter. */
@@ -29,8 +31,33 @@ export type Field = {
 
 export type Fields = Readonly<Record<string, Field>>;
 
+/** The keywords of JSON Schema that `fromSchema` applies. */
+type Schema = TextSchema | WordSchema | NumberSchema | ListSchema | MapSchema | { readonly type: 'boolean' };
+type TextSchema = {
+  readonly type: 'string';
+  readonly minLength?: number;
+  readonly maxLength?: number;
+  readonly pattern?: string;
+};
+type WordSchema = { readonly enum: readonly string[] };
+type NumberSchema = {
+  readonly type: 'number' | 'integer';
+  readonly minimum: number;
+  readonly maximum?: number;
+};
+type ListSchema = {
+  readonly type: 'array';
+  readonly minItems?: number;
+  readonly maxItems: number;
+  readonly items: TextSchema | WordSchema;
+};
+type MapSchema = {
+  readonly type: 'object';
+  readonly maxProperties: number;
+  readonly additionalProperties: TextSchema;
+};
+
 const TTL_SECONDS = { least: 2, usual: REGISTRATION_TTL_MS / 1000 };
-const WEIGHT_MAX = 1_000_000;
 /** No ttl or warm-up is longer. */
 export const DAY_SECONDS = 86_400;
 const NAME_RULE = 'that begins with a letter or a digit and has up to';
@@ -40,7 +67,7 @@ export const CARET_RANGE = /^\^v?\d{1,9}(\.\d{1,9}){0,3}(-[\w.-]+)?(\+[\w.-]+)?$
 const OTHER_RANGE = /^[\^~<>=!]|^v?(\d+\.)+x(\.x)*$|\*|\|\|| - /i;
 
 /** Why a health is reported, or an override is set. */
-export const REASON = text('text of up to 500 characters', (reason) => isText(reason, 0, 500));
+export const REASON = fromSchema(FIELD_SCHEMAS.healthReason);
 
 /** These say where a registration is kept. REST has them in the URL. */
 export const NAME_FIELDS = {
@@ -61,57 +88,68 @@ export const NAME_FIELDS = {
  */
 export const INSTANCE_FIELDS = {
   url: {
-    ...text('a URL such as http://10.0.0.7:8080, without a wildcard address or port 0', isCallableUrl),
+    ...narrow(
+      FIELD_SCHEMAS.url,
+      'a URL such as http://10.0.0.7:8080, without a wildcard address or port 0',
+      isCallableUrl,
+    ),
     help: 'The URL at which callers reach the instance.',
   },
   address: {
-    ...text(
+    ...narrow(
+      FIELD_SCHEMAS.address,
       'the name or the IP address of a host, such as 10.0.0.7, without a port and not a wildcard address',
-      (host) => isText(host, 1, 255) && isInstanceHost(host) && !isWildcard(host),
+      (host) => isInstanceHost(host) && !isWildcard(host),
     ),
     help: 'The host at which callers reach the instance.',
   },
   port: {
-    type: 'number',
-    expected: 'a whole number from 1 to 65535',
-    accepts: (port) => Number.isInteger(port) && isWithin(port, 1, 65_535),
+    ...fromSchema(FIELD_SCHEMAS.port),
     help: 'The port at which callers reach the instance.',
   },
   version: {
-    ...text('text of up to 64 characters', (version) => isText(version, 0, 64)),
+    ...fromSchema(FIELD_SCHEMAS.version),
     help: 'The version of the program, such as 2.1.0.',
   },
   zone: {
-    ...text('text of up to 128 characters', (zone) => isText(zone, 0, 128)),
+    ...fromSchema(FIELD_SCHEMAS.zone),
     help: 'Where the instance runs. Callers prefer their own zone.',
   },
   lane: {
-    ...text('up to 63 lowercase letters, digits and inner hyphens, such as alice', isLaneName),
+    ...fromSchema(FIELD_SCHEMAS.lane),
+    expected: 'up to 63 lowercase letters, digits and inner hyphens, such as alice',
     help: 'Only the requests in this lane reach the instance.',
   },
   weight: {
-    type: 'number',
-    expected: `a number from 0 to ${WEIGHT_MAX}`,
-    accepts: (weight) => isWithin(weight, 0, WEIGHT_MAX),
+    ...fromSchema(FIELD_SCHEMAS.weight),
     help: 'Its share of the calls. The default is 1.',
   },
-  tags: { ...tags(0, 64), flag: 'tag', help: 'A tag, such as canary. Repeat the flag for more.' },
-  metadata: { ...metadata(), help: 'Metadata, such as team=blue. Repeat the flag for more.' },
-  status: { ...oneOf(INSTANCE_STATUSES), help: 'The status that the instance declares. The default is up.' },
-  health: { ...oneOf(INSTANCE_HEALTHS), help: 'The health that the instance reports.' },
+  tags: {
+    ...fromSchema(FIELD_SCHEMAS.tags),
+    flag: 'tag',
+    help: 'A tag, such as canary. Repeat the flag for more.',
+  },
+  metadata: {
+    ...fromSchema(FIELD_SCHEMAS.metadata),
+    flag: 'meta',
+    help: 'Metadata, such as team=blue. Repeat the flag for more.',
+  },
+  status: {
+    ...fromSchema(FIELD_SCHEMAS.status),
+    help: 'The status that the instance declares. The default is up.',
+  },
+  health: { ...fromSchema(FIELD_SCHEMAS.health), help: 'The health that the instance reports.' },
   healthReason: {
     ...REASON,
     flag: 'health-reason',
     help: 'Why the instance reports that health.',
   },
   load: {
-    type: 'number',
-    expected: 'a number of at least 0',
-    accepts: (load) => isWithin(load, 0, Number.MAX_VALUE),
+    ...fromSchema(FIELD_SCHEMAS.load),
     help: 'How busy the instance is, in a unit of your choice.',
   },
   loadProbes: {
-    ...boolean(),
+    ...fromSchema(FIELD_SCHEMAS.loadProbes),
     flag: 'load-probes',
     help: 'The instance answers load probes. The SDK sets this for a server of node:http or node:https.',
   },
@@ -123,11 +161,11 @@ export const INSTANCE_FIELDS = {
     ...seconds(TTL_SECONDS.least),
     help: `How long the registration outlives a killed owner, unless many instances fall silent together. The default is ${TTL_SECONDS.usual}s.`,
   },
-  leaseId: text('up to 16 hexadecimal digits in lowercase, other than 0', (id) =>
-    /^(?!0+$)[\da-f]{1,16}$/.test(id),
+  leaseId: narrow(FIELD_SCHEMAS.leaseId, 'up to 16 hexadecimal digits in lowercase, other than 0', (id) =>
+    /[^0]/.test(id),
   ),
   permanent: {
-    ...boolean(),
+    ...fromSchema(FIELD_SCHEMAS.permanent),
     help: 'Register without a lease, so that the instance never expires.',
   },
   check: {
@@ -141,25 +179,34 @@ export const INSTANCE_FIELDS = {
 
 /** An instance is selected if it passes all filters that are given. */
 export const INSTANCE_FILTERS = {
-  status: { ...someOf(INSTANCE_STATUSES), help: 'Only instances with one of these statuses.' },
-  health: { ...someOf(INSTANCE_HEALTHS), help: 'Only instances with one of these healths.' },
+  status: { ...fromSchema(FILTER_SCHEMAS.status), help: 'Only instances with one of these statuses.' },
+  health: { ...fromSchema(FILTER_SCHEMAS.health), help: 'Only instances with one of these healths.' },
   zone: {
-    ...text('text of 1 to 128 characters', (zone) => isText(zone, 1, 128)),
+    ...fromSchema(FILTER_SCHEMAS.zone),
     help: 'Only instances in this zone.',
   },
   cluster: {
-    ...text('local, or the name of an imported cluster such as eu', isLaneName),
+    ...fromSchema(FILTER_SCHEMAS.cluster),
+    expected: 'local, or the name of an imported cluster such as eu',
     help: "Only instances that were imported from this cluster, or with local only this cluster's own.",
   },
   version: {
-    ...text(
+    ...narrow(
+      FILTER_SCHEMAS.version,
       'an exact version or a caret range such as ^2.1',
-      (version) => isText(version, 1, 64) && (CARET_RANGE.test(version) || !OTHER_RANGE.test(version)),
+      (version) => CARET_RANGE.test(version) || !OTHER_RANGE.test(version),
     ),
     help: 'Only instances of this version, or in a caret range such as ^2.1.',
   },
-  tag: { ...tags(1, 16), help: 'Only instances with this tag. Repeat the flag to require more.' },
-  metadata: { ...metadata(), help: 'Only instances with this metadata, such as team=blue.' },
+  tag: {
+    ...fromSchema(FILTER_SCHEMAS.tag),
+    help: 'Only instances with this tag. Repeat the flag to require more.',
+  },
+  metadata: {
+    ...fromSchema(FILTER_SCHEMAS.metadata),
+    flag: 'meta',
+    help: 'Only instances with this metadata, such as team=blue.',
+  },
 } satisfies Record<keyof InstanceFilter, Field>;
 
 /** A bad value. Its message is the sentence that every front end shows, such as `port: expected …, got 0`. */
@@ -265,10 +312,6 @@ function text(expected: string, accepts: (text: string) => boolean): Field {
   return { type: 'text', expected, accepts: (value) => typeof value === 'string' && accepts(value) };
 }
 
-function boolean(): Field {
-  return { type: 'boolean', expected: 'true or false', accepts: (value) => typeof value === 'boolean' };
-}
-
 function seconds(least: number): Field {
   const accepts = (time: unknown) =>
     (typeof time === 'string' || typeof time === 'number') &&
@@ -276,51 +319,83 @@ function seconds(least: number): Field {
   return { type: 'number', expected: `a time from ${least}s to 24h`, accepts };
 }
 
-function oneOf(words: readonly string[]): Field {
-  return text(`one of ${words.join(', ')}`, (word) => words.includes(word));
+/** Returns the field that accepts what the schema does, and says so in words. */
+function fromSchema(schema: Schema): Field {
+  if ('enum' in schema) return text(`one of ${schema.enum.join(', ')}`, (word) => schema.enum.includes(word));
+  switch (schema.type) {
+    case 'string':
+      return fromTextSchema(schema);
+    case 'number':
+    case 'integer':
+      return fromNumberSchema(schema);
+    case 'array':
+      return fromListSchema(schema);
+    case 'object':
+      return fromMapSchema(schema);
+    case 'boolean':
+      return { type: 'boolean', expected: 'true or false', accepts: (value) => typeof value === 'boolean' };
+  }
 }
 
-function someOf(words: readonly unknown[]): Field {
-  const accepts = (list: unknown) => isList(list, 1, 8) && list.every((word) => words.includes(word));
-  return { type: 'words', expected: `a list of some of ${words.join(', ')}`, accepts };
+/** Returns a field for the texts that pass both the schema and `isValid`. */
+function narrow(schema: TextSchema, expected: string, isValid: (text: string) => boolean): Field {
+  const { accepts } = fromTextSchema(schema);
+  return { type: 'text', expected, accepts: (value) => accepts(value) && isValid(value as string) };
 }
 
-function tags(least: number, most: number): Field {
-  const accepts = (list: unknown) => isList(list, least, most) && list.every((tag) => isText(tag, 1, 2048));
-  const expected = `a list such as ['blue'], of ${least} to ${most} texts with 1 to 2048 characters`;
+function fromTextSchema(schema: TextSchema): Field {
+  const { minLength = 0, maxLength = Number.POSITIVE_INFINITY } = schema;
+  const pattern = schema.pattern === undefined ? undefined : new RegExp(schema.pattern);
+  const accepts = (value: unknown) =>
+    isText(value, minLength, maxLength) && (!pattern || pattern.test(value));
+  const expected = pattern ? `text that matches ${pattern.source}` : `text of ${describeLength(schema)}`;
+  return { type: 'text', expected, accepts };
+}
+
+function describeLength({ minLength, maxLength }: TextSchema): string {
+  return `${minLength || 'up'} to ${maxLength} characters`;
+}
+
+function fromNumberSchema({ type, minimum, maximum }: NumberSchema): Field {
+  const isWhole = type === 'integer';
+  const accepts = (value: unknown) =>
+    isWithin(value, minimum, maximum ?? Number.MAX_VALUE) && (!isWhole || Number.isInteger(value));
+  const range = maximum === undefined ? `of at least ${minimum}` : `from ${minimum} to ${maximum}`;
+  return { type: 'number', expected: `a ${isWhole ? 'whole number' : 'number'} ${range}`, accepts };
+}
+
+function fromListSchema({ minItems = 0, maxItems, items }: ListSchema): Field {
+  const item = fromSchema(items);
+  const accepts = (list: unknown) =>
+    Array.isArray(list) && isWithin(list.length, minItems, maxItems) && list.every(item.accepts);
+  if ('enum' in items)
+    return { type: 'words', expected: `a list of some of ${items.enum.join(', ')}`, accepts };
+  const expected = `a list such as ['blue'], of ${minItems} to ${maxItems} texts with ${describeLength(items)}`;
   return { type: 'list', expected, accepts };
 }
 
-function metadata(): Field {
-  const areTexts = (all: unknown[]) => all.length <= 64 && all.every((item) => isText(item, 0, 4096));
-  const expected =
-    'up to 64 names with values, such as team=blue, each value a text of up to 4096 characters';
-  return {
-    type: 'map',
-    flag: 'meta',
-    expected,
-    accepts: (map) => isMap(map) && areTexts(Object.values(map)),
-  };
+function fromMapSchema({ maxProperties, additionalProperties }: MapSchema): Field {
+  const member = fromTextSchema(additionalProperties);
+  const areValid = (values: unknown[]) => values.length <= maxProperties && values.every(member.accepts);
+  const expected = `up to ${maxProperties} names with values, such as team=blue, each value a ${member.expected}`;
+  return { type: 'map', expected, accepts: (map) => isMap(map) && areValid(Object.values(map)) };
 }
 
 function isCallableUrl(url: string): boolean {
-  if (!isText(url, 1, 2048) || !isInstanceUrl(url) || isWildcard(url)) return false;
+  if (!isInstanceUrl(url) || isWildcard(url)) return false;
   return !url.includes(':0') || parseUrl(url)?.port !== '0';
 }
 
 /** Counts code points, as JSON Schema does. Each takes at most two units of a string. */
-function isText(value: unknown, least: 0 | 1, most: number): boolean {
-  if (typeof value !== 'string' || value.length < least || value.length > 2 * most) return false;
-  return value.length <= most || [...value].length <= most;
+function isText(value: unknown, least: number, most: number): value is string {
+  if (typeof value !== 'string' || value.length > 2 * most) return false;
+  const isSurelyWithin = value.length >= 2 * least && value.length <= most;
+  return isSurelyWithin || isWithin([...value].length, least, most);
 }
 
 /** The bounds also reject JSON numbers such as 1e999, which parse as Infinity. */
 export function isWithin(value: unknown, least: number, most: number): value is number {
   return typeof value === 'number' && value >= least && value <= most;
-}
-
-function isList(value: unknown, least: number, most: number): value is unknown[] {
-  return Array.isArray(value) && isWithin(value.length, least, most);
 }
 
 /** A `Map` or a `Date` is an object too, but JSON would lose its contents. */

@@ -2,6 +2,12 @@
  * The keys of registrations. `/muster/<namespace>/services/<service>/<id>` holds an instance's JSON document, and
  * `…/<id>/override` holds the fields that an operator has set for it.
  */
+import {
+  INSTANCE_ID_PATTERN,
+  LANE_NAME_PATTERN,
+  NAMESPACE_PATTERN,
+  SERVICE_NAME_PATTERN,
+} from './gen/names.ts';
 
 /** The prefix of all namespaces, and of the registry's other keys. */
 export const REGISTRY_PREFIX = '/muster/';
@@ -13,13 +19,13 @@ export const OVERRIDE_SUFFIX = '/override';
 const INSTANCE = /^\/muster\/([^/]+)\/services\/([A-Za-z0-9][\w.-]{0,127})\/([A-Za-z0-9][\w.:@-]{0,127})$/;
 
 /** Whether the REST API accepts this name for a namespace. */
-export const isNamespace = (name: string): boolean => /^[A-Za-z0-9][\w.-]{0,63}$/.test(name);
+export const isNamespace = (name: string): boolean => NAMESPACE_PATTERN.test(name);
 
 /** Whether the REST API accepts this name for a service. */
-export const isServiceName = (name: string): boolean => /^[A-Za-z0-9][\w.-]{0,127}$/.test(name);
+export const isServiceName = (name: string): boolean => SERVICE_NAME_PATTERN.test(name);
 
 /** Whether the REST API accepts this id for an instance. */
-export const isInstanceId = (id: string): boolean => /^[A-Za-z0-9][\w.:@-]{0,127}$/.test(id);
+export const isInstanceId = (id: string): boolean => INSTANCE_ID_PATTERN.test(id);
 
 /** The key prefix of a namespace or of one service. It ends in `/`, so that `user` never matches `user-admin`. */
 export function servicesPrefix(namespace: string, service = ''): string {
@@ -41,7 +47,7 @@ export function serviceOfPrefix(key: string): { readonly ns: string; readonly na
 }
 
 /** A lane's name is a label of DNS, because `shop.alice.localhost` enters it. */
-export const isLaneName = (name: string): boolean => /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(name);
+export const isLaneName = (name: string): boolean => LANE_NAME_PATTERN.test(name);
 
 /**
  * Returns the namespace in whose keys the instances of a lane are kept. No request can name it, so no reader that is unaware of

@@ -4,3 +4,7 @@ export const INSTANCE_FIELD_NAMES = ["url","address","port","version","zone","la
 export const INSTANCE_HEALTHS = ["passing","warning","critical","unknown"] as const;
 export const INSTANCE_STATUSES = ["starting","up","draining","down","maintenance"] as const;
 export const ORIGIN_SOURCES = ["kubernetes","cluster"] as const;
+export const INSTANCE_ID_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$/;
+export const LANE_NAME_PATTERN = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+export const NAMESPACE_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
+export const SERVICE_NAME_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;

@@ -1,4 +1,4 @@
-/** The contract's schema validates registrations and filters, and the published documents must say the same. */
+/** The fields and filters are derived from the published documents, and must judge a value as ajv does. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

@@ -1,0 +1,42 @@
+// Generated from the documents in openapi/ by `npm run generate`.
+export const CHECK_SCHEMAS = {
+  http: {"type":"string","maxLength":1024},
+  tcp: {"type":"boolean"},
+  grpc: {"oneOf":[{"type":"boolean"},{"type":"string","maxLength":256}]},
+  port: {"type":"integer","minimum":1,"maximum":65535},
+  tls: {"type":"boolean"},
+  headers: {"type":"object","minProperties":1,"maxProperties":16,"additionalProperties":{"type":"string","minLength":1,"maxLength":4096}},
+  interval: {"type":"string","maxLength":20},
+  timeout: {"type":"string","maxLength":20},
+  failures: {"type":"integer","minimum":1,"maximum":100},
+  passes: {"type":"integer","minimum":1,"maximum":100},
+} as const;
+export const FIELD_SCHEMAS = {
+  url: {"type":"string","minLength":1,"maxLength":2048},
+  address: {"type":"string","minLength":1,"maxLength":255},
+  port: {"type":"integer","minimum":1,"maximum":65535},
+  version: {"type":"string","maxLength":64},
+  zone: {"type":"string","maxLength":128},
+  lane: {"type":"string","pattern":"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"},
+  weight: {"type":"number","minimum":0,"maximum":1000000},
+  tags: {"type":"array","maxItems":64,"items":{"type":"string","minLength":1,"maxLength":2048}},
+  metadata: {"type":"object","maxProperties":64,"additionalProperties":{"type":"string","maxLength":4096}},
+  status: {"type":"string","enum":["starting","up","draining","down","maintenance"]},
+  health: {"type":"string","enum":["passing","warning","critical","unknown"]},
+  healthReason: {"type":"string","maxLength":500},
+  load: {"type":"number","minimum":0},
+  loadProbes: {"type":"boolean"},
+  warmup: {"oneOf":[{"type":"integer","minimum":1,"maximum":9000000000},{"type":"string","pattern":"^([1-9][0-9]{0,9}|[0-9]{1,12}(\\.[0-9]{1,3})?(ms|s|m|h))$"}]},
+  ttl: {"oneOf":[{"type":"integer","minimum":1,"maximum":9000000000},{"type":"string","pattern":"^([1-9][0-9]{0,9}|[0-9]{1,12}(\\.[0-9]{1,3})?(ms|s|m|h))$"}]},
+  leaseId: {"type":"string","pattern":"^[0-9a-f]{1,16}$"},
+  permanent: {"type":"boolean"},
+} as const;
+export const FILTER_SCHEMAS = {
+  status: {"type":"array","minItems":1,"maxItems":8,"items":{"enum":["starting","up","draining","down","maintenance"]}},
+  health: {"type":"array","minItems":1,"maxItems":8,"items":{"enum":["passing","warning","critical","unknown"]}},
+  zone: {"type":"string","minLength":1,"maxLength":128},
+  cluster: {"type":"string","pattern":"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"},
+  tag: {"type":"array","minItems":1,"maxItems":16,"items":{"type":"string","minLength":1,"maxLength":2048}},
+  metadata: {"type":"object","maxProperties":64,"additionalProperties":{"type":"string","maxLength":4096}},
+  version: {"type":"string","minLength":1,"maxLength":64},
+} as const;
