@@ -14,3 +14,8 @@ export const withoutBrackets = (host: string): string => host.replace(/^\[(.*)\]
  */
 export const isLoopbackHost = (host: string): boolean =>
   /^((::ffff:)?127(\.\d+){3}|\[?::(1|ffff:7f\w\w:\w+)\]?|(.*\.)?localhost)$/.test(host);
+
+/** Completes an endpoint such as `:2379` or `http://:2379`. As in Go, an empty host means this machine. */
+export function withDefaultHost(endpoint: string): string {
+  return endpoint.replace(/^(https?:\/\/)?(?=:\d)/, '$&127.0.0.1');
+}

@@ -28,12 +28,10 @@ export { HASHED_CHARS_MAX, TextMap } from './collections/text-map.ts';
 export { Collector, readAtMost } from './collector.ts';
 export { listenToMarks, mark } from './coverage-marks.ts';
 export { crc32c } from './crc32c.ts';
-export { withDefaultHost } from './default-host.ts';
 export { type Deferred, deferred } from './deferred.ts';
 export { nearest } from './did-you-mean.ts';
-export { readDurationMs } from './duration.ts';
-export { goDurationMs } from './go-duration.ts';
-export { isLoopbackHost, withBrackets, withoutBrackets } from './hosts.ts';
+export { goDurationMs, readDurationMs } from './duration.ts';
+export { isLoopbackHost, withBrackets, withDefaultHost, withoutBrackets } from './hosts.ts';
 export { type Log, LogThrottle, throttleWarnings } from './log.ts';
 export { orElse } from './or-else.ts';
 export {
