@@ -216,8 +216,9 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   /** Routes a request and picks its first instance. It also gives the request its session and its visit. */
-  #chooseFirst(request: RoutedRequest & Partial<Call>, nowMs?: number) {
+  #chooseFirst(request: RoutedRequest & Partial<Call>, nowMs = this.clock.nowMs()) {
     if (this.#refusal) throw this.#refusal;
+    this.#stillCalled.calledAtMs = nowMs;
 
     const router = this.router;
     const { scheme, kind } = request;

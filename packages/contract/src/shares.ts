@@ -35,10 +35,11 @@ export function setVersionShare(
   share: number,
   instances?: readonly Pick<Instance, 'version'>[],
 ): Rules {
-  // Without other targets, the old instances get calls only while the new version has none.
-  if (share === 100) return { routes: replaceCatchAll(routes, [{ version }]) };
-
   const listed = splitCatchAll(routes).local.filter((target) => target.version !== version);
+  // Without targets, the old instances get calls only while the new version has none. Those that were rolled back come last even then.
+  const rolledBack = listed.filter((target) => target.version && target.weight === 0);
+  if (share === 100) return { routes: replaceCatchAll(routes, [...rolledBack, { version }]) };
+
   const others = instances ? dropVacant(listed, version, instances) : listed;
   const hasCalls = others.some(({ weight }) => weight !== 0);
   const old = hasCalls ? others : [...others.filter((target) => target.version), {}];

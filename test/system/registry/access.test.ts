@@ -214,6 +214,14 @@ test('a line is applied exactly, and what is left out is removed, though nothing
   assert.deepEqual((await askAuth('user/get', { name: 'legacy' })).roles, ['own']);
 });
 
+test('root is not reported as removed, because it stays', async () => {
+  await applyAccess(url, { users: { root: { role: 'admin' }, ann: { role: 'viewer' } } }, ROOT, '--prune');
+  const { stdout, stderr } = await applyAccess(url, { users: { ann: { role: 'viewer' } } }, ROOT);
+  assert.doesNotMatch(stdout, /root, removed/);
+  assert.match(stderr, /root stays, because no file can remove it/);
+  await applyAccess(url, {}, ROOT, '--prune');
+});
+
 test("a service cannot have an administrator's name", async () => {
   await asRoot(url, 'auth/user/add', { name: 'admin', password: 'pw' });
   await asRoot(url, 'auth/user/grant', { user: 'admin', role: 'root' });

@@ -41,6 +41,16 @@ describe('a drain', { concurrency: 2 }, () => {
     assert.deepEqual(keysOf(await count(40, call)), ['c']);
   });
 
+  test('is not finished while a caller picks the only instance', async (t) => {
+    const { instance, caller, drain } = await startOrders(t);
+    await instance('a', { ttl: '5m' });
+    assert.equal((await caller.services.discover('orders')).pick().id, 'a');
+    await assert.rejects(drain('2s'), {
+      code: 1,
+      stderr: /1 caller still calls a, because no other instance works/,
+    });
+  });
+
   test('is not finished while sessions stay with the instance', async (t) => {
     const { instance, caller, call, drain } = await startOrders(t);
     await send(caller, putRules({ service: 'orders' }, { routes: [], affinity: { header: 'x-session' } }));

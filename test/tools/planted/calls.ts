@@ -11,18 +11,25 @@ const bug = (id: string, invariant: Invariant, file: string, find: string, repla
 
 export const CALL_BUGS = [
   bug(
+    'canary-takes-all-beside-an-unlisted-version',
+    'canary',
+    'route/rules.ts',
+    '!fallback && isCatchAll(rule) && namesVersions(rule)',
+    'false',
+  ),
+  bug(
     'canary-inherits-an-empty-share',
     'canary',
     'route/rules.ts',
-    'if (!target.isCanary || serving.length === 1) return target.weight;',
+    "if (target.role !== 'canary' || serving.length === 1) return target.weight;",
     'return target.weight;',
   ),
   bug(
     'canary-stands-in-for-the-dead',
     'canary',
     'route/rules.ts',
-    'if (!canary) return subset;',
-    'return subset;',
+    'canary ? spareCanary(all, canary, beforeCanary) : all',
+    'all',
   ),
   bug(
     'canary-gets-the-calls-of-its-zone-too',

@@ -633,7 +633,7 @@ test('shares are weights in localities that keep their names, and a target witho
   }
   for (const [change, ports] of [
     [() => putRules(split(0)), [1]],
-    [() => put('orders', 'i0', at(1, '1', { status: 'draining' })), [2, 3, 4]],
+    [() => put('orders', 'i0', at(1, '1', { status: 'draining' })), [4]],
     [() => putRules(split(5)), [2, 3]],
     [() => put('orders', 'i0', at(1, '1', { url: 'http://unresolved.test:1' })), undefined],
     [() => putRules(), [2, 3, 4]],

@@ -7,6 +7,8 @@ type Reason = StillCalled['reason'];
 
 /** An instance counts as called for this long after such a call. */
 const RECENT_MS = 5_000;
+/** A caller that has not called the service for this long is not expected to call it. */
+const IDLE_MS = 100_000;
 
 export class StillCalledInstances {
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -14,6 +16,9 @@ export class StillCalledInstances {
   readonly #draining = new Set<Target>();
   /** The latest call of each instance that a drain does not move, or has not moved. */
   readonly #latest = new WeakMap<Target, { readonly reason: Reason; readonly atMs: number }>();
+
+  /** The time of the latest call to any instance of the service. */
+  calledAtMs = Number.NEGATIVE_INFINITY;
 
   /** `hasAlternative` tells whether an instance works that is preferred to draining ones. */
   constructor(clock: Pick<Clock, 'nowMs'>, hasAlternative: () => boolean) {
@@ -54,7 +59,7 @@ export class StillCalledInstances {
     const latest = this.#latest.get(target);
     if (latest && nowMs - latest.atMs < RECENT_MS) return latest.reason;
 
-    const isInUse = target.load.lastAskedMs > 0 && !target.isUnused(nowMs);
+    const isInUse = nowMs - this.calledAtMs < IDLE_MS;
     return isInUse && !this.#hasAlternative() ? 'last resort' : undefined;
   }
 }

@@ -57,6 +57,19 @@ test('a canary does not stand in for a dead version while another one works', ()
   assert.ok(Math.abs(length / PICKS - 0.2) < 0.025, `the canary got ${length} of ${PICKS}`);
 });
 
+test('a version that the rules do not mention serves before the canary takes all, and before one that was rolled back', () => {
+  const promoted = setVersionShare([{ pathPrefix: '/reports', to: [{}] }], '2', 100);
+  const running = setVersionShare(promoted.routes, '3', 20);
+  const rolledBack = setVersionShare(running.routes, '3', 0);
+  const next = setVersionShare(rolledBack.routes, '4', 100);
+  for (const path of ['/', '/reports']) {
+    assert.equal(measure('123', running, '1', path), 0);
+    assert.equal(measure('13', running, '3', path), 20);
+    assert.equal(measure('13', rolledBack, '1', path), 100);
+    assert.equal(measure('13', next, '1', path), 100);
+  }
+});
+
 test('a zone gives no further calls to a canary, or to a version that was rolled back', () => {
   const byZone = [{ to: [{ zone: 'a' }] }];
   assert.equal(measure('12', setVersionShare(byZone, '2', 20), '2'), 20);

@@ -4,7 +4,14 @@ import type { Instance } from '../source/source.ts';
 import { hashText } from './hash.ts';
 import { readLane } from './lane-headers.ts';
 import { ORDINARY, type Route, type RoutedRequest, type Subset } from './route.ts';
-import { type CompiledRoute, type CompiledTarget, compileRoutes, findCatchAll, weighAmong } from './rules.ts';
+import {
+  type CompiledRoute,
+  type CompiledTarget,
+  compileRoutes,
+  findCatchAll,
+  listServing,
+  weighAmong,
+} from './rules.ts';
 import { compileAffinity } from './session.ts';
 import { compileVisits } from './visit.ts';
 
@@ -102,14 +109,18 @@ export class Router {
     if (instance.lane !== undefined) return [`lane ${instance.lane}`];
     const last = findCatchAll(this.#routes);
     const hasInstance = (subset: Subset) => subset.includes(instance);
+    const listParts = (target: CompiledTarget) => {
+      const parts = listServing(target.targets ?? [], isServing);
+      return parts.length > 0 ? parts : [target];
+    };
     const ways = this.#routes.slice(0, last && this.#routes.indexOf(last) + 1).flatMap((route) => {
-      const serving = route.targets.filter(isServing);
+      const serving = listServing(route.targets, isServing);
       if (serving.length === 0 && !route.fallback)
         return `${route.all.name}, whose targets have no serving instance`;
       const weigh = (target: CompiledTarget) => weighAmong(target, serving, route.targets);
       const total = serving.reduce((sum, target) => sum + weigh(target), 0);
       return serving
-        .filter((to) => (to.targets?.some(isServing) ? to.targets.some(hasInstance) : hasInstance(to)))
+        .filter((to) => listParts(to).some(hasInstance))
         .map((to) => `${to.name}, with ${Number(((100 * weigh(to)) / total).toFixed(2))} %`);
     });
     return last || ways.length > 0 ? ways : undefined;
@@ -122,7 +133,7 @@ export class Router {
   ): CompiledTarget | undefined {
     if (!targets) return undefined;
 
-    const serving = targets.filter(isServing);
+    const serving = listServing(targets, isServing);
     const pinned = visit && serving.find(({ key }) => key === visit.pin);
     return pinned ?? this.#draw(serving, targets, affinity ?? visit?.id.toString());
   }

@@ -25,8 +25,11 @@ import { ORDINARY, type Subset } from './route.ts';
 export type CompiledTarget = Subset & {
   readonly key: string;
   readonly weight: number;
-  /** Whether this is the catch-all route's target of the rules' `canary`, which inherits no share while another target serves. */
-  readonly isCanary: boolean;
+  /**
+   * The target of the rules' `canary` inherits no share while another target serves. A catch-all route that names versions also has a
+   * `standby`, with the instances that the route does not mention. It takes the share of the `usual` targets while none of those serves.
+   */
+  readonly role: 'usual' | 'canary' | 'standby';
   /** The targets of the route's `fallback`, narrowed to this target. They divide its calls among the versions, if any is serving. */
   targets?: readonly CompiledTarget[] | undefined;
 };
@@ -34,12 +37,14 @@ export type CompiledTarget = Subset & {
 export type CompiledRoute = {
   readonly rule: RouteRule;
   matches(request: RequestHead): boolean;
-  /** The targets with a weight above 0. Each target falls back to `all`. */
+  /** The targets with a weight above 0, and the standby. */
   readonly targets: readonly CompiledTarget[];
   /** The targets including those with the weight 0, such as a version that was rolled back. */
   readonly listed: readonly Subset[];
   /** The instances of all targets. This subset falls back to those of `fallback`, and then to all ordinary instances. */
   readonly all: Subset;
+  /** Where the calls of a target go while its instances are down. It leads to `all`, but to the canary only as a last resort. */
+  readonly overflow: Subset;
   /** The catch-all route, if it names versions. It takes this route's calls while no target is serving. */
   readonly fallback?: CompiledRoute | undefined;
 };
@@ -49,7 +54,7 @@ export function compileRoutes(rules: Shares): CompiledRoute[] {
   const { routes } = rules;
   const last = routes.findIndex(isCatchAll);
   const catchAll = routes[last];
-  if (!catchAll?.to.some((to) => to.version)) return routes.map((rule, at) => compileRoute(rule, at));
+  if (!catchAll || !namesVersions(catchAll)) return routes.map((rule, at) => compileRoute(rule, at));
 
   const canary = findCanary(catchAll, rules.canary);
   const fallback = compileRoute(catchAll, last, canary);
@@ -68,16 +73,17 @@ type Canary = {
 function findCanary({ to }: RouteRule, version: string | undefined): Canary | undefined {
   const target = version === undefined ? undefined : findVersionTarget(to, version);
   if (version === undefined || !target) return undefined;
-  return { version, target, isMinority: (target.weight ?? 1) < sumWeights(to) / 2 };
+
+  const share = (target.weight ?? 1) / sumWeights(to);
+  return share < 1 ? { version, target, isMinority: share < 0.5 } : undefined;
 }
 
-/** Returns a fallback that leads to `subset`, but first to those of its instances that are not the canary's. */
-function spareCanary(subset: Subset, canary: Canary | undefined): Subset {
-  if (!canary) return subset;
+/** Returns a fallback with the instances of `subset` that are not the canary's, which leads on to `next`. */
+function spareCanary(subset: Pick<Subset, 'name' | 'includes'>, canary: Canary, next: Subset): Subset {
   return {
     name: subset.name,
     includes: (instance) => instance.version !== canary.version && subset.includes(instance),
-    fallback: subset,
+    fallback: next,
     ...(canary.isMinority && { tolerates: 'stalls' as const }),
   };
 }
@@ -93,6 +99,8 @@ function compileFilter({ weight: _, ...filter }: RouteTarget): ((instance: Insta
     : undefined;
 }
 
+const namesVersions = ({ to }: RouteRule) => to.some(({ version }) => version);
+const isUsual = ({ role }: CompiledTarget) => role === 'usual';
 const hasExactVersion = ({ version = '' }: RouteTarget) => version !== '' && !version.startsWith('^');
 
 function compileRoute(
@@ -102,28 +110,45 @@ function compileRoute(
   fallback?: CompiledRoute,
 ): CompiledRoute {
   const name = `route ${rule.name ?? index + 1}`;
+  const hasStandby = !fallback && isCatchAll(rule) && namesVersions(rule);
+  const unlisted: Subset = {
+    name,
+    includes: (instance) =>
+      isEligible(instance, {}, []) && !listed.some(({ includes }) => includes(instance)),
+    fallback: ORDINARY,
+    tolerates: 'stalls',
+  };
   const all: Subset = {
     name,
-    includes: (instance) => targets.some((target) => target.includes(instance)),
-    fallback: fallback ? spareCanary(fallback.all, canary) : ORDINARY,
+    includes: (instance) => weighted.some((target) => target.includes(instance)),
+    fallback: fallback?.overflow ?? (hasStandby ? unlisted : ORDINARY),
     // A few slow requests look like a stall. A stall must neither bring back a version that was rolled back, nor flood a canary.
     tolerates: 'stalls',
   };
+  const beforeCanary = canary && hasStandby ? spareCanary(unlisted, canary, all) : all;
+  const overflow = canary ? spareCanary(all, canary, beforeCanary) : all;
 
-  const listed = compileTargets(rule, all, canary, fallback?.rule);
-  const targets = listed.filter(({ weight }) => weight > 0);
-  for (const target of targets) {
+  const listed = compileTargets(rule, overflow, canary, fallback?.rule);
+  const weighted = listed.filter(({ weight }) => weight > 0);
+  for (const target of weighted) {
     if (!target.isPinned) target.targets = fallback && narrowShares(fallback.targets, target, canary);
   }
+  const targets = hasStandby ? [...weighted, toStandby(unlisted, weighted, overflow)] : weighted;
 
   const matches = compileConditions(rule) ?? (() => true);
-  return { rule, matches, targets, listed, all, fallback };
+  return { rule, matches, targets, listed, all, overflow, fallback };
+}
+
+function toStandby(unlisted: Subset, targets: readonly CompiledTarget[], fallback: Subset): CompiledTarget {
+  const key = 'the other versions';
+  const weight = sumWeights(targets.filter(isUsual));
+  return { ...unlisted, key, name: `${unlisted.name}, to ${key}`, weight, role: 'standby', fallback };
 }
 
 /** Compiles every target of a route. `catchAll` is given for the other routes, if it names versions. */
 function compileTargets(
   rule: RouteRule,
-  all: Subset,
+  fallback: Subset,
   canary?: Canary,
   catchAll?: RouteRule,
 ): CompiledTarget[] {
@@ -131,7 +156,6 @@ function compileTargets(
   const isLeftOver = (instance: Instance) => !filters.some((filter) => filter?.(instance));
   const totalWeight = sumWeights(rule.to);
   const canPin = !isCatchAll(rule) && rule.to.length === 1;
-  const fallback = spareCanary(all, canary);
 
   return rule.to.map((target, index) => {
     const key = describeTarget(target);
@@ -141,9 +165,9 @@ function compileTargets(
     const reserved = catchAll ? listRolledBack(catchAll) : listReserved(rule, target, canary);
     return {
       key,
-      name: `${all.name}, to ${key}`,
+      name: `${fallback.name}, to ${key}`,
       weight,
-      isCanary: target === canary?.target,
+      role: target === canary?.target ? 'canary' : 'usual',
       includes: (instance) => isEligible(instance, target, reserved) && passesFilter(instance),
       fallback,
       isPinned: canPin && hasExactVersion(target),
@@ -183,13 +207,23 @@ function narrowShares(
   target: CompiledTarget,
   canary?: Canary,
 ): CompiledTarget[] {
-  const fallback = spareCanary(target, canary);
+  const fallback = canary ? spareCanary(target, canary, target) : target;
   return shares.map((share) => ({
     ...share,
     name: target.name,
     includes: (instance) => target.includes(instance) && share.includes(instance),
     fallback,
   }));
+}
+
+/** Returns the targets of a route that get calls now. */
+export function listServing(
+  targets: readonly CompiledTarget[],
+  serves: (target: CompiledTarget) => boolean,
+): CompiledTarget[] {
+  const serving = targets.filter((target) => target.role !== 'standby' && serves(target));
+  if (serving.some(isUsual)) return serving;
+  return targets.filter((target) => !isUsual(target) && serves(target));
 }
 
 /**
@@ -201,10 +235,10 @@ export function weighAmong(
   serving: readonly CompiledTarget[],
   all: readonly CompiledTarget[],
 ): number {
-  if (!target.isCanary || serving.length === 1) return target.weight;
+  if (target.role !== 'canary' || serving.length === 1) return target.weight;
 
   const servingOthers = sumWeights(serving) - target.weight;
-  const allOthers = sumWeights(all) - target.weight;
+  const allOthers = sumWeights(all.filter(isUsual));
   return (target.weight * servingOthers) / allOthers;
 }
 
@@ -224,7 +258,7 @@ export function computeShares<T extends Instance>(
 ): Map<T, number> | undefined {
   const serving = instances.filter(isServing);
   const all = route?.targets ?? [];
-  const served = all.filter(({ includes }) => serving.some(includes));
+  const served = listServing(all, ({ includes }) => serving.some(includes));
   if (served.length === 0) return route?.fallback && computeShares(route.fallback, serving, weigh);
 
   const sides = served.map((target) => ({

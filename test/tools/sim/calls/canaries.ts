@@ -148,7 +148,7 @@ class History {
     const working = this.#source.all.filter((instance) => this.#works(instance));
     const targets = this.#rules.routes.at(-1)?.to ?? [];
     const others = working.filter((instance) => instance.version !== version);
-    if (!others.some((instance) => hasShare(instance, targets))) return undefined;
+    if (!others.some((instance) => canServe(instance, targets))) return undefined;
 
     // The share of a dead version is divided by the instances' weights, so the lower bound holds only while all work.
     const isWhole = this.#source.all.every((instance) => instance.status !== 'up' || this.#works(instance));
@@ -201,15 +201,9 @@ class History {
   }
 }
 
-/** Reads the rules as the manual explains them, without the product's code. */
-function hasShare({ version, zone }: Instance, targets: readonly RouteTarget[]): boolean {
-  const own = targets.find((target) => target.version === version);
-  if (own?.weight === 0) return false;
-
-  const ofZone = targets.find((target) => target.zone === zone);
-  const rest = targets.find((target) => !target.version && !target.zone);
-  const target = own ?? ofZone ?? rest;
-  return target !== undefined && target.weight !== 0;
+/** Any version can serve, unless it was rolled back. */
+function canServe({ version }: Instance, targets: readonly RouteTarget[]): boolean {
+  return !targets.some((target) => target.version === version && target.weight === 0);
 }
 
 export function runCanarySeed(seed: number) {

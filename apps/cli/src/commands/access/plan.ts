@@ -166,7 +166,12 @@ function planIssuers({ file, before, planner }: Planning): Step[] {
 /** Removes the services, users and issuers of the former file that this one does not list. */
 function planUnlisted(planning: Planning): Step[] {
   const { file, state, before, planner } = planning;
-  const users = before.users.filter((name) => !file.services.has(name) && !file.users.has(name));
+  const unlisted = before.users.filter((name) => !file.services.has(name) && !file.users.has(name));
+  if (unlisted.includes(ROOT))
+    planner.warnings.push(
+      'root stays, because no file can remove it: user passwd root ends the use of its password',
+    );
+  const users = unlisted.filter((name) => name !== ROOT);
   const issuers = before.issuers.filter((old) => !file.issuers.some((issuer) => isSameIssuer(issuer, old)));
   const services = [...state.roles.keys()]
     .flatMap((role) => parseServiceRole(role) ?? [])
