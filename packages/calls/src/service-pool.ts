@@ -89,6 +89,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   #freshUntilMs = 0;
   readonly #prng: Chance;
   #routing: Omit<Routing, 'service'> | undefined;
+  #revokedLogins: ReadonlySet<string | undefined> = new Set();
   router: Router | undefined;
   #refusal: Error | undefined;
   #isClosed = false;
@@ -182,7 +183,10 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#routing = routing;
     const hasRules = routing && (routing.affinity || routing.routes.length + lanes.length > 0);
     this.router = hasRules ? new Router({ ...routing, service: this.#name }, this.#prng) : undefined;
-    if (routing?.revoked || before?.revoked) this.#applyRevoked();
+    if (routing?.revoked || before?.revoked) {
+      this.#applyRevoked();
+      this.#setRevokedLogins(new Set(routing?.revoked?.logins));
+    }
 
     const kept = new Set(lanes.map(instanceIdentity));
     const gone = before?.lanes.filter((instance) => !kept.has(instanceIdentity(instance))) ?? [];
@@ -208,11 +212,20 @@ export class ServicePool extends Dispatcher implements Upstream {
   #applyRevoked(): void {
     const revoked = this.#refusal ? 'all' : this.#routing?.revoked;
     for (const instance of revoked ? this.#source.all : []) {
-      // A registration may arrive before the news that its id or its login counts again.
+      // A registration may arrive before the news that its id counts again.
       const staysCallable = !instance.suspect && isServing(instance);
       if (!staysCallable && isRevoked(instance, revoked)) this.drains.drain(instance);
     }
     this.#source.setRevoked?.(revoked);
+  }
+
+  /** Takes the listed instances of these logins out of service. The news can overtake their deletion, which a lost socket may never bring. */
+  #setRevokedLogins(logins: ReadonlySet<string | undefined>): void {
+    const before = this.#revokedLogins;
+    this.#revokedLogins = logins;
+
+    const affected = this.#source.all.filter(({ loginId }) => logins.has(loginId) !== before.has(loginId));
+    if (affected.length > 0) this.#onChange({ added: affected, changed: [], removed: [] });
   }
 
   /** Routes a request and picks its first instance. It also gives the request its session and its visit. */
@@ -378,7 +391,10 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   #onChange({ added, changed, removed }: Change): void {
-    const present = added.concat(changed.map(({ after }) => after));
+    const written = added.concat(changed.map(({ after }) => after));
+    const present = written.map((instance) =>
+      this.#hasRevokedLogin(instance) ? toDown(instance) : instance,
+    );
     for (const instance of present) this.#setInstance(instance);
     for (const removal of removed) this.#removeInstance(removal);
 
@@ -406,7 +422,11 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.protocols.update(before, instance);
     this.#balancer.set(instance);
     this.waitQueue.setInstance(instance, before);
-    this.drains.set(instance, before);
+    this.drains.set(this.#hasRevokedLogin(instance) ? toLeaving(instance) : instance, before);
+  }
+
+  #hasRevokedLogin({ loginId }: Instance): boolean {
+    return this.#revokedLogins.has(loginId);
   }
 
   #removeInstance(removal: Change['removed'][number]): void {
@@ -445,6 +465,10 @@ function findLoggedIn({ dedicated, visit }: Partial<Call>, subset: Subset | unde
 
   return subset?.includes(target.instance) === false ? undefined : target;
 }
+
+const toDown = (instance: Instance): Instance => ({ ...instance, status: 'down' });
+/** The connections to such an instance are drained, unless it serves again meanwhile. */
+const toLeaving = (instance: Instance): Instance => ({ ...instance, status: 'draining', weight: 0 });
 
 /** Whether an instance is at most a last resort, so that its connections are not worth keeping. */
 const isIdle = ({ status, suspect, trusted }: Instance) => status !== 'up' || (suspect && !trusted);
