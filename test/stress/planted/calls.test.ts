@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { CALL_BUGS } from '../../tools/planted/calls.ts';
+import { SCRIPTS } from '../../tools/sim/calls/scripts.ts';
 
 const script = fileURLToPath(new URL('../../tools/sim/calls/main.ts', import.meta.url));
 
@@ -16,7 +17,8 @@ const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'timeout-is-no-failure': 174,
 };
 
-for (const { id, invariant } of CALL_BUGS) {
+// The system tier finds the bugs that have a script.
+for (const { id, invariant } of CALL_BUGS.filter(({ id }) => !SCRIPTS[id])) {
   test(`the callers' simulator finds the planted bug ${id}`, async () => {
     const args = [script, `--planted=${id}`, `--from=${FIRST_SEEDS[id] ?? 1}`, '--seeds=1000'];
     await assert.rejects(promisify(execFile)(process.execPath, args), {

@@ -1,35 +1,58 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { IS_STRESS, SEED, sampleCases } from '../../support/stress.ts';
+import { CALL_BUGS } from '../../tools/planted/calls.ts';
 import { runScene } from '../../tools/sim/calls/queues.ts';
 import { runCallsSeed } from '../../tools/sim/calls/run.ts';
 import { BUSY_SCENES, USUAL_SETTING } from '../../tools/sim/calls/scenes.ts';
+import { runScript, SCRIPTS } from '../../tools/sim/calls/scripts.ts';
+import { Tally } from '../../tools/sim/calls/tally.ts';
 
 const SEEDS = IS_STRESS ? 10_000 : 75;
+/** A script is played with so many seeds. */
+const VARIANTS = 20;
+const MAIN = fileURLToPath(new URL('../../tools/sim/calls/main.ts', import.meta.url));
 
-test(`calls by name keep their invariants in ${SEEDS} simulated outages`, async () => {
+/** A bug is planted while the sources load, so this needs a process of its own. */
+async function assertFinds(bug: string, ...args: string[]): Promise<void> {
+  const { invariant } = CALL_BUGS.find(({ id }) => id === bug) ?? assert.fail(`no bug is named ${bug}`);
+  const running = promisify(execFile)(process.execPath, [MAIN, `--planted=${bug}`, ...args], {
+    timeout: 60_000,
+  });
+  await assert.rejects(
+    running,
+    { stdout: new RegExp(`^seed \\d+: ${invariant}: `, 'm') },
+    `${bug} was not found`,
+  );
+}
+
+test(`calls by name keep their invariants in ${SEEDS} simulated outages`, async (t) => {
+  const tally = new Tally();
   for (let seed = SEED; seed < SEED + SEEDS; seed++) {
-    const { violation } = await runCallsSeed(seed);
+    const { violation } = await runCallsSeed(seed, tally);
     assert.equal(violation, undefined, `replay with: npm run sim:calls -- --from ${seed} --seeds 1`);
   }
+  assert.ok(tally.healedCalls > 50 * SEEDS, 'each run has a healed phase');
+  t.diagnostic(tally.describe());
 });
 
-for (const [seed, what] of [
-  [3533, 'three failing instances do not excuse each other while a fourth has only failed long ago'],
-  [4379, 'an idle instance is not ejected for separate spells of requests that fail everywhere'],
-  [2313, 'a revoked server gets no calls by the expired registration of the instance that had its port'],
-  [1663317, 'a revoked server gets no calls after a wipe by the registration that had its port'],
-  [800021571, 'an instance that has a new key and has outlived a wipe is retained when it expires'],
-  [5763, 'a caller whose login had expired leaves a member that has frozen meanwhile'],
-  [700054678, 'load probes do not move calls to an idle instance that fails all of them'],
-  [300040448, 'an instance that still hangs after its ejection is ejected again, and loses its keys'],
-  [
-    900051265,
-    'a call that connects to a vanished host goes on looking while only draining instances are left',
-  ],
-  [900086438, 'a call that connects to a vanished host goes on looking when the retry budget is spent'],
-] as const)
-  test(what, async () => assert.equal((await runCallsSeed(seed)).violation, undefined));
+for (const [name, { what }] of Object.entries(SCRIPTS))
+  test(what, async () => {
+    for (let seed = 1; seed <= VARIANTS; seed++) {
+      const { violation } = await runScript(name, seed, new Tally());
+      assert.equal(violation, undefined, `replay with: npm run sim:calls -- --script ${name} --from ${seed}`);
+    }
+    await assertFinds(name, `--script=${name}`, `--seeds=${VARIANTS}`);
+  });
+
+test('a call that connects to a vanished host goes on looking while only draining instances are left', async () => {
+  const seed = 900051265;
+  assert.equal((await runCallsSeed(seed, new Tally())).violation, undefined);
+  await assertFinds('slow-call-looks-only-once', `--from=${seed}`, '--seeds=1');
+});
 
 for (const scene of sampleCases(BUSY_SCENES))
   test(`60 callers are nearly as quick as a chooser that knows every queue: ${scene}`, () => {

@@ -1,6 +1,6 @@
 /** Faults of calls by name that the callers' simulator must find: `npm run sim:calls -- --planted ID`. */
 import { posix } from 'node:path';
-import type { Invariant } from '../sim/calls/run.ts';
+import type { Invariant } from '../sim/calls/invariants.ts';
 
 /** `file` is relative to `packages/calls/src`. */
 const bug = (id: string, invariant: Invariant, file: string, find: string, replace: string) => ({
@@ -153,6 +153,98 @@ export const CALL_BUGS = [
     '../../sdk/src/node/discovery/permitted-view.ts',
     'epoch === latestEpoch',
     'true',
+  ),
+  bug(
+    'revoked-login-is-called-until-its-deletion',
+    'revoked',
+    'service-pool.ts',
+    'return this.#revokedLogins.has(loginId);',
+    'return false;',
+  ),
+  bug(
+    'post-is-repeated',
+    'duplicate',
+    'attempt/call.ts',
+    'this.isBodyWhole && this.isIdempotent',
+    'this.isBodyWhole',
+  ),
+  bug('removed-instance-is-kept', 'deregistered', 'service-pool.ts', 'this.#balancer.delete(identity);', ''),
+  bug(
+    'request-stays-in-flight',
+    'unfinished',
+    'pick/load.ts',
+    'this.inFlight--;',
+    'if (isAnswered) this.inFlight--;',
+  ),
+  bug(
+    'reconnect-backs-off-for-minutes',
+    'outdated',
+    '../../sdk/src/core/limits.ts',
+    'SOCKET_BACKOFF = { firstMs: 40, maxMs: RECONNECT_DELAY_MAX_MS }',
+    'SOCKET_BACKOFF = { firstMs: 40, maxMs: 120_000 }',
+  ),
+  bug(
+    'view-stops-acknowledging',
+    'unhealed',
+    '../../sdk/src/watch/subscription.ts',
+    'if (frame) this.#attachment.send(frame);',
+    'if (frame) return;',
+  ),
+  bug(
+    'failing-instance-is-not-compared',
+    'unbounded',
+    'pick/outlier-detection.ts',
+    'this.needsComparison = true;',
+    'return;',
+  ),
+  bug(
+    'revoked-heir-is-forgotten',
+    'revoked',
+    'source/retaining-source.ts',
+    'if (this.#registeredAt.has(url)) this.#noteSharer(url, instance);',
+    '',
+  ),
+  bug(
+    'revoked-heir-is-forgotten-at-a-wipe',
+    'revoked',
+    'source/retaining-source.ts',
+    'if (removed.length > 1) this.#noteSharersAmong(removed);',
+    '',
+  ),
+  bug(
+    'old-key-taints-its-instance',
+    'unsent',
+    'source/retaining-source.ts',
+    ' || sharer.id === instance.id',
+    '',
+  ),
+  bug(
+    'refused-view-checks-no-member',
+    'outdated',
+    '../../sdk/src/node/discovery/view-manager.ts',
+    'Boolean(stale) && !error',
+    'Boolean(stale)',
+  ),
+  bug(
+    'probes-ignore-errors',
+    'unbounded',
+    'load/load-probes.ts',
+    '!target.detector.isFailing &&\n      !drawn.includes(target) &&\n      target.errorRate(nowMs) <= errorRateMax;',
+    '!drawn.includes(target);',
+  ),
+  bug(
+    'instance-is-ejected-once',
+    'unbounded',
+    'pick/ejection.ts',
+    'FIRST_EJECTION_MS : RETRIAL_MS',
+    'FIRST_EJECTION_MS : 0',
+  ),
+  bug(
+    'slow-call-looks-only-once',
+    'unsent',
+    'attempt/call.ts',
+    'this.#wait = this.#service.connectTimer.start(this, this.#service.clock.nowMs());',
+    '',
   ),
   bug('load-is-not-probed', 'slow', 'load/load-probes.ts', 'CHOICES = 4', 'CHOICES = 1'),
   bug('probes-have-no-budget', 'overhead', 'load/load-meter.ts', 'PROBES_SHARE = 0.6', 'PROBES_SHARE = 1e9'),

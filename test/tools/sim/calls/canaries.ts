@@ -17,8 +17,10 @@ import {
 import type { Dispatcher } from 'undici';
 import { planShare, planStart } from '../../../../packages/registry/src/rollouts/plan.ts';
 import type { RulesDocument } from '../../../../packages/registry/src/routing/keys.ts';
+import { CANARY_EXCUSES } from './excuses.ts';
 import { SERVICE } from './fleet.ts';
 import { SimNetwork } from './network.ts';
+import type { Tally } from './tally.ts';
 
 const VERSIONS = ['1.0.0', '2.0.0', '3.0.0', '4.0.0'];
 const ZONES = ['a', 'b'];
@@ -43,7 +45,7 @@ type Promised = { readonly version: string; readonly share: number };
 
 class History {
   readonly timeline: string[] = [];
-  calls = 0;
+  readonly #tally: Tally;
   readonly #clock = new ManualClock();
   readonly #prng: Prng;
   readonly #network: SimNetwork;
@@ -55,7 +57,8 @@ class History {
   /** The version of each instance that has received a call since the count began. */
   #reached: (string | undefined)[] = [];
 
-  constructor(seed: number) {
+  constructor(seed: number, tally: Tally) {
+    this.#tally = tally;
     const clock = this.#clock;
     const prng = new Prng(`canary ${seed}`);
     this.#prng = prng;
@@ -150,19 +153,19 @@ class History {
     const others = working.filter((instance) => instance.version !== version);
     if (!others.some((instance) => canServe(instance, targets))) return undefined;
 
-    // The share of a dead version is divided by the instances' weights, so the lower bound holds only while all work.
-    const isWhole = this.#source.all.every((instance) => instance.status !== 'up' || this.#works(instance));
-    const least = isWhole && working.length > others.length ? share : 0;
+    const least = working.length > others.length ? share : 0;
+    const dead = this.#source.all.filter((instance) => instance.status === 'up' && !this.#works(instance));
+    const isWrong = (got: number, margin: number) =>
+      got > share + margin ||
+      (got < least - margin && !this.#tally.excuse('canary', CANARY_EXCUSES, { dead: dead.length }));
     const slack =
       (100 * DEVIATIONS * Math.sqrt((share / 100) * (1 - share / 100))) / Math.sqrt(CALLS.counted);
 
     const called = this.#measureShare(version);
-    if (called > share + slack || called < least - slack)
-      return `${version} got ${called.toFixed(1)} % of the calls`;
+    if (isWrong(called, slack)) return `${version} got ${called.toFixed(1)} % of the calls`;
 
     const computed = this.#computeShare(version);
-    if (computed > share + 0.01 || computed < least - 0.01)
-      return `adapters give ${version} ${computed.toFixed(1)} %`;
+    if (isWrong(computed, 0.01)) return `adapters give ${version} ${computed.toFixed(1)} %`;
     return undefined;
   }
 
@@ -197,7 +200,6 @@ class History {
       this.#clock.advance(CALL_EVERY_MS);
     }
     this.#clock.advance(1000);
-    this.calls += count;
   }
 }
 
@@ -206,9 +208,9 @@ function canServe({ version }: Instance, targets: readonly RouteTarget[]): boole
   return !targets.some((target) => target.version === version && target.weight === 0);
 }
 
-export function runCanarySeed(seed: number) {
-  const history = new History(seed);
+export function runCanarySeed(seed: number, tally: Tally) {
+  const history = new History(seed, tally);
   const text = history.run();
   const violation = text === undefined ? undefined : { invariant: 'canary' as const, text };
-  return { calls: history.calls, violation, timeline: history.timeline };
+  return { violation, timeline: history.timeline };
 }

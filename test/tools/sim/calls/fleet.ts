@@ -25,6 +25,9 @@ export type SimInstance = Server & {
   changedAtMs: number | undefined;
 };
 
+export const isHealthy = ({ state, behaviour }: SimInstance): boolean =>
+  state === 'up' && behaviour === 'healthy';
+
 type FleetOptions = {
   readonly clock: Clock;
   readonly prng: Prng;
@@ -38,20 +41,34 @@ type FleetOptions = {
   readonly sendBad: (fault: Fault) => void;
 };
 
+/** What all instances of a run have in common. */
+export type FleetSetting = {
+  /** The time to live of their leases, in seconds. */
+  readonly ttl: number;
+  /** The wait that the instances report to load probes. With 0, they answer none. */
+  readonly waitMs: number;
+  /** If the instances are behind forwarders, this is how long those take to find that their target is dead. */
+  readonly forwardMs: number | undefined;
+};
+
+export const drawFleetSetting = (prng: Prng): FleetSetting => ({
+  ttl: prng.pick([2, 5, 15, 30]),
+  waitMs: prng.pick([0, 0, 20, 500]),
+  forwardMs: prng.pick([undefined, undefined, undefined, 1, 400, 3_100]),
+});
+
 export class Fleet {
   readonly instances: SimInstance[] = [];
   readonly #parts: FleetOptions;
   readonly #ttl: number;
-  /** The wait that the instances report to load probes. With 0, they answer none. */
   readonly #waitMs: number;
-  /** If the instances are behind forwarders, this is how long those take to find that their target is dead. */
   readonly #forwardMs: number | undefined;
 
-  constructor(parts: FleetOptions) {
+  constructor(parts: FleetOptions, { ttl, waitMs, forwardMs }: FleetSetting) {
     this.#parts = parts;
-    this.#ttl = parts.prng.pick([2, 5, 15, 30]);
-    this.#waitMs = parts.prng.pick([0, 0, 20, 500]);
-    this.#forwardMs = parts.prng.pick([undefined, undefined, undefined, 1, 400, 3_100]);
+    this.#ttl = ttl;
+    this.#waitMs = waitMs;
+    this.#forwardMs = forwardMs;
     if (this.#forwardMs) parts.note(`forwarders give up after ${this.#forwardMs} ms`);
   }
 
@@ -59,14 +76,22 @@ export class Fleet {
     return this.instances.some(({ state }) => state === 'starting');
   }
 
+  get running(): SimInstance[] {
+    return this.instances.filter(({ state }) => state === 'up');
+  }
+
+  /** Starts an instance, unless the run has had its share. */
+  startIfRoom(unreadyMs = 0, url?: string): void {
+    if (this.instances.length < INSTANCES_MAX) this.start(unreadyMs, url);
+  }
+
   /** Starts an instance, at a new port unless one is given. Its health check fails for `unreadyMs`. */
-  start(unreadyMs = 0, url = `http://10.0.0.${this.instances.length}:8080`): void {
-    if (this.instances.length >= INSTANCES_MAX) return;
+  start(unreadyMs = 0, url = `http://10.0.0.${this.instances.length}:8080`, zone?: string): SimInstance {
     const { clock, prng, network, zones, note } = this.#parts;
     const instance: SimInstance = {
       ...this.#server(SERVICE, `i${this.instances.length}`),
       url,
-      zone: prng.pick(zones),
+      zone: zone ?? prng.pick(zones),
       state: 'up',
       declared: { status: 'up', health: 'passing' },
       loginId: `key of i${this.instances.length}`,
@@ -84,6 +109,17 @@ export class Fleet {
     };
     this.#renew(instance);
     clock.schedule(everyMs * prng.float(), renew);
+    return instance;
+  }
+
+  /** Mends the servers that still run, and starts an instance if none is left. */
+  heal(): void {
+    // A revoked server runs on, and a wipe may have kept the caller from hearing of that.
+    for (const instance of this.instances)
+      if (instance.behaviour !== 'healthy' && instance.endedAtMs === undefined)
+        this.behave(instance, 'healthy');
+    for (const instance of this.running) if (!instance.isLinked) this.link(instance, true);
+    if (this.running.length === 0) this.start();
   }
 
   #warmUp(instance: SimInstance, unreadyMs: number): void {
@@ -106,11 +142,11 @@ export class Fleet {
   /** Replaces all instances by a new one. */
   #deploy(old: readonly SimInstance[]): void {
     const { clock, prng } = this.#parts;
-    this.start(prng.pick([0, 0, 4_000]));
+    this.startIfRoom(prng.pick([0, 0, 4_000]));
     const how = prng.pick(['drains', 'dies', 'dies', 'vanishes'] as const);
     clock.schedule(prng.int(0, 2_000), () => {
       for (const one of old.filter(({ state }) => state === 'up'))
-        if (how === 'drains') this.#drain(one);
+        if (how === 'drains') this.drain(one);
         else this.end(one, how);
     });
   }
@@ -118,13 +154,13 @@ export class Fleet {
   /** Lets one thing go wrong, or come right again. Most faults strike several instances at once. */
   disturb(): void {
     const { clock, prng, registry, note } = this.#parts;
-    const up = prng.shuffle(this.instances.filter(({ state }) => state === 'up'));
+    const up = prng.shuffle(this.running);
     const some = up.slice(0, prng.chance(0.5) ? 1 : prng.int(1, Math.max(1, up.length)));
     const each = (act: (instance: SimInstance) => void) => () => some.forEach(act);
-    const behave = (behaviour: Behaviour) => each((one) => this.#behave(one, behaviour));
+    const behave = (behaviour: Behaviour) => each((one) => this.behave(one, behaviour));
     prng.pick([
-      () => this.start(),
-      () => this.start(prng.int(0, 10_000)),
+      () => this.startIfRoom(),
+      () => this.startIfRoom(prng.int(0, 10_000)),
       () => this.#deploy(up),
       () => {
         const member = registry.freeze(prng.int(1_000, 40_000));
@@ -132,14 +168,14 @@ export class Fleet {
         if (prng.chance(0.7)) this.#deploy(up);
       },
       this.#parts.sendKiller,
-      ...FAULTS.map((fault) => () => this.#repeatBad(fault)),
-      each((one) => this.#drain(one)),
+      ...FAULTS.map((fault) => () => this.repeatBad(fault, prng.int(5, 60), prng.pick([0, 5, 100, 500]))),
+      each((one) => this.drain(one)),
       each((one) => this.end(one, 'dies')),
       each((one) => this.end(one, 'vanishes')),
       each((one) => this.#bequeath(one)),
-      each((one) => this.#link(one, false)),
-      each((one) => this.#link(one, false)),
-      each((one) => this.#link(one, true)),
+      each((one) => this.link(one, false)),
+      each((one) => this.link(one, false)),
+      each((one) => this.link(one, true)),
       each((one) => this.#flap(one, prng.int(2, 6))),
       ...(['hung', 'failing', 'flaky', 'healthy'] as const).map(behave),
       () => {
@@ -159,7 +195,8 @@ export class Fleet {
     const { clock, prng, registry, note } = this.#parts;
     if (prng.chance(0.5)) {
       for (const instance of this.instances)
-        if (instance.state === 'up' && prng.chance(0.6)) this.#revoke(instance);
+        if (instance.state === 'up' && prng.chance(0.6))
+          this.revoke(instance, instance.isLinked && prng.chance(0.4));
       return;
     }
 
@@ -171,9 +208,8 @@ export class Fleet {
   }
 
   /** The rightful owner registers again with a new key. Any other server keeps listening. */
-  #revoke(instance: SimInstance): void {
+  revoke(instance: SimInstance, hasNewKey: boolean): void {
     const { clock, prng, registry, note } = this.#parts;
-    const hasNewKey = instance.isLinked && prng.chance(0.4);
     note(`the ${instance.loginId} is revoked${hasNewKey ? ' and replaced' : ''}`);
     registry.delete(instance.id);
     registry.revoke(SERVICE, instance.loginId, GRACE_MS);
@@ -194,18 +230,23 @@ export class Fleet {
         note(`a stranger listens at ${instance.url}`);
         network.ports.set(instance.url, this.#server(STRANGER, 's'));
       };
-      if (prng.chance(0.5)) this.#link(instance, false);
+      if (prng.chance(0.5)) this.link(instance, false);
       clock.schedule(prng.pick([0, 3_000, 40_000]), takePort);
     }
   }
 
-  get ttlMs(): number {
-    return this.#ttl * 1000;
+  /** Whether an earlier instance had the same port. */
+  isHeir(instance: SimInstance): boolean {
+    return this.instances.find(({ url }) => url === instance.url) !== instance;
   }
 
-  #repeatBad(fault: Fault): void {
-    const { clock, prng, note, sendBad } = this.#parts;
-    const [count, everyMs] = [prng.int(5, 60), prng.pick([0, 5, 100, 500])];
+  /** Returns when the last instance at a URL ended. */
+  findEndMs(url: string): number {
+    return this.instances.findLast((instance) => instance.url === url)?.endedAtMs as number;
+  }
+
+  repeatBad(fault: Fault, count: number, everyMs: number): void {
+    const { clock, note, sendBad } = this.#parts;
     note(`${count} requests, ${everyMs} ms apart, are ${fault} everywhere`);
     for (let i = 0; i < count; i++) clock.schedule(i * everyMs, () => sendBad(fault));
   }
@@ -251,7 +292,7 @@ export class Fleet {
     this.#parts.registry.put({ service: SERVICE, id, url, status, ...rest, tags: [], ...(zone && { zone }) });
   }
 
-  #behave(instance: SimInstance, behaviour: Behaviour): void {
+  behave(instance: SimInstance, behaviour: Behaviour): void {
     this.#parts.note(`${instance.id} is ${behaviour}`);
     instance.behaviour = behaviour;
     instance.changedAtMs = this.#parts.clock.nowMs();
@@ -260,18 +301,18 @@ export class Fleet {
 
   #flap(instance: SimInstance, times: number): void {
     const { clock, prng } = this.#parts;
-    this.#behave(instance, times % 2 === 1 ? 'healthy' : prng.pick(['hung', 'failing']));
-    this.#link(instance, times % 2 === 1);
+    this.behave(instance, times % 2 === 1 ? 'healthy' : prng.pick(['hung', 'failing']));
+    this.link(instance, times % 2 === 1);
     if (times > 1) clock.schedule(prng.int(200, 8_000), () => this.#flap(instance, times - 1));
   }
 
-  #link(instance: SimInstance, isLinked: boolean): void {
+  link(instance: SimInstance, isLinked: boolean): void {
     this.#parts.note(`${instance.id} ${isLinked ? 'reaches' : 'loses'} the registry`);
     instance.isLinked = isLinked;
   }
 
   /** The instance keeps listening after it has deregistered, so that only the registry tells callers to stop. */
-  #drain(instance: SimInstance): void {
+  drain(instance: SimInstance): void {
     const { clock, registry, note } = this.#parts;
     if (!instance.isLinked) return this.end(instance, 'dies');
     note(`${instance.id} drains`);
@@ -301,7 +342,7 @@ export class Fleet {
     const { clock, prng, network, note } = this.#parts;
     this.end(instance, 'dies');
     clock.schedule(prng.pick([0, 50, 3_000, 40_000]), () => {
-      if (prng.chance(0.3)) return this.start(0, instance.url);
+      if (prng.chance(0.3)) return this.startIfRoom(0, instance.url);
       note(`billing listens at ${instance.url}`);
       network.ports.set(instance.url, this.#server('billing', 'b'));
     });

@@ -62,6 +62,8 @@ export class SimNetwork {
   /** What is at each origin. The host of a `vanished` one is gone, so that nothing even refuses connections. */
   readonly ports = new Map<string, Port>();
   readonly probe: Probe;
+  /** Hears of each request that waits for a connection to a host that is gone. */
+  onVanished = (_path: string): void => {};
   readonly #clock: Clock;
   readonly #prng: Prng;
   readonly #onRequest: OnRequest;
@@ -115,6 +117,7 @@ export class SimNetwork {
     close() {},
     dispatch: (options: Dispatcher.DispatchOptions, given: Dispatcher.DispatchHandler) => {
       const handler = given as unknown as Handler;
+      if (this.ports.get(origin) === 'vanished') this.onVanished(options.path);
       this.#connect(origin, (found) => {
         if (typeof found === 'object') this.#request(origin, found, options, handler);
         else handler.onError(errorWith(found ? 'UND_ERR_CONNECT_TIMEOUT' : 'ECONNREFUSED'));

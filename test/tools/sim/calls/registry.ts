@@ -12,12 +12,13 @@ import type { Socket, SocketHandlers } from '../../../../packages/sdk/src/transp
 
 export const MEMBERS = ['m0:2379', 'm1:2379', 'm2:2379'];
 const LATENCY_MS = 2;
-/** The caller must not need heartbeats to notice a frozen member. They are the subject of the connection's own tests. */
-const HEARTBEAT_MS = 1e8;
+/** A member sends no heartbeats by itself here, but answers the ping with which the caller asks for an overdue one. */
+const HEARTBEAT_MS = 15_000;
 
 type Session = {
   readonly member: string;
   readonly handlers: SocketHandlers;
+  isWelcomed?: boolean;
   /** The id of the subscription to the service. */
   id?: string | undefined;
   /** The last revision that the subscription was sent, and the last that it has acknowledged. They differ by at most `credit`. */
@@ -29,8 +30,11 @@ export class SimRegistry {
   /** The time at which the caller last lost its socket or got the chance of a new one. */
   interruptedAtMs = Number.NEGATIVE_INFINITY;
   isReachable = true;
-  /** The time at which a frozen member last resumed. */
+  /** The time at which a member last froze, and the time at which one last resumed. */
+  frozenAtMs = Number.NEGATIVE_INFINITY;
   resumedAtMs = Number.NEGATIVE_INFINITY;
+  /** The time at which a frozen member last held up a new socket. */
+  heldSocketAtMs = Number.NEGATIVE_INFINITY;
   /** Whether a frozen member has kept a new socket waiting, and has welcomed it in the end. */
   hasWelcomedLate = false;
   /** The code with which the caller's subscriptions are refused. */
@@ -135,6 +139,7 @@ export class SimRegistry {
     const [session] = this.#sessions;
     if (this.#frozen || !session) return undefined;
     const { member, pending } = (this.#frozen = { member: session.member, pending: [] as (() => void)[] });
+    this.frozenAtMs = this.#clock.nowMs();
     this.#clock.schedule(forMs, () => {
       this.#frozen = undefined;
       this.resumedAtMs = this.#clock.nowMs();
@@ -169,6 +174,7 @@ export class SimRegistry {
   }
 
   #receive(session: Session, frame: ClientFrame): void {
+    if (frame.t === 'ping') this.#say(session, { t: 'pong', n: frame.n });
     if (frame.t === 'ack' && frame.id === session.id) this.#takeAck(session, frame);
     if (frame.t !== 'sub') return;
     const { id, from, sel, credit = 1 } = frame;
@@ -220,15 +226,18 @@ export class SimRegistry {
     const { id } = session;
     this.#deliver(session, () => {
       if (!this.#sessions.has(session)) return;
+      session.isWelcomed = true;
       if (!('id' in frame) || frame.id === id) this.onFrame(frame);
       session.handlers.onMessage(JSON.stringify(frame));
     });
   }
 
-  #deliver({ member }: Session, act: () => void): void {
-    this.#clock.schedule(LATENCY_MS, () =>
-      this.#frozen?.member === member ? this.#frozen.pending.push(act) : act(),
-    );
+  #deliver(session: Session, act: () => void): void {
+    this.#clock.schedule(LATENCY_MS, () => {
+      if (this.#frozen?.member !== session.member) return act();
+      if (!session.isWelcomed) this.heldSocketAtMs = this.#clock.nowMs();
+      this.#frozen.pending.push(act);
+    });
   }
 
   #disconnect(): void {

@@ -1,16 +1,11 @@
 /** What must hold when instances queue. Each seed draws a setting for one of the invariants. */
 import { Prng } from '@muster/base';
+import { SCENE_EXCUSES } from './excuses.ts';
+import type { Invariant, Violation } from './invariants.ts';
 import { type Measured, runScene, type Setting } from './queues.ts';
+import type { Tally } from './tally.ts';
 
-/**
- * - `slow`: calls took much longer than through a chooser that knows every queue.
- * - `shares`: an instance's part of the calls was far from its part of the weights.
- * - `probes`: an instance was probed that does not answer probes, or many calls were although nothing queued.
- * - `overhead`: probes took much of the time that slow callers had to spare, or made their calls slower.
- */
-export type SceneInvariant = (typeof SCENE_INVARIANTS)[number];
-export const SCENE_INVARIANTS = ['slow', 'shares', 'probes', 'overhead'] as const;
-type Violation = { readonly invariant: SceneInvariant; readonly text: string };
+export const SCENE_INVARIANTS: readonly Invariant[] = ['slow', 'shares', 'probes', 'overhead'];
 
 export const BUSY_SCENES = ['even', 'uneven', 'noisy', 'blocking'] as const;
 export const USUAL_SETTING: Setting = {
@@ -88,15 +83,14 @@ function drawSetting(prng: Prng): { readonly setting: Setting; readonly isAboutL
   return { setting, isAboutLatency: false };
 }
 
-export function runSceneSeed(seed: number) {
+export function runSceneSeed(seed: number, tally: Tally) {
   const { setting, isAboutLatency } = drawSetting(new Prng(`scene ${seed}`));
   const checkTimes = setting.speed ? checkOverhead : checkLatency;
   const check = isAboutLatency ? checkTimes : checkShares;
   const measured = runScene(setting, seed);
-  // The times and shares of a short run vary widely, so they count only if two other sequences of requests fail as well.
-  const isRepeated = () =>
-    [seed + 1, seed + 2].every((other) => check(setting, runScene(setting, other), other));
+  const passes = (other: number) => !check(setting, runScene(setting, other), other);
   const suspected = check(setting, measured, seed);
-  const violation = checkProbes(setting, measured) ?? (suspected && isRepeated() ? suspected : undefined);
-  return { calls: measured.calls, violation, timeline: [JSON.stringify(setting)] };
+  const isExcused = suspected && tally.excuse(suspected.invariant, SCENE_EXCUSES, { seed, passes });
+  const violation = checkProbes(setting, measured) ?? (isExcused ? undefined : suspected);
+  return { violation, timeline: [JSON.stringify(setting)] };
 }
