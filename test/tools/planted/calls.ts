@@ -3,10 +3,15 @@ import { posix } from 'node:path';
 import type { Invariant } from '../sim/calls/invariants.ts';
 
 /** `file` is relative to `packages/calls/src`. */
+const edit = (file: string, find: string, replace: string) => ({
+  file: posix.join('packages/calls/src', file),
+  find,
+  replace,
+});
 const bug = (id: string, invariant: Invariant, file: string, find: string, replace: string) => ({
   id,
   invariant,
-  edits: [{ file: posix.join('packages/calls/src', file), find, replace }],
+  edits: [edit(file, find, replace)],
 });
 
 export const CALL_BUGS = [
@@ -225,13 +230,19 @@ export const CALL_BUGS = [
     'Boolean(stale) && !error',
     'Boolean(stale)',
   ),
-  bug(
-    'probes-ignore-errors',
-    'unbounded',
-    'load/load-probes.ts',
-    '!target.detector.isFailing &&\n      !drawn.includes(target) &&\n      target.errorRate(nowMs) <= errorRateMax;',
-    '!drawn.includes(target);',
-  ),
+  {
+    id: 'probes-ignore-errors',
+    invariant: 'unbounded' as const,
+    edits: [
+      edit('load/load-probes.ts', '!target.detector.isFailing &&', ''),
+      edit('load/load-probes.ts', 'target.errorRate(nowMs) <= errorRateMax', 'true'),
+      edit(
+        'load/probe-round.ts',
+        'isSooner(candidate, this.#getLoad(candidate), best, this.#getLoad(best), LATENCY_TOLERANCE, nowMs)',
+        'this.#getLoad(candidate) < this.#getLoad(best)',
+      ),
+    ],
+  },
   bug(
     'instance-is-ejected-once',
     'unbounded',
