@@ -28,7 +28,7 @@ export type Facts = {
 const CONNECT_MS = 2;
 
 /** Returns those of the instances that have been healthy throughout the call. */
-export const stayedHealthy = (instances: readonly SimInstance[], { beganMs }: SimCall): SimInstance[] =>
+const stayedHealthy = (instances: readonly SimInstance[], { beganMs }: SimCall): SimInstance[] =>
   instances.filter((instance) => isHealthy(instance) && (instance.changedAtMs ?? 0) <= beganMs);
 
 /** A caller that has missed an instance's new key knows that instance only by the revoked one. */
@@ -125,7 +125,7 @@ export const BLAME_EXCUSES: Excuses<{ readonly badOperations: number }> = {
 };
 
 /** A bad instance has got more calls than `LIMITS.badCalls`. */
-export type Excess = Unwanted & {
+type Excess = Unwanted & {
   /** The times of its calls within the window. */
   readonly times: readonly number[];
   /** The calls that it may get without an excuse. */

@@ -18,7 +18,7 @@ export type Behaviour = 'healthy' | 'hung' | 'failing' | 'flaky' | 'unready';
 /** A request whose path ends with one of these gets a 503, no response or a reset from every server. */
 export const FAULTS = ['failing', 'hung', 'reset'] as const;
 export type Fault = (typeof FAULTS)[number];
-export const readFault = (path: string) => FAULTS.find((fault) => path.endsWith(fault));
+const readFault = (path: string) => FAULTS.find((fault) => path.endsWith(fault));
 
 /** The service of a program that is not registered, and accepts any request. */
 export const STRANGER = 'stranger';
