@@ -3768,5 +3768,10 @@ components:
             required: [in, pointer, expected]
             properties:
               in: { type: string, enum: [path, query, header, body] }
-              pointer: { type: string }
-              expected: { type: string }
+              pointer: { type: string, description: "The field's path in that part of the request, as a JSON pointer." }
+              expected: { type: string, description: A text for people. Its wording may change. }
+              code:
+                type: string
+                description: |
+                  `UNKNOWN_FIELD` if the server does not know the parameter or the member of the body at `pointer`.
+                  `UNKNOWN_PATH` if it does not know the request's path. It is absent for a bad value.

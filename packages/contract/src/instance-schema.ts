@@ -214,11 +214,11 @@ export class FieldError extends KvError {
   readonly field: string;
   readonly expected: string;
 
-  /** `where` is the part of an HTTP request that has the value. */
-  constructor(field: string, expected: string, where = 'body') {
+  /** `where` is the part of an HTTP request that has the value. `code` says that the name is wrong, and not the value. */
+  constructor(field: string, expected: string, where = 'body', code?: 'UNKNOWN_FIELD') {
     const detail = `${field}: expected ${expected}`;
     const pointer = `/${field.replace('.', '/')}`;
-    super('BAD_REQUEST', { detail, extra: { errors: [{ in: where, pointer, expected }] } });
+    super('BAD_REQUEST', { detail, extra: { errors: [{ in: where, pointer, expected, code }] } });
     this.message = detail;
     this.field = field;
     this.expected = expected;
@@ -285,6 +285,8 @@ export function parseRegistration(body: unknown): Registration {
       throw new FieldError(
         abridged(name, 60),
         `one of the fields ${Object.keys(INSTANCE_FIELDS).join(', ')}`,
+        'body',
+        'UNKNOWN_FIELD',
       );
   checkValues(INSTANCE_FIELDS, body);
   const put = body as InstancePut;

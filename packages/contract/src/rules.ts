@@ -157,6 +157,8 @@ function checkMembers(place: string, value: unknown, names: readonly string[]): 
   throw new FieldError(
     `${place && `${place}/`}${abridged(unknown, 60)}`,
     `one of the members ${names.join(', ')}`,
+    'body',
+    'UNKNOWN_FIELD',
   );
 }
 

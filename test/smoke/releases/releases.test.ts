@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { connect } from '@muster/sdk';
+import type { Problem } from '@muster/contract';
+import { connect, type MusterError } from '@muster/sdk';
 import {
   getInstance,
   listLanes,
@@ -110,6 +111,29 @@ describe('neighbouring releases', { concurrency: true }, () => {
       await send<unknown>(muster, { ...request, needs });
     }
     assert.deepEqual(listOmitted(), Object.keys(needs));
+  });
+
+  test('a refusal has a code if a name is unknown, and none if a value is bad', async (t) => {
+    const { muster } = openClient(t, current);
+    const service = { service: 'codes' };
+    const instance = { ...service, id: 'a' };
+    const url = 'http://10.0.0.7:8080';
+    for (const [request, expected] of [
+      [putInstance(instance, { url, rack: 1 } as never), ['body', '/rack', 'UNKNOWN_FIELD']],
+      [
+        putRules(service, { routes: [{ to: [{}], day: 1 }] } as never),
+        ['body', '/routes/0/day', 'UNKNOWN_FIELD'],
+      ],
+      [startRollout(service, { version: '2', 'a/b': 1 } as never), ['body', '/a~1b', 'UNKNOWN_FIELD']],
+      [listLanes({ rack: 1 } as never), ['query', '/rack', 'UNKNOWN_FIELD']],
+      [{ path: '/v1/next' }, ['path', '', 'UNKNOWN_PATH']],
+      [putInstance(instance, { url, weight: -1 }), ['body', '/weight', undefined]],
+      [listLanes({ traffic: 'some' } as never), ['query', '/traffic', undefined]],
+    ] as const) {
+      const { problem } = (await send<unknown>(muster, request).catch((error) => error)) as MusterError;
+      const found = (problem as Problem).errors?.map((entry) => [entry.in, entry.pointer, entry.code]);
+      assert.deepEqual(found, [expected]);
+    }
   });
 
   test('a request to a path that the member lacks says that the member is older', async (t) => {

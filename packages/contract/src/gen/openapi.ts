@@ -1945,8 +1945,15 @@ export interface components {
             errors?: {
                 /** @enum {string} */
                 in: "path" | "query" | "header" | "body";
+                /** @description The field's path in that part of the request, as a JSON pointer. */
                 pointer: string;
+                /** @description A text for people. Its wording may change. */
                 expected: string;
+                /**
+                 * @description `UNKNOWN_FIELD` if the server does not know the parameter or the member of the body at `pointer`.
+                 *     `UNKNOWN_PATH` if it does not know the request's path. It is absent for a bad value.
+                 */
+                code?: string;
             }[];
         };
     };

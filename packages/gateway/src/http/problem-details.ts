@@ -52,8 +52,16 @@ export function problemResponse(
   };
 }
 
-/** `pointer` is a JSON pointer into the part of the request that `in` names: path, query, header or body. */
-export type Violation = { readonly in: string; readonly pointer: string; readonly expected: string };
+export type Violation = {
+  /** The part of the request: path, query, header or body. */
+  readonly in: string;
+  /** A JSON pointer into that part. */
+  readonly pointer: string;
+  /** Completes the sentence "expected …". */
+  readonly expected: string;
+  /** Tells a newer client that the server lacks the name, and not that the value is bad. */
+  readonly code?: 'UNKNOWN_FIELD' | 'UNKNOWN_PATH';
+};
 
 export function badRequest(detail: string, errors?: readonly Violation[]): KvError {
   const short = errors?.map((violation) => ({

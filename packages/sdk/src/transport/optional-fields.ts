@@ -20,8 +20,6 @@ export const listInstanceNeeds = (): FieldNeeds => ({
   permanent: 'essential',
 });
 
-const UNKNOWN_PATH = /^there is nothing at (\/v1\/\S+);/;
-
 /** The fields that each client has warned of. */
 const warned = /* @__PURE__ */ new WeakMap<object, Set<string>>();
 
@@ -30,7 +28,8 @@ type Sender = { readonly restClient: object; readonly warnings?: Logger | undefi
 /** Returns the `amend` of a call. Nothing is remembered about a server, so a server gets all fields again once it is upgraded. */
 export function omitUnknownFields(needs: FieldNeeds, { restClient, warnings = CONSOLE }: Sender) {
   return (spec: CallSpec, refusal: MusterError): CallSpec | undefined => {
-    const name = findUnknownField(refusal) ?? '';
+    const violation = getViolation(refusal);
+    const name = violation?.code === 'UNKNOWN_FIELD' ? violation.pointer.slice(1) : '';
     const amended = Object.hasOwn(needs, name) ? omitField(spec, name) : undefined;
     if (!amended || needs[name] === 'implied') return amended;
     if (needs[name] === 'essential') throw createUpgradeError(refusal, name);
@@ -44,11 +43,12 @@ export function omitUnknownFields(needs: FieldNeeds, { restClient, warnings = CO
 
 /** Throws the error. If the server does not know the request's path, the error says why. */
 export function explainUnknownPath(error: unknown): never {
-  const [, path] = (error instanceof MusterError && UNKNOWN_PATH.exec(`${error.problem?.detail}`)) || [];
-  throw path
-    ? createUpgradeError(error as MusterError, path, ', or correct the path if it is your own')
-    : error;
+  if (!(error instanceof MusterError) || getViolation(error)?.code !== 'UNKNOWN_PATH') throw error;
+  const path = (error.problem as Problem).instance ?? 'this path';
+  throw createUpgradeError(error, path, ', or correct the path if it is your own');
 }
+
+const getViolation = ({ problem }: MusterError) => (problem as Problem | undefined)?.errors?.[0];
 
 const describeLack = ({ endpoint }: MusterError, what: string) =>
   `the registry at ${endpoint} is older than this client, and does not offer ${what}`;
@@ -56,14 +56,6 @@ const describeLack = ({ endpoint }: MusterError, what: string) =>
 function createUpgradeError(refusal: MusterError, what: string, more = ''): MusterError {
   const detail = `${describeLack(refusal, what)}: upgrade the registry${more}`;
   return MusterError.fromProblem({ ...refusal.problem, detail }, refusal.status, refusal.endpoint);
-}
-
-/** Servers refuse an unknown name in these wordings, which test/smoke/releases keeps from changing. */
-function findUnknownField({ problem }: MusterError): string | undefined {
-  const { in: where, pointer = '', expected = '' } = (problem as Problem | undefined)?.errors?.[0] ?? {};
-  if (pointer === '') return /^no member "(.+)"$/.exec(expected)?.[1];
-  const wording = where === 'query' ? /^one of / : /^one of the (fields|members) /;
-  return wording.test(expected) ? pointer.slice(1) : undefined;
 }
 
 /** Returns `undefined` if the request does not have the field. */

@@ -75,12 +75,11 @@ export async function requireInstances(
   throw new Failure(`no instances of service ${service} in ${describeNamespace(call, lane)}${passing}`);
 }
 
-/** A gateway in front of etcd may lack the permission to read the rules, and an older server may not offer rules. */
+/** A gateway in front of etcd may lack the permission to read the rules. */
 export async function readRules(call: Call, registry: RegistryClient, service: string): Promise<Rules> {
   try {
     return (await registry.send(getRules({ service }))).body;
   } catch (error) {
-    if (isRefusedWith(error, 'NOT_FOUND')) return { routes: [] };
     if (!isRefusedWith(error, 'PERMISSION_DENIED')) throw error;
     call.io.err(`Warning: traffic rules are ignored, since they cannot be read: ${errorText(error)}\n`);
     return { routes: [] };

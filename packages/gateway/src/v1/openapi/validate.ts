@@ -80,7 +80,7 @@ export class OperationValidator {
       const text = parts.join(',');
       const parameter = this.#query.get(name) ?? this.#patternFor(name);
       if (!parameter) {
-        wrong.push({ in: 'query', pointer: `/${name}`, expected: `one of ${this.#knownNames()}` });
+        wrong.push(describeUnknownField('query', '', name, `one of ${this.#knownNames()}`));
       } else if (parameter.coerce === 'array' || parameter.coerce === 'texts') {
         const list = (values[name] ??= []) as string[];
         list.push(...(parameter.coerce === 'texts' && parts.length > 0 ? parts : text.split(',')));
@@ -229,8 +229,17 @@ function collect(
 ): void {
   const errors = check(value);
   const error = errors.find((e) => e.keyword !== 'oneOf' && e.keyword !== 'allOf') ?? errors[0];
-  if (error)
-    into.push({ in: where, pointer: pointer + error.instancePath, expected: expected(error, errors) });
+  if (!error) return;
+
+  const place = pointer + error.instancePath;
+  if (error.keyword === 'additionalProperties')
+    into.push(describeUnknownField(where, place, error.params.additionalProperty, 'no such member'));
+  else into.push({ in: where, pointer: place, expected: expected(error, errors) });
+}
+
+function describeUnknownField(where: string, parent: string, name: string, expected: string): Violation {
+  const escaped = name.replaceAll('~', '~0').replaceAll('/', '~1');
+  return { in: where, pointer: `${parent}/${escaped}`, expected, code: 'UNKNOWN_FIELD' };
 }
 
 /** What the keywords `minLength`, `maxItems` and the like count. */
@@ -251,8 +260,6 @@ function expected(error: ErrorObject, all: readonly ErrorObject[]): string {
       return `${String(params.type)}`;
     case 'pattern':
       return `text that matches ${String(params.pattern)}`;
-    case 'additionalProperties':
-      return `no member ${JSON.stringify(params.additionalProperty)}`;
     case 'dependentRequired':
       return `the member ${params.missingProperty} with ${params.property}`;
     case 'required': {

@@ -14,7 +14,7 @@ import { getCertificate, readBearerToken, withSchemeAdvice } from '../../http/cr
 import { HttpCaller } from '../../http/http-caller.ts';
 import { type NodeEnv, nodeEnv } from '../../http/node-bindings.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
-import { problemResponse } from '../../http/problem-details.ts';
+import { problemResponse, type Violation } from '../../http/problem-details.ts';
 import { type Reply, toResponse, varyBy } from '../../http/reply.ts';
 import { clientIdIn } from '../../http/request-body.ts';
 import { getPath, splitUrl } from '../../http/request-target.ts';
@@ -232,13 +232,20 @@ function serveOperation(context: V1Context, validator: OperationValidator, handl
   };
 }
 
+const UNKNOWN_PATH: Violation = {
+  in: 'path',
+  pointer: '',
+  expected: 'a path of /openapi.json',
+  code: 'UNKNOWN_PATH',
+};
+
 /** Answers 405 with `Allow` on the document's paths, and 404 elsewhere. */
 function refuseUnmatched(c: Context, document: OpenApiDocument, paths: PathRouter<string>): Reply {
   const [matches] = paths.match('ALL', c.req.path);
   const path = matches[0]?.[0];
   if (path === undefined) {
     const detail = `there is nothing at ${c.req.path}; see /openapi.json`;
-    return problemResponse(new KvError('NOT_FOUND', { detail }), about(c));
+    return problemResponse(new KvError('NOT_FOUND', { detail, extra: { errors: [UNKNOWN_PATH] } }), about(c));
   }
   const allow = document.listMethods(path);
   const detail = `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`;
