@@ -14,7 +14,7 @@ import { interceptors, MockAgent, request, FormData as UndiciForm } from 'undici
 import { WebSocketServer } from 'ws';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { stressTest, stressTimeLimit } from '../../support/stress.ts';
-import { assertAllSeen, type StartCluster, type TestCluster } from './cluster.ts';
+import type { StartCluster, TestCluster } from './cluster.ts';
 
 let cluster: TestCluster;
 let muster: Client;
@@ -507,7 +507,8 @@ export function callsSuite(startCluster: StartCluster): void {
       once(server, 'request'),
       muster.fetch('http://feeds.muster/'),
     ]);
-    assertAllSeen(cluster, await registration.drain({ waitForObservers: true }));
+    const { waiting, stillCalled } = await registration.drain({ waitForObservers: true });
+    assert.deepEqual([waiting, stillCalled], [0, [{ instance: 'a', reason: 'last resort', callers: 1 }]]);
     open.end('two');
     assert.equal(await response.text(), 'onetwo');
     const [{ code }] = await closed;

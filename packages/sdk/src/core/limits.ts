@@ -102,7 +102,7 @@ export const DRAIN_MS = 5_000;
 export const STOP_LINGER_MS = 1_000;
 /** Requests that were sent just before a caller saw the drain get this long to arrive. */
 export const LAST_CALLS_MS = 50;
-/** By default, a server gets this long to finish its requests in flight, and what the drain has left of its time. */
+/** In the first process of a container, a server gets this long to finish its requests in flight, and what the drain has left of its time. */
 export const FINISH_MS = 2_500;
 /** After that time, `stop` gets so much more, and then deregistering does. Docker kills a container after ten seconds. */
 export const STOP_MS = 1_500;

@@ -204,7 +204,8 @@ export class GracefulShutdown {
     const report = isConfirmed
       ? await pollObservers(this.#restClient, this.#registration.name, observersMs - lateMs, cut)
       : createEmptyReport(UNCONFIRMED);
-    const doubtMs = hasWork && isConfirmed && !report.allSeen ? STOP_LINGER_MS : 0;
+    const mayBeUnseen = report.waiting > 0 || report.unknown.length > 0;
+    const doubtMs = hasWork && isConfirmed && mayBeUnseen ? STOP_LINGER_MS : 0;
     const leastMs = lingerMs ?? Math.max(doubtMs, computeLingerMs(report, observersMs));
     const leftMs = leastMs - (foregroundClock.nowMs() - sinceMs);
     await sleep(foregroundClock, Math.max(leftMs, report.seen > 0 ? LAST_CALLS_MS : 0), cut);
