@@ -59,12 +59,12 @@ importers:
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
-      '@muster/registry':
-        specifier: workspace:*
-        version: link:../../packages/registry
       '@muster/sdk':
         specifier: workspace:*
         version: link:../../packages/sdk
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../../packages/services
       yaml:
         specifier: ^2.9.1
         version: 2.9.1
@@ -77,15 +77,15 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../../packages/base
-      '@muster/calls':
-        specifier: workspace:*
-        version: link:../../packages/calls
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract
       '@muster/sdk':
         specifier: workspace:*
         version: link:../../packages/sdk
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../../packages/services
       '@muster/sign-in':
         specifier: workspace:*
         version: link:../../packages/sign-in
@@ -214,6 +214,9 @@ importers:
       '@muster/server':
         specifier: workspace:*
         version: link:../server
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../../packages/services
       '@muster/sign-in':
         specifier: workspace:*
         version: link:../../packages/sign-in
@@ -278,6 +281,9 @@ importers:
       '@muster/raft':
         specifier: workspace:*
         version: link:../../packages/raft
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../../packages/services
       '@node-rs/bcrypt':
         specifier: ^2.0.0
         version: 2.0.0
@@ -320,9 +326,6 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
-      '@muster/calls':
-        specifier: workspace:*
-        version: link:../calls
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
@@ -335,6 +338,9 @@ importers:
       '@muster/registry':
         specifier: workspace:*
         version: link:../registry
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
       dns-packet:
         specifier: ^5.6.1
         version: 5.6.1
@@ -374,16 +380,12 @@ importers:
       '@muster/http2':
         specifier: workspace:*
         version: link:../http2
-      semver:
-        specifier: ^7.8.6
-        version: 7.8.6
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
       undici:
         specifier: ^7.30.5
         version: 7.30.5
-    devDependencies:
-      '@types/semver':
-        specifier: ^7.7.0
-        version: 7.8.0
 
   packages/contract:
     dependencies:
@@ -420,6 +422,10 @@ importers:
       pino:
         specifier: ^10.4.0
         version: 10.4.0
+    devDependencies:
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
 
   packages/disk:
     dependencies:
@@ -539,6 +545,9 @@ importers:
       '@muster/registry':
         specifier: workspace:*
         version: link:../registry
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
       ajv:
         specifier: ^8.20.0
         version: 8.20.0
@@ -670,6 +679,9 @@ importers:
       '@muster/sdk':
         specifier: workspace:*
         version: link:../sdk
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
       undici:
         specifier: ^7.30.5
         version: 7.30.5
@@ -691,9 +703,6 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
-      '@muster/calls':
-        specifier: workspace:*
-        version: link:../calls
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
@@ -703,6 +712,13 @@ importers:
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
+    devDependencies:
+      '@muster/calls':
+        specifier: workspace:*
+        version: link:../calls
 
   packages/sdk:
     dependencies:
@@ -721,6 +737,9 @@ importers:
       '@muster/http2':
         specifier: workspace:*
         version: link:../http2
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
       undici:
         specifier: ^7.30.5
         version: 7.30.5
@@ -734,6 +753,22 @@ importers:
       react:
         specifier: ^19.3.1
         version: 19.3.1
+
+  packages/services:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      semver:
+        specifier: ^7.8.6
+        version: 7.8.6
+    devDependencies:
+      '@types/semver':
+        specifier: ^7.7.0
+        version: 7.8.0
 
   packages/sign-in:
     dependencies:
@@ -806,6 +841,9 @@ importers:
       '@muster/server':
         specifier: workspace:*
         version: link:../apps/server
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../packages/services
       fast-check:
         specifier: ^4.10.2
         version: 4.10.2

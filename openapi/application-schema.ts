@@ -5,7 +5,7 @@ import { HEALTHCHECK_MEMBERS } from '../apps/musterd/src/application/healthcheck
 import { ENV_FILE_MEMBERS } from '../apps/musterd/src/application/variables.ts';
 import { ORIGIN_FIELDS } from '../apps/musterd/src/proxy/options.ts';
 import { CHECK_MEMBERS } from '../packages/contract/src/gen/names.ts';
-import type { Field, Fields } from '../packages/contract/src/instance-schema.ts';
+import type { Field, Fields } from '../packages/services/src/instance/instance-schema.ts';
 
 const SCALAR = ['string', 'number', 'boolean'];
 const LIST = { type: ['array', 'string'], items: { type: SCALAR } };

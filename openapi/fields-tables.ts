@@ -1,6 +1,6 @@
-/** Writes the fields and filters of the contract's schema into the reference. */
-import { formatVariable, REGISTRATION_FIELDS } from '../packages/contract/src/instance-flags.ts';
-import { type Field, INSTANCE_FILTERS } from '../packages/contract/src/instance-schema.ts';
+/** Writes the fields and filters of `instance-schema.ts` into the reference. */
+import { formatVariable, REGISTRATION_FIELDS } from '../packages/services/src/instance/instance-flags.ts';
+import { type Field, INSTANCE_FILTERS } from '../packages/services/src/instance/instance-schema.ts';
 
 function formatRow([name, field]: [string, Field], ...variable: string[]): string {
   const names = [name, `--${field.flag ?? name}`, ...variable].map((one) => `\`${one}\``);

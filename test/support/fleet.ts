@@ -1,5 +1,5 @@
 /** A large registry with one sick instance, as keys that can be written in bulk. */
-import { servicesPrefix } from '@muster/contract';
+import { servicesPrefix } from '@muster/services';
 
 const KINDS = ['orders', 'billing', 'search', 'catalog', 'checkout', 'mail', 'images', 'accounts'];
 const SICK_INDEX = 2345;

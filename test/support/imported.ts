@@ -1,5 +1,6 @@
 /** Writes the keys that `musterd sync` writes, for tests of their readers. */
-import { type Origin, servicesPrefix, toOriginKey } from '@muster/contract';
+import type { Origin } from '@muster/contract';
+import { servicesPrefix, toOriginKey } from '@muster/services';
 import { putKey } from './etcd-json.ts';
 
 /** `path` is `SERVICE/ID@ORIGIN`. The instance is remote unless its origin is `kubernetes`. */

@@ -1,5 +1,6 @@
 import { printableLines } from '@muster/base';
-import { FieldError, isRefusal, KvError } from '@muster/contract';
+import { isRefusal, KvError } from '@muster/contract';
+import { FieldError } from '@muster/services';
 import type { ConnectSpec, EtcdClient, FindLogin } from './client/connect.ts';
 import { rootCommand } from './commands/root.ts';
 import type { Flags } from './flags/flag.ts';

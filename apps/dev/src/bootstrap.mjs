@@ -26,9 +26,9 @@ const DASHBOARD_SOURCES = [
   'apps/dev/licenses',
   'packages/admission/src',
   'packages/base/src',
-  'packages/calls/src',
   'packages/contract/src',
   'packages/sdk/src',
+  'packages/services/src',
   'pnpm-lock.yaml',
 ];
 

@@ -8,7 +8,7 @@ import {
   type Group,
   groupCommands,
 } from '@muster/cli/command-line';
-import { FieldError } from '@muster/contract';
+import { FieldError } from '@muster/services';
 import { type Command, type CommandBody, passArguments, runCommand } from './process/command.ts';
 import { PROJECT_FLAGS } from './project/project-flags.ts';
 

@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
+import { createFixedSource } from '@muster/services/testing';
 import { ServicePool } from './index.ts';
-import { createFixedSource } from './testing/fixed-source.ts';
 
 async function listen(t: TestContext, listener: RequestListener) {
   const server = createServer(listener).listen(0, '127.0.0.1');

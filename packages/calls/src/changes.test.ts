@@ -3,15 +3,24 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { isServing } from '@muster/contract';
+import {
+  createProbe,
+  type Dial,
+  type DialResult,
+  type Instance,
+  isServing,
+  ListSource,
+  PRIORITIES,
+  type ProbeResult,
+  RetainingSource,
+} from '@muster/services';
 import { fc } from '../../../test/support/fast-check.ts';
-import { type Instance, ListSource, RetainingSource, ServicePool } from './index.ts';
-import { PRIORITIES, PrioritySet } from './pick/priority-set.ts';
+import { ServicePool } from './index.ts';
+import { PrioritySet } from './pick/priority-set.ts';
 import { computeScore } from './pick/rendezvous-hash.ts';
 import { Target } from './pick/target.ts';
 import { WeightedSet } from './pick/weighted-set.ts';
 import { hashText } from './route/hash.ts';
-import { createProbe, type Dial, type DialResult, type ProbeResult } from './source/probe.ts';
 
 const createInstance = (id: number, more: Partial<Instance> = {}): Instance => ({
   ...{ service: 'orders', id: `${id}`, url: `http://host-${id}/`, zone: `z${id % 3}`, weight: 1 + (id % 3) },

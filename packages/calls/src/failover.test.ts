@@ -6,9 +6,10 @@ import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
+import { type Instance, RetainingSource } from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
 import { until } from '../../../test/support/until.ts';
-import { type Instance, RetainingSource, ServicePool } from './index.ts';
-import { createFixedSource } from './testing/fixed-source.ts';
+import { ServicePool } from './index.ts';
 
 type Mode = 'well' | '500' | 'hang' | 'reset';
 const EU = { cluster: 'eu', zone: 'a' };

@@ -5,7 +5,7 @@ export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-error
 export { DedicatedConnection } from './attempt/dedicated-connection.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
 export { closeAfterGrace, type DrainListener, STREAMS_MS } from './attempt/drains.ts';
-export { getErrorCode, isConnectionLost } from './attempt/failure.ts';
+export { isConnectionLost } from './attempt/failure.ts';
 export { TrafficMeter } from './attempt/traffic-meter.ts';
 export { isUndiciTraced } from './attempt/undici-tracers.ts';
 export { closeWebSockets, GOING_AWAY } from './attempt/websockets.ts';
@@ -13,7 +13,6 @@ export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 export type { Explanation, Scheme } from './pick/balancer.ts';
-export { instanceMatcher, splitClusterName } from './route/instance-filter.ts';
 export {
   buildLaneHeaders,
   readLane,
@@ -21,16 +20,9 @@ export {
   replaceLane,
   type TraceContext,
 } from './route/lane-headers.ts';
-export type { Route, Subset } from './route/route.ts';
+export type { Route } from './route/route.ts';
 export type { Session } from './route/session.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
-export { ListSource } from './source/list-source.ts';
-export { INSTANCE_CONNECT_TIMEOUT_MS } from './source/probe.ts';
-export type { RegisteredProtocol } from './source/registered-protocols.ts';
-export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
-export type { Instance, Source } from './source/source.ts';
-export { getLeaseMs, toConfirmedName } from './source/standing.ts';
-export { isSuccessor } from './source/successors.ts';
 export type { LegacyHandler } from './transport/handler.ts';
 export {
   copyHeaders,

@@ -1,9 +1,9 @@
 /** The news of a revoked login travels with the rules, so it can arrive before the deletion of the login's instances. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { instanceIdentity } from '@muster/contract';
-import { type Instance, ServicePool } from './index.ts';
-import { createFixedSource } from './testing/fixed-source.ts';
+import { type Instance, instanceIdentity } from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
+import { ServicePool } from './index.ts';
 
 function setup() {
   const source = createFixedSource('orders', [

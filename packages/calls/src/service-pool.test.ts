@@ -6,10 +6,11 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { longTimers, Prng } from '@muster/base';
+import type { Subset } from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
 import { DispatcherCall } from './attempt/dispatcher-call.ts';
 import { TrafficMeter } from './attempt/traffic-meter.ts';
-import { type Route, ServicePool, type Subset } from './index.ts';
-import { createFixedSource } from './testing/fixed-source.ts';
+import { type Route, ServicePool } from './index.ts';
 
 const STABLE: Subset = { name: 'stable', includes: ({ version }) => version === '1' };
 const CANARY: Subset = { name: 'canary', includes: ({ version }) => version === '2' };

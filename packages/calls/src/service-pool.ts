@@ -1,7 +1,17 @@
 import { AsyncResource } from 'node:async_hooks';
 import { type Chance, longTimers } from '@muster/base';
-import { instanceIdentity, isServing, type Routing } from '@muster/contract';
+import type { Routing } from '@muster/contract';
 import { closedError, Listeners, MusterError, type Off } from '@muster/contract/client';
+import {
+  type Change,
+  type Instance,
+  instanceIdentity,
+  isRevoked,
+  isServing,
+  RegisteredProtocols,
+  type Source,
+  type Subset,
+} from '@muster/services';
 // Bun replaces the bare name `undici` with a module of its own, whose dispatchers lack their methods.
 import { Dispatcher } from 'undici/index.js';
 import type { Call, Upstream } from './attempt/call.ts';
@@ -22,10 +32,8 @@ import type { Result } from './pick/outlier-detection.ts';
 import type { Target } from './pick/target.ts';
 import { readLane } from './route/lane-headers.ts';
 import { Operations, type RequestKind } from './route/operation.ts';
-import type { Route, RoutedRequest, Subset } from './route/route.ts';
+import type { Route, RoutedRequest } from './route/route.ts';
 import { Router } from './route/router.ts';
-import { RegisteredProtocols } from './source/registered-protocols.ts';
-import { type Change, type Instance, isRevoked, type Source } from './source/source.ts';
 
 /** An error message lists at most this many instances or names. */
 const LISTED_MAX = 20;

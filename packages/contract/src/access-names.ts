@@ -14,7 +14,7 @@
  * | `role:viewer+lane:alice` | all holders of tokens to whom an issuer's rule gives these roles |
  * | `muster-gateway/orders` | a stand-alone gateway that calls etcd in the name of `orders` |
  */
-import { DEFAULT_NAMESPACE, isNamespace, isServiceName } from './service-keys.ts';
+import { DEFAULT_NAMESPACE, isNamespace, isServiceName } from './resource-names.ts';
 
 const SERVICE_ROLE_PREFIX = 'service:';
 const INTERNAL_ROLE_PREFIX = 'muster-';

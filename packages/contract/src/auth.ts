@@ -11,7 +11,7 @@ import {
 } from './access-names.ts';
 import { CONFIG_PREFIX } from './config-keys.ts';
 import { KvError } from './errors.ts';
-import { DEFAULT_NAMESPACE } from './service-keys.ts';
+import { DEFAULT_NAMESPACE } from './resource-names.ts';
 
 /** Whether the error asks for a login or a permission, which shows that the cluster itself is serving. */
 export function isAuthError(thrown: unknown): boolean {

@@ -31,6 +31,19 @@ export {
   toStoreRoles,
 } from './access-names.ts';
 export {
+  describeCleartext,
+  hostAndPort,
+  isCleartext,
+  isLocal,
+  isLoopback,
+  isWildcard,
+  PLAIN_HOST,
+  PLAIN_URL,
+  parseUrlPort,
+  socketAddress,
+  URL_BEGINS,
+} from './addresses.ts';
+export {
   type AccessDocument,
   type ClaimRule,
   decodeAccess,
@@ -92,56 +105,15 @@ export {
   listGrpcCodeNames,
   type Outcome,
 } from './errors.ts';
-export { INSTANCE_FIELD_NAMES, INSTANCE_HEALTHS, INSTANCE_STATUSES, ORIGIN_SOURCES } from './gen/names.ts';
-export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
+export { CHECK_SCHEMAS, FIELD_SCHEMAS, FILTER_SCHEMAS } from './gen/instance-schemas.ts';
 export {
-  describeCleartext,
-  hostAndPort,
-  isCleartext,
-  isInstanceUrl,
-  isLocal,
-  isLoopback,
-  isWildcard,
-  parseUrlPort,
-  socketAddress,
-} from './instance-address.ts';
-export {
-  type Author,
-  computeEffectiveFields,
-  DOCUMENT_BOUNDS,
-  decodeAuthor,
-  decodeOverride,
-  decodeStored,
-  type StoredInstance,
-  shownInstance,
-  wantsCalls,
-  withMembers,
-} from './instance-document.ts';
-export {
-  formatFieldText,
-  formatVariable,
-  parseFieldTexts,
-  REGISTRATION_FIELDS,
-  readVariables,
-} from './instance-flags.ts';
-export {
-  CARET_RANGE,
-  checkValue,
-  checkValues,
-  checkWellFormed,
-  type Field,
-  FieldError,
-  type Fields,
-  INSTANCE_FIELDS,
-  INSTANCE_FILTERS,
-  isMap,
-  isWithin,
-  NAME_FIELDS,
-  parseRegistration,
-  REASON,
-  type Registration,
-} from './instance-schema.ts';
-export { JsonText, parseAnyNames, writeJson } from './json/exact-json.ts';
+  CHECK_MEMBERS,
+  INSTANCE_FIELD_NAMES,
+  INSTANCE_HEALTHS,
+  INSTANCE_STATUSES,
+  ORIGIN_SOURCES,
+} from './gen/names.ts';
+export { JsonText, parseAnyNames, parseExactJson, writeJson } from './json/exact-json.ts';
 export {
   countParts,
   hasInexactNumber,
@@ -152,61 +124,18 @@ export {
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json/json-codec.ts';
 export { jsonDifferences } from './json/json-differences.ts';
 export { isQueueEntry, leaseInKey, parseLockKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
-export { findCrash, findOutageStart, needsEvents } from './outages.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
-export type * from './resources.ts';
-export {
-  acceptsMore,
-  compileConditions,
-  describeRoutes,
-  describeTarget,
-  findVersionTarget,
-  isCatchAll,
-  isRemoteTarget,
-  parseRules,
-  type RequestHead,
-  type RouteConditions,
-  sumWeights,
-} from './rules.ts';
 export {
   DEFAULT_NAMESPACE,
-  describeLanesOff,
-  instanceOfKey,
+  isInstanceId,
   isLaneName,
   isNamespace,
   isOriginName,
   isServiceName,
   LOCAL_CLUSTER,
-  NO_PROBER_WARNING,
-  OVERRIDE_SUFFIX,
-  PROBER_ELECTION,
-  REGISTRY_PREFIX,
-  serviceOfPrefix,
-  servicesPrefix,
-  toLaneNamespace,
-  toOriginKey,
-} from './service-keys.ts';
-export {
-  type Condition,
-  classifyInstance,
-  classifyService,
-  compileSearch,
-  computeSlowStart,
-  describeConnections,
-  describeProblem,
-  type Evidence,
-  explainStillCalled,
-  formatStatuses,
-  hasAddress,
-  instanceIdentity,
-  isPlainTcp,
-  isRunning,
-  isServing,
-  preferLocal,
-  REGISTRATION_TTL_MS,
-} from './serving.ts';
-export { clearShares, replaceCatchAll, type Shares, setVersionShare, splitCatchAll } from './shares.ts';
+} from './resource-names.ts';
+export type * from './resources.ts';
 
 export {
   CALLER_RETURN_MS,

@@ -30,7 +30,7 @@ import { failingReadiness } from './readiness-gate.ts';
 import { SecurePrng } from './secure-prng.ts';
 import { openStaticFiles } from './static-files.ts';
 
-export { GATEWAYS_SPAN, type QueryPeers } from '@muster/registry';
+export type { QueryPeers } from '@muster/registry';
 
 /** What all parts of one server share. */
 export type Runtime = Readonly<ReturnType<typeof createRuntime>>;

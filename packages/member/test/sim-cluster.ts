@@ -1,6 +1,7 @@
 import { Prng, utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import type { EtcdApi, MemberInfo } from '@muster/kv';
+import { isInstanceKey } from '../../services/src/keys/service-keys.ts';
 import {
   type AuthPorts,
   awaitsFirstSnapshot,
@@ -112,6 +113,7 @@ export class SimCluster {
     m.member = new Member({
       id: m.id,
       clusterId: 77n,
+      isInstanceKey,
       name: `m${m.id}`,
       clientUrls: [`http://127.0.0.1:${2379 + Number(m.id)}`],
       initialMembers: m.joining ? [] : this.#infos,

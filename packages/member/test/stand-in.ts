@@ -1,6 +1,7 @@
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { MemoryEngine } from '@muster/kv/testing';
+import { isInstanceKey } from '../../services/src/keys/service-keys.ts';
 import { DEFAULT_LIMITS } from '../src/host/limits.ts';
 import type { MemberOptions } from '../src/host/options.ts';
 import type { Member } from '../src/main-loop/member.ts';
@@ -25,6 +26,7 @@ export function standIn(given: Fakes<MemberOptions> = {}, fakes: Fakes<Member> =
   const options = {
     id: 1n,
     clusterId: 1n,
+    isInstanceKey,
     initialMembers: [{ id: 1n, name: '', peerUrls: [], clientUrls: [], isLearner: false }],
     heartbeatMs: 100,
     electionMs: 1000,

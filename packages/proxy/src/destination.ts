@@ -1,6 +1,7 @@
 /** Decides where a request goes, or why it is refused. These functions are pure, and `destination.test.ts` is their table. */
-import { HOST_PARAMETER, parseServiceHeader, SERVICE_HEADER, splitClusterName } from '@muster/calls';
+import { HOST_PARAMETER, parseServiceHeader, SERVICE_HEADER } from '@muster/calls';
 import { DEFAULT_NAMESPACE, isServiceName, LOCAL_CLUSTER, parseUrl } from '@muster/contract';
+import { splitClusterName } from '@muster/services';
 import { checkHost, checkPage, checkRelay } from './access.ts';
 import { isGrpc, Refusal, type RequestHead } from './exchange.ts';
 import type { Listener, ProxyIdentity } from './listener.ts';

@@ -1,9 +1,9 @@
 /** Splits the `TENANT.SERVICE.LANE` before `.localhost`, in which the tenant and the lane are optional. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { splitClusterName } from '@muster/calls';
 import { type Instance, isLaneName, isServiceName } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import { listLanes, listServices, send } from '@muster/sdk/admin';
+import { splitClusterName } from '@muster/services';
 
 /** A lookup in the registry may take `timeout`, and is not repeated for a time after its `success` or its `failure`. */
 const LOOKUP_MS = { timeout: 2000, success: 1000, failure: 10_000 };

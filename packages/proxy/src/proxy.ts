@@ -2,11 +2,12 @@
 import { randomBytes } from 'node:crypto';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { closeWebSockets, DispatcherCall, type RegisteredProtocol } from '@muster/calls';
+import { closeWebSockets, DispatcherCall } from '@muster/calls';
 import { DEFAULT_FINISH_MS, resetSocket } from '@muster/calls/finish';
 import { isLoopback, parseUrl } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import type { CallsByName } from '@muster/sdk/calls';
+import type { RegisteredProtocol } from '@muster/services';
 import { buildCallOptions } from './call-options.ts';
 import { findDestination, routeToService, type ServiceDestination } from './destination.ts';
 import { DottedNames } from './dotted-names.ts';

@@ -2,14 +2,9 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import {
-  type Call,
-  closeAfterGrace,
-  type DrainListener,
-  getErrorCode,
-  type LegacyHandler,
-} from '@muster/calls';
+import { type Call, closeAfterGrace, type DrainListener, type LegacyHandler } from '@muster/calls';
 import { GrpcCode } from '@muster/contract';
+import { getErrorCode } from '@muster/contract/client';
 import { EventStreamScanner, isEndlessEventStream } from './event-stream.ts';
 import { type Exchange, isGrpc, Refusal, splitHeaders } from './exchange.ts';
 import { JoinedSockets } from './transfers/joined-sockets.ts';

@@ -1,5 +1,4 @@
 import { LIMITS } from '@muster/admission';
-import { findCatchAll } from '@muster/calls/rules';
 import {
   type Heartbeat,
   type InstanceFilter,
@@ -7,11 +6,17 @@ import {
   type InstancePut,
   KvError,
   type ServiceSelection,
-  servicesPrefix,
-  shownInstance,
 } from '@muster/contract';
 import { StoreContext, type StoreOptions } from '@muster/etcd';
 import type { CallOptions, EtcdApi, WatchHandle, WatchSink } from '@muster/kv';
+import {
+  decodeInstance,
+  findCatchAll,
+  type InstanceId,
+  instanceKey,
+  servicesPrefix,
+  shownInstance,
+} from '@muster/services';
 import { ServiceCache } from './cache/service-cache.ts';
 import { Callers, type ObserversQuery, type ServerOptions } from './callers/callers.ts';
 import type { CallsQuestion } from './callers/calls.ts';
@@ -29,13 +34,7 @@ import { type Registrants, Revocations, toLoginId } from './revocation/revocatio
 import { Rollouts } from './rollouts/rollouts.ts';
 import { RoutingTable } from './routing/routing-table.ts';
 import { RulesStore } from './routing/rules.ts';
-import {
-  type CatalogQuery,
-  checkAccess,
-  decodeInstance,
-  type InstanceId,
-  instanceKey,
-} from './store/instances.ts';
+import { type CatalogQuery, checkAccess } from './store/instances.ts';
 import { PeerQueries } from './store/peer-queries.ts';
 import { type TrafficQuery, TrafficReader } from './traffic/traffic.ts';
 import { TrafficTable } from './traffic/traffic-table.ts';

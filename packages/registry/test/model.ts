@@ -4,12 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { type Clock, Prng, utf8 } from '@muster/base';
-import { KvError, servicesPrefix } from '@muster/contract';
+import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
+import { instanceKey, serviceSpan, servicesPrefix } from '@muster/services';
 import { login, withUsers } from '../../member/test/auth-harness.ts';
 import { SimCluster, type SimMember } from '../../member/test/sim-cluster.ts';
 import { CATALOG_LIMITS, Catalog } from '../src/catalog/catalog.ts';
-import { instanceKey, Registry, serviceSpan } from '../src/index.ts';
+import { Registry } from '../src/index.ts';
 import { assertEqualsScan } from './oracle.ts';
 import { remote } from './remote.ts';
 

@@ -1,10 +1,11 @@
 /** Computes the registry's answers in the plainest way from a scan, and compares a snapshot with them. */
 import assert from 'node:assert/strict';
 import { concatBytes, runSteps, utf8Text } from '@muster/base';
-import { decodeOverride, type Instance, isRunning, isServing } from '@muster/contract';
+import type { Instance } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
+import { decodeInstance, decodeOverride, isRunning, isServing, parseOverrideKey } from '@muster/services';
 import type { Listing, Snapshot } from '../src/index.ts';
-import { decodeInstance, isSameOverride, parseOverrideKey } from '../src/store/instances.ts';
+import { isSameOverride } from '../src/store/instances.ts';
 
 export function decoded<T>(listing: Listing<T>): T[] {
   const chunks = Array.from({ length: listing.chunks }, (_, i) => listing.chunk(i));

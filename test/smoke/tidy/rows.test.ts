@@ -3,10 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SOURCES } from '../../../apps/musterd/src/sync/command.ts';
 import type { XDS_CONDITIONS } from '../../../packages/adapters/src/xds/routes.ts';
-import { decodeStored, type REGISTRY_MEMBERS } from '../../../packages/contract/src/instance-document.ts';
-import { INSTANCE_FIELDS } from '../../../packages/contract/src/instance-schema.ts';
 import type { Instance, InstancePut, Origin, RouteRule } from '../../../packages/contract/src/resources.ts';
-import type { ROUTE_CONDITIONS } from '../../../packages/contract/src/rules.ts';
+import {
+  decodeStored,
+  type REGISTRY_MEMBERS,
+} from '../../../packages/services/src/instance/instance-document.ts';
+import { INSTANCE_FIELDS } from '../../../packages/services/src/instance/instance-schema.ts';
+import type { ROUTE_CONDITIONS } from '../../../packages/services/src/routing/rules.ts';
 
 /** Is `true` only if the table's type demands a row for each name, and admits no other row. */
 type HasRows<Table, Names extends string> =

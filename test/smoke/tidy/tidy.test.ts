@@ -46,6 +46,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/base': { values: [], types: [] },
   'packages/contract': { values: ['base'], types: [] },
   'packages/admission': { values: ['base', 'contract'], types: [] },
+  'packages/services': { values: ['base', 'contract'], types: [] },
   'packages/raft': { values: ['base'], types: [] },
   'packages/kv': { values: ['base', 'admission', 'contract'], types: [] },
   'packages/member': { values: ['base', 'admission', 'contract', 'raft', 'kv'], types: [] },
@@ -59,19 +60,19 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   },
   'packages/etcd-client': { values: ['base', 'admission', 'contract', 'etcd', 'http-server'], types: ['kv'] },
   'packages/peer': { values: ['base', 'admission', 'http-server'], types: ['raft', 'kv', 'member'] },
-  'packages/registry': { values: ['base', 'admission', 'contract', 'etcd'], types: ['kv'] },
+  'packages/registry': { values: ['base', 'admission', 'contract', 'etcd', 'services'], types: ['kv'] },
   // The adapters and the gateway are given a Registry, and can reach nothing else of that package.
   'packages/adapters': {
-    values: ['base', 'admission', 'contract', 'etcd', 'http-server'],
+    values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'services'],
     types: ['registry'],
   },
   'packages/gateway': {
-    values: ['base', 'admission', 'contract', 'etcd', 'adapters'],
+    values: ['base', 'admission', 'contract', 'etcd', 'adapters', 'services'],
     types: ['kv', 'registry'],
   },
-  'packages/calls': { values: ['base', 'contract', 'http2'], types: [] },
-  'packages/sdk': { values: ['base', 'admission', 'contract', 'calls', 'http2'], types: [] },
-  'packages/proxy': { values: ['base', 'contract', 'calls', 'sdk', 'http2'], types: [] },
+  'packages/calls': { values: ['base', 'contract', 'http2', 'services'], types: [] },
+  'packages/sdk': { values: ['base', 'admission', 'contract', 'calls', 'http2', 'services'], types: [] },
+  'packages/proxy': { values: ['base', 'contract', 'calls', 'sdk', 'http2', 'services'], types: [] },
   'packages/supervisor': { values: ['base', 'contract'], types: [] },
   'packages/sign-in': { values: [], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },
@@ -90,6 +91,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
       'gateway',
       'http-server',
       'daemon',
+      'services',
     ],
     types: [],
   },
@@ -119,16 +121,17 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
       'server',
       'sign-in',
       'supervisor',
+      'services',
     ],
     types: [],
   },
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
   'apps/cli': {
-    values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk'],
+    values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk', 'services'],
     types: ['kv'],
   },
-  'apps/dashboard': { values: ['sdk', 'base', 'contract', 'calls', 'sign-in'], types: [] },
+  'apps/dashboard': { values: ['sdk', 'base', 'contract', 'sign-in', 'services'], types: [] },
 };
 
 /** Values that an adapter may take from a core package besides its types, with the reason. */
@@ -147,15 +150,6 @@ const EXCEPTIONS = new Set([
   'apps/cli @muster/kv/wait-queue',
   'packages/registry @muster/kv/wait-queue',
   'apps/cli http-server:NodeClock', // its pauses run on the real clock
-  // The commands for services use the SDK. `doctor`, `make-mirror` and `access` need the registry's layout of keys.
-  'apps/cli registry:decodeInstance',
-  'apps/cli registry:Origins',
-  'apps/cli registry:EVENTS_SPAN',
-  'apps/cli registry:GATEWAYS_SPAN',
-  'apps/cli registry:REGISTRY_PREFIX',
-  'apps/cli registry:CHECK_SECRETS_PREFIX',
-  'apps/cli registry:CHECK_INDEX_PREFIX',
-  'apps/cli registry:toRulesKey',
   // `doctor` checks names and explains failed handshakes as the servers do.
   'apps/cli http-server:checkHost',
   'apps/cli http-server:tlsReason',
@@ -171,12 +165,6 @@ const EXCEPTIONS = new Set([
   'packages/daemon @muster/sdk/health-probes',
   'packages/daemon @muster/sdk/lookup',
   'packages/daemon contract:isWildcard',
-  // The adapters fall back and share calls by the rules of the SDK's callers.
-  'packages/adapters @muster/calls/priorities',
-  'packages/adapters @muster/calls/rules',
-  'packages/registry @muster/calls/rules',
-  'packages/registry @muster/calls/instance-filter',
-  'packages/registry @muster/calls/retaining',
   'packages/daemon @muster/sdk/confirm',
   'packages/daemon @muster/sdk/tcp-probe',
   'packages/daemon contract:hostAndPort',
@@ -188,7 +176,6 @@ const EXCEPTIONS = new Set([
   'packages/registry kv:watchReason', // so does a subscriber that may not join a feed
   'apps/cli @muster/calls/balancer', // says which instances the SDK would call, and why
   'apps/cli @muster/calls/router',
-  'apps/cli @muster/calls/rules',
 ]);
 
 test('imports follow the arrows of docs/internals/architecture.md', () => {

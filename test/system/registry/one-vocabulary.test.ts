@@ -2,17 +2,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import {
-  type Field,
-  formatVariable,
-  INSTANCE_FILTERS,
-  type Instance,
-  type InstanceList,
-  type Problem,
-  REGISTRATION_FIELDS,
-} from '@muster/contract';
+import type { Instance, InstanceList, Problem } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import { connect as connectInPage } from '@muster/sdk/browser';
+import { type Field, formatVariable, INSTANCE_FILTERS, REGISTRATION_FIELDS } from '@muster/services';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';

@@ -2,6 +2,7 @@ import { Prng } from '@muster/base';
 import { openWal, SnapshotDamaged, WalDamaged } from '@muster/disk';
 import { type MemberInfo, StateMachine } from '@muster/kv';
 import { awaitsFirstSnapshot, localApi, Member, type WalContents } from '@muster/member';
+import { isInstanceKey } from '@muster/services';
 import { SALT_BYTES } from '../../../packages/disk/src/wal/record.ts';
 import { simAuth } from '../../../packages/member/test/sim-auth.ts';
 import { slowScheduler } from '../../../packages/member/test/slow-scheduler.ts';
@@ -237,6 +238,7 @@ export class SimCluster {
     const member = new Member({
       id: node.id,
       clusterId: 77n,
+      isInstanceKey,
       name: `m${node.id}`,
       clientUrls: [`http://10.0.0.${node.id}:2379`],
       initialMembers: node.isFounder ? this.#initial : [],

@@ -1,5 +1,5 @@
 /** Makes flags of the contract's fields and filters, for `service` and for the commands of `musterd`. */
-import { checkValues, type Fields, formatVariable, parseFieldTexts } from '@muster/contract';
+import { checkValues, type Fields, formatVariable, parseFieldTexts } from '@muster/services';
 import type { Flag, Flags } from './flag.ts';
 
 /** The flags keep their texts, and are `undefined` unless they are given. Filters have no variables. */

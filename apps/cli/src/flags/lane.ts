@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { FieldError, REGISTRATION_FIELDS } from '@muster/contract';
+import { FieldError, REGISTRATION_FIELDS } from '@muster/services';
 
 const LABEL_MAX = 63;
 

@@ -1,4 +1,4 @@
-import type { Condition } from '@muster/contract';
+import type { Condition } from '@muster/services';
 import type { ComponentChildren } from 'preact';
 
 export type Tone = Condition['tone'];

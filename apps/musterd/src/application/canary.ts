@@ -1,8 +1,9 @@
 /** The part of `musterd restart --canary` that runs in the user's own process, because only that has the user's login. */
 import { Failure } from '@muster/cli/command-line';
-import { acceptsMore, type RolloutStart } from '@muster/contract';
+import type { RolloutStart } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import { send, startRollout } from '@muster/sdk/admin';
+import { acceptsMore } from '@muster/services';
 import type { RestartOptions } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import { countOtherVersions, readRollout, rollBack } from '../supervisor/rollouts.ts';

@@ -1,5 +1,5 @@
 /** `depends_on`, as the Compose Specification defines it. */
-import { isMap } from '@muster/contract';
+import { isMap } from '@muster/services';
 import type { Dependency } from '@muster/supervisor';
 import { checkMembers, parseBoolean, refuse, suggest } from './mistakes.ts';
 

@@ -1,5 +1,5 @@
 /** The fields of a service in `muster.yaml`, and how their texts become checked values. */
-import { checkValue, type Field, isMap, NAME_FIELDS, parseFieldTexts } from '@muster/contract';
+import { checkValue, type Field, isMap, NAME_FIELDS, parseFieldTexts } from '@muster/services';
 import type { CommandLine } from '@muster/supervisor';
 import { expand, type Scope } from '../supervisor/references.ts';
 import { RUN_FIELDS } from '../supervisor/run-options.ts';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
-import { checkValues, FieldError, isMap } from '@muster/contract';
+import { checkValues, FieldError, isMap } from '@muster/services';
 import type { Dependency, ServiceSpec } from '@muster/supervisor';
 import {
   type Document,

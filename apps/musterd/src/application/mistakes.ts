@@ -1,6 +1,6 @@
 /** How the readers of `muster.yaml` tell of a mistake. */
 import { nearest } from '@muster/base';
-import { FieldError } from '@muster/contract';
+import { FieldError } from '@muster/services';
 
 export function suggest(word: string, words: readonly string[]): string {
   const near = nearest(word, words);

@@ -2,7 +2,7 @@
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { orElse } from '@muster/base';
-import { checkValue, FieldError, NAME_FIELDS } from '@muster/contract';
+import { checkValue, FieldError, NAME_FIELDS } from '@muster/services';
 import type { Environment, ServiceKind, ServiceSpec } from '@muster/supervisor';
 import {
   createScope,

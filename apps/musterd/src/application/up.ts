@@ -2,9 +2,9 @@
 import { resolve } from 'node:path';
 import { deferred, nearest } from '@muster/base';
 import { bool, createFieldFlags, Failure, LANE_FIELD, resolveLane, string } from '@muster/cli/command-line';
-import { checkValues } from '@muster/contract';
 import { PROXY_PORT } from '@muster/proxy/port';
 import { findRegistry } from '@muster/sdk/project';
+import { checkValues } from '@muster/services';
 import { DEADLINES, type Replica, type Say, type ServiceSpec, type Stop } from '@muster/supervisor';
 import { endpoints, Project } from '../client/project.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';

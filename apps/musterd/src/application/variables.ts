@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
-import { FieldError, isMap } from '@muster/contract';
+import { FieldError, isMap } from '@muster/services';
 import {
   createScope,
   interpolate,

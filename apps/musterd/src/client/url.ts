@@ -1,16 +1,10 @@
 /** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
 
-import { pickServing } from '@muster/calls/rules';
 import { Failure, LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/command-line';
-import {
-  checkValues,
-  INSTANCE_FILTERS,
-  type InstanceFilter,
-  isInstanceUrl,
-  NAME_FIELDS,
-} from '@muster/contract';
+import type { InstanceFilter } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { getRules, send } from '@muster/sdk/admin';
+import { checkValues, INSTANCE_FILTERS, isInstanceUrl, NAME_FIELDS, pickServing } from '@muster/services';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { describeForeign, endpoints } from './project.ts';
 import {
@@ -50,7 +44,7 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
     // The URL is untrusted and will end up in a command line.
     const safe = view.all.filter((instance) => isInstanceUrl(instance.url ?? ''));
     const rules = await send(muster, getRules({ service: name }), { timeout: TIMEOUT_MS });
-    const chosen = pickServing(safe, filter, rules.body, Math.random());
+    const chosen = pickServing(safe, filter, rules.body, Math.random(), Date.now());
     if (chosen === undefined) {
       if (view.all.length === 0 && Object.keys(filter).length > 0)
         throw new Failure(`no instance of ${name} at ${members.join(', ')} passes the filters`);

@@ -12,9 +12,9 @@ import {
   readFieldFlags,
   resolveLane,
 } from '@muster/cli/command-line';
-import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
 import { ServiceProxy, splitAuthority } from '@muster/proxy';
 import { PROXY_PORT } from '@muster/proxy/port';
+import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/services';
 import { formatClientName, openRegistry, REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { onStop } from '../process/stop-signals.ts';

@@ -1,6 +1,7 @@
 /** The flags that `musterd run` and `musterd proxy` share, and the variables by which a program finds its upstreams. */
 import { readFieldFlags } from '@muster/cli/command-line';
-import { type Fields, isServiceName, parseUrl } from '@muster/contract';
+import { isServiceName, parseUrl } from '@muster/contract';
+import type { Fields } from '@muster/services';
 
 export type Upstream = { readonly service: string; readonly port: number };
 

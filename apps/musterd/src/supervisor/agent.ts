@@ -1,10 +1,11 @@
 import { waitAtMost } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
-import { DEFAULT_NAMESPACE, describeLanesOff, isLoopback } from '@muster/contract';
+import { DEFAULT_NAMESPACE, isLoopback } from '@muster/contract';
 import type { ServiceProxy } from '@muster/proxy';
 import { MusterError } from '@muster/sdk';
 import { listLanes, send } from '@muster/sdk/admin';
 import { foregroundClock } from '@muster/sdk/node-clock';
+import { describeLanesOff } from '@muster/services';
 import { DEADLINES, type Say, type ServiceSpec, takesCalls } from '@muster/supervisor';
 import { describeForeign, endpoints } from '../client/project.ts';
 import { checkPermission, describeRefusal, type OpenRegistry } from '../client/registry-client.ts';

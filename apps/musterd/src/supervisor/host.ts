@@ -1,7 +1,8 @@
 /** The supervisor's `Host` on a real machine, with a real registry. */
 import { assert } from '@muster/base';
-import { type CallList, instanceIdentity } from '@muster/contract';
+import type { CallList } from '@muster/contract';
 import { send } from '@muster/sdk/admin';
+import { instanceIdentity } from '@muster/services';
 import {
   type Call,
   DEADLINES,

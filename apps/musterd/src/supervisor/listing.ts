@@ -2,10 +2,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { deferred } from '@muster/base';
 import { CUT_REASON } from '@muster/calls/finish';
-import { type InstancePut, parseSeconds, REGISTRATION_TTL_MS } from '@muster/contract';
+import { type InstancePut, parseSeconds } from '@muster/contract';
 import type { Lease, Registration } from '@muster/sdk';
 import { deregisterInstance, getInstance, putInstance, send } from '@muster/sdk/admin';
 import type { InternalRegistration } from '@muster/sdk/core-client';
+import { REGISTRATION_TTL_MS } from '@muster/services';
 import { DEADLINES, type Drain, type Listing, type ListingState, type ServiceSpec } from '@muster/supervisor';
 import { describeRefusal } from '../client/registry-client.ts';
 import type { Access, Agent } from './agent.ts';

@@ -5,7 +5,7 @@
  * `Template`. `fillTemplate` puts the ports into that template.
  */
 import { orElse } from '@muster/base';
-import { FieldError } from '@muster/contract';
+import { FieldError } from '@muster/services';
 
 /** A text whose only placeholders are `$$`, `${PORT}` and references. */
 export type Template = string;

@@ -1,8 +1,9 @@
 /** What `run`, `up` and `restart` ask the registry about the versions of a service. */
 import { Failure } from '@muster/cli/command-line';
-import { isServing, type Rollout } from '@muster/contract';
+import type { Rollout } from '@muster/contract';
 import type { Client, MusterError } from '@muster/sdk';
 import { getRollout, listInstances, patchRollout, send } from '@muster/sdk/admin';
+import { isServing } from '@muster/services';
 import type { RolloutProgress } from '@muster/supervisor';
 
 const BRIEFLY = { timeout: '10s' } as const;

@@ -10,6 +10,7 @@ import {
   readFieldFlags,
   resolveLane,
 } from '@muster/cli/command-line';
+import { type InstancePut, parseDurationMs, parseUrlPort } from '@muster/contract';
 import {
   checkValues,
   type Field,
@@ -17,15 +18,12 @@ import {
   formatFieldText,
   formatVariable,
   INSTANCE_FIELDS,
-  type InstancePut,
   isWithin,
   NAME_FIELDS,
-  parseDurationMs,
   parseRegistration,
-  parseUrlPort,
   REGISTRATION_FIELDS,
   readVariables,
-} from '@muster/contract';
+} from '@muster/services';
 import {
   DEADLINES,
   type Environment,

@@ -1,20 +1,11 @@
 /** `musterd sync`: imports instances from Kubernetes or from another cluster. docs/reference/sync.md has its rules. */
 import { printable, sleep } from '@muster/base';
 import { createFieldFlags, Failure, readFieldFlags } from '@muster/cli/command-line';
-import {
-  checkValues,
-  DEFAULT_NAMESPACE,
-  type Field,
-  isOriginName,
-  NAME_FIELDS,
-  ORIGIN_SOURCES,
-  type Origin,
-  servicesPrefix,
-  toOriginKey,
-} from '@muster/contract';
+import { DEFAULT_NAMESPACE, isOriginName, ORIGIN_SOURCES, type Origin } from '@muster/contract';
 import { type Lock, MusterError, rawCodec } from '@muster/sdk';
 import { getSyncStatus, send } from '@muster/sdk/admin';
 import { nodeClock } from '@muster/sdk/subscription';
+import { checkValues, type Field, NAME_FIELDS, servicesPrefix, toOriginKey } from '@muster/services';
 import {
   describeRefusal,
   formatClientName,

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { utf8 } from '@muster/base';
+import type { Entry, RawValue, Txn } from '@muster/sdk';
 import {
   decodeOverride,
   decodeStored,
@@ -10,8 +11,7 @@ import {
   type StoredInstance,
   servicesPrefix,
   wantsCalls,
-} from '@muster/contract';
-import type { Entry, RawValue, Txn } from '@muster/sdk';
+} from '@muster/services';
 import type { SourceInstance } from './sources/source.ts';
 
 const ID_CHARS_MAX = 128;

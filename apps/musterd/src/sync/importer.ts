@@ -3,20 +3,19 @@
  * the importer's place in the election, so it overwrites no operator's change, and a deposed importer changes nothing.
  */
 import { abridged, addRecent, deferred, onAbort, orElse, sleep, waitAtMost } from '@muster/base';
+import { leaseInKey, type Origin } from '@muster/contract';
+import { type ChangeBatch, type Client, type Lock, MusterError, type RawValue, rawCodec } from '@muster/sdk';
+import { nodeClock, parseCursor } from '@muster/sdk/subscription';
 import {
   checkValues,
   instanceOfKey,
-  leaseInKey,
   NAME_FIELDS,
-  type Origin,
   parseRegistration,
   REGISTRATION_TTL_MS,
   type StoredInstance,
   servicesPrefix,
   toOriginKey,
-} from '@muster/contract';
-import { type ChangeBatch, type Client, type Lock, MusterError, type RawValue, rawCodec } from '@muster/sdk';
-import { nodeClock, parseCursor } from '@muster/sdk/subscription';
+} from '@muster/services';
 import { Copies, joinWrites, type OriginId, TXN, type Write } from './copies.ts';
 import type { Sink, Source, SourceInstance } from './sources/source.ts';
 
@@ -352,7 +351,7 @@ class Importer implements Sink {
     };
   }
 
-  /** `packages/registry/src/routing/origins.ts` reads these keys. Another reason alone is not worth a write. */
+  /** `packages/services/src/keys/origins.ts` reads these keys. Another reason alone is not worth a write. */
   async #writeStatus(status: Status): Promise<void> {
     const { ns, name, say } = this.#options;
     const isNews = !this.#isStatusWritten || status.state !== this.#status?.state;

@@ -14,6 +14,7 @@ import {
   type StorageMaintenance,
 } from '@muster/member';
 import { TcpPeerTransport } from '@muster/peer';
+import { isInstanceKey } from '@muster/services';
 import { openAuthPorts } from '../auth/auth-ports.ts';
 import { checkIdentity } from '../bootstrap/identity-check.ts';
 import { ETCD_STORAGE_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../config/version.ts';
@@ -84,6 +85,7 @@ function createMember(
   return new Member({
     id: identity.memberId,
     clusterId: identity.clusterId,
+    isInstanceKey,
     name: config.name,
     clientUrls: config.advertiseClientUrls,
     initialMembers: start.founding,

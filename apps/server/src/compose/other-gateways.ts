@@ -1,7 +1,8 @@
 import { KvError } from '@muster/contract';
-import { GATEWAYS_SPAN, type QueryPeers } from '@muster/daemon/frontend';
+import type { QueryPeers } from '@muster/daemon/frontend';
 import type { EtcdApi } from '@muster/kv';
 import type { Member } from '@muster/member';
+import { GATEWAYS_SPAN } from '@muster/services';
 
 /** The timeout is short: members answer from memory, and the client waits about a second. */
 const ANSWER_MS = 500;

@@ -1,10 +1,10 @@
 /** Parses arguments by the rules of Go's flag package, and environment variables by etcd's. */
 
 import { type Environment, nearest } from '@muster/base';
-import { formatVariable, REGISTRATION_FIELDS } from '@muster/contract';
 import { misused, parseValue, scanArguments } from '@muster/daemon/command-line';
 import { BadBoolean, parseBoolean } from '@muster/daemon/flag-values';
 import { StartRefused } from '@muster/http-server/start-refused';
+import { formatVariable, REGISTRATION_FIELDS } from '@muster/services';
 import { readConfigFile } from './config-file.ts';
 import {
   FLAGS,

@@ -1,14 +1,9 @@
 import { get } from 'node:http';
 import { goDurationMs, utf8, utf8Text } from '@muster/base';
-import {
-  DEFAULT_NAMESPACE,
-  type InstancePut,
-  instanceOfKey,
-  KvError,
-  servicesPrefix,
-} from '@muster/contract';
+import { DEFAULT_NAMESPACE, type InstancePut, KvError } from '@muster/contract';
 import { createLogger } from '@muster/daemon/logger';
 import type { LocalApi } from '@muster/member';
+import { instanceOfKey, servicesPrefix } from '@muster/services';
 import { type Server, startServer } from '../compose/server.ts';
 import { readCommandLine } from '../config/command-line.ts';
 import { buildConfig } from '../config/config.ts';

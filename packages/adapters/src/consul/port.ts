@@ -3,9 +3,10 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { type BudgetShare, getScheduler, identifyClient } from '@muster/admission';
 import { drainedOrClosed, LogThrottle, withBrackets } from '@muster/base';
-import { isRefusal, KvError, LOCAL_CLUSTER, servicesPrefix } from '@muster/contract';
+import { isRefusal, KvError, LOCAL_CLUSTER } from '@muster/contract';
 import { ClientPort, type HttpHandler } from '@muster/http-server';
 import type { Credentials } from '@muster/registry';
+import { servicesPrefix } from '@muster/services';
 import type { AdapterContext, Listener } from '../shared/context.ts';
 import { SendBatch } from '../shared/send-batch.ts';
 import { type Answer, Answers } from './answers.ts';

@@ -1,9 +1,9 @@
 /** The JSON of Consul's endpoints. Muster has no nodes, so each host of an instance stands for one. */
 import { hash } from 'node:crypto';
 import { sortInSteps } from '@muster/base';
-import { computeShares, findCatchAll } from '@muster/calls/rules';
 import { hostAndPort, type Instance, LOCAL_CLUSTER } from '@muster/contract';
 import type { ServiceState } from '@muster/registry';
+import { computeShares, findCatchAll } from '@muster/services';
 import { BestRanked, rankInstance } from '../shared/endpoints.ts';
 import type { Filter } from './filter.ts';
 

@@ -1,9 +1,9 @@
 /** The encoded records of a service, and the choice of those that fit into a response. */
 import { isIPv4 } from 'node:net';
 import type { Steps } from '@muster/base';
-import { computeShares, findCatchAll } from '@muster/calls/rules';
 import { hostAndPort, type Instance } from '@muster/contract';
 import type { Snapshot } from '@muster/registry';
+import { computeShares, findCatchAll } from '@muster/services';
 import { BestRanked, type Endpoint, findEndpoints, rankInstance } from '../shared/endpoints.ts';
 import { encodeRecord, MESSAGE_BYTES_MAX, type Response, type Section } from './message.ts';
 import { formatTarget, isTag, type ServiceName } from './names.ts';

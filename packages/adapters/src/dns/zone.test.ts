@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
-import { servicesPrefix } from '@muster/contract';
-import { type Credentials, instanceKey, Registry } from '@muster/registry';
+import { type Credentials, Registry } from '@muster/registry';
 import { AdapterFallbacks, type Network } from '@muster/registry/fallbacks';
+import { instanceKey, servicesPrefix } from '@muster/services';
 import {
   type Answer,
   type DecodedPacket,

@@ -1,6 +1,7 @@
 /** What this server's callers have reported since it started, as metrics. */
-import { classifyService } from '@muster/contract';
+
 import type { Registry, VersionTotal } from '@muster/registry';
+import { classifyService } from '@muster/services';
 import type { NamespaceState } from './counts.ts';
 import type { MetricFamily, Sample } from './families.ts';
 

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
-import { explainExclusion, getPriority, PRIORITIES } from '@muster/calls/priorities';
-import { hostAndPort, type Instance, isServing } from '@muster/contract';
+import { hostAndPort, type Instance } from '@muster/contract';
 import type { Snapshot } from '@muster/registry';
+import { explainExclusion, getPriority, isServing, PRIORITIES } from '@muster/services';
 
 /** A place that can get calls. */
 export type Endpoint = {

@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { groupBy, type Steps } from '@muster/base';
-import { type CompiledRoute, computeShares } from '@muster/calls/rules';
-import { computeSlowStart, hostAndPort, type Instance, isServing } from '@muster/contract';
+import { hostAndPort, type Instance } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
+import { type CompiledRoute, computeShares, computeSlowStart, isServing } from '@muster/services';
 import { BestRanked, type Endpoint, findEndpoints, rankInstance } from '../shared/endpoints.ts';
 import {
   ClusterLoadAssignmentSchema,

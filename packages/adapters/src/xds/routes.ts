@@ -5,9 +5,9 @@
  * that target has the same endpoints as the service's own, so a client that still uses it loses no call.
  */
 import { hash } from 'node:crypto';
-import { type CompiledRoute, findCatchAll } from '@muster/calls/rules';
-import type { RouteConditions, Rules } from '@muster/contract';
+import type { Rules } from '@muster/contract';
 import type { Snapshot } from '@muster/registry';
+import { type CompiledRoute, findCatchAll, type RouteConditions } from '@muster/services';
 import type { DiscoveryRequest } from './gen/xds_pb.js';
 
 type HeaderMatcher = { readonly name: string; readonly stringMatch: { readonly exact: string } };

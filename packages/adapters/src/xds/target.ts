@@ -2,7 +2,6 @@
 
 import { type ClientId, getScheduler, type Limiter } from '@muster/admission';
 import { abridged, type Clock, type Timer } from '@muster/base';
-import { findCatchAll } from '@muster/calls/rules';
 import {
   DEFAULT_NAMESPACE,
   GrpcCode,
@@ -13,6 +12,7 @@ import {
 } from '@muster/contract';
 import { GrpcStatus } from '@muster/etcd';
 import type { Credentials, ServiceCache, Snapshot, Subscription } from '@muster/registry';
+import { findCatchAll } from '@muster/services';
 import { takeScope } from '../shared/zone-names.ts';
 import { encodeProxyCluster, findProtocol, type Protocol } from './envoy-resources.ts';
 import {

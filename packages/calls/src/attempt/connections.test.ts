@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Instance } from '@muster/services';
 import type { Pool } from 'undici/index.js';
-import type { Instance } from '../source/source.ts';
 import { type ConnectionOptions, Connections } from './connections.ts';
 
 const open = (url: string, options: ConnectionOptions = {}) =>

@@ -1,6 +1,6 @@
 import { DEFAULT_NAMESPACE, type Instance, toServerName } from '@muster/contract';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import { buildConnector, type Dispatcher, Pool } from 'undici/index.js';
-import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import { qualifyName } from '../transport/headers.ts';
 import { NO_HTTP2, REFUSED_STREAM } from '../transport/http2-errors.ts';
 import { Http2Pool } from '../transport/http2-pool.ts';

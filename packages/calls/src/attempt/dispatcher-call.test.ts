@@ -4,8 +4,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { deferred } from '@muster/base';
+import { createFixedSource } from '@muster/services/testing';
 import { type CallOptions, REPLAY_BYTES_MAX, readHeader, ServicePool } from '../index.ts';
-import { createFixedSource } from '../testing/fixed-source.ts';
 
 test('a call fails if its body outgrows the recording while it waits for a retry', async (t) => {
   const server = createServer(({ socket }) => socket.destroy()).listen(0, '127.0.0.1');

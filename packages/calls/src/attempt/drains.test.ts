@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import { instanceIdentity } from '@muster/contract';
-import { type Instance, ServicePool } from '../index.ts';
-import { createFixedSource } from '../testing/fixed-source.ts';
+import { type Instance, instanceIdentity } from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
+import { ServicePool } from '../index.ts';
 
 function createService() {
   const clock = new ManualClock();

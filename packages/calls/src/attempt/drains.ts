@@ -1,7 +1,7 @@
 /** Decides when the connections that would not end by themselves must leave their instance. Each protocol then chooses a good moment. */
-import { instanceIdentity, isServing } from '@muster/contract';
+
 import type { Off } from '@muster/contract/client';
-import type { Instance } from '../source/source.ts';
+import { type Instance, instanceIdentity, isServing } from '@muster/services';
 import type { CallClock } from './connect-timer.ts';
 import { CUT_REASON } from './finish.ts';
 

@@ -1,8 +1,6 @@
-import { instanceIdentity } from '@muster/contract';
+import { CONFIRMATION_MS, type Instance, instanceIdentity } from '@muster/services';
 import { readLane } from '../route/lane-headers.ts';
 import type { RoutedRequest } from '../route/route.ts';
-import type { Instance } from '../source/source.ts';
-import { CONFIRMATION_MS } from '../source/standing.ts';
 
 /** How long calls wait for an instance in each phase, from when the caller first sees the instance in that phase. */
 export const PHASE_MS = {

@@ -4,6 +4,7 @@
  * failures before the headers of a response. `ResponseProgress.incomplete` classifies those that come later, such as a reset within the body.
  */
 import type { CallStatus } from '@muster/contract';
+import { getErrorCode } from '@muster/contract/client';
 import { Http2Code } from '@muster/http2';
 import type { Ending } from './response-progress.ts';
 
@@ -157,15 +158,6 @@ const isRefused = ({ state, error }: Symptoms) =>
   state === 'misdirected' || (state === 'connecting' && getErrorCode(error) === 'ECONNREFUSED');
 
 const getErrorName = (error: unknown) => (error as { name?: unknown } | null | undefined)?.name;
-
-/** Returns the code of an error. If a host name has several addresses, the code is ECONNREFUSED only if every address refused. */
-export function getErrorCode(error: unknown): unknown {
-  const { code, errors } = (error ?? {}) as { code?: unknown; errors?: unknown };
-  const codes = Array.isArray(errors) ? errors.map(getErrorCode) : [];
-  return (
-    codes.find((addressCode) => addressCode !== 'ECONNREFUSED' && addressCode !== 'EADDRNOTAVAIL') ?? code
-  );
-}
 
 /** Whether an HTTP/2 connection has reached a limit of its server, as with Node's `maxSessionMemory` during another's large download. */
 export const isConnectionFull = (error: unknown): boolean =>

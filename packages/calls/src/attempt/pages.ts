@@ -1,5 +1,5 @@
 /** Recognizes pages and their assets, and keeps the page of one version out of caches. */
-import type { RequestHead } from '@muster/contract';
+import type { RequestHead } from '@muster/services';
 import { appendHeader, type RawHeaders, readHeader, rewriteHeader } from '../transport/headers.ts';
 
 const ASSET = /\.(?:m?js|css|wasm|woff2?|[ot]tf|svg|png|jpe?g|gif|webp|avif|ico)$/;

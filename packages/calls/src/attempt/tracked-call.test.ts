@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { longTimers } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
+import { createFixedSource } from '@muster/services/testing';
 import { ServicePool } from '../service-pool.ts';
-import { createFixedSource } from '../testing/fixed-source.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 
 const { OK, CANCELLED, INTERNAL } = GrpcCode;

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import { type Instance, type LegacyHandler, ServicePool } from '../index.ts';
-import { createFixedSource } from '../testing/fixed-source.ts';
+import type { Instance } from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
+import { type LegacyHandler, ServicePool } from '../index.ts';
 
 const { url: _url, ...ANNOUNCED } = createFixedSource('orders', [{ url: '', id: 'a', status: 'starting' }])
   .all[0] as Instance;

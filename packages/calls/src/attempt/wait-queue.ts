@@ -1,6 +1,6 @@
 import type { Off } from '@muster/contract/client';
+import type { Change, Instance } from '@muster/services';
 import type { RoutedRequest } from '../route/route.ts';
-import type { Change, Instance } from '../source/source.ts';
 import type { CallClock } from './connect-timer.ts';
 import { ExpectedInstances, PHASE_MS } from './expected-instances.ts';
 

@@ -3,9 +3,9 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
+import type { Instance } from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
 import { Target } from '../pick/target.ts';
-import type { Instance } from '../source/source.ts';
-import { createFixedSource } from '../testing/fixed-source.ts';
 import { Drains } from './drains.ts';
 import { closeWebSockets, followWebSocket, GOING_AWAY } from './websockets.ts';
 

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
+import { createFixedSource } from '@muster/services/testing';
 import { ServicePool } from '../service-pool.ts';
-import { createFixedSource } from '../testing/fixed-source.ts';
 import type { LoadReport } from './exchange.ts';
 import { ProbeBudget } from './load-meter.ts';
 

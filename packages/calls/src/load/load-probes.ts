@@ -4,7 +4,7 @@
  * docs/internals/decisions/0055-load-probes.md explains the design.
  */
 import type { Chance } from '@muster/base';
-import { isServing } from '@muster/contract';
+import { isServing } from '@muster/services';
 import type { CallClock } from '../attempt/connect-timer.ts';
 import type { Choice } from '../pick/balancer.ts';
 import type { Target } from '../pick/target.ts';

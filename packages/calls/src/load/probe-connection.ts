@@ -4,9 +4,9 @@
  */
 import type { Socket } from 'node:net';
 import { withoutBrackets } from '@muster/base';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import { buildConnector } from 'undici/index.js';
 import type { Connections } from '../attempt/connections.ts';
-import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import { formatProbe, type LoadReport, parseAnswer } from './exchange.ts';
 
 export type ProbeConnection = {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import type { Instance } from '../source/source.ts';
+import type { Instance } from '@muster/services';
 import { Balancer } from './balancer.ts';
 import type { Target } from './target.ts';
 

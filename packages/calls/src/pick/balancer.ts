@@ -1,13 +1,22 @@
 import type { Chance, Clock } from '@muster/base';
-import { classifyStatus, computeSlowStart, instanceIdentity, isError } from '@muster/contract';
+import { classifyStatus, isError } from '@muster/contract';
+import {
+  computeSlowStart,
+  explainExclusion,
+  getPriority,
+  type Instance,
+  instanceIdentity,
+  ORDINARY,
+  PRIORITIES,
+  type Priority,
+  type Subset,
+} from '@muster/services';
 import type { RequestKind } from '../route/operation.ts';
-import { ORDINARY, type Subset } from '../route/route.ts';
-import type { Instance } from '../source/source.ts';
 import { listStandIns, orderForRetry, Trials } from './failover.ts';
 import { FailureLog } from './failure-log.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
 import { ERROR_RATE, isConnectFailure, type Result } from './outlier-detection.ts';
-import { explainExclusion, getPriority, PRIORITIES, type Priority, PrioritySet } from './priority-set.ts';
+import { PrioritySet } from './priority-set.ts';
 import { Target } from './target.ts';
 import type { Accepts, WeightedSet } from './weighted-set.ts';
 

@@ -1,4 +1,4 @@
-import { REGISTRATION_TTL_MS } from '@muster/contract';
+import { REGISTRATION_TTL_MS } from '@muster/services';
 
 /** The first ejection outlasts a dead instance's default ttl. */
 export const FIRST_EJECTION_MS = 2 * REGISTRATION_TTL_MS;

@@ -1,6 +1,5 @@
 /** Decides when calls leave their cluster, and when they return. */
-import { isServing } from '@muster/contract';
-import { PRIORITIES, type Priority } from './priority-set.ts';
+import { isServing, PRIORITIES, type Priority } from '@muster/services';
 import type { Target } from './target.ts';
 
 /** After a request has tried this many remote instances, the link to them may be cut, so even local instances that are not serving come first. */

@@ -1,28 +1,9 @@
 /** Decides which instances may be called now, and in which order to fall back. */
 import { binarySearch, type Chance } from '@muster/base';
-import { isServing, parseUrl } from '@muster/contract';
-import type { Instance } from '../source/source.ts';
+import { explainExclusion, getPriority, type Instance, PRIORITIES, type Priority } from '@muster/services';
 import { Locality } from './locality.ts';
 import type { Target } from './target.ts';
 import { WeightedSet } from './weighted-set.ts';
-
-/** The priority levels, best first. A level is used only if the better levels have no instance left for the request. */
-export const PRIORITIES = [
-  'serving',
-  'remote',
-  'suspect',
-  'critical',
-  'draining',
-  'draining and critical',
-  'remote and critical',
-  'remote and draining',
-  'remote and draining and critical',
-  'failing',
-  'remote and failing',
-  // No call goes to these. Clients that connect by themselves cannot wait for a confirmation, and so get them if nothing else is left.
-  'unconfirmed',
-] as const;
-export type Priority = (typeof PRIORITIES)[number];
 
 /** The local members of the set, or the remote members. Each side limits its own ejections. */
 type Side = {
@@ -48,15 +29,6 @@ type Member = {
   readonly untilMs: number;
   priority: Priority;
 };
-
-/** Returns why an instance cannot be called even as a last resort, or `undefined` if it can. */
-export function explainExclusion({ status, weight, url }: Instance): string | undefined {
-  if (status !== 'up' && status !== 'draining') return `its status is ${status}`;
-  if (weight <= 0) return 'its weight is 0';
-  if (url === undefined) return 'it has no url';
-  // A direct write to the store bypasses the registry's validation.
-  return parseUrl(url) ? undefined : `${url} is not a valid url`;
-}
 
 /** Sorts instances into the priority levels, one change at a time. */
 export class PrioritySet {
@@ -179,17 +151,3 @@ export class PrioritySet {
 }
 
 const countsAsUp = ({ status, unconfirmed }: Instance): boolean => status === 'up' && !unconfirmed;
-
-export function getPriority(instance: Instance): Priority {
-  if (instance.unconfirmed) return 'unconfirmed';
-  const state = getState(instance);
-  if (instance.cluster !== undefined) return state === 'serving' ? 'remote' : `remote and ${state}`;
-  return state === 'serving' && instance.suspect && !instance.trusted ? 'suspect' : state;
-}
-
-function getState(instance: Instance) {
-  // An instance that is stopped before it was ever ready drains too.
-  if (instance.status === 'draining')
-    return instance.health === 'critical' ? 'draining and critical' : 'draining';
-  return isServing(instance) ? 'serving' : 'critical';
-}

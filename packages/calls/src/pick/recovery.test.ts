@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import type { CallStatus } from '@muster/contract';
-import type { Instance } from '../source/source.ts';
+import type { Instance } from '@muster/services';
 import { Balancer } from './balancer.ts';
 import type { Target } from './target.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Instance } from '../source/source.ts';
+import type { Instance } from '@muster/services';
 import { Ejection, FIRST_EJECTION_MS, RETRIAL_MS } from './ejection.ts';
 import { Latency } from './latency.ts';
 import { Load } from './load.ts';

@@ -1,7 +1,7 @@
-import { classifyStatus, instanceIdentity, isError } from '@muster/contract';
+import { classifyStatus, isError } from '@muster/contract';
+import { type Instance, instanceIdentity } from '@muster/services';
 import { hashText } from '../route/hash.ts';
 import type { RequestKind } from '../route/operation.ts';
-import type { Instance } from '../source/source.ts';
 import { Ejection } from './ejection.ts';
 import { LATENCY_DECAY_MS, Latency } from './latency.ts';
 import { Load } from './load.ts';

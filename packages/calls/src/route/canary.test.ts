@@ -2,10 +2,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { clearShares, describeRoutes, parseRules, setVersionShare } from '@muster/contract';
+import {
+  clearShares,
+  compileRoutes,
+  computeShares,
+  describeRoutes,
+  findCatchAll,
+  parseRules,
+  setVersionShare,
+} from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
 import { ServicePool } from '../service-pool.ts';
-import { createFixedSource } from '../testing/fixed-source.ts';
-import { compileRoutes, computeShares, findCatchAll } from './rules.ts';
 
 const PICKS = 4000;
 

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { longTimers, Prng } from '@muster/base';
-import { isCatchAll, type RouteRule, setVersionShare } from '@muster/contract';
+import type { RouteRule } from '@muster/contract';
+import { compileRoutes, computeShares, type Instance, isCatchAll, setVersionShare } from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
 import type { Target } from '../pick/target.ts';
 import { ServicePool } from '../service-pool.ts';
-import type { Instance } from '../source/source.ts';
-import { createFixedSource } from '../testing/fixed-source.ts';
 import { readLane, replaceLane } from './lane-headers.ts';
 import type { RoutedRequest } from './route.ts';
-import { compileRoutes, computeShares } from './rules.ts';
 
 const split = (share: number): RouteRule[] => [
   {

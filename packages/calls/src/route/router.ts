@@ -1,17 +1,20 @@
 import { type Chance, setRecent } from '@muster/base';
-import { isServing as isInstanceServing, type Routing } from '@muster/contract';
-import type { Instance } from '../source/source.ts';
-import { hashText } from './hash.ts';
-import { readLane } from './lane-headers.ts';
-import { ORDINARY, type Route, type RoutedRequest, type Subset } from './route.ts';
+import type { Routing } from '@muster/contract';
 import {
   type CompiledRoute,
   type CompiledTarget,
   compileRoutes,
   findCatchAll,
+  type Instance,
+  isServing as isInstanceServing,
   listServing,
+  ORDINARY,
+  type Subset,
   weighAmong,
-} from './rules.ts';
+} from '@muster/services';
+import { hashText } from './hash.ts';
+import { readLane } from './lane-headers.ts';
+import type { Route, RoutedRequest } from './route.ts';
 import { compileAffinity } from './session.ts';
 import { compileVisits } from './visit.ts';
 

@@ -1,5 +1,7 @@
 /** Keeps a session at its instance without a table: the client holds the session's value behind a prefix that names the instance. */
-import { instanceIdentity, type RequestHead, type Rules } from '@muster/contract';
+
+import type { Rules } from '@muster/contract';
+import { instanceIdentity, type RequestHead } from '@muster/services';
 import { hashText } from './hash.ts';
 
 const PREFIX = /^m([\da-f]{1,8})~/;

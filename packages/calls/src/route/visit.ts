@@ -3,10 +3,8 @@
  * and the target of the latest page, which gets all other requests. So a share that grows takes visitors over only between pages.
  */
 import type { Chance } from '@muster/base';
-import type { RequestHead } from '@muster/contract';
-import type { Instance } from '../source/source.ts';
+import type { CompiledRoute, Instance, RequestHead } from '@muster/services';
 import { hashText } from './hash.ts';
-import type { CompiledRoute } from './rules.ts';
 
 /** Two builds may give their pages the same validators, so a version must not confirm the other's cached page. */
 const UNCONDITIONAL = { 'if-none-match': '', 'if-modified-since': '' };

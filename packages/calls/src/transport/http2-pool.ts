@@ -5,8 +5,8 @@
 
 import { withoutBrackets } from '@muster/base';
 import { type ClientConnection, connectHttp2, type Endpoint } from '@muster/http2';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import { Agent, Dispatcher } from 'undici/index.js';
-import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import type { LegacyHandler } from './handler.ts';
 import { createError, explainConnectFailure, REFUSED_STREAM } from './http2-errors.ts';
 import { Http2Request, type Origin } from './http2-request.ts';

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { hostAndPort } from '@muster/contract';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import type { Dispatcher } from 'undici';
-import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import type { LegacyHandler } from './handler.ts';
 
 /**

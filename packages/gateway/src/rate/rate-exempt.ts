@@ -1,7 +1,7 @@
 import { binaryString } from '@muster/base';
-import { instanceOfKey } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
+import { instanceOfKey } from '@muster/services';
 
 /** Health checks read this key, which need not exist. */
 export const PROBE_KEY = 'health';

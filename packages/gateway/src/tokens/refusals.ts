@@ -1,6 +1,7 @@
 /** The errors of scoped tokens. */
 import { utf8Text } from '@muster/base';
-import { KvError, serviceOfPrefix } from '@muster/contract';
+import { KvError } from '@muster/contract';
+import { serviceOfPrefix } from '@muster/services';
 import type { Claims } from './token-format.ts';
 
 const SHOWN_CHARS = 200;

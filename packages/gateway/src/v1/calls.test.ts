@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
 import { utf8Text } from '@muster/base';
-import { type CallList, KvError, type ObserverList, servicesPrefix } from '@muster/contract';
+import { type CallList, KvError, type ObserverList } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import { observeWatches, serviceSpan } from '@muster/registry';
+import { observeWatches } from '@muster/registry';
+import { serviceSpan, servicesPrefix } from '@muster/services';
 import { json, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
 
 const servers: TestServer[] = [];

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deferred, utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { type KeyPage, type Problem, servicesPrefix } from '@muster/contract';
+import type { KeyPage, Problem } from '@muster/contract';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
+import { servicesPrefix } from '@muster/services';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { json, putJson, serveV1, type TestV1, testV1, Watcher } from '../../test/v1-harness.ts';
 

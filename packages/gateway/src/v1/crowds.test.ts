@@ -5,8 +5,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getScheduler, MemoryBudget } from '@muster/admission';
 import { deferred, utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { KvError, servicesPrefix } from '@muster/contract';
+import { KvError } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
+import { servicesPrefix } from '@muster/services';
 import { countParses } from '../../test/parses.ts';
 import { putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 

@@ -3,8 +3,9 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { utf8, utf8Text } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { type ServiceList, servicesPrefix } from '@muster/contract';
+import type { ServiceList } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
+import { servicesPrefix } from '@muster/services';
 import { json, putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 
 test('an instance cannot claim a short TTL while it keeps its long lease', async (t) => {

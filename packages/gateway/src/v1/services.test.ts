@@ -11,7 +11,7 @@ import {
   type ServiceList,
 } from '@muster/contract';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
-import { overrideKey } from '@muster/registry';
+import { overrideKey } from '@muster/services';
 import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 

@@ -32,6 +32,8 @@ export type MemberOptions = {
   readonly electionMs: number;
   /** Writes stop with a NOSPACE alarm at this size of the store. 0 means no quota. */
   readonly quotaBytes: number;
+  /** Whether a key is an instance's. The leases of such keys get a `GracePeriod`. */
+  readonly isInstanceKey: (key: string) => boolean;
   /** A simple token lives this long after its last use. The default is 300, as in etcd. */
   readonly tokenTtlSeconds?: number;
   /** Milliseconds between progress messages of watches that asked for them. */

@@ -1,4 +1,3 @@
-import { instanceOfKey } from '@muster/contract';
 import type { MemberState } from '../state/member-state.ts';
 
 /** A lease's times in milliseconds. The lease does not expire before `graceUntilMs`, which `GracePeriod` sets. */
@@ -47,7 +46,8 @@ export class GracePeriod {
 
   hasInstance({ id }: Lease): boolean {
     const { keys } = this.#member.machine.leases.keyBatch(id, FIRST_KEYS.weight, undefined, FIRST_KEYS.bytes);
-    return keys.some((key) => instanceOfKey(String.fromCharCode(...key.subarray(0, FIRST_KEYS.bytes))));
+    const { isInstanceKey } = this.#member.options;
+    return keys.some((key) => isInstanceKey(String.fromCharCode(...key.subarray(0, FIRST_KEYS.bytes))));
   }
 
   tick(nowMs: number): void {

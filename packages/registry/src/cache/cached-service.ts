@@ -3,10 +3,10 @@
 import { type Timer, waitAtMost } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
 import type { CallOptions, WatchHandle } from '@muster/kv';
+import { serviceSpan } from '@muster/services';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { serviceSpan } from '../store/instances.ts';
 import type { Login } from '../store/login.ts';
 import type { Overlay, OverlayProvider, Sources } from './overlay.ts';
 import { RoutedSnapshots } from './routed-snapshots.ts';

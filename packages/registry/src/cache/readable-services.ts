@@ -2,8 +2,8 @@
 import { binaryString, compareBytes, keyAfter, prefixEnd, waitAtMost } from '@muster/base';
 import { isRefusal, isServiceName, KvError, unless } from '@muster/contract';
 import type { CallOptions, EtcdApi, Permission } from '@muster/kv';
+import { serviceSpan } from '@muster/services';
 import type { RegistryContext } from '../store/context.ts';
-import { serviceSpan } from '../store/instances.ts';
 import type { Login } from '../store/login.ts';
 
 /** The services to read for a list of a namespace. */

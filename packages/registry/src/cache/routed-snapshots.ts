@@ -1,8 +1,8 @@
 /** Adds the traffic rules to the cache's snapshots, so that to an adapter a change of rules is a change of the service. */
 import { crc32 } from 'node:zlib';
+import type { ServiceId } from '@muster/services';
 import { type ServiceState, Snapshot } from '../catalog/snapshot.ts';
 import { isSameList } from '../catalog/sorted-list.ts';
-import type { ServiceId } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 
 /** All users share the result, so that adapters encode a service once. */

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng, runSteps, utf8 } from '@muster/base';
-import { KvError, servicesPrefix } from '@muster/contract';
+import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi } from '@muster/kv';
+import { instanceKey, servicesPrefix } from '@muster/services';
 import { codeOf, login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster, type SimMember } from '../../../member/test/sim-cluster.ts';
 import { remote } from '../../test/remote.ts';
@@ -10,7 +11,6 @@ import { Catalog } from '../catalog/catalog.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
 import { Session } from '../election/session.ts';
 import { RoutingTable } from '../routing/routing-table.ts';
-import { instanceKey } from '../store/instances.ts';
 import type { Credentials } from '../store/login.ts';
 import type { KnownService } from './cached-service.ts';
 import { ServiceCache } from './service-cache.ts';

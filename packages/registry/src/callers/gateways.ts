@@ -1,19 +1,15 @@
 /** Stand-alone gateways find each other, and are found by the members, through keys in the store. */
 import { deferred, onAbort, orElse, sleep, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
-import { isRefusal, serviceOfPrefix } from '@muster/contract';
+import { isRefusal } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, WatchHandle } from '@muster/kv';
+import { GATEWAYS_ELECTION, GATEWAYS_SPAN, REGISTRY_PREFIX, serviceOfPrefix } from '@muster/services';
 import { campaign } from '../election/election.ts';
 import { Session } from '../election/session.ts';
-import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import type { QueryPeers, ServerAnswer } from '../store/peer-queries.ts';
 import type { ObserverQuestion } from './observers.ts';
 
-/** The gateways are the candidates of this election. Access to its keys permits queries about all callers, so they lie among the secrets. */
-const ELECTION = '/muster-secrets/gateways';
-export const GATEWAYS_SPAN = toSpan(`${ELECTION}/`);
-
-const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may write ${ELECTION}/`;
+const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may write ${GATEWAYS_ELECTION}/`;
 const LIST_MS = 1000;
 /** If a gateway that was listed this recently is gone, its callers may still be looking for another server. */
 const RECENT_MS = 10_000;
@@ -171,7 +167,7 @@ export class Gateways {
     const { signal } = this.#closed;
     const tried = deferred<void>();
     const candidate = {
-      election: ELECTION,
+      election: GATEWAYS_ELECTION,
       name: JSON.stringify(this.#own),
       enter: (_: bigint, ended: AbortSignal) => {
         this.#state = 'entered';

@@ -1,7 +1,7 @@
 /** Tells drains about the clients that watch a service over gRPC. A stand-alone gateway reports its own clients. */
 import { binaryString } from '@muster/base';
-import { serviceOfPrefix } from '@muster/contract';
 import type { EtcdApi, WatchSink } from '@muster/kv';
+import { serviceOfPrefix } from '@muster/services';
 import type { Observers } from './observers.ts';
 
 /** The key prefix of a service is never longer than this. */

@@ -1,11 +1,11 @@
 import {
   DEFAULT_NAMESPACE,
-  instanceOfKey,
   type ReportRow,
   type StillCalled,
   type SyncFrame,
   type WatchSelection,
 } from '@muster/contract';
+import { instanceOfKey } from '@muster/services';
 import { PROGRAM, type TrafficTable } from '../traffic/traffic-table.ts';
 import { listCallers, toCaller } from './calls.ts';
 import type { CallerLogin } from './logins.ts';

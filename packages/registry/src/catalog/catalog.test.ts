@@ -4,12 +4,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deferred, Prng, runSteps, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
+import { instanceKey, serviceSpan } from '@muster/services';
 import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { countParses } from '../../../gateway/test/parses.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { decoded } from '../../test/oracle.ts';
 import { remote } from '../../test/remote.ts';
-import { instanceKey, serviceSpan } from '../store/instances.ts';
 import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog.ts';
 
 /** With `delayMs`, the store is remote. It has no epoch, like etcd. */

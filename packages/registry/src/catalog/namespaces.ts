@@ -1,6 +1,7 @@
 import { binaryString, compareBytes, keyAfter, prefixEnd, utf8 } from '@muster/base';
-import { isNamespace, servicesPrefix } from '@muster/contract';
+import { isNamespace } from '@muster/contract';
 import type { CallOptions, EtcdApi } from '@muster/kv';
+import { servicesPrefix } from '@muster/services';
 
 const ROOT = utf8('/muster/');
 const SLASH = 0x2f;

@@ -1,8 +1,9 @@
 /** Translates a subscription to a service into a range of keys, and the changes of these keys into events about instances. */
-import { instanceMatcher } from '@muster/calls/instance-filter';
+
 import { DEFAULT_NAMESPACE, type ServiceEvent, type ServiceSelection } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
-import { decodeChange, parseInstanceKey, serviceSpan } from '../store/instances.ts';
+import { instanceMatcher, parseInstanceKey, serviceSpan } from '@muster/services';
+import { decodeChange } from '../store/instances.ts';
 
 /** See `Registry.select`. */
 export function selectInstances({

@@ -1,17 +1,17 @@
 /** The parsed content of a namespace's keys. */
 import { assert, binaryString, crc32c, setRecent, utf8 } from '@muster/base';
-import {
-  decodeOverride,
-  INSTANCE_HEALTHS,
-  INSTANCE_STATUSES,
-  type Instance,
-  isRunning,
-  isServiceName,
-  isServing,
-  servicesPrefix,
-} from '@muster/contract';
+import { INSTANCE_HEALTHS, INSTANCE_STATUSES, type Instance, isServiceName } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
-import { decodeChange, decodeInstance, parseInstanceKey, parseOverrideKey } from '../store/instances.ts';
+import {
+  decodeInstance,
+  decodeOverride,
+  isRunning,
+  isServing,
+  parseInstanceKey,
+  parseOverrideKey,
+  servicesPrefix,
+} from '@muster/services';
+import { decodeChange } from '../store/instances.ts';
 import { AddressIndex, INDEX_BYTES } from './address-index.ts';
 import type { CatalogEntry } from './listing.ts';
 import { ANSWERS_FACTOR, type KeptOverride, type ServiceState, Snapshot } from './snapshot.ts';

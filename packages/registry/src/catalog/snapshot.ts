@@ -1,18 +1,21 @@
 /** Readers get snapshots from the catalog. A snapshot never changes, so it keeps the answers that were computed from it. */
 import type { Steps } from '@muster/base';
-import { instanceMatcher } from '@muster/calls/instance-filter';
-import { type CompiledRoute, computeShares } from '@muster/calls/rules';
-import {
-  compileSearch,
-  computeSlowStart,
-  type Instance,
-  type InstanceFilter,
-  type InstanceOverride,
-  isServing,
-  type OverrideList,
-  type Rules,
-  type ServiceSummary,
+import type {
+  Instance,
+  InstanceFilter,
+  InstanceOverride,
+  OverrideList,
+  Rules,
+  ServiceSummary,
 } from '@muster/contract';
+import {
+  type CompiledRoute,
+  compileSearch,
+  computeShares,
+  computeSlowStart,
+  instanceMatcher,
+  isServing,
+} from '@muster/services';
 import { isSameOverride } from '../store/instances.ts';
 import type { AddressIndex } from './address-index.ts';
 import { type CatalogEntry, Listing } from './listing.ts';

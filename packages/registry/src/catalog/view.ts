@@ -5,10 +5,10 @@ import { type Steps, Waiters } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
 import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, WatchBatch } from '@muster/kv';
+import { serviceSpan } from '@muster/services';
 import { Session } from '../election/session.ts';
 import { type Position, Reflector } from '../reflector/reflector.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { serviceSpan } from '../store/instances.ts';
 import { Services } from './services.ts';
 import type { Snapshot } from './snapshot.ts';
 

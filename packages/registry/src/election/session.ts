@@ -1,7 +1,7 @@
 import { type Log, sleep, throttleWarnings } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
 import type { CallOptions, RangeRequest, TxnRequest } from '@muster/kv';
-import { REGISTRY_PREFIX } from '../store/check-keys.ts';
+import { REGISTRY_PREFIX } from '@muster/services';
 import type { RegistryContext } from '../store/context.ts';
 import { type Credentials, Login } from '../store/login.ts';
 

@@ -1,9 +1,15 @@
 /** Names and logs the authors of changes. It is a layer around `EtcdApi`, because stand-alone gateways, `ctl config` and the console write keys. */
 import { type Clock, equalBytes, type Log, LogThrottle, utf8, utf8Text } from '@muster/base';
-import { type Author, CONFIG_PREFIX, instanceOfKey, OVERRIDE_SUFFIX, withMembers } from '@muster/contract';
+import { CONFIG_PREFIX } from '@muster/contract';
 import type { CallOptions, Compare, EtcdApi, RequestOp, TxnRequest, WithHeader } from '@muster/kv';
-import { parseRoutingKey } from '../routing/keys.ts';
-import { REGISTRY_PREFIX } from '../store/check-keys.ts';
+import {
+  type Author,
+  instanceOfKey,
+  OVERRIDE_SUFFIX,
+  parseRoutingKey,
+  REGISTRY_PREFIX,
+  withMembers,
+} from '@muster/services';
 import { findAuthor } from '../store/instances.ts';
 
 export type AuditOptions = {

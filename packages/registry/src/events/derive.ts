@@ -2,25 +2,31 @@
 import { abridged, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import {
   CONFIG_PREFIX,
-  computeEffectiveFields,
   decodeConfigVersion,
+  type InstanceOverride,
+  isConfigName,
+  isNamespace,
+  isServiceName,
+  type RegistryEvent,
+  type Rollout,
+} from '@muster/contract';
+import type { Event } from '@muster/kv';
+import {
+  computeEffectiveFields,
+  decodeOrigin,
   decodeOverride,
   decodeStored,
   describeRoutes,
   hasAddress,
-  type InstanceOverride,
   instanceOfKey,
-  isConfigName,
-  isNamespace,
-  isServiceName,
   OVERRIDE_SUFFIX,
-  type RegistryEvent,
-  type Rollout,
+  parseOriginKey,
+  parseRoutingKey,
+  ROUTING_PREFIX,
+  STOPPED,
   type StoredInstance,
-} from '@muster/contract';
-import type { Event } from '@muster/kv';
-import { decodeRules, parseRoutingKey, ROUTING_PREFIX } from '../routing/keys.ts';
-import { decodeOrigin, parseOriginKey, STOPPED } from '../routing/origins.ts';
+} from '@muster/services';
+import { decodeRules } from '../routing/rules-document.ts';
 import { findAuthor, isSameOverride } from '../store/instances.ts';
 
 /** The namespace of events that belong to all namespaces. No real namespace can have this name. */

@@ -1,17 +1,12 @@
 /** The recorded events: their keys, and a copy of them in memory. docs/internals/decisions/0057-events.md explains the design. */
-import { deferred, orElse, type Steps, sortInSteps, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
+import { deferred, orElse, type Steps, sortInSteps, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { formatEpoch, KvError, type RegistryEvent } from '@muster/contract';
 import type { KeyValue, RequestOp, WatchBatch } from '@muster/kv';
+import { EVENTS_PREFIX, EVENTS_SPAN } from '@muster/services';
 import type { Session } from '../election/session.ts';
 import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
 import { EVERYWHERE } from './derive.ts';
 
-/**
- * The events lie outside the registry's prefix, so that users who may change services cannot change the record of their
- * changes.
- */
-export const EVENTS_PREFIX = '/muster-events/';
-export const EVENTS_SPAN = toSpan(EVENTS_PREFIX);
 /** The cursor says up to which position events have been recorded. Every write of events compares and moves the cursor. */
 export const CURSOR_KEY = utf8(`${EVENTS_PREFIX}cursor`);
 

@@ -3,13 +3,13 @@ import { deferred, onAbort, type Steps, sortInSteps, waitAtMost } from '@muster/
 import { type EventList, type EventType, formatEpoch, isRefusal, KvError } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
+import { EVENTS_PREFIX } from '@muster/services';
 import { Session } from '../election/session.ts';
 import { ReadAccess } from '../store/read-access.ts';
 import { EVERYWHERE } from './derive.ts';
 import {
   type Chunk,
   decodeChunk,
-  EVENTS_PREFIX,
   EventLog,
   formatPosition,
   getRevision,

@@ -16,8 +16,8 @@ import {
 } from '@muster/base';
 import { CONFIG_PREFIX, formatEpoch, ifModRevision, KvError, unless } from '@muster/contract';
 import type { Compare, KeyValue, RequestOp } from '@muster/kv';
+import { REGISTRY_PREFIX } from '@muster/services';
 import type { Session } from '../election/session.ts';
-import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 import { type Batch, ChangeQueue } from './change-queue.ts';
 import { buildGap, deriveEvents, type Finding } from './derive.ts';
 import {

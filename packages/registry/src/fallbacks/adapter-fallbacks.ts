@@ -4,8 +4,8 @@
  */
 import { getScheduler } from '@muster/admission';
 import { type Steps, waitAtMost } from '@muster/base';
-import type { Confirm, Instance, Probe } from '@muster/calls/retaining';
 import { hostAndPort } from '@muster/contract';
+import type { Confirm, Instance, Probe } from '@muster/services';
 import type { Overlay, OverlayProvider, Sources } from '../cache/overlay.ts';
 import { type ServiceState, Snapshot } from '../catalog/snapshot.ts';
 import { isSameList } from '../catalog/sorted-list.ts';

@@ -4,32 +4,29 @@
  */
 import { getScheduler } from '@muster/admission';
 import { EMPTY_BYTES, repeat, type Steps, sleep, toSpan, utf8, utf8TextOrUndefined } from '@muster/base';
+import { formatEpoch, KvError, socketAddress } from '@muster/contract';
+import type { Event, WatchBatch } from '@muster/kv';
 import {
   type Change,
   type Confirm,
+  EXPIRED_KEY,
   type Instance,
+  instanceOfKey,
+  isServing,
   isSuccessor,
   PROBE_INTERVAL_MS,
   type Probe,
+  parseRoutingKey,
+  REGISTRY_PREFIX,
   RetainingSource,
-} from '@muster/calls/retaining';
-import {
-  formatEpoch,
-  instanceOfKey,
-  isServing,
-  KvError,
   shownInstance,
-  socketAddress,
-} from '@muster/contract';
-import type { Event, WatchBatch } from '@muster/kv';
+} from '@muster/services';
 import type { Sources } from '../cache/overlay.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { isSameList } from '../catalog/sorted-list.ts';
 import type { Session } from '../election/session.ts';
 import { type Position, Reflector } from '../reflector/reflector.ts';
-import { parseRoutingKey } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
-import { EXPIRED_KEY, REGISTRY_PREFIX } from '../store/check-keys.ts';
 import { decodeChange } from '../store/instances.ts';
 
 /** A service that has suspects, which are expired instances that may still run, or in which an instance is just expiring. */

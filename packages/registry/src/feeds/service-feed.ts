@@ -4,9 +4,10 @@ import { assert, type Steps, type Timer } from '@muster/base';
 import { CALLER_RETURN_MS } from '@muster/contract';
 import { countEventBytes } from '@muster/etcd';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse, WatchSink } from '@muster/kv';
+import { serviceSpan } from '@muster/services';
 import { lowerBound } from '../catalog/sorted-list.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { type CatalogQuery, serviceSpan } from '../store/instances.ts';
+import type { CatalogQuery } from '../store/instances.ts';
 
 type Events = Extract<WatchResponse, { type: 'events' }>;
 type Canceled = Extract<WatchResponse, { type: 'canceled' }>;

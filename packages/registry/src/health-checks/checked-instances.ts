@@ -5,10 +5,15 @@
 import { getScheduler } from '@muster/admission';
 import { type Steps, toSpan, utf8Text } from '@muster/base';
 import type { Event, KeyValue } from '@muster/kv';
+import {
+  CHECK_INDEX_PREFIX,
+  type InstanceId,
+  instanceKey,
+  parseIndexKey,
+  REGISTRY_PREFIX,
+} from '@muster/services';
 import type { Session } from '../election/session.ts';
 import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
-import { CHECK_INDEX_PREFIX, parseIndexKey, REGISTRY_PREFIX } from '../store/check-keys.ts';
-import { type InstanceId, instanceKey } from '../store/instances.ts';
 
 const READS_AT_A_TIME = 32;
 

@@ -1,8 +1,8 @@
 /** Gives a probe the values of its check's headers, which the instance's document lacks. */
 import { utf8 } from '@muster/base';
 import { unless } from '@muster/contract';
+import { CHECK_SECRETS_PREFIX } from '@muster/services';
 import type { Session } from '../election/session.ts';
-import { CHECK_SECRETS_PREFIX } from '../store/check-keys.ts';
 import { decodeSecrets } from '../store/check-secrets.ts';
 import type { Probe } from './prober.ts';
 import type { ProbeResult } from './results.ts';

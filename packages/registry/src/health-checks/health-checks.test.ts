@@ -3,20 +3,20 @@ import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Prng, toSpan, utf8, utf8Text } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
+import { type InstancePut, KvError } from '@muster/contract';
+import type { EtcdApi } from '@muster/kv';
 import {
-  type InstancePut,
+  decodeInstance,
+  instanceKey,
   isServing,
-  KvError,
+  OPINIONS_PREFIX,
   PROBER_ELECTION,
   parseCheck,
   type StoredCheck,
-} from '@muster/contract';
-import type { EtcdApi } from '@muster/kv';
+} from '@muster/services';
 import { stressTest } from '../../../../test/support/stress.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Registry } from '../registry.ts';
-import { OPINIONS_PREFIX } from '../store/check-keys.ts';
-import { decodeInstance, instanceKey } from '../store/instances.ts';
 import { HealthChecks, type Probe, type ProbeResult } from './health-checks.ts';
 
 const CANDIDATES = { key: utf8(`${PROBER_ELECTION}/`), rangeEnd: utf8(`${PROBER_ELECTION}0`) };

@@ -1,8 +1,8 @@
 /** The health checks that the registry runs. docs/internals/decisions/0041-one-elected-prober.md explains the design. */
 
 import { onAbort, waitAtMost } from '@muster/base';
-import { PROBER_ELECTION } from '@muster/contract';
 import type { Compare } from '@muster/kv';
+import { PROBER_ELECTION } from '@muster/services';
 import { campaign } from '../election/election.ts';
 import { Session } from '../election/session.ts';
 import type { RegistryContext } from '../store/context.ts';

@@ -1,19 +1,19 @@
 /** Runs the health checks while this server is elected for them, and stores the verdicts that change. */
 import { LIMITS, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
+import { ifModRevision, parseDurationMs, type Verdict } from '@muster/contract';
+import type { Compare, KeyValue, RequestOp } from '@muster/kv';
 import {
   decodeStored,
-  ifModRevision,
-  parseDurationMs,
+  type InstanceId,
+  instanceKey,
   type StoredCheck,
   type StoredInstance,
-  type Verdict,
-} from '@muster/contract';
-import type { Compare, KeyValue, RequestOp } from '@muster/kv';
+  toSecretsKey,
+} from '@muster/services';
 import type { Session } from '../election/session.ts';
-import { toSecretsKey } from '../store/check-keys.ts';
 import { type Destination, findDestination } from '../store/check-secrets.ts';
-import { type InstanceId, instanceKey, updateDocument } from '../store/instances.ts';
+import { updateDocument } from '../store/instances.ts';
 import { type ProbeResult, Results } from './results.ts';
 import { type Examine, type Question, SecondOpinions } from './second-opinions.ts';
 import { Stalls } from './stalls.ts';

@@ -1,5 +1,6 @@
 /** Decides when the results of a check change its verdict. */
-import type { InstanceHealth, StoredCheck, Verdict } from '@muster/contract';
+import type { InstanceHealth, Verdict } from '@muster/contract';
+import type { StoredCheck } from '@muster/services';
 
 /** The result of one probe. `unknown` means that the probe could not be made. */
 export type ProbeResult = { readonly health: InstanceHealth; readonly reason: string };

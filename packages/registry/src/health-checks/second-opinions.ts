@@ -4,12 +4,11 @@
  * prober's probes fail, and an answer is written only when it changes.
  */
 import { EMPTY_BYTES, sleep, toSpan, utf8, utf8Text } from '@muster/base';
-import { ifModRevision, PROBER_ELECTION } from '@muster/contract';
+import { ifModRevision } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
+import { type InstanceId, OPINIONS_PREFIX, PROBER_ELECTION } from '@muster/services';
 import type { Session } from '../election/session.ts';
 import { listKeys, Reflector } from '../reflector/reflector.ts';
-import { OPINIONS_PREFIX } from '../store/check-keys.ts';
-import type { InstanceId } from '../store/instances.ts';
 import type { ProbeResult } from './results.ts';
 
 /** The other candidates get this long to answer, besides the time for their probe. */

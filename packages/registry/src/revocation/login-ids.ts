@@ -1,8 +1,14 @@
 /** Writes into each instance's document which login has registered it. It is a layer around `EtcdApi`, so that direct writes are covered. */
 import { utf8Text } from '@muster/base';
-import { decodeStored, instanceOfKey, type StoredInstance, unless, withMembers } from '@muster/contract';
+import { unless } from '@muster/contract';
 import type { CallOptions, EtcdApi, PutRequest, RequestOp, TxnRequest } from '@muster/kv';
-import { REGISTRY_PREFIX } from '../store/check-keys.ts';
+import {
+  decodeStored,
+  instanceOfKey,
+  REGISTRY_PREFIX,
+  type StoredInstance,
+  withMembers,
+} from '@muster/services';
 import { findAuthor, isAt } from '../store/instances.ts';
 import { type Registrants, type Revocations, toLoginId } from './revocations.ts';
 

@@ -2,15 +2,14 @@
 import { createHash } from 'node:crypto';
 import { Limiter } from '@muster/admission';
 import { EMPTY_BYTES, groupBy, setRecent, sleep, utf8, utf8Text } from '@muster/base';
-import { decodeStored, ifModRevision, KvError, withMembers } from '@muster/contract';
+import { ifModRevision, KvError } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, KeyValue, RequestOp } from '@muster/kv';
+import { decodeStored, type InstanceId, type ServiceId, serviceSpan, withMembers } from '@muster/services';
 import type { Session } from '../election/session.ts';
 import { listKeys } from '../reflector/reflector.ts';
-import type { ServiceId } from '../routing/keys.ts';
 import { type Registrant, type RevocationRecord, toRecordKey } from '../routing/revocation-table.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
-import { type InstanceId, serviceSpan } from '../store/instances.ts';
 
 /** What a server knows of logins. */
 export type Registrants = {

@@ -1,4 +1,5 @@
-import { computeSlowStart, type Instance, isServing } from '@muster/contract';
+import type { Instance } from '@muster/contract';
+import { computeSlowStart, isServing } from '@muster/services';
 import { sum } from './comparison.ts';
 
 /** The serving instances of a rollout's new version. */

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TrafficMeter } from '@muster/calls';
-import { createFixedSource } from '@muster/calls/testing';
-import { describeRoutes, parseRules, type Rollout } from '@muster/contract';
+import type { Rollout } from '@muster/contract';
+import { describeRoutes, parseRules } from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
 import { Analysis } from './analysis.ts';
 import { planShare, planStart, planUnpin } from './plan.ts';
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createFixedSource } from '@muster/calls/testing';
-import { describeRoutes, type Rollout, setVersionShare } from '@muster/contract';
+import type { Rollout } from '@muster/contract';
+import { describeRoutes, setVersionShare } from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
 import { planShare, planStart } from './plan.ts';
 
 const listInstances = (...versions: string[]) =>

@@ -1,21 +1,24 @@
 /** Computes how the steps of a rollout change a service's rules. */
+
 import {
-  checkValue,
-  clearShares,
-  FieldError,
-  INSTANCE_FIELDS,
-  INSTANCE_FILTERS,
   type Instance,
   parseSeconds,
   type Rollout,
   type RolloutStart,
   type RouteRule,
   type RouteTarget,
+} from '@muster/contract';
+import {
+  checkValue,
+  clearShares,
+  FieldError,
+  INSTANCE_FIELDS,
+  INSTANCE_FILTERS,
   replaceCatchAll,
   setVersionShare,
   splitCatchAll,
-} from '@muster/contract';
-import type { RulesDocument } from '../routing/keys.ts';
+} from '@muster/services';
+import type { RulesDocument } from '../routing/rules-document.ts';
 import { DEADLINE_SECONDS, findNextShare } from './assessment.ts';
 import { measureCapacity } from './capacity.ts';
 import type { Verdict } from './verdict.ts';

@@ -1,7 +1,6 @@
 /** Runs rollouts. Every server analyses the reports of its own callers, and the elected server asks all servers and decides. */
 import { groupBy, type Steps, sleep } from '@muster/base';
 import {
-  FieldError,
   type Instance,
   KvError,
   type ReportRow,
@@ -11,12 +10,12 @@ import {
 } from '@muster/contract';
 import { SCAN_LIMITS, type StoreContext, scan } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
+import { decodeInstance, FieldError, type ServiceId, serviceSpan } from '@muster/services';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Session } from '../election/session.ts';
-import type { RulesDocument, ServiceId } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 import { explainRulesDenial, type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.ts';
-import { decodeInstance, serviceSpan } from '../store/instances.ts';
+import type { RulesDocument } from '../routing/rules-document.ts';
 import { identify, type PeerQueries } from '../store/peer-queries.ts';
 import type { TrafficTable } from '../traffic/traffic-table.ts';
 import { Analysis, type Findings } from './analysis.ts';

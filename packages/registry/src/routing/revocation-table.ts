@@ -2,7 +2,7 @@
 import { orElse, utf8, utf8Text } from '@muster/base';
 import type { Revoked } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
-import { ROUTING_PREFIX, type ServiceId } from './keys.ts';
+import { ROUTING_PREFIX, type ServiceId } from '@muster/services';
 
 /** Callers get this many of a service's revoked logins, and as many of its deregistered instances. The newest are kept. */
 const REVOKED_MAX = 100;

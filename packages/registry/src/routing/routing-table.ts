@@ -1,13 +1,20 @@
 /** Keeps all rules and lanes in memory. Callers may read only their services, so the server reads the rules for the callers. */
 import { deferred, onAbort, toSpan, utf8Text, waitAtMost } from '@muster/base';
-import { type CompiledRoute, compileRoutes } from '@muster/calls/rules';
-import { type Instance, isRefusal, type Rollout, type Routing, shownInstance } from '@muster/contract';
+import { type Instance, isRefusal, type Rollout, type Routing } from '@muster/contract';
 import type { KeyValue, WatchHandle } from '@muster/kv';
+import {
+  type CompiledRoute,
+  compileRoutes,
+  Origins,
+  parseRoutingKey,
+  ROUTING_PREFIX,
+  type ServiceId,
+  shownInstance,
+} from '@muster/services';
 import type { Session } from '../election/session.ts';
 import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
-import { decodeRules, parseRoutingKey, ROUTING_PREFIX, type RulesDocument, type ServiceId } from './keys.ts';
-import { Origins } from './origins.ts';
 import { RevocationTable } from './revocation-table.ts';
+import { decodeRules, type RulesDocument } from './rules-document.ts';
 
 /** Limits a service's instances in lanes, because every caller gets them all at each change. The oldest instances are kept. */
 const LANES_MAX = { instances: 200, chars: 256 * 1024 };

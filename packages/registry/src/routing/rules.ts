@@ -1,23 +1,22 @@
 /** Reads and changes the rules of services and the lanes of namespaces, as a client may. */
 import { utf8 } from '@muster/base';
 import {
-  describeLanesOff,
   ifModRevision,
   isRefusal,
   KvError,
   type Lanes,
-  parseRules,
   type Rules,
   suggestGrantLine,
 } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, EtcdApi, RequestOp } from '@muster/kv';
+import { describeLanesOff, parseRules, type ServiceId, toLanesKey, toRulesKey } from '@muster/services';
 import type { Session } from '../election/session.ts';
 import { checkAccess } from '../store/instances.ts';
 import { ReadAccess } from '../store/read-access.ts';
 import { CAS_ATTEMPTS } from '../writer/compare-and-set.ts';
-import { decodeRules, type RulesDocument, type ServiceId, toLanesKey, toRulesKey } from './keys.ts';
 import type { RoutingTable } from './routing-table.ts';
+import { decodeRules, type RulesDocument } from './rules-document.ts';
 
 const NO_RULES: RulesDocument = { routes: [] };
 

@@ -3,7 +3,8 @@
  * an instance's document can change its address, and must not get the headers sent there.
  */
 import { orElse, utf8, utf8Text } from '@muster/base';
-import { type HealthCheck, hostAndPort, parseCheck, type StoredInstance } from '@muster/contract';
+import { type HealthCheck, hostAndPort } from '@muster/contract';
+import { parseCheck, type StoredInstance } from '@muster/services';
 
 type Headers = NonNullable<HealthCheck['headers']>;
 

@@ -1,30 +1,27 @@
-/** The keys and stored documents of instances, and filters over them. */
+/** Builds, changes and compares the stored documents of instances. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, equalBytes, toSpan, utf8, utf8TextOrUndefined } from '@muster/base';
+import { type Clock, equalBytes, utf8 } from '@muster/base';
 import {
-  type Author,
-  decodeAuthor,
-  decodeStored,
   type Heartbeat,
-  hasAddress,
-  hideHeaders,
   type Instance,
   type InstanceOverride,
   type InstancePut,
-  instanceOfKey,
-  OVERRIDE_SUFFIX,
   parseSeconds,
-  type StoredInstance,
-  servicesPrefix,
-  shownInstance,
-  wantsCalls,
-  withMembers,
 } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
-
-/** Names an instance by its namespace, service and id. */
-export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };
+import {
+  type Author,
+  decodeAuthor,
+  decodeInstance,
+  decodeStored,
+  hasAddress,
+  hideHeaders,
+  type StoredInstance,
+  serviceSpan,
+  wantsCalls,
+  withMembers,
+} from '@muster/services';
 
 /** Names the service or the namespace to read. */
 export type CatalogQuery = {
@@ -34,21 +31,6 @@ export type CatalogQuery = {
   /** Accepts the state of the member that is asked, which needs no leader and may be stale. */
   readonly serializable?: boolean;
 };
-
-/** The key of an instance's document. */
-export function instanceKey({ ns, service, id }: InstanceId): Uint8Array {
-  return utf8(`${servicesPrefix(ns, service)}${id}`);
-}
-
-/** The key that keeps an operator's override, even while the instance is not registered. */
-export function overrideKey({ ns, service, id }: InstanceId): Uint8Array {
-  return instanceKey({ ns, service, id: `${id}${OVERRIDE_SUFFIX}` });
-}
-
-/** The key range of one service, or of the whole namespace if `service` is `*`. */
-export function serviceSpan(ns: string, service: string): { key: Uint8Array; rangeEnd: Uint8Array } {
-  return toSpan(servicesPrefix(ns, service === '*' ? undefined : service));
-}
 
 /** Rejects unless the caller may read the service, and otherwise gives the store's revision. It reads no keys. */
 export function checkAccess(
@@ -183,27 +165,6 @@ export function encodeStored(
   stored: (StoredInstance & { changedBy?: Author }) | InstanceOverride,
 ): Uint8Array {
   return utf8(JSON.stringify(stored));
-}
-
-/** Returns `undefined` unless the key is that of an instance in `ns`. */
-export function parseInstanceKey(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'> | undefined {
-  const name = instanceOfKey(utf8TextOrUndefined(key) ?? '');
-  return name?.namespace === ns ? { service: name.service, id: name.id } : undefined;
-}
-
-/** Returns `undefined` unless the key is that of an override in `ns`. */
-export function parseOverrideKey(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'> | undefined {
-  const text = utf8TextOrUndefined(key);
-  return text?.endsWith(OVERRIDE_SUFFIX)
-    ? parseInstanceKey(utf8(text.slice(0, -OVERRIDE_SUFFIX.length)), ns)
-    : undefined;
-}
-
-/** Parses an instance as clients see it. Returns `undefined` unless the key is that of an instance in `ns`. */
-export function decodeInstance(kv: KeyValue, ns: string): Instance | undefined {
-  const name = parseInstanceKey(kv.key, ns);
-  const lane = name && /^~([^.]+)/.exec(ns)?.[1];
-  return name && (lane ? { ...shownInstance(name, kv), lane } : shownInstance(name, kv));
 }
 
 /** The decoded instances of events. The store hands the same objects to all watches, so each is decoded once. */

@@ -1,18 +1,16 @@
 /** Writes and deletes the keys that a registration with a health check needs besides its document. */
 
 import { EMPTY_BYTES, equalBytes, toSpan, utf8, utf8Text } from '@muster/base';
+import { type HealthCheck, ifModRevision, KvError, permitted } from '@muster/contract';
+import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
 import {
+  checkIndexKey,
   decodeStored,
-  type HealthCheck,
-  ifModRevision,
-  KvError,
   NO_PROBER_WARNING,
   PROBER_ELECTION,
-  permitted,
   type StoredInstance,
-} from '@muster/contract';
-import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
-import { checkIndexKey, toSecretsKey } from '../store/check-keys.ts';
+  toSecretsKey,
+} from '@muster/services';
 import { encodeSecrets, findDestination } from '../store/check-secrets.ts';
 import type { Change, Transaction } from './compare-and-set.ts';
 

@@ -1,6 +1,6 @@
 /** The writer's own refusals. */
 import { idToHex, KvError } from '@muster/contract';
-import type { InstanceId } from '../store/instances.ts';
+import type { InstanceId } from '@muster/services';
 
 /** Returns the NOT_FOUND error for an instance. */
 export function noSuchInstance(name: InstanceId): KvError {

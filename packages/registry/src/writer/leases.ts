@@ -1,9 +1,10 @@
 /** Finds the lease of a registration, and keeps it alive while the store is slow. */
 
 import { deferred, sleep } from '@muster/base';
-import { idToHex, KvError, type StoredInstance } from '@muster/contract';
+import { idToHex, KvError } from '@muster/contract';
 import { implicitLeaseId, readLeaseLocally, revokeUnused } from '@muster/etcd';
 import type { KeyValue } from '@muster/kv';
+import type { StoredInstance } from '@muster/services';
 import type { Change } from './compare-and-set.ts';
 import { notRevokedYet } from './errors.ts';
 

@@ -2,30 +2,28 @@
 
 import { sortInSteps, utf8Text } from '@muster/base';
 import {
-  checkValues,
-  checkWellFormed,
-  decodeOverride,
-  decodeStored,
-  FieldError,
   type InstanceOverride,
   type InstancePatch,
   ifAbsent,
   ifModRevision,
   KvError,
-  REASON,
-  type StoredInstance,
   unless,
 } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
 import {
-  encodeStored,
+  checkValues,
+  checkWellFormed,
+  decodeOverride,
+  decodeStored,
+  FieldError,
   type InstanceId,
   instanceKey,
-  isSameOverride,
   overrideKey,
-  updateDocument,
-} from '../store/instances.ts';
+  REASON,
+  type StoredInstance,
+} from '@muster/services';
+import { encodeStored, isSameOverride, updateDocument } from '../store/instances.ts';
 import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { conflict, malformed, noSuchInstance } from './errors.ts';
 

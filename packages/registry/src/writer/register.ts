@@ -1,19 +1,16 @@
 /** The writes of an instance's owner: registrations and heartbeats. */
 
 import { assert } from '@muster/base';
+import { type Heartbeat, type InstancePut, KvError, leaseIdFromHex } from '@muster/contract';
+import { isImplicitLease, revokePrevious, revokeUnused } from '@muster/etcd';
+import type { KeyValue, ResponseHeader } from '@muster/kv';
 import {
   checkWellFormed,
   decodeStored,
-  type Heartbeat,
   hasAddress,
-  type InstancePut,
-  KvError,
-  leaseIdFromHex,
   parseRegistration,
   type StoredInstance,
-} from '@muster/contract';
-import { isImplicitLease, revokePrevious, revokeUnused } from '@muster/etcd';
-import type { KeyValue, ResponseHeader } from '@muster/kv';
+} from '@muster/services';
 import {
   buildDocument,
   diffHeartbeat,

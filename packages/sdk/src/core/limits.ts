@@ -1,5 +1,6 @@
 import { assert } from '@muster/base';
-import { CALLER_RETURN_MS, REGISTRATION_TTL_MS } from '@muster/contract';
+import { CALLER_RETURN_MS } from '@muster/contract';
+import { REGISTRATION_TTL_MS } from '@muster/services';
 
 /** This file holds the limits and timeouts of the SDK. Times are in milliseconds. */
 

@@ -7,9 +7,8 @@ import {
   type KvEvent,
   type KvItem,
   type RegistrationResult,
-  servicesPrefix,
-  toLaneNamespace,
 } from '@muster/contract';
+import { servicesPrefix, toLaneNamespace } from '@muster/services';
 import { closedError, type MusterError, toMusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import {

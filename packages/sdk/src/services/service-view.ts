@@ -1,12 +1,6 @@
 import { type Clock, type Deferred, deferred } from '@muster/base';
-import {
-  type InstanceFilter,
-  instanceIdentity,
-  isServing,
-  type Routing,
-  type ServiceEvent,
-  type Instance as WireInstance,
-} from '@muster/contract';
+import type { InstanceFilter, Routing, ServiceEvent, Instance as WireInstance } from '@muster/contract';
+import { instanceIdentity, isServing } from '@muster/services';
 import { abortable } from '../core/abort.ts';
 import { closedError, MusterError } from '../core/errors.ts';
 import { Listeners, type Off } from '../core/events.ts';
@@ -143,7 +137,7 @@ export function listToCall(
 
   const servesHere = (instance: Instance) =>
     !instance.cluster && isServing(health ? { ...instance, health: 'passing' } : instance);
-  const served = new Set(all.filter(servesHere).map(({ service }) => service));
+  const served = new Set(all.filter(servesHere).map((instance) => instance.service));
   return all.filter((instance) =>
     served.has(instance.service) ? servesHere(instance) : instance.status === 'up',
   );

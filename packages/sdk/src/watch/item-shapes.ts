@@ -1,10 +1,5 @@
-import {
-  instanceIdentity,
-  type KvEvent,
-  type KvItem,
-  type ServiceEvent,
-  type ServiceItem,
-} from '@muster/contract';
+import type { KvEvent, KvItem, ServiceEvent, ServiceItem } from '@muster/contract';
+import { instanceIdentity } from '@muster/services';
 import { wireKeyIdentity } from '../kv/entry.ts';
 import type { WireShape } from './watch-session.ts';
 

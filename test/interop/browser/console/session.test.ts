@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { servicesPrefix } from '@muster/contract';
+import { servicesPrefix } from '@muster/services';
 import type { Page } from 'playwright-core';
 import { DASHBOARD } from '../../../support/dashboard.ts';
 import { makeGateway } from '../../../support/gateway.ts';

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { servicesPrefix } from '@muster/contract';
 import { type Client, type ConnectOptions, connect } from '@muster/sdk';
+import { servicesPrefix } from '@muster/services';
 import type { Page } from 'playwright-core';
 import {
   type Console,

@@ -1,6 +1,7 @@
 /** The product's part of the simulator: the SDK's connection, view and calls, put together as `ViewManager` does. */
 import type { Clock, Prng } from '@muster/base';
-import { RetainingSource, ServicePool } from '@muster/calls';
+import { ServicePool } from '@muster/calls';
+import { RetainingSource } from '@muster/services';
 import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
 import type { Target } from '../../../../packages/calls/src/pick/target.ts';
 import { SILENT_LOGGER } from '../../../../packages/sdk/src/core/events.ts';

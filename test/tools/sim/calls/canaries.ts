@@ -4,19 +4,21 @@
  */
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { type Instance, ServicePool } from '@muster/calls';
-import { compileRoutes, computeShares, findCatchAll } from '@muster/calls/rules';
-import { createFixedSource } from '@muster/calls/testing';
+import { ServicePool } from '@muster/calls';
+import type { RouteRule, RouteTarget } from '@muster/contract';
 import {
+  compileRoutes,
+  computeShares,
   describeRoutes,
+  findCatchAll,
+  type Instance,
   parseRules,
-  type RouteRule,
-  type RouteTarget,
   setVersionShare,
-} from '@muster/contract';
+} from '@muster/services';
+import { createFixedSource } from '@muster/services/testing';
 import type { Dispatcher } from 'undici';
 import { planShare, planStart } from '../../../../packages/registry/src/rollouts/plan.ts';
-import type { RulesDocument } from '../../../../packages/registry/src/routing/keys.ts';
+import type { RulesDocument } from '../../../../packages/registry/src/routing/rules-document.ts';
 import { CANARY_EXCUSES } from './excuses.ts';
 import { SERVICE } from './fleet.ts';
 import { SimNetwork } from './network.ts';

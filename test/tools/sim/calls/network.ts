@@ -1,14 +1,14 @@
 /** Servers at their ports, and pools that reach them as undici's do. */
 import type { Clock, Prng } from '@muster/base';
+import { MISDIRECTED, type OpenProbeConnection, qualifyName, SERVICE_HEADER } from '@muster/calls';
 import {
+  type Confirm,
+  createProbe,
+  type Dial,
   INSTANCE_CONNECT_TIMEOUT_MS,
-  MISDIRECTED,
-  type OpenProbeConnection,
-  qualifyName,
-  SERVICE_HEADER,
+  type Probe,
   toConfirmedName,
-} from '@muster/calls';
-import { type Confirm, createProbe, type Dial, type Probe } from '@muster/calls/retaining';
+} from '@muster/services';
 import type { Dispatcher } from 'undici';
 import { isMisdirected } from '../../../../packages/sdk/src/node/registration/misdirected.ts';
 

@@ -3,7 +3,7 @@
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { LoadMeter, type LoadReport, LoopMeter, ServicePool } from '@muster/calls';
-import { createFixedSource } from '@muster/calls/testing';
+import { createFixedSource } from '@muster/services/testing';
 import type { Dispatcher } from 'undici';
 import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
 

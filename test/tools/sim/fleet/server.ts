@@ -4,6 +4,7 @@ import type { Prng } from '@muster/base';
 import { createV1, gatewayLimits, type V1 } from '@muster/gateway';
 import { type LocalApi, localApi, Member } from '@muster/member';
 import { Registry } from '@muster/registry';
+import { isInstanceKey } from '@muster/services';
 import { DEFAULT_LIMITS } from '../../../../packages/member/src/host/limits.ts';
 import { simAuth } from '../../../../packages/member/test/sim-auth.ts';
 import {
@@ -114,6 +115,7 @@ function startMember(id: bigint, thread: Thread, { prng, peers, disks, scale }: 
   return new Member({
     id,
     clusterId: 1n,
+    isInstanceKey,
     name: `m${id}`,
     clientUrls: [makeUrl(id)],
     initialMembers: IDS.map((id) => ({

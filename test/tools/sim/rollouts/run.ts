@@ -2,8 +2,8 @@
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { readHeader, ServicePool, TrafficMeter } from '@muster/calls';
-import { createFixedSource } from '@muster/calls/testing';
 import type { Rollout } from '@muster/contract';
+import { createFixedSource } from '@muster/services/testing';
 import type { Dispatcher } from 'undici';
 import { Analysis } from '../../../../packages/registry/src/rollouts/analysis.ts';
 import { measureCapacity } from '../../../../packages/registry/src/rollouts/capacity.ts';

@@ -26,14 +26,19 @@ import {
   parseSeconds,
   parseUrl,
   ROOT,
-  servicesPrefix,
   splitServiceName,
   toGrantRole,
-  toLaneNamespace,
-  toOriginKey,
 } from '@muster/contract';
 import type { Permission, PermissionType } from '@muster/kv';
-import { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX, toRulesKey } from '@muster/registry';
+import {
+  CHECK_INDEX_PREFIX,
+  CHECK_SECRETS_PREFIX,
+  REGISTRY_PREFIX,
+  servicesPrefix,
+  toLaneNamespace,
+  toOriginKey,
+  toRulesKey,
+} from '@muster/services';
 import { isMap, parseYaml, refuseFile } from '../../process/yaml-file.ts';
 
 export type AccessFile = {

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { connect, isIP } from 'node:net';
 import { groupBy, Prng, utf8TextOrUndefined, withBrackets } from '@muster/base';
-import { hostAndPort, instanceOfKey, isLocal, isServing, KvError } from '@muster/contract';
+import { hostAndPort, isLocal, KvError } from '@muster/contract';
 import { SCAN_LIMITS, scan } from '@muster/etcd';
-import { decodeInstance, Origins } from '@muster/registry';
+import { decodeInstance, instanceOfKey, isServing, Origins } from '@muster/services';
 import { prefixRange } from '../../client/key-range.ts';
 import { callTimeoutMs } from '../../flags/globals.ts';
 import { errorText } from '../../process/failure.ts';

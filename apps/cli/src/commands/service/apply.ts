@@ -1,14 +1,8 @@
 /** `service apply` makes the permanent instances and the rules of a namespace what a file declares. */
 import { isDeepStrictEqual } from 'node:util';
-import {
-  type Instance,
-  isServing,
-  NO_PROBER_WARNING,
-  NO_VERDICT,
-  type Registration,
-  type Rules,
-} from '@muster/contract';
+import type { Instance, Rules } from '@muster/contract';
 import { deregisterInstance, getRules, listInstances, putInstance, putRules } from '@muster/sdk/admin';
+import { isServing, NO_PROBER_WARNING, NO_VERDICT, type Registration } from '@muster/services';
 import type { RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';

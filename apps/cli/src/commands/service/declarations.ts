@@ -1,14 +1,14 @@
 /** Reads the file of `service apply`. Its `services` maps names to ids, and those to registrations. Its `rules` maps names to rules. */
+
+import { hostAndPort, type Rules } from '@muster/contract';
 import {
   checkValues,
   FieldError,
-  hostAndPort,
   NAME_FIELDS,
   parseRegistration,
   parseRules,
   type Registration,
-  type Rules,
-} from '@muster/contract';
+} from '@muster/services';
 import { isMap, parseYaml, refuseFile } from '../../process/yaml-file.ts';
 
 export type Declarations = {

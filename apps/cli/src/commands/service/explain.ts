@@ -1,6 +1,7 @@
 import { Balancer } from '@muster/calls/balancer';
 import { Router } from '@muster/calls/router';
-import { type Instance, isServing } from '@muster/contract';
+import type { Instance } from '@muster/contract';
+import { isServing } from '@muster/services';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import type { EXPLAIN_FLAGS } from './flags.ts';

@@ -1,5 +1,5 @@
 /** The flags of the commands for services. The definitions offer them, and the code takes its types from them. */
-import { INSTANCE_FILTERS, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
+import { INSTANCE_FILTERS, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/services';
 import { createFieldFlags } from '../../flags/field-flags.ts';
 import { bool, duration, int, string, strings } from '../../flags/flag.ts';
 import { LANE_FIELD } from '../../flags/lane.ts';

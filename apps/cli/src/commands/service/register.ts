@@ -2,16 +2,6 @@
 import { randomBytes } from 'node:crypto';
 import { printable } from '@muster/base';
 import {
-  checkValues,
-  explainStillCalled,
-  FieldError,
-  NAME_FIELDS,
-  parseRegistration,
-  REASON,
-  REGISTRATION_FIELDS,
-  readVariables,
-} from '@muster/contract';
-import {
   type ApiRequest,
   clearOverride,
   deregisterInstance,
@@ -25,6 +15,16 @@ import {
   pollObservers,
   type RegisterOptions,
 } from '@muster/sdk/core-client';
+import {
+  checkValues,
+  explainStillCalled,
+  FieldError,
+  NAME_FIELDS,
+  parseRegistration,
+  REASON,
+  REGISTRATION_FIELDS,
+  readVariables,
+} from '@muster/services';
 import { isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';

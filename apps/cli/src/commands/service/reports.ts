@@ -1,7 +1,7 @@
 /** What the servers have seen of services: their events and their traffic. */
 import type { EventType, RegistryEvent, TrafficBy } from '@muster/contract';
-import { formatStatuses } from '@muster/contract';
 import { getTraffic, listEvents } from '@muster/sdk/admin';
+import { formatStatuses } from '@muster/services';
 import { isOutage } from '../../client/registry.ts';
 import type { Run } from '../../parser/command.ts';
 import { listView, rowText } from '../../print/printer.ts';

@@ -1,13 +1,8 @@
 /** The commands of `rollout`. The servers run a rollout, so it goes on if the command ends. */
-import {
-  acceptsMore,
-  checkValues,
-  NAME_FIELDS,
-  type Rollout,
-  type RolloutPatch,
-  type RolloutStart,
-} from '@muster/contract';
+
+import type { Rollout, RolloutPatch, RolloutStart } from '@muster/contract';
 import { getRollout, patchRollout, startRollout } from '@muster/sdk/admin';
+import { acceptsMore, checkValues, NAME_FIELDS } from '@muster/services';
 import { isOutage, isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { rowText, type View } from '../../print/printer.ts';

@@ -1,6 +1,7 @@
 /** The commands for traffic rules and lanes. */
-import { describeLanesOff, describeRoutes } from '@muster/contract';
+
 import { getRules, listLanes, putLanes } from '@muster/sdk/admin';
+import { describeLanesOff, describeRoutes } from '@muster/services';
 import type { Flags } from '../../flags/flag.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';

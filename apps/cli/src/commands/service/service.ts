@@ -1,20 +1,22 @@
 import { withBrackets } from '@muster/base';
-import { pickServing } from '@muster/calls/rules';
 import {
-  checkValues,
   DEFAULT_NAMESPACE,
-  INSTANCE_FILTERS,
   type Instance,
   type InstanceFilter,
-  isRunning,
   leaseIdFromHex,
+  type Rules,
+} from '@muster/contract';
+import { getRules, listInstances, listServices } from '@muster/sdk/admin';
+import {
+  checkValues,
+  INSTANCE_FILTERS,
+  isRunning,
   NAME_FIELDS,
   NO_PROBER_WARNING,
   PROBER_ELECTION,
-  type Rules,
+  pickServing,
   readVariables,
-} from '@muster/contract';
-import { getRules, listInstances, listServices } from '@muster/sdk/admin';
+} from '@muster/services';
 import { isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
@@ -158,7 +160,13 @@ export const servicePick: Run<Flags> = async (call) => {
   const filter = readFilter(call);
   const registry = await openRegistry(call);
   const { instances } = (await registry.send(listInstances({ service }, filter))).body;
-  const picked = pickServing(instances, filter, await readRules(call, registry, service), Math.random());
+  const picked = pickServing(
+    instances,
+    filter,
+    await readRules(call, registry, service),
+    Math.random(),
+    Date.now(),
+  );
   if (!picked)
     throw new Failure(
       `no instance of ${service} is up, not critical, has a URL or an address with a port, and passes the filters`,

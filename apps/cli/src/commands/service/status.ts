@@ -1,4 +1,7 @@
 /** `service status` shows the same states as the console. */
+
+import type { Instance, RegistryEvent, ServiceSummary, Traffic, TrafficRow } from '@muster/contract';
+import { getTraffic, listEvents, listInstances, listServices } from '@muster/sdk/admin';
 import {
   classifyInstance,
   classifyService,
@@ -6,15 +9,9 @@ import {
   describeProblem,
   findCrash,
   findOutageStart,
-  type Instance,
   isPlainTcp,
   needsEvents,
-  type RegistryEvent,
-  type ServiceSummary,
-  type Traffic,
-  type TrafficRow,
-} from '@muster/contract';
-import { getTraffic, listEvents, listInstances, listServices } from '@muster/sdk/admin';
+} from '@muster/services';
 import type { RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';

@@ -1,4 +1,5 @@
-import { instanceOfKey, isConfigName, parseLockKey } from '@muster/contract';
+import { isConfigName, parseLockKey } from '@muster/contract';
+import { instanceOfKey } from '@muster/services';
 import { useState } from 'preact/hooks';
 import { keyRange } from '../../api/key-ranges.ts';
 import { may, maySome } from '../../api/permissions.ts';

@@ -1,12 +1,7 @@
 /** What an operator can do to an instance. */
-import {
-  type Instance,
-  type InstancePatch,
-  isServing,
-  type ServiceSummary,
-  servicesPrefix,
-} from '@muster/contract';
+import type { Instance, InstancePatch, ServiceSummary } from '@muster/contract';
 import { type ApiRequest, deregisterInstance, overrideInstance } from '@muster/sdk/admin';
+import { isServing, servicesPrefix } from '@muster/services';
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { may } from '../../api/permissions.ts';

@@ -1,11 +1,6 @@
 /** Shows who calls a service, and whether they have seen a drain. */
-import {
-  type Call,
-  explainStillCalled,
-  type Instance,
-  type Observer,
-  type ObserverList,
-} from '@muster/contract';
+import type { Call, Instance, Observer, ObserverList } from '@muster/contract';
+import { explainStillCalled } from '@muster/services';
 import { useState } from 'preact/hooks';
 import { Badge, type Tone } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';

@@ -1,12 +1,7 @@
 /** Counts, explains and orders instances. */
-import {
-  classifyInstance,
-  type Evidence,
-  type Instance,
-  isRunning,
-  isServing,
-  type ServiceSummary,
-} from '@muster/contract';
+
+import type { Instance, ServiceSummary } from '@muster/contract';
+import { classifyInstance, type Evidence, isRunning, isServing } from '@muster/services';
 import { number } from '../../ui/format.ts';
 
 export const SEVERITY = { bad: 0, warn: 1, neutral: 2, good: 3 };

@@ -5,16 +5,15 @@ import {
   type InstanceList,
   isServiceName,
   type KeyPage,
-  needsEvents,
   type ObserverList,
   type RegistryEvent,
   type ServiceList,
   type ServiceSummary,
-  servicesPrefix,
   type Traffic,
   type TrafficBy,
 } from '@muster/contract';
 import { getTraffic, listEvents } from '@muster/sdk/admin';
+import { needsEvents, servicesPrefix } from '@muster/services';
 import { useMemo } from 'preact/hooks';
 import { clientFor } from '../../api/connection.ts';
 import { getErrorStatus } from '../../api/errors.ts';

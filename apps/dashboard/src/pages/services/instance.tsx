@@ -1,10 +1,5 @@
-import {
-  type HealthCheck,
-  INSTANCE_FIELD_NAMES,
-  type Instance,
-  isServing,
-  servicesPrefix,
-} from '@muster/contract';
+import { type HealthCheck, INSTANCE_FIELD_NAMES, type Instance } from '@muster/contract';
+import { isServing, servicesPrefix } from '@muster/services';
 import { keyHref } from '../../store/links.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';

@@ -1,11 +1,7 @@
 /** Small things that the pages of the registry share. */
-import {
-  classifyInstance,
-  DEFAULT_NAMESPACE,
-  type Evidence,
-  type Instance,
-  type RegistryEvent,
-} from '@muster/contract';
+
+import { DEFAULT_NAMESPACE, type Instance, type RegistryEvent } from '@muster/contract';
+import { classifyInstance, type Evidence } from '@muster/services';
 import type { Resource } from '../../api/resource.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { EventList } from '../../ui/event-list.tsx';

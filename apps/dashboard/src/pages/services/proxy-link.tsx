@@ -1,4 +1,5 @@
-import { DEFAULT_NAMESPACE, isLoopback, isPlainTcp } from '@muster/contract';
+import { DEFAULT_NAMESPACE, isLoopback } from '@muster/contract';
+import { isPlainTcp } from '@muster/services';
 import { namespace } from '../../ui/location.ts';
 import { countCallable } from './condition.ts';
 import type { AssessedService } from './trouble.ts';

@@ -1,14 +1,15 @@
 /** Reads a service's traffic rules and its rollout, and works out what they mean for its versions. */
-import { compileRoutes, computeShares, findCatchAll } from '@muster/calls/rules';
+
+import type { Instance, Rollout, Rules } from '@muster/contract';
+import { getRollout, getRules } from '@muster/sdk/admin';
 import {
-  type Instance,
+  compileRoutes,
+  computeShares,
+  findCatchAll,
   isServing,
   preferLocal,
-  type Rollout,
-  type Rules,
   type Shares,
-} from '@muster/contract';
-import { getRollout, getRules } from '@muster/sdk/admin';
+} from '@muster/services';
 import { getErrorStatus } from '../../api/errors.ts';
 import { type Resource, usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';

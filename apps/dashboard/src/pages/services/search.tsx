@@ -1,5 +1,7 @@
 /** Finds instances of any service, such as the one behind an address in a caller's log. */
-import { compileSearch, hostAndPort, type Instance, type InstancesAtUrls } from '@muster/contract';
+
+import { hostAndPort, type Instance, type InstancesAtUrls } from '@muster/contract';
+import { compileSearch } from '@muster/services';
 import { pause, usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { number } from '../../ui/format.ts';

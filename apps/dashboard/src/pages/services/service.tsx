@@ -1,4 +1,5 @@
-import { compileSearch, hostAndPort, type Instance, type ServiceSummary } from '@muster/contract';
+import { hostAndPort, type Instance, type ServiceSummary } from '@muster/contract';
+import { compileSearch } from '@muster/services';
 import { useMemo } from 'preact/hooks';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';

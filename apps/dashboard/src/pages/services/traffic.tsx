@@ -1,6 +1,6 @@
 /** Shows what callers report: as columns of a table, as a sentence, and as charts. */
 import type { RegistryEvent, Traffic, TrafficCounts, TrafficRow } from '@muster/contract';
-import { describeConnections, describeProblem, formatStatuses, isPlainTcp } from '@muster/contract';
+import { describeConnections, describeProblem, formatStatuses, isPlainTcp } from '@muster/services';
 import { getErrorMessage } from '../../api/errors.ts';
 import type { Resource } from '../../api/resource.ts';
 import { Chart, FRACTIONS } from '../../ui/chart.tsx';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findOutageStart, type RegistryEvent } from '@muster/contract';
+import type { RegistryEvent } from '@muster/contract';
+import { findOutageStart } from '@muster/services';
 import { assessServices, needsAttention } from './trouble.ts';
 
 const summarize = (name: string) => ({ name, instances: 1, serving: 1, status: { up: 1 }, health: {} });

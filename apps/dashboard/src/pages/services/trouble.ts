@@ -1,6 +1,6 @@
 /** Gathers what `classifyService` needs, and orders the services by their states. */
-import type { Call, Condition, RegistryEvent, ServiceSummary, TrafficRow } from '@muster/contract';
-import { classifyService, findCrash, findOutageStart, needsEvents } from '@muster/contract';
+import type { Call, RegistryEvent, ServiceSummary, TrafficRow } from '@muster/contract';
+import { type Condition, classifyService, findCrash, findOutageStart, needsEvents } from '@muster/services';
 import { SEVERITY, summarizeService } from './condition.ts';
 
 export type RatedRow = TrafficRow & { readonly perSecond: number };

@@ -1,6 +1,8 @@
 /** What an operator can do to the shares of a service's versions. */
-import { clearShares, describeRoutes, type Instance, type Rollout, setVersionShare } from '@muster/contract';
+
+import type { Instance, Rollout } from '@muster/contract';
 import { patchRollout, putRules, startRollout } from '@muster/sdk/admin';
+import { clearShares, describeRoutes, setVersionShare } from '@muster/services';
 import { useState } from 'preact/hooks';
 import { ActionDialog } from '../../ui/action.tsx';
 import { Field } from '../../ui/dialog.tsx';

@@ -1,13 +1,7 @@
 /** Compares a service's versions, and shows how its rules and its rollout divide the calls among them. */
-import {
-  describeRoutes,
-  type Instance,
-  isCatchAll,
-  isServing,
-  preferLocal,
-  type Rollout,
-  splitCatchAll,
-} from '@muster/contract';
+
+import type { Instance, Rollout } from '@muster/contract';
+import { describeRoutes, isCatchAll, isServing, preferLocal, splitCatchAll } from '@muster/services';
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { may } from '../../api/permissions.ts';

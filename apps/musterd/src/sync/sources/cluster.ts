@@ -2,14 +2,9 @@
 import { sleep } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import {
-  hasAddress,
-  INSTANCE_FIELDS,
   type Instance,
-  instanceIdentity,
   isLocal,
-  isServing,
   LOCAL_CLUSTER,
-  NAME_FIELDS,
   type ServiceEvent,
   type StatusResource,
 } from '@muster/contract';
@@ -26,6 +21,7 @@ import {
   type SocketContext,
   Subscription,
 } from '@muster/sdk/subscription';
+import { hasAddress, INSTANCE_FIELDS, instanceIdentity, isServing, NAME_FIELDS } from '@muster/services';
 import { formatClientName } from '../../client/registry-client.ts';
 import { Drains } from './drains.ts';
 import {

@@ -1,6 +1,8 @@
 /** What the importer asks of the place from which it copies instances. */
-import { type Field, type Fields, INSTANCE_FIELD_NAMES, type StoredInstance } from '@muster/contract';
+
+import { INSTANCE_FIELD_NAMES } from '@muster/contract';
 import type { Client } from '@muster/sdk';
+import type { Field, Fields, StoredInstance } from '@muster/services';
 
 /** A `load` changes too often, and lanes, leases, checks and load probes are the origin's business. */
 const NOT_IMPORTED = ['lane', 'load', 'loadProbes', 'ttl', 'leaseId', 'permanent', 'check'] as const;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { type Field, INSTANCE_FIELDS, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/contract';
+import { type Field, INSTANCE_FIELDS, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/services';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { type JsonSchema, loadDocument } from './document.ts';
 import { FILTER_PARAMETERS } from './validate.ts';

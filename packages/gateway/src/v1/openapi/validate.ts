@@ -1,16 +1,7 @@
 /** Validates requests against the OpenAPI document. */
 import { assert, type Steps, utf8TextOrUndefined } from '@muster/base';
-import {
-  checkValue,
-  DOCUMENT_BOUNDS,
-  INSTANCE_FILTERS,
-  JSON_PARTS_MAX,
-  KvError,
-  LONG_JSON_NAME,
-  NAME_FIELDS,
-  parseAnyNames,
-  passedBound,
-} from '@muster/contract';
+import { JSON_PARTS_MAX, KvError, LONG_JSON_NAME, parseAnyNames, passedBound } from '@muster/contract';
+import { checkValue, DOCUMENT_BOUNDS, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/services';
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import { badRequest, type Violation } from '../../http/problem-details.ts';
 import { VALIDATORS } from '../gen/validators.ts';

@@ -1,6 +1,7 @@
 /** Turns the parameters of a request into keys and key ranges. */
 import { compareBytes, EMPTY_BYTES, equalBytes, prefixEnd, toSpan, utf8 } from '@muster/base';
-import { fromBase64, KvError, type KvSelection, leaseIdFromHex, REGISTRY_PREFIX } from '@muster/contract';
+import { fromBase64, KvError, type KvSelection, leaseIdFromHex } from '@muster/contract';
+import { REGISTRY_PREFIX } from '@muster/services';
 import { badRequest } from '../../http/problem-details.ts';
 
 /** A range as etcd defines it. Without `rangeEnd` it is a single key. */

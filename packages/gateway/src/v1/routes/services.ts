@@ -1,10 +1,7 @@
 /** `/v1/services`: discovery and registration. */
 import { setMember } from '@muster/base';
 import {
-  checkValues,
   type Heartbeat,
-  INSTANCE_FIELDS,
-  INSTANCE_FILTERS,
   type InstanceFilter,
   type InstanceList,
   type InstancesAtUrls,
@@ -15,10 +12,16 @@ import {
   type RegistrationResult,
   type ServiceList,
   socketAddress,
-  toLaneNamespace,
 } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
-import type { InstanceId, InstanceQuery, Precondition, Registered } from '@muster/registry';
+import type { InstanceQuery, Precondition, Registered } from '@muster/registry';
+import {
+  checkValues,
+  INSTANCE_FIELDS,
+  INSTANCE_FILTERS,
+  type InstanceId,
+  toLaneNamespace,
+} from '@muster/services';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';

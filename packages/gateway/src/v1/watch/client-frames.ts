@@ -1,12 +1,7 @@
 /** Parses clients' watch frames strictly. Anything outside the frame schema is refused, saying what was expected. */
 import { isObject, orElse } from '@muster/base';
-import {
-  type ClientFrame,
-  checkValues,
-  FieldError,
-  type FrameResult,
-  INSTANCE_FILTERS,
-} from '@muster/contract';
+import type { ClientFrame, FrameResult } from '@muster/contract';
+import { checkValues, FieldError, INSTANCE_FILTERS } from '@muster/services';
 import type { AnySchemaObject, ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import { VALIDATORS } from '../gen/frame-validators.ts';
 

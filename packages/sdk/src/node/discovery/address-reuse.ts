@@ -1,7 +1,7 @@
 import type { Timer } from '@muster/base';
-import { type Instance, isSuccessor, PROBE_INTERVAL_MS, type RetainingSource } from '@muster/calls';
 import { type InstancesAtUrls, socketAddress } from '@muster/contract';
 import type { Off } from '@muster/contract/client';
+import { type Instance, isSuccessor, PROBE_INTERVAL_MS, type RetainingSource } from '@muster/services';
 import { ADDRESS_REUSE_CHECK, CALL_TIMEOUT_MS, RENEW_AFTER } from '../../core/limits.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';

@@ -1,6 +1,5 @@
 import { onAbort, sleep } from '@muster/base';
-import { getLeaseMs, type RetainingSource } from '@muster/calls';
-import { instanceIdentity } from '@muster/contract';
+import { getLeaseMs, instanceIdentity, type RetainingSource } from '@muster/services';
 import { type MusterError, toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';

@@ -1,5 +1,6 @@
 import { Limiter } from '@muster/admission';
-import { type Call, type ServicePool, splitClusterName } from '@muster/calls';
+import type { Call, ServicePool } from '@muster/calls';
+import { splitClusterName } from '@muster/services';
 import { closedError, MusterError } from '../../core/errors.ts';
 import { CACHE_FALLBACK_MS, NAMES_ALONE_MAX, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
 import type { ViewManager } from './view-manager.ts';

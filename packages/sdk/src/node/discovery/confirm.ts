@@ -4,8 +4,8 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { type Confirm, INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/calls/retaining';
 import { hostAndPort } from '@muster/contract';
+import { type Confirm, INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import { suppressedAtStart } from '../process/trace-context.ts';
 import { formatConfirmation, formatQuestion } from '../registration/confirmation-exchange.ts';
 

@@ -1,6 +1,6 @@
 /** Applies the traffic rules to the list of instances that a view offers for calls. */
 import { groupBy } from '@muster/base';
-import { compileRoutes, computeShares, findCatchAll } from '@muster/calls/rules';
+import { compileRoutes, computeShares, findCatchAll } from '@muster/services';
 import type { Off } from '../../core/events.ts';
 import type { Diff, Instance } from '../../services/service-view.ts';
 import type { View } from './permitted-view.ts';

@@ -1,6 +1,6 @@
 import { sleep } from '@muster/base';
-import { ListSource } from '@muster/calls';
 import type { InstanceList } from '@muster/contract';
+import { ListSource } from '@muster/services';
 import { NAME_CHECK_MS } from '../../core/limits.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';

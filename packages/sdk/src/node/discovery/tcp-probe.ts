@@ -1,14 +1,14 @@
 import { connect } from 'node:net';
 import { Limiter } from '@muster/admission';
+import { hostAndPort } from '@muster/contract';
+import { getErrorCode } from '@muster/contract/client';
 import {
   createProbe,
   type Dial,
   type DialResult,
-  getErrorCode,
   INSTANCE_CONNECT_TIMEOUT_MS,
   type Probe,
-} from '@muster/calls/retaining';
-import { hostAndPort } from '@muster/contract';
+} from '@muster/services';
 import { PROBE_CONCURRENCY } from '../../core/limits.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { suppressedAtStart } from '../process/trace-context.ts';

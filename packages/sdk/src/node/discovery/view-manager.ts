@@ -1,21 +1,20 @@
 import type { Chance } from '@muster/base';
 import {
-  instanceMatcher,
   type OpenProbeConnection,
   openProbeConnection,
-  RetainingSource,
   ServicePool,
   type ServicePoolOptions,
-  type Source,
 } from '@muster/calls';
+import { DEFAULT_NAMESPACE, type Routing } from '@muster/contract';
 import {
   checkValues,
-  DEFAULT_NAMESPACE,
   INSTANCE_FILTERS,
+  instanceMatcher,
   NAME_FIELDS,
-  type Routing,
+  RetainingSource,
+  type Source,
   servicesPrefix,
-} from '@muster/contract';
+} from '@muster/services';
 import type { Logger } from '../../core/events.ts';
 import type { DiscoverOptions, InstanceFilter } from '../../services/service-view.ts';
 import type { Connection } from '../../transport/connection.ts';

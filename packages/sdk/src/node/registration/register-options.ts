@@ -1,15 +1,15 @@
 /** Completes the options of `register` from the `MUSTER_*` variables, and checks them by the contract's schema. */
+
+import { type HealthCheck, parseDurationMs } from '@muster/contract';
 import {
   checkValue,
   checkValues,
   FieldError,
-  type HealthCheck,
   NAME_FIELDS,
-  parseDurationMs,
   parseRegistration,
   REGISTRATION_FIELDS,
   readVariables,
-} from '@muster/contract';
+} from '@muster/services';
 import { formatDuration } from '../../core/duration.ts';
 import { checkOptions, omitUndefined } from '../../core/options.ts';
 import { REGISTER_OPTIONS } from '../../services/services.ts';

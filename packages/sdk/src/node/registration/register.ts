@@ -1,6 +1,7 @@
 import { withBrackets } from '@muster/base';
-import { qualifyName, toConfirmedName } from '@muster/calls';
-import { checkValues, INSTANCE_FIELDS, parseUrlPort } from '@muster/contract';
+import { qualifyName } from '@muster/calls';
+import { parseUrlPort } from '@muster/contract';
+import { checkValues, INSTANCE_FIELDS, toConfirmedName } from '@muster/services';
 import type { InternalClient } from '../../client.ts';
 import type { Logger } from '../../core/events.ts';
 import { WAIT_WARN_MS } from '../../core/limits.ts';

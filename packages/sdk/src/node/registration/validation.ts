@@ -1,5 +1,5 @@
 /** Catches mistakes in options before anything is sent. */
-import { FieldError } from '@muster/contract';
+import { FieldError } from '@muster/services';
 import { type Duration, durationMs } from '../../core/duration.ts';
 import { MusterError } from '../../core/errors.ts';
 

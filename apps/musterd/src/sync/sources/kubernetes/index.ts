@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { onAbort } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
-import { INSTANCE_FIELDS } from '@muster/contract';
+import { INSTANCE_FIELDS } from '@muster/services';
 import { describeText, type Source, type SourceCommand } from '../source.ts';
 import { Collection } from './api.ts';
 import { Kubeconfig, type KubeconfigOptions, LoginError } from './kubeconfig.ts';

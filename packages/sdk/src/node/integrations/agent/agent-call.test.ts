@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { type Route, ServicePool } from '@muster/calls';
-import { createFixedSource } from '@muster/calls/testing';
+import { createFixedSource } from '@muster/services/testing';
 import { createAgent } from './name-agent.ts';
 
 test('a request of node:http goes through the route, in each form of its headers', async (t) => {

@@ -1,6 +1,7 @@
 /** The span of a call by name. It follows https://opentelemetry.io/docs/specs/semconv/http/http-spans/. */
-import type { Call, CallSpan, Instance } from '@muster/calls';
+import type { Call, CallSpan } from '@muster/calls';
 import { hostAndPort } from '@muster/contract';
+import type { Instance } from '@muster/services';
 import type { Attributes, Span, SpanKind, SpanStatusCode, Tracer } from '@opentelemetry/api';
 import { SPAN_KEY } from '../../process/private-names.ts';
 import {

@@ -1,0 +1,141 @@
+export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './instance/health-check.ts';
+export { type Instance, instanceIdentity, REGISTRATION_TTL_MS } from './instance/instance.ts';
+export { isInstanceUrl } from './instance/instance-address.ts';
+export {
+  type Author,
+  computeEffectiveFields,
+  DOCUMENT_BOUNDS,
+  decodeAuthor,
+  decodeInstance,
+  decodeOverride,
+  decodeStored,
+  type StoredInstance,
+  shownInstance,
+  wantsCalls,
+  withMembers,
+} from './instance/instance-document.ts';
+export { instanceMatcher, splitClusterName } from './instance/instance-filter.ts';
+export {
+  formatFieldText,
+  formatVariable,
+  parseFieldTexts,
+  REGISTRATION_FIELDS,
+  readVariables,
+} from './instance/instance-flags.ts';
+export {
+  checkValue,
+  checkValues,
+  checkWellFormed,
+  type Field,
+  FieldError,
+  type Fields,
+  INSTANCE_FIELDS,
+  INSTANCE_FILTERS,
+  isMap,
+  isWithin,
+  NAME_FIELDS,
+  parseRegistration,
+  REASON,
+  type Registration,
+} from './instance/instance-schema.ts';
+export {
+  computeSlowStart,
+  explainExclusion,
+  getPriority,
+  hasAddress,
+  isRunning,
+  isServing,
+  PRIORITIES,
+  type Priority,
+  preferLocal,
+} from './instance/serving.ts';
+export {
+  CHECK_INDEX_PREFIX,
+  CHECK_SECRETS_PREFIX,
+  checkIndexKey,
+  EXPIRED_KEY,
+  OPINIONS_PREFIX,
+  parseIndexKey,
+  toSecretsKey,
+} from './keys/check-keys.ts';
+export { decodeOrigin, Origins, parseOriginKey, STOPPED } from './keys/origins.ts';
+export {
+  parseRoutingKey,
+  ROUTING_PREFIX,
+  type ServiceId,
+  toLanesKey,
+  toRulesKey,
+} from './keys/routing-keys.ts';
+export { EVENTS_PREFIX, EVENTS_SPAN, GATEWAYS_ELECTION, GATEWAYS_SPAN } from './keys/server-keys.ts';
+export {
+  describeLanesOff,
+  type InstanceId,
+  instanceKey,
+  instanceOfKey,
+  isInstanceKey,
+  NO_PROBER_WARNING,
+  OVERRIDE_SUFFIX,
+  overrideKey,
+  PROBER_ELECTION,
+  parseInstanceKey,
+  parseOverrideKey,
+  REGISTRY_PREFIX,
+  serviceOfPrefix,
+  serviceSpan,
+  servicesPrefix,
+  toLaneNamespace,
+  toOriginKey,
+} from './keys/service-keys.ts';
+export {
+  type CompiledRoute,
+  type CompiledTarget,
+  compileRoutes,
+  computeShares,
+  findCatchAll,
+  listServing,
+  pickServing,
+  weighAmong,
+} from './routing/compiled-routes.ts';
+export {
+  acceptsMore,
+  describeRoutes,
+  isCatchAll,
+  parseRules,
+  type RequestHead,
+  type RouteConditions,
+} from './routing/rules.ts';
+export {
+  clearShares,
+  replaceCatchAll,
+  type Shares,
+  setVersionShare,
+  splitCatchAll,
+} from './routing/shares.ts';
+export { ORDINARY, type Subset } from './routing/subset.ts';
+export { ListSource } from './source/list-source.ts';
+export {
+  createProbe,
+  type Dial,
+  type DialResult,
+  INSTANCE_CONNECT_TIMEOUT_MS,
+  type Probe,
+  type ProbeResult,
+} from './source/probe.ts';
+export { type RegisteredProtocol, RegisteredProtocols } from './source/registered-protocols.ts';
+export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
+export { type Change, isRevoked, type Source } from './source/source.ts';
+export { CONFIRMATION_MS, type Confirm, getLeaseMs, toConfirmedName } from './source/standing.ts';
+export { isSuccessor } from './source/successors.ts';
+export {
+  type Condition,
+  classifyInstance,
+  classifyService,
+  describeConnections,
+  describeProblem,
+  type Evidence,
+  explainStillCalled,
+  formatStatuses,
+  isPlainTcp,
+} from './status/conditions.ts';
+export { findCrash, findOutageStart, needsEvents } from './status/outages.ts';
+export { compileSearch } from './status/search.ts';
