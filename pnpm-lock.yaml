@@ -205,6 +205,9 @@ importers:
       '@muster/gateway-app':
         specifier: workspace:*
         version: link:../gateway
+      '@muster/probes':
+        specifier: workspace:*
+        version: link:../../packages/probes
       '@muster/proxy':
         specifier: workspace:*
         version: link:../../packages/proxy
@@ -413,12 +416,12 @@ importers:
       '@muster/http-server':
         specifier: workspace:*
         version: link:../http-server
+      '@muster/probes':
+        specifier: workspace:*
+        version: link:../probes
       '@muster/registry':
         specifier: workspace:*
         version: link:../registry
-      '@muster/sdk':
-        specifier: workspace:*
-        version: link:../sdk
       pino:
         specifier: ^10.4.0
         version: 10.4.0
@@ -662,6 +665,24 @@ importers:
         specifier: workspace:*
         version: link:../raft
 
+  packages/probes:
+    dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@muster/http2':
+        specifier: workspace:*
+        version: link:../http2
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
+
   packages/proxy:
     dependencies:
       '@muster/base':
@@ -734,9 +755,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
-      '@muster/http2':
+      '@muster/probes':
         specifier: workspace:*
-        version: link:../http2
+        version: link:../probes
       '@muster/services':
         specifier: workspace:*
         version: link:../services

@@ -2,10 +2,8 @@
 import { isIP, type LookupFunction } from 'node:net';
 import { type Log, withBrackets } from '@muster/base';
 import { hostAndPort, isWildcard } from '@muster/contract';
+import { confirm, createTcpProbe, sharedLookup } from '@muster/probes';
 import type { Network } from '@muster/registry/fallbacks';
-import { confirm } from '@muster/sdk/confirm';
-import { sharedLookup } from '@muster/sdk/lookup';
-import { createTcpProbe } from '@muster/sdk/tcp-probe';
 import { NO_SUCH_NAME, resolve } from './probe.ts';
 
 /** A name can have any number of addresses. */

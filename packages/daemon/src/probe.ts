@@ -3,9 +3,8 @@ import type { LookupAddress } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
 import { type Clock, waitAtMost } from '@muster/base';
 import { isWildcard } from '@muster/contract';
+import { probeGrpc, probeHttp, probeTcp, sharedLookup } from '@muster/probes';
 import type { Probe, ProbeRequest, ProbeResult } from '@muster/registry/health-checks';
-import { probeGrpc, probeHttp, probeTcp } from '@muster/sdk/health-probes';
-import { sharedLookup } from '@muster/sdk/lookup';
 
 const HEADERS = { 'user-agent': 'muster-health-check' };
 /** As in Kubernetes, certificates are not verified. Instances seldom have one for their address. */

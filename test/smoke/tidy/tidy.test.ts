@@ -53,9 +53,10 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/disk': { values: ['base', 'admission', 'contract'], types: ['raft', 'kv', 'member'] },
   'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server', 'http2'], types: ['kv'] },
   'packages/http2': { values: ['base', 'admission'], types: [] },
+  'packages/probes': { values: ['base', 'admission', 'contract', 'services', 'http2'], types: [] },
   'packages/http-server': { values: ['base', 'admission', 'http2'], types: [] },
   'packages/daemon': {
-    values: ['base', 'admission', 'http-server', 'registry', 'gateway', 'adapters'],
+    values: ['base', 'admission', 'http-server', 'registry', 'gateway', 'adapters', 'probes'],
     types: [],
   },
   'packages/etcd-client': { values: ['base', 'admission', 'contract', 'etcd', 'http-server'], types: ['kv'] },
@@ -71,7 +72,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: ['kv', 'registry'],
   },
   'packages/calls': { values: ['base', 'contract', 'http2', 'services'], types: [] },
-  'packages/sdk': { values: ['base', 'admission', 'contract', 'calls', 'http2', 'services'], types: [] },
+  'packages/sdk': { values: ['base', 'admission', 'contract', 'calls', 'services', 'probes'], types: [] },
   'packages/proxy': { values: ['base', 'contract', 'calls', 'sdk', 'http2', 'services'], types: [] },
   'packages/supervisor': { values: ['base', 'contract'], types: [] },
   'packages/sign-in': { values: [], types: [] },
@@ -122,13 +123,14 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
       'sign-in',
       'supervisor',
       'services',
+      'probes',
     ],
     types: [],
   },
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
   'apps/cli': {
-    values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk', 'services'],
+    values: ['base', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk', 'services'],
     types: ['kv'],
   },
   'apps/dashboard': { values: ['sdk', 'base', 'contract', 'sign-in', 'services'], types: [] },
@@ -161,13 +163,9 @@ const EXCEPTIONS = new Set([
   'apps/musterd @muster/daemon/memory', // all of Muster's processes limit their memory in one way
   'apps/cli @muster/daemon/version',
   'apps/cli @muster/daemon/help', // all commands have one style of help
-  // The prober runs the SDK's probes, which import only Node.
-  'packages/daemon @muster/sdk/health-probes',
-  'packages/daemon @muster/sdk/lookup',
-  'packages/daemon contract:isWildcard',
-  'packages/daemon @muster/sdk/confirm',
-  'packages/daemon @muster/sdk/tcp-probe',
+  // A server probes only the addresses that the operator has allowed.
   'packages/daemon contract:hostAndPort',
+  'packages/daemon contract:isWildcard',
   'packages/gateway registry:REGISTRY_LIMITS', // one table has all limits that flags can set
   'packages/gateway kv:GrantedPermissions', // a token's scope covers ranges exactly as a role does
   'packages/gateway kv:watchReason', // a scoped token's watch ends with the same texts as a user's
@@ -197,7 +195,7 @@ test('imports follow the arrows of docs/internals/architecture.md', () => {
   assert.deepEqual(wrong, []);
 });
 
-test('relative imports stay inside their workspace, and the SDK has undici and calls in src/node alone', () => {
+test('relative imports stay inside their workspace, and the SDK has undici, calls and probes in src/node alone', () => {
   const wrong: string[] = [];
   for (const { path, imports } of sources) {
     const own = workspace(path);
@@ -208,7 +206,7 @@ test('relative imports stay inside their workspace, and the SDK has undici and c
         if (!isTest(path) && path !== 'packages/daemon/src/version.ts')
           wrong.push(`${path} reaches out to ${from}`);
       }
-      const nodeOnly = /^(undici|node:|@muster\/calls)/.test(from);
+      const nodeOnly = /^(undici|node:|@muster\/(calls|probes))/.test(from);
       if (nodeOnly && own === 'packages/sdk' && !path.startsWith('packages/sdk/src/node/') && !isTest(path)) {
         wrong.push(`${path} imports ${from}`);
       }
@@ -253,8 +251,9 @@ test('the private names of Node and of other libraries are in one file on each s
   const holders = sources
     .filter(
       ({ path }) =>
-        /^packages\/(calls|sdk|proxy|grpc-resolver|http-server|http2|peer|etcd-client)\/src\//.test(path) &&
-        !isTest(path),
+        /^packages\/(services|probes|calls|sdk|proxy|grpc-resolver|http-server|http2|peer|etcd-client)\/src\//.test(
+          path,
+        ) && !isTest(path),
     )
     .filter(({ text }) => isPrivate.test(withoutComments(text).replace(documented, '')));
   assert.deepEqual(

@@ -11,7 +11,7 @@ import { IS_STRESS } from '../../support/stress.ts';
 const ALWAYS =
   /^(?:test\/system\/(?:proxy\/(?:http|grpc|tcp|drain|[\w-]*logins)\.|sdk\/(?:agent|app-server|calls|http2)\.)|packages\/calls\/src\/(?:attempt|transport)\/)/;
 const IN_STRESS =
-  /^(?:test\/(?:system\/(?:proxy|sdk)|interop\/proxy\/differential)|packages\/(?:services|calls|sdk|proxy|grpc-resolver))\//;
+  /^(?:test\/(?:system\/(?:proxy|sdk)|interop\/proxy\/differential)|packages\/(?:services|probes|calls|sdk|proxy|grpc-resolver))\//;
 /** The clients and servers of these tests use `node:http2`, which can abort in Node 20.19.0. So only their proxy runs on Node 20. */
 const PROXY_ONLY = new Set(['test/system/proxy/http2-load.test.ts']);
 const RUN_FILE = fileURLToPath(new URL('run-file.mjs', import.meta.url));

@@ -1,6 +1,6 @@
 import { connect, createServer } from 'node:net';
 import { withoutBrackets } from '@muster/base';
-import { sharedLookup } from '@muster/sdk/lookup';
+import { sharedLookup } from '@muster/probes';
 
 const ANSWER_TIMEOUT_MS = 1_000;
 

@@ -3,10 +3,10 @@ import { networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { withBrackets, withoutBrackets } from '@muster/base';
 import { type Instance, type InstancePut, isLoopback, parseUrl, parseUrlPort } from '@muster/contract';
+import { probeGrpcAnswer, probeHttpAnswer } from '@muster/probes';
 import type { Check } from '@muster/sdk';
 import { getInstance, send } from '@muster/sdk/admin';
 import { createHealthCheck, createProbeTlsChooser, type ProbeTlsChooser } from '@muster/sdk/health-check';
-import { probeGrpcAnswer, probeHttpAnswer } from '@muster/sdk/health-probes';
 import { isServing } from '@muster/services';
 import {
   type CheckResult,

@@ -129,8 +129,6 @@ export const WAIT_REPEAT_MS = 60_000;
 /** The time allowed for the probes of a diagnosis. */
 export const PROBE_TIMEOUT_MS = 1_000;
 
-/** A caller connects to at most so many expired instances at a time. */
-export const PROBE_CONCURRENCY = 32;
 /** A caller asks who else is registered at so many URLs in one request, and pauses between rounds. */
 export const ADDRESS_REUSE_CHECK = { urls: 32, pauseMs: 1_000 } as const;
 

@@ -6,6 +6,7 @@ import {
   type ServicePoolOptions,
 } from '@muster/calls';
 import { DEFAULT_NAMESPACE, type Routing } from '@muster/contract';
+import { confirm, createTcpProbe } from '@muster/probes';
 import {
   checkValues,
   INSTANCE_FILTERS,
@@ -22,7 +23,7 @@ import type { RestClient } from '../../transport/rest-client.ts';
 import { createEmptyDescriber } from '../calls/service-names.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { areSocketsMocked } from '../process/private-names.ts';
-import { suppressed } from '../process/trace-context.ts';
+import { suppressed, suppressedAtStart } from '../process/trace-context.ts';
 import { validate } from '../registration/validation.ts';
 import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
@@ -34,11 +35,9 @@ import {
   watchStore,
   withCache,
 } from './cached-view.ts';
-import { confirm } from './confirm.ts';
 import { MemberCheck } from './member-check.ts';
 import { createWithdrawalTest, PermittedView, type View } from './permitted-view.ts';
 import { SharedView } from './shared-view.ts';
-import { createTcpProbe } from './tcp-probe.ts';
 import { TrafficReporter } from './traffic-reporter.ts';
 
 export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' | 'getTls' | 'getOwnTls'> & {
@@ -57,7 +56,7 @@ export class ViewManager {
   readonly #options: ViewManagerOptions & ServicePoolOptions;
   readonly #discoverLive: Discover;
   readonly #discover: Discover;
-  readonly #probe = createTcpProbe();
+  readonly #probe = createTcpProbe(suppressedAtStart);
   readonly #memberCheck: MemberCheck;
   readonly #pools = new Set<ServicePool>();
   /** The result of `watchStore` for each view. The pools of the shared view need only one. */
@@ -152,7 +151,7 @@ export class ViewManager {
       clock: nodeClock,
       prng,
       probe,
-      confirm,
+      confirm: (url, name, report) => confirm(url, name, report, suppressedAtStart),
       namespace,
       isStoreReplaced,
       unfiltered,

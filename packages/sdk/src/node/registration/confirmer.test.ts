@@ -7,9 +7,9 @@ import { createServer as createHttp2Server } from 'node:http2';
 import { createServer as createHttpsServer } from 'node:https';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
+import { confirm } from '@muster/probes';
 import { CertificateAuthority } from '../../../../../test/support/certificates.ts';
 import { until } from '../../../../../test/support/until.ts';
-import { confirm } from '../discovery/confirm.ts';
 import { Confirmer } from './confirmer.ts';
 
 const NAME = 'default/orders/a';

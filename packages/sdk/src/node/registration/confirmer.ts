@@ -1,4 +1,4 @@
-/** Confirms to callers that an instance which has expired is still at its address. `discovery/confirm.ts` asks. */
+/** Confirms to callers that an instance which has expired is still at its address. `confirm` of `@muster/probes` asks. */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { Server as HttpServer, type IncomingMessage } from 'node:http';
@@ -6,9 +6,9 @@ import { Server as HttpsServer } from 'node:https';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { hostAndPort, type InstancePut } from '@muster/contract';
 import type { Off } from '@muster/contract/client';
+import { formatConfirmation, formatQuestion, QUESTION_HEADER } from '@muster/probes';
 import type { RegistrationState } from '../../services/registration-session.ts';
 import { interceptRequests } from '../process/private-names.ts';
-import { formatConfirmation, formatQuestion, QUESTION_HEADER } from './confirmation-exchange.ts';
 
 /** An owner's port closes a connection that has not brought its question in this time. */
 const QUESTION_MS = 5_000;

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { parseUrlPort } from '@muster/contract';
+import { hangUp, type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from '@muster/probes';
 import { type Duration, durationMs } from '../../core/duration.ts';
 import { CHECK_TIMEOUT_MS } from '../../core/limits.ts';
 import type { Tls } from '../process/environment.ts';
 import { suppressed, unsampledHeaders } from '../process/trace-context.ts';
-import { hangUp, type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
 
 /**
  * A health check, with one of `http`, `grpc` and `tcp`. The client runs it against its own instance, and warns if it does

@@ -7,8 +7,8 @@ import { connect, isIPv4 } from 'node:net';
 import os from 'node:os';
 import { orElse, withoutBrackets } from '@muster/base';
 import { isWildcard } from '@muster/contract';
+import { sharedLookup } from '@muster/probes';
 import { SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
-import { sharedLookup } from '../transport/dns-lookup.ts';
 
 /** Resolves with the local address of the route to a member. `isIpv4` means that the server accepts only IPv4. */
 export async function findAddressTowards(endpoint: string, isIpv4: boolean): Promise<string> {

@@ -6,6 +6,7 @@ import { isDeepStrictEqual, types } from 'node:util';
 import { abortedWhen, Limiter } from '@muster/admission';
 import { withoutBrackets } from '@muster/base';
 import { KvError, WATCH_PROTOCOL } from '@muster/contract';
+import { sharedLookup } from '@muster/probes';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
 import {
   CLOSE_LOST,
@@ -23,7 +24,6 @@ import { trackSocket } from '../process/background-handles.ts';
 import type { Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { detached, onlyInActiveTrace, suppressedAtStart } from '../process/trace-context.ts';
-import { sharedLookup } from './dns-lookup.ts';
 import { Agent, buildConnector, Client, type Dispatcher, request, WebSocket } from './undici.ts';
 
 /** The error code for a port that another project's registry has taken. */

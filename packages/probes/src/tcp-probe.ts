@@ -9,15 +9,16 @@ import {
   INSTANCE_CONNECT_TIMEOUT_MS,
   type Probe,
 } from '@muster/services';
-import { PROBE_CONCURRENCY } from '../../core/limits.ts';
-import { nodeClock } from '../process/node-clock.ts';
-import { suppressedAtStart } from '../process/trace-context.ts';
-import { hangUp } from '../registration/health-probes.ts';
+import { hangUp } from './health-probes.ts';
+import { runDirectly, type Untraced } from './untraced.ts';
+
+/** A caller connects to at most so many expired instances at a time. */
+const PROBE_CONCURRENCY = 32;
 
 /** Returns a probe that opens TCP connections, a bounded number at a time. */
-export function createTcpProbe(): Probe {
+export function createTcpProbe(untraced: Untraced = runDirectly): Probe {
   const limiter = new Limiter({ concurrency: PROBE_CONCURRENCY });
-  const probe = createProbe(dial, nodeClock);
+  const probe = createProbe(createDial(untraced), { nowMs: () => performance.now() });
   return (url, done) => {
     let isCancelled = false;
     let cancel = () => {};
@@ -40,19 +41,19 @@ export function createTcpProbe(): Probe {
   };
 }
 
-const dial: Dial = (url, text, waitMs, done) => {
-  const cancelled = new AbortController();
-  const { signal } = cancelled;
-  void connectTo(url, text, waitMs, signal).then((result) => signal.aborted || done(result));
-  return () => cancelled.abort();
-};
+function createDial(untraced: Untraced): Dial {
+  return (url, text, waitMs, done) => {
+    const cancelled = new AbortController();
+    const { signal } = cancelled;
+    void connectTo(url, text, waitMs, signal, untraced).then((result) => signal.aborted || done(result));
+    return () => cancelled.abort();
+  };
+}
 
-async function connectTo(url: string, text: string, waitMs: number, signal: AbortSignal) {
+async function connectTo(url: string, text: string, waitMs: number, signal: AbortSignal, untraced: Untraced) {
   const { host, port } = hostAndPort({ url }) ?? {};
   if (!host || !port) return 'refused';
-  const socket = suppressedAtStart(() =>
-    connect({ host, port, signal, timeout: INSTANCE_CONNECT_TIMEOUT_MS }),
-  );
+  const socket = untraced(() => connect({ host, port, signal, timeout: INSTANCE_CONNECT_TIMEOUT_MS }));
   return new Promise<DialResult>((resolve) => {
     let isConnected = false;
     socket.on('connect', () => {

@@ -1,6 +1,6 @@
 /**
  * Probes a server's health over HTTP, TCP or gRPC. Each probe opens a connection of its own, ends it within the timeout,
- * and never rejects. This module imports nothing of the SDK, so that other programs than the SDK can run the same probes.
+ * and never rejects.
  */
 import { once, setMaxListeners } from 'node:events';
 import http, { type IncomingMessage } from 'node:http';

@@ -1,13 +1,14 @@
-/** Asks an expired instance to confirm that it is still at its address. `registration/confirmer.ts` answers. */
+/** Asks an expired instance to confirm that it is still at its address. The SDK's `confirmer.ts` answers. */
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { hostAndPort } from '@muster/contract';
-import { type Confirm, INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
-import { suppressedAtStart } from '../process/trace-context.ts';
-import { formatConfirmation, formatQuestion } from '../registration/confirmation-exchange.ts';
+import type { Off } from '@muster/contract/client';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
+import { formatConfirmation, formatQuestion } from './confirmation-exchange.ts';
+import { runDirectly, type Untraced } from './untraced.ts';
 
 /** A process asks, or stays connected to, at most this many expired instances. */
 const INSTANCES_MAX = 10_000;
@@ -18,8 +19,13 @@ const KEEP_ALIVE_MS = 1_000;
 
 let instances = 0;
 
-/** Asks the instance's server and its owner at once, and holds the connection of the first that confirms. */
-export const confirm: Confirm = (url, name, report) => {
+/** This is a `Confirm`. It asks the instance's server and its owner at once, and holds the connection of the first that confirms. */
+export function confirm(
+  url: string,
+  name: string,
+  report: (isConfirmed: boolean) => void,
+  untraced: Untraced = runDirectly,
+): Off {
   const ended = new AbortController();
   let isHungUp = false;
   const hold = async () => {
@@ -29,7 +35,7 @@ export const confirm: Confirm = (url, name, report) => {
   };
 
   instances++;
-  const held = instances > INSTANCES_MAX ? Promise.resolve() : suppressedAtStart(hold).catch(() => {});
+  const held = instances > INSTANCES_MAX ? Promise.resolve() : untraced(hold).catch(() => {});
   void held.then(() => {
     instances--;
     ended.abort();
@@ -39,7 +45,7 @@ export const confirm: Confirm = (url, name, report) => {
     isHungUp = true;
     ended.abort();
   };
-};
+}
 
 async function askBoth(url: string, name: string, signal: AbortSignal): Promise<Socket> {
   const { host, port } = hostAndPort({ url }) ?? {};

@@ -1,0 +1,14 @@
+export { confirm } from './confirm.ts';
+export { formatConfirmation, formatQuestion, QUESTION_HEADER } from './confirmation-exchange.ts';
+export { sharedLookup } from './dns-lookup.ts';
+export {
+  hangUp,
+  type ProbeTarget,
+  probeGrpc,
+  probeGrpcAnswer,
+  probeHttp,
+  probeHttpAnswer,
+  probeTcp,
+  type Verdict,
+} from './health-probes.ts';
+export { createTcpProbe } from './tcp-probe.ts';
