@@ -59,6 +59,9 @@ importers:
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
+      '@muster/process':
+        specifier: workspace:*
+        version: link:../../packages/process
       '@muster/sdk':
         specifier: workspace:*
         version: link:../../packages/sdk
@@ -181,6 +184,9 @@ importers:
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
+      '@muster/process':
+        specifier: workspace:*
+        version: link:../../packages/process
 
   apps/musterd:
     dependencies:
@@ -199,15 +205,15 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract
-      '@muster/daemon':
-        specifier: workspace:*
-        version: link:../../packages/daemon
       '@muster/gateway-app':
         specifier: workspace:*
         version: link:../gateway
       '@muster/probes':
         specifier: workspace:*
         version: link:../../packages/probes
+      '@muster/process':
+        specifier: workspace:*
+        version: link:../../packages/process
       '@muster/proxy':
         specifier: workspace:*
         version: link:../../packages/proxy
@@ -281,6 +287,9 @@ importers:
       '@muster/peer':
         specifier: workspace:*
         version: link:../../packages/peer
+      '@muster/process':
+        specifier: workspace:*
+        version: link:../../packages/process
       '@muster/raft':
         specifier: workspace:*
         version: link:../../packages/raft
@@ -419,6 +428,9 @@ importers:
       '@muster/probes':
         specifier: workspace:*
         version: link:../probes
+      '@muster/process':
+        specifier: workspace:*
+        version: link:../process
       '@muster/registry':
         specifier: workspace:*
         version: link:../registry
@@ -497,6 +509,9 @@ importers:
       '@bufbuild/protoc-gen-es':
         specifier: ^2.17.0
         version: 2.17.0(@bufbuild/protobuf@2.17.0)
+      '@muster/process':
+        specifier: workspace:*
+        version: link:../process
 
   packages/etcd-client:
     dependencies:
@@ -521,6 +536,9 @@ importers:
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
+      '@muster/process':
+        specifier: workspace:*
+        version: link:../process
 
   packages/gateway:
     dependencies:
@@ -601,6 +619,9 @@ importers:
       '@muster/http2':
         specifier: workspace:*
         version: link:../http2
+      '@muster/process':
+        specifier: workspace:*
+        version: link:../process
 
   packages/http2:
     dependencies:
@@ -682,6 +703,12 @@ importers:
       '@muster/services':
         specifier: workspace:*
         version: link:../services
+
+  packages/process:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
 
   packages/proxy:
     dependencies:

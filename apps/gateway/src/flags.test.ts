@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import { helpText, readCommandLine } from './flags.ts';
 
 function run(args: readonly string[], env: NodeJS.ProcessEnv = {}) {

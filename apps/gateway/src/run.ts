@@ -1,9 +1,9 @@
 import { limitBufferPool } from '@muster/daemon/buffer-pool';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger } from '@muster/daemon/logger';
-import { limitMemory, SERVER_POLICY } from '@muster/daemon/memory';
 import { requireNode } from '@muster/daemon/runtime';
 import { MUSTER_COMMIT, MUSTER_VERSION } from '@muster/daemon/version';
+import { limitMemory, SERVER_POLICY } from '@muster/process/memory';
 import { startGateway } from './compose.ts';
 import { helpText, readCommandLine } from './flags.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { Logger } from '@muster/daemon/logger';
-import { NodeClock } from '@muster/http-server/clock';
+import { NodeClock } from '@muster/process';
 import { CertificateAuthority } from '../../../test/support/certificates.ts';
 import { readCommandLine } from './flags.ts';
 import { Upstream } from './upstream.ts';

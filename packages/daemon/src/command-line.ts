@@ -1,5 +1,5 @@
 /** Reads a table of flags from arguments, by the rules of Go's flag package, and from the environment. */
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import { BadValue, type Parser } from './flag-values.ts';
 import type { HelpRow } from './help.ts';
 

@@ -11,7 +11,7 @@ import {
   listensOnLoopback,
   normalOrigin,
 } from '@muster/gateway';
-import { fitHeap, fitHeapEvenly, fitHeapSteeply } from '@muster/http-server/heap';
+import { fitHeap, fitHeapEvenly, fitHeapSteeply } from '@muster/process';
 import { HISTORY_LIMITS } from '@muster/registry';
 import { type Flag, flag, type ParsedFlags } from './command-line.ts';
 import {

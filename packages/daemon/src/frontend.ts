@@ -12,13 +12,8 @@ import {
   openRatePolicy,
   type V1Deps,
 } from '@muster/gateway';
-import {
-  ConnectionLimiter,
-  connectionsThatFit,
-  descriptorLimit,
-  type TlsIdentity,
-} from '@muster/http-server';
-import { nodeClock } from '@muster/http-server/clock';
+import { ConnectionLimiter, type TlsIdentity } from '@muster/http-server';
+import { connectionsThatFit, descriptorLimit, nodeClock } from '@muster/process';
 import { type AuditOptions, Gateways, Registry, type RegistryOptions } from '@muster/registry';
 import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.ts';
 import { formatExpiries, type TlsPorts } from './certificate-metrics.ts';

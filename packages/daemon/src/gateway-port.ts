@@ -12,7 +12,7 @@ import { networkInterfaces } from 'node:os';
 import { LIMITS } from '@muster/admission';
 import { orElse, readAtMost, setRecent, withBrackets, withoutBrackets } from '@muster/base';
 import { isWildcard } from '@muster/contract';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import type { GatewayEntry } from '@muster/registry';
 
 /** With any cipher that allows certificates, a server without the key could offer one. */

@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 import { AssertionFailed, SAME_SIGNAL_MS } from '@muster/base';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import type { Logger } from './logger.ts';
 
 type Stoppable = { stop(): Promise<void> };

@@ -1,5 +1,5 @@
 import { openSync } from 'node:fs';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import { type DestinationStream, type Level, type Logger, multistream, pino, stdTimeFunctions } from 'pino';
 import { LogOutput } from './log-output.ts';
 

@@ -1,5 +1,5 @@
 import { DEFAULT_LIMITS, type GatewayLimits } from '@muster/gateway';
-import { FULL_HEAP_MIB, fitHeap, heapMib } from '@muster/http-server/heap';
+import { FULL_HEAP_MIB, fitHeap, heapMib } from '@muster/process';
 import type { Logger } from './logger.ts';
 
 /** Logs the limits that a small heap has lowered: those of `countsFor`, and those that their flags have left at the default. */

@@ -5,7 +5,7 @@ import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, isIP, type LookupFunction, type Server } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { HealthCheck } from '@muster/contract';
-import { nodeClock } from '@muster/http-server/clock';
+import { nodeClock } from '@muster/process';
 import { parseCheck, type StoredCheck } from '@muster/services';
 import { parseNetworks } from './flag-values.ts';
 import { probeWithin } from './probe.ts';

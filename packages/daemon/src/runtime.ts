@@ -1,4 +1,4 @@
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 
 /**
  * Throws `StartRefused` unless this is Node. A server would start on the others and say that it is ready. But Bun 1.5 then

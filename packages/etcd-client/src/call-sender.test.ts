@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { NodeClock } from '@muster/http-server/clock';
+import { NodeClock } from '@muster/process';
 import { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { connectEtcd } from './remote-etcd.ts';

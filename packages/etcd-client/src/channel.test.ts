@@ -8,7 +8,7 @@ import type { TLSSocket } from 'node:tls';
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { encodeFramed, METHODS } from '@muster/etcd';
-import { NodeClock } from '@muster/http-server/clock';
+import { NodeClock } from '@muster/process';
 import { CertificateAuthority } from '../../../test/support/certificates.ts';
 import { recordFailure } from './call-sender.ts';
 import { CertificateProvider } from './certificate-provider.ts';

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { ERRORS, type ErrorRow } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
-import { NodeClock } from '@muster/http-server/clock';
+import { NodeClock } from '@muster/process';
 import { CLIENT_LIMITS } from './limits.ts';
 import { connectEtcd } from './remote-etcd.ts';
 

@@ -1,7 +1,7 @@
 import { type Clock, Prng, type Timer } from '@muster/base';
 import { METHODS, type RangePart } from '@muster/etcd';
-import { nodeClock } from '@muster/http-server/clock';
 import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest } from '@muster/kv';
+import { nodeClock } from '@muster/process';
 import { Balancer } from './balancer.ts';
 import { CallSender } from './call-sender.ts';
 import { CertificateProvider } from './certificate-provider.ts';

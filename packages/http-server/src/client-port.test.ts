@@ -4,11 +4,11 @@ import { readFileSync } from 'node:fs';
 import { type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { connect, Server, type Socket } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
+import { StartRefused } from '@muster/process';
 import { until } from '../../../test/support/until.ts';
 import { ClientPort, type HttpHandler } from './client-port.ts';
 import { bindAddress } from './connections/bind.ts';
 import { ConnectionLimiter } from './connections/connection-limiter.ts';
-import { StartRefused } from './process/start-refused.ts';
 
 /** Clients share this process and stall with it, so real time never reaches their deadline. Tests advance mock timers. */
 const LIMITS = { headerBytes: 2048, headersTimeoutMs: 2 ** 31 - 1 };

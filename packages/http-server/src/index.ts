@@ -1,7 +1,6 @@
 export { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
 export { bind, bindRefusal, tcpAddress } from './connections/bind.ts';
 export { ConnectionLimiter } from './connections/connection-limiter.ts';
-export { connectionsThatFit, descriptorLimit } from './process/descriptor-limit.ts';
 export { acceptTls } from './tls/acceptor.ts';
 export { tlsReason } from './tls/alerts.ts';
 export { getCommonName, readPem, TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';

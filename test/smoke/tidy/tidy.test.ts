@@ -46,6 +46,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/base': { values: [], types: [] },
   'packages/contract': { values: ['base'], types: [] },
   'packages/admission': { values: ['base', 'contract'], types: [] },
+  'packages/process': { values: ['base'], types: [] },
   'packages/services': { values: ['base', 'contract'], types: [] },
   'packages/raft': { values: ['base'], types: [] },
   'packages/kv': { values: ['base', 'admission', 'contract'], types: [] },
@@ -54,12 +55,15 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server', 'http2'], types: ['kv'] },
   'packages/http2': { values: ['base', 'admission'], types: [] },
   'packages/probes': { values: ['base', 'admission', 'contract', 'services', 'http2'], types: [] },
-  'packages/http-server': { values: ['base', 'admission', 'http2'], types: [] },
+  'packages/http-server': { values: ['base', 'admission', 'http2', 'process'], types: [] },
   'packages/daemon': {
-    values: ['base', 'admission', 'http-server', 'registry', 'gateway', 'adapters', 'probes'],
+    values: ['base', 'admission', 'http-server', 'registry', 'gateway', 'adapters', 'probes', 'process'],
     types: [],
   },
-  'packages/etcd-client': { values: ['base', 'admission', 'contract', 'etcd', 'http-server'], types: ['kv'] },
+  'packages/etcd-client': {
+    values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'process'],
+    types: ['kv'],
+  },
   'packages/peer': { values: ['base', 'admission', 'http-server'], types: ['raft', 'kv', 'member'] },
   'packages/registry': { values: ['base', 'admission', 'contract', 'etcd', 'services'], types: ['kv'] },
   // The adapters and the gateway are given a Registry, and can reach nothing else of that package.
@@ -93,6 +97,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
       'http-server',
       'daemon',
       'services',
+      'process',
     ],
     types: [],
   },
@@ -107,6 +112,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
       'gateway',
       'http-server',
       'daemon',
+      'process',
     ],
     types: [],
   },
@@ -124,13 +130,14 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
       'supervisor',
       'services',
       'probes',
+      'process',
     ],
     types: [],
   },
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
   'apps/cli': {
-    values: ['base', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk', 'services'],
+    values: ['base', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk', 'services', 'process'],
     types: ['kv'],
   },
   'apps/dashboard': { values: ['sdk', 'base', 'contract', 'sign-in', 'services'], types: [] },
@@ -151,7 +158,6 @@ const EXCEPTIONS = new Set([
   // All locks and elections over `EtcdApi` use one queue.
   'apps/cli @muster/kv/wait-queue',
   'packages/registry @muster/kv/wait-queue',
-  'apps/cli http-server:NodeClock', // its pauses run on the real clock
   // `doctor` checks names and explains failed handshakes as the servers do.
   'apps/cli http-server:checkHost',
   'apps/cli http-server:tlsReason',
@@ -160,7 +166,6 @@ const EXCEPTIONS = new Set([
   'apps/cli daemon:parseBoolean',
   'apps/cli daemon:parseNames',
   'apps/cli daemon:fetchMetrics', // the doctor reads a member's metrics as a gateway does
-  'apps/musterd @muster/daemon/memory', // all of Muster's processes limit their memory in one way
   'apps/cli @muster/daemon/version',
   'apps/cli @muster/daemon/help', // all commands have one style of help
   // A server probes only the addresses that the operator has allowed.
@@ -251,7 +256,7 @@ test('the private names of Node and of other libraries are in one file on each s
   const holders = sources
     .filter(
       ({ path }) =>
-        /^packages\/(services|probes|calls|sdk|proxy|grpc-resolver|http-server|http2|peer|etcd-client)\/src\//.test(
+        /^packages\/(services|probes|calls|sdk|proxy|grpc-resolver|process|http-server|http2|peer|etcd-client)\/src\//.test(
           path,
         ) && !isTest(path),
     )

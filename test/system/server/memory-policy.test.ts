@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 const IMPORTS = `
   import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
   import { limitMemory, PROJECT_POLICY, SERVER_POLICY }
-    from '${new URL('../../../packages/daemon/src/memory.ts', import.meta.url)}';
+    from '${new URL('../../../packages/process/src/memory.ts', import.meta.url)}';
 `;
 
 /** Runs a script in a process of its own, and returns the number that it prints. */

@@ -1,5 +1,5 @@
 import { onAbort, sleep } from '@muster/base';
-import { NodeClock } from '@muster/http-server/clock';
+import { NodeClock } from '@muster/process';
 
 /** Returns early, without an error, when the signal aborts. Otherwise even a pause of 0 lets the event loop turn. */
 export function pause(ms: number, signal: AbortSignal): Promise<void> {

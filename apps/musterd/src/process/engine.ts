@@ -6,7 +6,7 @@ export async function configureEngine(firstWord = ''): Promise<void> {
   const isSidecar = firstWord === 'proxy' || firstWord === 'run';
   if (!isProject && !isSidecar) return useCompileCache();
 
-  const { limitMemory, PROJECT_POLICY, SIDECAR_POLICY } = await import('@muster/daemon/memory');
+  const { limitMemory, PROJECT_POLICY, SIDECAR_POLICY } = await import('@muster/process/memory');
   limitMemory(isProject ? PROJECT_POLICY : SIDECAR_POLICY);
 
   // The cache takes 3 MB, which is worth it only if the cache spares Node stripping the types.

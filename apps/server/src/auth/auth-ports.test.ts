@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import { decodeJwt, SignJWT } from 'jose';
 import { bcryptHasher, openAuthPorts } from './auth-ports.ts';
 import { parseTokenOptions } from './token-options.ts';

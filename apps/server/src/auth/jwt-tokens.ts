@@ -2,8 +2,8 @@ import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } fr
 import { readFile } from 'node:fs/promises';
 import { setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { StartRefused } from '@muster/http-server/start-refused';
 import type { SignedTokens, TokenClaims } from '@muster/member';
+import { StartRefused } from '@muster/process';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import type { JwtOptions } from './token-options.ts';
 

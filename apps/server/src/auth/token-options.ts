@@ -1,5 +1,5 @@
 import { goDurationMs } from '@muster/base';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 
 /** The parsed value of `--auth-token`. */
 type TokenOptions = { readonly type: 'simple' } | JwtOptions;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
+import { StartRefused } from '@muster/process';
 import { readCommandLine } from '../config/command-line.ts';
 import { buildConfig, type Config } from '../config/config.ts';
 import { foundedCluster, identify, join } from './bootstrap.ts';

@@ -3,9 +3,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { idText } from '@muster/base';
 import { computeClusterId, computeMemberId } from '@muster/disk/member-ids';
-import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
 import { parsePeerAddress } from '@muster/peer';
+import { StartRefused } from '@muster/process';
 import type { Config } from '../config/config.ts';
 import { type AskMember, joinedCluster, type Membership } from './join.ts';
 import { resolved } from './peer-urls.ts';

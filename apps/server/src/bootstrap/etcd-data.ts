@@ -1,7 +1,7 @@
 /** Keeps a member from starting empty beside data in etcd's format, or in etcd's default directory. */
 import { existsSync, realpathSync } from 'node:fs';
 import { format, join, parse } from 'node:path';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 
 /** etcd's default directory is `<name>.etcd`, and Muster's `<name>.muster`. */
 const OTHER_EXTENSION: Readonly<Record<string, string>> = { '.etcd': '.muster', '.muster': '.etcd' };

@@ -1,6 +1,6 @@
 import { idText } from '@muster/base';
-import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
+import { StartRefused } from '@muster/process';
 import type { Config } from '../config/config.ts';
 import { sameUrls } from './peer-urls.ts';
 

@@ -1,9 +1,9 @@
 /** Asks a running cluster for its members, and finds this member among them. */
 
 import { idText } from '@muster/base';
-import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
 import { type ClusterInfo, speaksWith } from '@muster/peer';
+import { StartRefused } from '@muster/process';
 import type { Config } from '../config/config.ts';
 import { LostMember } from './lost-member.ts';
 import { sameUrls } from './peer-urls.ts';

@@ -1,7 +1,7 @@
 import { GRPC_LIMITS } from '@muster/etcd/grpc-server';
-import { fitHeap, fitHeapEvenly, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
 import { DEFAULT_WATCH_LIMITS } from '@muster/kv';
 import { DEFAULT_LIMITS } from '@muster/member';
+import { fitHeap, fitHeapEvenly, fitHeapSteeply, heapMib } from '@muster/process';
 
 /** How many things of each kind clients may hold with a heap of `mib` MiB. These limits have no flags. */
 export const countsFor = (mib: number) => ({

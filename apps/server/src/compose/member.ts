@@ -4,7 +4,6 @@ import type { Logger } from '@muster/daemon/logger';
 import type { SplitPeersFile } from '@muster/disk';
 import { computeMemberId } from '@muster/disk/member-ids';
 import { bindRefusal, tcpAddress } from '@muster/http-server';
-import { StartRefused } from '@muster/http-server/start-refused';
 import {
   CorruptionMonitor,
   localApi,
@@ -14,6 +13,7 @@ import {
   type StorageMaintenance,
 } from '@muster/member';
 import { TcpPeerTransport } from '@muster/peer';
+import { StartRefused } from '@muster/process';
 import { isInstanceKey } from '@muster/services';
 import { openAuthPorts } from '../auth/auth-ports.ts';
 import { checkIdentity } from '../bootstrap/identity-check.ts';

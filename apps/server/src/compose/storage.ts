@@ -16,9 +16,9 @@ import {
   openWal,
   type SplitPeersFile,
 } from '@muster/disk';
-import { StartRefused } from '@muster/http-server/start-refused';
 import type { Engine } from '@muster/kv';
 import type { SnapshotFiles, SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
+import { StartRefused } from '@muster/process';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../config/version.ts';
 

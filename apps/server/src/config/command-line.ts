@@ -3,7 +3,7 @@
 import { type Environment, nearest } from '@muster/base';
 import { misused, parseValue, scanArguments } from '@muster/daemon/command-line';
 import { BadBoolean, parseBoolean } from '@muster/daemon/flag-values';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import { formatVariable, REGISTRATION_FIELDS } from '@muster/services';
 import { readConfigFile } from './config-file.ts';
 import {

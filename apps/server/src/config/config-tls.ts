@@ -1,7 +1,7 @@
 /** Derives the TLS settings of the client port or the peer port from the flags. */
 import { findExposedUrl } from '@muster/daemon/flags';
 import type { TlsIdentityOptions } from '@muster/http-server';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import type { CommandLine } from './command-line.ts';
 import { CLIENT_URL_FLAGS, type FlagValues } from './flag-table.ts';
 import { flagsRefused } from './help.ts';

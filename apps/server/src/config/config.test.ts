@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { readCommandLine, refusalText } from './command-line.ts';
 import { buildConfig, type Config } from './config.ts';

@@ -6,7 +6,7 @@ import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
 import { defaultDataDir } from '@muster/disk/member-ids';
 import type { GrpcLimits } from '@muster/etcd/grpc-server';
 import { DEFAULT_LIMITS, type GatewayLimits } from '@muster/gateway';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import type { CommandLine } from './command-line.ts';
 import { readTlsConfig } from './config-tls.ts';
 import { CLIENT_URL_FLAGS, FLAGS } from './flag-table.ts';

@@ -1,7 +1,7 @@
 /** Implements `--discovery-srv`, which reads a new cluster's members from DNS. */
 import { lookup, resolveSrv } from 'node:dns/promises';
 import { withoutBrackets } from '@muster/base';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 import type { Config } from './config.ts';
 
 /** The DNS queries that discovery needs. */

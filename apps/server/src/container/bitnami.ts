@@ -1,7 +1,7 @@
 /** Supports the variables and the volume of Bitnami's etcd image, so that existing deployments work. */
 import { readFileSync } from 'node:fs';
 import { PASSWORD_BYTES_MAX, readPassword } from '@muster/base';
-import { StartRefused } from '@muster/http-server/start-refused';
+import { StartRefused } from '@muster/process';
 
 /** Bitnami's scripts implemented these. They are refused, because an operator would otherwise rely on them. */
 const REFUSED: Readonly<Record<string, string>> = {

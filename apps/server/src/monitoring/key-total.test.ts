@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deferred } from '@muster/base';
-import { NodeClock } from '@muster/http-server/clock';
 import type { EtcdApi } from '@muster/kv';
+import { NodeClock } from '@muster/process';
 import { createKeyCounter } from './key-total.ts';
 
 const header = { clusterId: 1n, memberId: 1n, revision: 1, raftTerm: 1 };

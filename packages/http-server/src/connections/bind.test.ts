@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { StartRefused } from '@muster/process';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
-import { StartRefused } from '../process/start-refused.ts';
 import { bind } from './bind.ts';
 
 test('a path that cannot be a Unix socket is refused with the reason, not with a stack trace', async () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { lstatSync, unlinkSync } from 'node:fs';
 import { connect, type Server } from 'node:net';
 import { deferred, withBrackets, withoutBrackets } from '@muster/base';
-import { StartRefused } from '../process/start-refused.ts';
+import { StartRefused } from '@muster/process';
 
 /** A TCP address or the path of a Unix socket. */
 type BindAddress = { readonly host: string; readonly port: number } | { readonly path: string };

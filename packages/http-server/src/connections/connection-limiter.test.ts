@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { Refusals } from '@muster/admission';
 import { ManualClock } from '@muster/base/testing';
-import { connectionsThatFit, descriptorLimit } from '../process/descriptor-limit.ts';
+import { connectionsThatFit, descriptorLimit } from '@muster/process';
 import { ConnectionLimiter } from './connection-limiter.ts';
 
 let port = 1024;

@@ -7,7 +7,7 @@ import {
   type Refusals,
   UNDIVIDED_RESERVE,
 } from '@muster/admission';
-import { noteAccepted } from '../process/deferred-work.ts';
+import { noteAccepted } from '@muster/process';
 
 /** A small limit reserves a larger share, enough for one client's concurrent requests. */
 const RESERVED_PART_MAX = 0.25;

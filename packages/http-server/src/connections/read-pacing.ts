@@ -10,8 +10,7 @@ import {
   type RunQueue,
 } from '@muster/admission';
 import type { Clock } from '@muster/base';
-import { fitHeap } from '../process/heap-limits.ts';
-import { nodeClock } from '../process/node-clock.ts';
+import { fitHeap, nodeClock } from '@muster/process';
 import { chargeUnread, chargeUnsent } from './buffer-accounting.ts';
 import { isDrainingResponses } from './private-names.ts';
 

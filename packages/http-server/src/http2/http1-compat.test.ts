@@ -7,6 +7,7 @@ import { connect } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { deferred, utf8 } from '@muster/base';
+import { NodeClock } from '@muster/process';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
 import { until } from '../../../../test/support/until.ts';
 import { GrpcServer } from '../../../etcd/src/grpc-server/index.ts';
@@ -16,7 +17,6 @@ import { createConcurrency } from '../../../kv/src/index.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { ClientPort, type HttpHandler } from '../client-port.ts';
 import { ConnectionLimiter } from '../connections/connection-limiter.ts';
-import { NodeClock } from '../process/node-clock.ts';
 
 const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7 } as const;
 const FLAG = { endStream: 1, ack: 1, endHeaders: 4 } as const;

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
+import { NodeClock } from '@muster/process';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
 import { GrpcServer } from '../../../etcd/src/grpc-server/index.ts';
 import { createConcurrency } from '../../../kv/src/index.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { ClientPort } from '../client-port.ts';
 import { ConnectionLimiter } from '../connections/connection-limiter.ts';
-import { NodeClock } from '../process/node-clock.ts';
 
 const [DATA, HEADERS, SETTINGS, PING, GOAWAY] = [0, 1, 4, 6, 7];
 const [ACK, END_STREAM, END_HEADERS] = [1, 1, 4];

@@ -14,7 +14,7 @@ import {
 } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { type Log, LogThrottle, orElse } from '@muster/base';
-import { StartRefused } from '../process/start-refused.ts';
+import { StartRefused } from '@muster/process';
 import { AddressCheck } from './address-check.ts';
 import { tlsReason } from './alerts.ts';
 import { type CertificateFile, ExpiryMonitor } from './certificate-expiry.ts';

@@ -1,7 +1,7 @@
 /** Finds revoked certificates for connections that are already open. OpenSSL consults its lists only in a handshake. */
 import { createHash, type X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import { StartRefused } from '../process/start-refused.ts';
+import { StartRefused } from '@muster/process';
 import { parseCertificate } from './chain.ts';
 import { encodePem } from './pem.ts';
 

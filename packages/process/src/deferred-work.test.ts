@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { ConnectionLimiter } from '../connections/connection-limiter.ts';
+import { ConnectionLimiter } from '../../http-server/src/index.ts';
 import { deferWork, noteAccepted } from './deferred-work.ts';
 
 const CLIENTS = 100;
