@@ -68,6 +68,9 @@ importers:
       '@muster/services':
         specifier: workspace:*
         version: link:../../packages/services
+      '@muster/store-access':
+        specifier: workspace:*
+        version: link:../../packages/store-access
       yaml:
         specifier: ^2.9.1
         version: 2.9.1
@@ -569,6 +572,9 @@ importers:
       '@muster/services':
         specifier: workspace:*
         version: link:../services
+      '@muster/store-access':
+        specifier: workspace:*
+        version: link:../store-access
       ajv:
         specifier: ^8.20.0
         version: 8.20.0
@@ -763,6 +769,9 @@ importers:
       '@muster/services':
         specifier: workspace:*
         version: link:../services
+      '@muster/store-access':
+        specifier: workspace:*
+        version: link:../store-access
     devDependencies:
       '@muster/calls':
         specifier: workspace:*
@@ -823,6 +832,21 @@ importers:
       oauth4webapi:
         specifier: ^3.8.9
         version: 3.8.9
+
+  packages/store-access:
+    dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@muster/kv':
+        specifier: workspace:*
+        version: link:../kv
 
   packages/supervisor:
     dependencies:

@@ -1,14 +1,4 @@
 export { chargedRoute, FREE_BYTES } from './charged-route.ts';
-export { toCancelError, withAdvice } from './client/errors.ts';
-export {
-  implicitLeaseId,
-  isImplicitLease,
-  readLeaseLocally,
-  revokePrevious,
-  revokeUnused,
-  underImplicitLease,
-} from './client/implicit-leases.ts';
-export { StoreContext, type StoreOptions } from './client/store-context.ts';
 export type { TextParts } from './json/incremental-responses.ts';
 export { type JsonValue, parseFirst, parseFirstInSteps, parseMessage } from './json/requests.ts';
 export type { JsonLine } from './json/responses.ts';
@@ -36,12 +26,4 @@ export { createRoutes, type Route, type StreamRoute, type UnaryRoute } from './r
 export { JSON_LINES } from './rpc/encoding.ts';
 export { type GrpcMethod, METHOD_ROWS, METHODS, type Method } from './rpc/methods.ts';
 export type { GrpcObserver } from './rpc/observer.ts';
-export {
-  type Sample,
-  SCAN_LIMITS,
-  type ScanLimits,
-  type Slice,
-  scan,
-  startingOver,
-} from './scan.ts';
 export type { CallStream, StreamSession } from './streams/session.ts';

@@ -7,7 +7,6 @@ import {
   KvError,
   type ServiceSelection,
 } from '@muster/contract';
-import { StoreContext, type StoreOptions } from '@muster/etcd';
 import type { CallOptions, EtcdApi, WatchHandle, WatchSink } from '@muster/kv';
 import {
   decodeInstance,
@@ -17,6 +16,7 @@ import {
   servicesPrefix,
   shownInstance,
 } from '@muster/services';
+import { StoreContext, type StoreOptions } from '@muster/store-access';
 import { ServiceCache } from './cache/service-cache.ts';
 import { Callers, type ObserversQuery, type ServerOptions } from './callers/callers.ts';
 import type { CallsQuestion } from './callers/calls.ts';

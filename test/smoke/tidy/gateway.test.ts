@@ -13,7 +13,9 @@ test("in the gateway, v1/watch builds on v1, and only v1's index imports it", ()
 test('every limit of the gateway is read, so that a flag that sets it has an effect', () => {
   const sources = files
     .filter((path) =>
-      /^packages\/(gateway|daemon|registry|etcd)\/src\/.*(?<!\.test|\/(gateway-)?limits)\.ts$/.test(path),
+      /^packages\/(gateway|daemon|registry|store-access|etcd)\/src\/.*(?<!\.test|\/(gateway-)?limits)\.ts$/.test(
+        path,
+      ),
     )
     .concat('packages/http-server/src/client-port.ts')
     .map((path) => read(path))

@@ -53,6 +53,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/member': { values: ['base', 'admission', 'contract', 'raft', 'kv'], types: [] },
   'packages/disk': { values: ['base', 'admission', 'contract'], types: ['raft', 'kv', 'member'] },
   'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server', 'http2'], types: ['kv'] },
+  'packages/store-access': { values: ['base', 'admission', 'contract'], types: ['kv'] },
   'packages/http2': { values: ['base', 'admission'], types: [] },
   'packages/probes': { values: ['base', 'admission', 'contract', 'services', 'http2'], types: [] },
   'packages/http-server': { values: ['base', 'admission', 'http2', 'process'], types: [] },
@@ -65,14 +66,17 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: ['kv'],
   },
   'packages/peer': { values: ['base', 'admission', 'http-server'], types: ['raft', 'kv', 'member'] },
-  'packages/registry': { values: ['base', 'admission', 'contract', 'etcd', 'services'], types: ['kv'] },
+  'packages/registry': {
+    values: ['base', 'admission', 'contract', 'etcd', 'services', 'store-access'],
+    types: ['kv'],
+  },
   // The adapters and the gateway are given a Registry, and can reach nothing else of that package.
   'packages/adapters': {
     values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'services'],
     types: ['registry'],
   },
   'packages/gateway': {
-    values: ['base', 'admission', 'contract', 'etcd', 'adapters', 'services'],
+    values: ['base', 'admission', 'contract', 'etcd', 'adapters', 'services', 'store-access'],
     types: ['kv', 'registry'],
   },
   'packages/calls': { values: ['base', 'contract', 'http2', 'services'], types: [] },
@@ -137,7 +141,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
   'apps/cli': {
-    values: ['base', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk', 'services', 'process'],
+    values: ['base', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk', 'services', 'process', 'store-access'],
     types: ['kv'],
   },
   'apps/dashboard': { values: ['sdk', 'base', 'contract', 'sign-in', 'services'], types: [] },

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { utf8 } from '@muster/base';
-import { scan } from '@muster/etcd';
+import { scan } from '@muster/store-access';
 import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { testV1 } from '../../test/v1-harness.ts';
 import { DEFAULT_LIMITS } from '../limits/gateway-limits.ts';

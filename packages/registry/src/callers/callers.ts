@@ -2,8 +2,8 @@
 import { type ClientId, LIMITS, Limiter } from '@muster/admission';
 import { deferred, onAbort, type Steps, waitAtMost } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
+import type { StoreContext } from '@muster/store-access';
 import { checkAccess } from '../store/instances.ts';
 import { describeUnknown, identify, type PeerQueries, type QueryPeers } from '../store/peer-queries.ts';
 import { ReadAccess } from '../store/read-access.ts';

@@ -1,7 +1,7 @@
 import { assert } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
-import { SCAN_LIMITS, type ScanLimits } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
+import { SCAN_LIMITS, type ScanLimits } from '@muster/store-access';
 import type { RegistryContext } from '../store/context.ts';
 import { type CatalogQuery, checkAccess } from '../store/instances.ts';
 import type { Snapshot } from './snapshot.ts';

@@ -3,9 +3,9 @@
 import { getScheduler } from '@muster/admission';
 import { type Steps, Waiters } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
-import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, WatchBatch } from '@muster/kv';
 import { serviceSpan } from '@muster/services';
+import { type Sample, type ScanLimits, scan, startingOver } from '@muster/store-access';
 import { Session } from '../election/session.ts';
 import { type Position, Reflector } from '../reflector/reflector.ts';
 import type { RegistryContext } from '../store/context.ts';

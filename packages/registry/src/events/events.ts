@@ -1,9 +1,9 @@
 /** Answers queries for events, and has them recorded. */
 import { deferred, onAbort, type Steps, sortInSteps, waitAtMost } from '@muster/base';
 import { type EventList, type EventType, formatEpoch, isRefusal, KvError } from '@muster/contract';
-import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
 import { EVENTS_PREFIX } from '@muster/services';
+import type { StoreContext } from '@muster/store-access';
 import { Session } from '../election/session.ts';
 import { ReadAccess } from '../store/read-access.ts';
 import { EVERYWHERE } from './derive.ts';

@@ -5,8 +5,8 @@
 import { getScheduler } from '@muster/admission';
 import { type Deferred, deferred, onAbort } from '@muster/base';
 import { formatEpoch, KvError } from '@muster/contract';
-import { SCAN_LIMITS, scan, startingOver, toCancelError } from '@muster/etcd';
 import type { CallOptions, KeyValue, WatchBatch, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
+import { SCAN_LIMITS, scan, startingOver, toCancelError } from '@muster/store-access';
 import type { Session } from '../election/session.ts';
 
 /** A revision of one store. Revisions of different epochs are unrelated. */

@@ -8,9 +8,9 @@ import {
   type RolloutPatch,
   type RolloutStart,
 } from '@muster/contract';
-import { SCAN_LIMITS, type StoreContext, scan } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { decodeInstance, FieldError, type ServiceId, serviceSpan } from '@muster/services';
+import { SCAN_LIMITS, type StoreContext, scan } from '@muster/store-access';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Session } from '../election/session.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';

@@ -8,9 +8,9 @@ import {
   type Rules,
   suggestGrantLine,
 } from '@muster/contract';
-import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, EtcdApi, RequestOp } from '@muster/kv';
 import { describeLanesOff, parseRules, type ServiceId, toLanesKey, toRulesKey } from '@muster/services';
+import type { StoreContext } from '@muster/store-access';
 import type { Session } from '../election/session.ts';
 import { checkAccess } from '../store/instances.ts';
 import { ReadAccess } from '../store/read-access.ts';

@@ -1,7 +1,7 @@
 import { toSpan, utf8 } from '@muster/base';
 import { CONFIG_PREFIX, configKey, permitted } from '@muster/contract';
-import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, RangeRequest, ResponseHeader } from '@muster/kv';
+import type { StoreContext } from '@muster/store-access';
 import { type CatalogQuery, checkAccess } from './instances.ts';
 
 /** The limit on the names that one answer checks, since each name costs a read. Further names count as not readable. */

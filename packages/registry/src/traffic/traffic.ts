@@ -1,8 +1,8 @@
 /** Adds up the traffic that all servers have been told of. */
 import { groupBy, type Steps, sortInSteps } from '@muster/base';
 import type { Instance, Traffic, TrafficBy, TrafficRow } from '@muster/contract';
-import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
+import type { StoreContext } from '@muster/store-access';
 import { describeUnknown, identify, type PeerQueries } from '../store/peer-queries.ts';
 import { ReadAccess } from '../store/read-access.ts';
 import { Counters } from './counters.ts';

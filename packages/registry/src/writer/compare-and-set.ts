@@ -1,9 +1,9 @@
 /** Every change reads an instance's key, and writes the key only if it is still the same. */
 
 import { ifModRevision, KvError } from '@muster/contract';
-import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
 import type { Author, InstanceId } from '@muster/services';
+import type { StoreContext } from '@muster/store-access';
 import type { Catalog } from '../catalog/catalog.ts';
 
 /** An instance's key at the revision of `header`. `kv` is `undefined` if the instance is not registered. */

@@ -1,7 +1,6 @@
 /** Removes instances in a way that lets their callers tell a deregistration from an expiry. */
 
 import { ifAbsent, ifLease, ifModRevision, KvError, NO_SPACE_REMEDY, unless } from '@muster/contract';
-import { revokeUnused } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
 import {
   computeEffectiveFields,
@@ -11,6 +10,7 @@ import {
   wantsCalls,
   withMembers,
 } from '@muster/services';
+import { revokeUnused } from '@muster/store-access';
 import { decodeCheck, deleteCheckKeys } from './checks.ts';
 import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { conflict, noSuchInstance, takenOver } from './errors.ts';

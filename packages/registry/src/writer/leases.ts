@@ -2,9 +2,9 @@
 
 import { deferred, sleep } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
-import { implicitLeaseId, readLeaseLocally, revokeUnused } from '@muster/etcd';
 import type { KeyValue } from '@muster/kv';
 import type { StoredInstance } from '@muster/services';
+import { implicitLeaseId, readLeaseLocally, revokeUnused } from '@muster/store-access';
 import type { Change } from './compare-and-set.ts';
 import { notRevokedYet } from './errors.ts';
 

@@ -9,7 +9,6 @@ import {
   KvError,
   unless,
 } from '@muster/contract';
-import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
 import {
   checkValues,
@@ -23,6 +22,7 @@ import {
   REASON,
   type StoredInstance,
 } from '@muster/services';
+import type { StoreContext } from '@muster/store-access';
 import { encodeStored, isSameOverride, updateDocument } from '../store/instances.ts';
 import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { conflict, malformed, noSuchInstance } from './errors.ts';

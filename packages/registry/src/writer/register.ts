@@ -2,7 +2,6 @@
 
 import { assert } from '@muster/base';
 import { type Heartbeat, type InstancePut, KvError, leaseIdFromHex } from '@muster/contract';
-import { isImplicitLease, revokePrevious, revokeUnused } from '@muster/etcd';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
 import {
   checkWellFormed,
@@ -11,6 +10,7 @@ import {
   parseRegistration,
   type StoredInstance,
 } from '@muster/services';
+import { isImplicitLease, revokePrevious, revokeUnused } from '@muster/store-access';
 import {
   buildDocument,
   diffHeartbeat,

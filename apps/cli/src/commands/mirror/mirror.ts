@@ -1,6 +1,6 @@
 import { groupBy, rawBytes } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { SCAN_LIMITS, scan } from '@muster/etcd';
+import { SCAN_LIMITS, scan } from '@muster/store-access';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';

@@ -1,8 +1,8 @@
 import { getClientAddress, LIMITS, Limiter, type Release } from '@muster/admission';
 import { formatEpoch, KvError, type MemberMetrics, permitted } from '@muster/contract';
-import { StoreContext, type StoreOptions } from '@muster/etcd';
 import type { Caller, CallOptions, ResponseHeader, StatusResult, WithHeader } from '@muster/kv';
 import type { QueryPeers, Registry } from '@muster/registry';
+import { StoreContext, type StoreOptions } from '@muster/store-access';
 import type { Identities } from '../../identity/identities.ts';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
 import type { RatePolicy } from '../../rate/rate-policy.ts';

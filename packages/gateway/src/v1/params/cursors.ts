@@ -1,8 +1,8 @@
 /** A cursor is `<epoch>.<revision>`; a page's cursor adds `.<position>[.<skip>]`. Clients treat it as opaque. */
 import { compareBytes, concatBytes, crc32c, equalBytes, keyAfter, utf8 } from '@muster/base';
 import { fromBase64, KvError, toBase64Url } from '@muster/contract';
-import { scan } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
+import { scan } from '@muster/store-access';
 import { badRequest } from '../../http/problem-details.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import type { KeySpan } from './keys.ts';

@@ -2,8 +2,8 @@
 
 import { deferred, onAbort, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { toCancelError } from '@muster/etcd';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
+import { toCancelError } from '@muster/store-access';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { type Cursor, foreignCursor, formatCursor, isOfStore } from '../params/cursors.ts';

@@ -2,8 +2,9 @@
 
 import { binaryString, compareBytes, fromBinaryString, keyAfter, prefixEnd, utf8 } from '@muster/base';
 import { type KeyPage, KvError } from '@muster/contract';
-import { countBytes, type Sample, scan, startingOver } from '@muster/etcd';
+import { countBytes } from '@muster/etcd';
 import type { CallOptions, KeyValue, RangeResult, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
+import { type Sample, scan, startingOver } from '@muster/store-access';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';

@@ -1,6 +1,5 @@
 import { utf8 } from '@muster/base';
 import { idToHex, ifModRevision, KvError, type PutResource, parseSeconds } from '@muster/contract';
-import { readLeaseLocally, revokePrevious, underImplicitLease } from '@muster/etcd';
 import type {
   CallOptions,
   Compare,
@@ -10,6 +9,7 @@ import type {
   ResponseHeader,
   ResponseOp,
 } from '@muster/kv';
+import { readLeaseLocally, revokePrevious, underImplicitLease } from '@muster/store-access';
 import { badRequest, problemResponse } from '../../http/problem-details.ts';
 import { emptyReply, type Reply, type ReplyHeaders, setHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';

@@ -7,8 +7,9 @@ import {
   parseDurationMs,
   unless,
 } from '@muster/contract';
-import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES, withAdvice } from '@muster/etcd';
+import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
+import { withAdvice } from '@muster/store-access';
 import { type Context, Hono } from 'hono';
 import { getCertificate, readBearerToken, withSchemeAdvice } from '../../http/credentials.ts';
 import { HttpCaller } from '../../http/http-caller.ts';

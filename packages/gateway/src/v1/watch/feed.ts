@@ -10,8 +10,9 @@ import {
 } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import { type GapReason, isRefusal, KvError } from '@muster/contract';
-import { chargeForEvents, type Sample, startingOver, toCancelError } from '@muster/etcd';
+import { chargeForEvents } from '@muster/etcd';
 import type { CallOptions, ResponseHeader, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
+import { type Sample, startingOver, toCancelError } from '@muster/store-access';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { type Cursor, formatCursor } from '../params/cursors.ts';
 import { type BatchEncoding, type EncodedRevision, getEncoding } from './event-encoding.ts';

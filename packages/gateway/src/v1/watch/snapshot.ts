@@ -1,8 +1,9 @@
 /** The two sources of a subscription's snapshot. */
 import { type Steps, utf8Text } from '@muster/base';
-import { countBytes, type Sample, type Slice, scan } from '@muster/etcd';
+import { countBytes } from '@muster/etcd';
 import type { Caller, CallOptions } from '@muster/kv';
 import type { InstanceQuery, Listing } from '@muster/registry';
+import { type Sample, type Slice, scan } from '@muster/store-access';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { toEntry } from '../json/kv-entries.ts';
 import type { KeySpan } from '../params/keys.ts';

@@ -1,0 +1,11 @@
+export { toCancelError, withAdvice } from './errors.ts';
+export {
+  implicitLeaseId,
+  isImplicitLease,
+  readLeaseLocally,
+  revokePrevious,
+  revokeUnused,
+  underImplicitLease,
+} from './implicit-leases.ts';
+export { type Sample, SCAN_LIMITS, type ScanLimits, type Slice, scan, startingOver } from './scan.ts';
+export { StoreContext, type StoreOptions } from './store-context.ts';
