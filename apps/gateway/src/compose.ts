@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { isLoopback, KvError } from '@muster/contract';
+import { assembleServer, createRuntime, type Runtime } from '@muster/daemon/assemble-server';
 import { misused } from '@muster/daemon/command-line';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
-import { createRuntime, openFrontend, type Runtime } from '@muster/daemon/frontend';
 import { openGatewayPort } from '@muster/daemon/gateway-port';
 import { failStart } from '@muster/daemon/lifecycle';
 import type { Logger } from '@muster/daemon/logger';
@@ -46,8 +46,8 @@ export async function startGateway(values: FlagValues, log: Logger) {
   accounts.onRevoked = (keys) => tls?.revokeKeys(keys);
   accounts.onRefused = () => requireRevokedKeys(values, accounts);
   await loadUsers(values, accounts, log);
-  const peerPort = await openPeerPort(values, (): Frontend => frontend);
-  const frontend = await openFrontend(runtime, {
+  const peerPort = await openPeerPort(values, (): Assembly => assembly);
+  const assembly = await assembleServer(runtime, {
     role: 'gateway',
     tlsPorts: { client: tls },
     store,
@@ -66,7 +66,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
     memberUrls: () => upstream.memberUrls,
     requiresLogin: () => upstream.requiresLogin,
   });
-  const { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = frontend;
+  const { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = assembly;
   upstream.onConnection = () => {
     issuers.reconnected();
     accounts.reconnected();
@@ -93,7 +93,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
       const drained = gateway.drain(Math.min(limits.goawayJitterMs, DRAIN_MIN_MS + sockets + streams));
       const graceMs = values['shutdown-timeout'];
       await Promise.all([port.close(graceMs, values['shutdown-delay']), adapters.close(graceMs), drained]);
-      await frontend.leave();
+      await assembly.leave();
       accounts.close();
       peerPort.close();
       gateway.close();
@@ -102,15 +102,15 @@ export async function startGateway(values: FlagValues, log: Logger) {
   };
 }
 
-type Frontend = Awaited<ReturnType<typeof openFrontend>>;
+type Assembly = Awaited<ReturnType<typeof assembleServer>>;
 
-function openPeerPort(values: FlagValues, getFrontend: () => Frontend) {
+function openPeerPort(values: FlagValues, getAssembly: () => Assembly) {
   return openGatewayPort(
     findPeerAddress(values),
     values['advertise-peer-address'],
     async (question, askedBy) => {
-      if (!(await getFrontend().gateways.isServer(askedBy))) throw new KvError('PERMISSION_DENIED');
-      return getFrontend().registry.answerMember(question);
+      if (!(await getAssembly().gateways.isServer(askedBy))) throw new KvError('PERMISSION_DENIED');
+      return getAssembly().registry.answerMember(question);
     },
   );
 }

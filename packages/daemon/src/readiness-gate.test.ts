@@ -7,7 +7,7 @@ import { ClientPort } from '@muster/http-server';
 import { HISTORY_LIMITS } from '@muster/registry';
 import { createConcurrency } from '../../kv/src/index.ts';
 import { StoreApi } from '../../kv/test/store-api.ts';
-import { createRuntime, openFrontend } from './frontend.ts';
+import { assembleServer, createRuntime } from './assemble-server.ts';
 import { createLogger } from './logger.ts';
 
 const POLICY = {
@@ -23,10 +23,10 @@ const POLICY = {
 it('a stopping server fails readiness over both HTTP versions, and serves everything else', async () => {
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });
   const runtime = createRuntime(POLICY, log, new Metrics());
-  // The frontend's layers inherit from the API, through which the private fields of a class cannot be reached.
+  // The server's layers inherit from the API, through which the private fields of a class cannot be reached.
   const api = new Proxy(new StoreApi(runtime.clock), { get: (of, name) => Reflect.get(of, name)?.bind(of) });
   const limits = gatewayLimits();
-  const { gateway, http, connectionLimiter, failReadiness, leave } = await openFrontend(runtime, {
+  const { gateway, http, connectionLimiter, failReadiness, leave } = await assembleServer(runtime, {
     role: 'member',
     identify: async () => undefined,
     store: api,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Metrics } from '@muster/gateway';
 import { HISTORY_LIMITS } from '@muster/registry';
-import { createRuntime } from './frontend.ts';
+import { createRuntime } from './assemble-server.ts';
 import { createLogger } from './logger.ts';
 import { SecurePrng } from './secure-prng.ts';
 

@@ -1,6 +1,6 @@
 export type { GrpcMethod } from '@muster/etcd';
 export { createGateway, type Gateway, type GatewayOptions } from './gateway.ts';
-// The packed declarations of `openFrontend` need these types.
+// The packed declarations of `assembleServer` need these types.
 export type { FastPathResponder, RequestHead, Responder } from './http/exchange.ts';
 export { listensOnLoopback, normalOrigin, OriginPolicy } from './http/origin-policy.ts';
 export type { Accounts } from './identity/accounts.ts';

@@ -1,6 +1,6 @@
 import { KvError } from '@muster/contract';
 import type { GrpcSettings } from '@muster/daemon/adapters';
-import { openFrontend } from '@muster/daemon/frontend';
+import { assembleServer } from '@muster/daemon/assemble-server';
 import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
 import { Identities } from '@muster/gateway';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
@@ -28,9 +28,9 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
   const tls = ports.client;
   void followRevokedKeys(member, local, [tls ?? [], ports.peer ?? []].flat(), config.dataDir);
   const identities = openIdentities(startup, opened);
-  const askMembers = createAskMembers(local, member, (question) => frontend.registry.answerMember(question));
+  const askMembers = createAskMembers(local, member, (question) => assembly.registry.answerMember(question));
   const epoch = () => member.machine.epoch;
-  const frontend = await openFrontend(runtime, {
+  const assembly = await assembleServer(runtime, {
     role: 'member',
     tlsPorts: ports,
     store: local,
@@ -55,9 +55,9 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
     proxyPort: config.proxyPort,
     dashboardDir: findDashboardDir(config),
   });
-  const { registry, gateway, v1, http, connectionLimiter } = frontend;
+  const { registry, gateway, v1, http, connectionLimiter } = assembly;
   undo.push(async () => gateway.close());
-  undo.push(async () => void (await frontend.leave()));
+  undo.push(async () => void (await assembly.leave()));
   let isReady = true;
   const settings: GrpcSettings = {
     observer: metrics,
@@ -76,17 +76,17 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
     },
   };
   // HTTP and gRPC share the locks, because a client may retry one over the other protocol.
-  const { grpcApi: api, concurrency } = frontend;
+  const { grpcApi: api, concurrency } = assembly;
   const grpc = new GrpcServer({ ...settings, api, concurrency, clock, budget, log, epoch });
   const port = await openClientPorts({ config, http, grpc, tls, connectionLimiter, budget });
   undo.push(() => port.close(0));
-  const adapters = await frontend.serveAdapters(config.adapters, tls, settings);
+  const adapters = await assembly.serveAdapters(config.adapters, tls, settings);
   undo.push(() => adapters.close(0));
   const failReadiness = (): void => {
     isReady = false;
-    frontend.failReadiness();
+    assembly.failReadiness();
   };
-  return { registry, gateway, v1, port, adapters, failReadiness, leave: frontend.leave };
+  return { registry, gateway, v1, port, adapters, failReadiness, leave: assembly.leave };
 }
 
 function openIdentities({ config, runtime, undo }: Startup, { member, api: local }: OpenMember): Identities {

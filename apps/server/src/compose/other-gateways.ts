@@ -1,5 +1,5 @@
 import { KvError } from '@muster/contract';
-import type { QueryPeers } from '@muster/daemon/frontend';
+import type { QueryPeers } from '@muster/daemon/assemble-server';
 import type { EtcdApi } from '@muster/kv';
 import type { Member } from '@muster/member';
 import { GATEWAYS_SPAN } from '@muster/services';

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import { unless } from '@muster/contract';
-import { createRuntime } from '@muster/daemon/frontend';
+import { createRuntime } from '@muster/daemon/assemble-server';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import { Metrics } from '@muster/gateway';
 import type { Alarm } from '@muster/kv';

@@ -1,4 +1,4 @@
-import type { Runtime } from '@muster/daemon/frontend';
+import type { Runtime } from '@muster/daemon/assemble-server';
 import type { Logger } from '@muster/daemon/logger';
 import type { AuthPorts } from '@muster/member';
 import type { Config } from '../config/config.ts';

@@ -1,4 +1,4 @@
-/** Builds the registry and the HTTP API on an `EtcdApi`, which is a local member's or a remote cluster's. */
+/** Assembles a server: the registry, the HTTP API and the adapters, on an `EtcdApi`, which is a local member's or a remote cluster's. */
 
 import { MemoryBudget, Refusals } from '@muster/admission';
 import {
@@ -44,7 +44,7 @@ export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metric
   return { policy, log, metrics, clock, refusals, budget, prng: new SecurePrng() };
 }
 
-type FrontendOptions = Omit<
+type AssemblyOptions = Omit<
   GatewayOptions & V1Deps & RegistryOptions,
   keyof Runtime | 'api' | 'concurrency' | 'originPolicy' | 'rate' | 'registry' | 'v1' | 'staticFiles'
 > &
@@ -66,7 +66,7 @@ type FrontendOptions = Omit<
   };
 
 /** Builds the layers around the store, and the registry on them. */
-function openRegistry(runtime: Runtime, options: FrontendOptions) {
+function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   const { role, store, ownApi, identities, queryPeers: askMembers, isLeader } = options;
   const findUser = findCurrentUser.bind(undefined, options);
   const identify: AuditOptions['identify'] = async (call) => (await findUser(call)).name;
@@ -123,7 +123,7 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
  * In the result, `http` and `connectionLimiter` are options for `ClientPort`. Closing `gateway` also closes its rate limiter.
  * `leave` ends the server's own work in the store.
  */
-export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
+export async function assembleServer(runtime: Runtime, options: AssemblyOptions) {
   const { policy, log, refusals } = runtime;
   const { role, memberUrls, requiresLogin = () => false, limits } = options;
   const staticFiles = await openStaticFiles(options.dashboardDir, options.proxyPort);
