@@ -31,7 +31,7 @@ const listSources = (folder: RegExp) =>
 
 test('no route under /v1 knows how the registry stores instances, or reads its catalog', () => {
   const layout =
-    /\.catalog\b|\/muster\/|\b(servicesPrefix|serviceOfPrefix|instanceOfKey|OVERRIDE_SUFFIX|decodeStored|decodeOverride|shownInstance|isServing)\b/;
+    /\.catalog\b|\/muster\/|\b(servicesPrefix|serviceOfPrefix|instanceOfKey|instanceKey|overrideKey|serviceSpan|decodeInstance|OVERRIDE_SUFFIX|decodeStored|decodeOverride|shownInstance|isServing)\b/;
   const sources = listSources(/^packages\/gateway\/src\/v1\//);
   assert.ok(sources.length > 0);
   assert.deepEqual(

@@ -204,6 +204,33 @@ test('imports follow the arrows of docs/internals/architecture.md', () => {
   assert.deepEqual(wrong, []);
 });
 
+test('the store knows no services, and no package of the server depends on a client', () => {
+  const findDependencies = (folders: readonly string[], banned: RegExp) =>
+    folders.flatMap((folder) =>
+      Object.keys(JSON.parse(read(`${folder}/package.json`)).dependencies)
+        .filter((name) => banned.test(name))
+        .map((name) => `${folder} depends on ${name}`),
+    );
+  const store = ['raft', 'kv', 'member', 'disk'].map((name) => `packages/${name}`);
+  const handlers = ['registry', 'adapters', 'gateway', 'daemon', 'etcd'].map((name) => `packages/${name}`);
+  const server = [...store, ...handlers, 'apps/server', 'apps/gateway'];
+
+  assert.deepEqual(findDependencies(store, /^@muster\/services$/), []);
+  assert.deepEqual(findDependencies(server, /^@muster\/(calls|sdk)$/), []);
+});
+
+test('services does no I/O, and takes the time and chance from its caller', () => {
+  const banned =
+    /Date\.now|new Date\(\)|Math\.random|\bset(Timeout|Interval)\b|\bperformance\b|\bprocess\.|'node:/;
+  const wrong = sources
+    .filter(({ path }) => workspace(path) === 'packages/services' && !isTest(path))
+    .filter(({ text }) => banned.test(withoutComments(text)));
+  assert.deepEqual(
+    wrong.map(({ path }) => path),
+    [],
+  );
+});
+
 test('relative imports stay inside their workspace, and the SDK has undici, calls and probes in src/node alone', () => {
   const wrong: string[] = [];
   for (const { path, imports } of sources) {
