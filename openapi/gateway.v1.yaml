@@ -3768,7 +3768,11 @@ components:
             required: [in, pointer, expected]
             properties:
               in: { type: string, enum: [path, query, header, body] }
-              pointer: { type: string, description: "The field's path in that part of the request, as a JSON pointer." }
+              pointer:
+                {
+                  type: string,
+                  description: "The field's path in that part of the request, as a JSON pointer.",
+                }
               expected: { type: string, description: A text for people. Its wording may change. }
               code:
                 type: string
