@@ -54,6 +54,13 @@ test('a call that connects to a vanished host goes on looking while only drainin
   await assertFinds('slow-call-looks-only-once', `--from=${seed}`, '--seeds=1');
 });
 
+for (const bug of [
+  'running-rollout-starves-the-other-versions',
+  'promotion-forgets-a-rollback',
+  'call-stays-with-a-dead-version',
+])
+  test(`the histories of rollouts find the planted bug ${bug}`, () => assertFinds(bug, '--seeds=200'));
+
 for (const scene of sampleCases(BUSY_SCENES))
   test(`60 callers are nearly as quick as a chooser that knows every queue: ${scene}`, () => {
     const [own, best] = (['muster', 'all-knowing'] as const).map((way) =>

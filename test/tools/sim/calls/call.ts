@@ -11,6 +11,17 @@ export type Request = {
   readonly fault: Fault | 'killer' | undefined;
 };
 
+/** One arrival of a request at a server, or at a forwarder without one. */
+export type Delivery = {
+  readonly receiver: Server | Forwarder;
+  /** Whether the receiver hung or answered with errors when the request arrived. A forwarder hangs until it closes the connection. */
+  readonly isBad: boolean;
+  /** Whether the receiver had broken a connection before the call began, and cannot have seemed alive since. */
+  readonly wasBreaking: boolean;
+  /** The time at which the connection broke without a response. */
+  brokeAtMs?: number;
+};
+
 export type SimCall = Request & {
   readonly path: string;
   readonly beganMs: number;
@@ -22,8 +33,8 @@ export type SimCall = Request & {
   readonly findable: readonly SimInstance[];
   /** The URLs on the caller's list at that time, perhaps still those of dead instances. */
   readonly listed: readonly (string | undefined)[];
-  /** Whatever has received the request. */
-  readonly receivers: (Server | Forwarder)[];
+  /** Where the request has arrived, in order. */
+  readonly deliveries: Delivery[];
   /** The instances that the request has crashed. */
   readonly crashed: SimInstance[];
   /** The number of hosts that were gone when the call tried to connect to them. */

@@ -1,11 +1,11 @@
 /**
  * What must hold of a canary's share. Each seed draws a history of rules, rollouts, deploys and crashes, and counts after every step
- * which versions the calls reach.
+ * which versions the calls reach. What is expected follows from the operator's steps, and never from the rules that they led to.
  */
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { ServicePool } from '@muster/calls';
-import type { RouteRule, RouteTarget } from '@muster/contract';
+import type { RouteRule } from '@muster/contract';
 import {
   compileRoutes,
   computeShares,
@@ -19,10 +19,19 @@ import { createFixedSource } from '@muster/services/testing';
 import type { Dispatcher } from 'undici';
 import { planShare, planStart } from '../../../../packages/registry/src/rollouts/plan.ts';
 import type { RulesDocument } from '../../../../packages/registry/src/routing/rules-document.ts';
-import { CANARY_EXCUSES } from './excuses.ts';
+import {
+  CANARY_FAILURE_EXCUSES,
+  type Excuses,
+  SHORTFALL_EXCUSES,
+  SURPLUS_EXCUSES,
+  type Versions,
+} from './excuses.ts';
 import { SERVICE } from './fleet.ts';
+import type { Violation } from './invariants.ts';
+import { LIMITS } from './limits.ts';
 import { SimNetwork } from './network.ts';
-import type { Tally } from './tally.ts';
+import type { Result } from './run.ts';
+import { FAILED, type Tally } from './tally.ts';
 
 const VERSIONS = ['1.0.0', '2.0.0', '3.0.0', '4.0.0'];
 const ZONES = ['a', 'b'];
@@ -31,8 +40,10 @@ const STEPS = 10;
 /** A caller needs a few calls to find out which instances are dead. */
 const CALLS = { uncounted: 30, counted: 300 } as const;
 const CALL_EVERY_MS = 5;
-/** A count may be this many standard deviations from its mean by chance. */
-const DEVIATIONS = 5.5;
+/** A call has succeeded within this time. */
+const ANSWER_MS = 1_000;
+/** The rules round their weights by less than this, in per cent. */
+const ROUNDING = 0.01;
 
 /** The first rules, as people write them. */
 const WRITTEN: readonly RouteRule[][] = [
@@ -47,6 +58,8 @@ type Promised = { readonly version: string; readonly share: number };
 
 class History {
   readonly timeline: string[] = [];
+  /** The first violation. */
+  violation: Violation | undefined;
   readonly #tally: Tally;
   readonly #clock = new ManualClock();
   readonly #prng: Prng;
@@ -55,7 +68,11 @@ class History {
   readonly #pool: ServicePool;
   #started = 0;
   #rules: RulesDocument;
-  #promised: Promised | undefined;
+  #promised!: Promised;
+  /** The versions that the operator has rolled back, and has given no share since. */
+  readonly #rolledBack = new Set<string | undefined>();
+  /** Once this is set, nothing is excused. */
+  #isHealed = false;
   /** The version of each instance that has received a call since the count began. */
   #reached: (string | undefined)[] = [];
 
@@ -71,18 +88,34 @@ class History {
     this.#pool = new ServicePool(SERVICE, this.#source, { clock, prng, openPool: this.#network.openPool });
   }
 
-  /** Returns what is wrong, if anything. */
-  run(): string | undefined {
+  run(): void {
     for (const version of VERSIONS.slice(0, 3)) this.#deploy(version);
 
     for (let step = 0; step < STEPS; step++) {
       if (step % 2 === 0) this.#changeRules();
       else this.#changeFleet();
 
-      const problem = this.#promised && this.#check(this.#promised);
-      if (problem) return problem;
+      this.#check();
+      if (this.violation) return;
     }
-    return undefined;
+
+    this.#heal();
+    this.#check();
+  }
+
+  /** Lets the dead and the draining instances go, and gives every version instances that work. */
+  #heal(): void {
+    this.timeline.push('all faults end');
+    for (const instance of this.#source.all.filter((one) => !this.#works(one)))
+      this.#source.apply({ removed: [{ instance, reason: 'expired' }] });
+    for (const version of VERSIONS) if (!this.#isDeployed(version)) this.#deploy(version);
+
+    this.#clock.advance(LIMITS.healedMs);
+    this.#isHealed = true;
+  }
+
+  #isDeployed(version: string | undefined): boolean {
+    return this.#source.all.some((instance) => instance.version === version);
   }
 
   #changeFleet(): void {
@@ -131,6 +164,8 @@ class History {
       share = { running: share, 'rolled-back': 0, promoted: 100 }[state];
       this.#rules = planShare(routes, { ...rollout, state, share });
     } else if (this.#prng.chance(0.5)) {
+      // A new rollout forgets the rollbacks of versions that are gone.
+      for (const old of this.#rolledBack) if (!this.#isDeployed(old)) this.#rolledBack.delete(old);
       this.#rules = planStart(
         routes,
         { version, steps: [share] },
@@ -142,6 +177,9 @@ class History {
     }
 
     this.#promised = { version, share };
+    if (share === 0) this.#rolledBack.add(version);
+    else this.#rolledBack.delete(version);
+
     this.#pool.setRouting({
       ...parseRules({ routes: this.#rules.routes, canary: this.#rules.canary }),
       lanes: [],
@@ -149,40 +187,55 @@ class History {
     this.timeline.push(`${version} is to get ${share} %: ${describeRoutes(this.#rules.routes)}`);
   }
 
-  #check({ version, share }: Promised): string | undefined {
-    const working = this.#source.all.filter((instance) => this.#works(instance));
-    const targets = this.#rules.routes.at(-1)?.to ?? [];
-    const others = working.filter((instance) => instance.version !== version);
-    if (!others.some((instance) => canServe(instance, targets))) return undefined;
+  #check(): void {
+    const { version, share } = this.#promised;
+    this.#call(CALLS.uncounted);
+    this.#reached = [];
+    this.#call(CALLS.counted);
 
-    const least = working.length > others.length ? share : 0;
-    const dead = this.#source.all.filter((instance) => instance.status === 'up' && !this.#works(instance));
-    const isWrong = (got: number, margin: number) =>
-      got > share + margin ||
-      (got < least - margin && !this.#tally.excuse('canary', CANARY_EXCUSES, { dead: dead.length }));
-    const slack =
-      (100 * DEVIATIONS * Math.sqrt((share / 100) * (1 - share / 100))) / Math.sqrt(CALLS.counted);
+    this.#checkShare(version, share);
+    for (const old of this.#rolledBack) if (old !== version) this.#checkShare(old, 0);
+  }
 
-    const called = this.#measureShare(version);
-    if (isWrong(called, slack)) return `${version} got ${called.toFixed(1)} % of the calls`;
+  #checkShare(version: string | undefined, share: number): void {
+    const isWorking = this.#source.all.some(
+      (instance) => instance.version === version && this.#works(instance),
+    );
+    const least = isWorking ? share : 0;
+    const judge = (got: number, margin: number, what: string) => {
+      const text = `${version} got ${got.toFixed(1)} % ${what} instead of ${share} %`;
+      if (got > share + margin && !this.#excuse('canary', SURPLUS_EXCUSES)) this.#fail('canary', text);
+      if (got < least - margin && !this.#excuse('canary', SHORTFALL_EXCUSES)) this.#fail('canary', text);
+    };
 
-    const computed = this.#computeShare(version);
-    if (isWrong(computed, 0.01)) return `adapters give ${version} ${computed.toFixed(1)} %`;
-    return undefined;
+    const deviation = Math.sqrt((share * (100 - share)) / CALLS.counted);
+    judge(this.#measureShare(version), LIMITS.canaryDeviations * deviation, 'of the calls');
+    judge(this.#computeShare(version), ROUNDING, 'from adapters');
+  }
+
+  #excuse(heading: string, excuses: Excuses<Versions>): boolean {
+    const up = this.#source.all.filter(({ status }) => status === 'up');
+    const working = up.filter((instance) => this.#works(instance));
+    const usual = working.filter(
+      ({ version }) => version !== this.#promised.version && !this.#rolledBack.has(version),
+    );
+    const versions = { working: working.length, usual: usual.length, dead: up.length - working.length };
+    return !this.#isHealed && this.#tally.excuse(heading, excuses, versions);
+  }
+
+  #fail(invariant: Violation['invariant'], text: string): void {
+    this.violation ??= { invariant, text };
   }
 
   #works({ status, url = '' }: Instance): boolean {
     return status === 'up' && this.#network.ports.has(url);
   }
 
-  #measureShare(version: string): number {
-    this.#call(CALLS.uncounted);
-    this.#reached = [];
-    this.#call(CALLS.counted);
+  #measureShare(version: string | undefined): number {
     return (100 * this.#reached.filter((reached) => reached === version).length) / CALLS.counted;
   }
 
-  #computeShare(version: string): number {
+  #computeShare(version: string | undefined): number {
     const shares = computeShares(findCatchAll(compileRoutes(this.#rules)), this.#source.all) ?? [];
     return (
       100 *
@@ -191,7 +244,8 @@ class History {
   }
 
   #call(count: number): void {
-    const handler = { onConnect() {}, onHeaders: () => true, onComplete() {}, onError() {} };
+    let succeeded = 0;
+    const handler = { onConnect() {}, onHeaders: () => true, onComplete: () => succeeded++, onError() {} };
     for (let i = 0; i < count; i++) {
       const options = {
         origin: `http://${SERVICE}.muster`,
@@ -201,18 +255,22 @@ class History {
       this.#pool.dispatch(options, handler as unknown as Dispatcher.DispatchHandler);
       this.#clock.advance(CALL_EVERY_MS);
     }
-    this.#clock.advance(1000);
+    this.#clock.advance(ANSWER_MS);
+
+    this.#tally.calls += count;
+    if (this.#isHealed) this.#tally.healedCalls += count;
+    for (let i = succeeded; i < count; i++) this.#onFailure();
+  }
+
+  #onFailure(): void {
+    this.#tally.failures++;
+    if (!this.#excuse(FAILED, CANARY_FAILURE_EXCUSES))
+      this.#fail(this.#isHealed ? 'unhealed' : 'unsent', 'a call failed beside an instance that works');
   }
 }
 
-/** Any version can serve, unless it was rolled back. */
-function canServe({ version }: Instance, targets: readonly RouteTarget[]): boolean {
-  return !targets.some((target) => target.version === version && target.weight === 0);
-}
-
-export function runCanarySeed(seed: number, tally: Tally) {
+export function runCanarySeed(seed: number, tally: Tally): Result {
   const history = new History(seed, tally);
-  const text = history.run();
-  const violation = text === undefined ? undefined : { invariant: 'canary' as const, text };
-  return { violation, timeline: history.timeline };
+  history.run();
+  return history;
 }

@@ -3,11 +3,11 @@
  * `docs/reference/guarantees.md` explains, and each use is counted. An excuse looks only at what the simulator has done and what the
  * registry has told the caller, and never at the caller's own state.
  */
-import { type SimCall, TIMEOUT_MS } from './call.ts';
+import { type Delivery, type SimCall, TIMEOUT_MS } from './call.ts';
 import { type Fleet, isHealthy, type SimInstance } from './fleet.ts';
 import type { Knowledge } from './knowledge.ts';
 import { LIMITS } from './limits.ts';
-import type { Forwarder, Server } from './network.ts';
+import type { Server } from './network.ts';
 import type { SimRegistry } from './registry.ts';
 
 /** The first function that returns true gives its name to the excuse. */
@@ -22,6 +22,8 @@ export type Facts = {
   readonly told: Knowledge;
   /** The time at which each server last got a request that fails everywhere. */
   readonly badRequestAtMs: ReadonlyMap<Server, number>;
+  /** The most that repeats and second connections can have taken from the retry budget, beyond what it has regained. */
+  readonly budgetSpent: number;
 };
 
 /** A call reaches its server this long after the caller has chosen it, at the latest. */
@@ -42,15 +44,32 @@ export const knewHealthy = ({ call, told }: Facts): boolean =>
 const metFrozenMember = ({ call, registry }: Facts) =>
   registry.hasFrozenMember && call.beganMs < registry.frozenAtMs + LIMITS.frozenMs;
 
-const hasWorked = (receiver: Server | Forwarder, call: SimCall) =>
-  stayedHealthy([receiver as SimInstance], call).length > 0;
+/** Returns the deliveries whose connections broke without a response. */
+export const listBreaks = ({ deliveries }: SimCall): Delivery[] =>
+  deliveries.filter(({ brokeAtMs }) => brokeAtMs !== undefined);
+
+/** Whether the request got no response at its last receiver, and was not sent again. */
+const isLost = ({ deliveries }: SimCall) => deliveries.at(-1)?.brokeAtMs !== undefined;
 
 /** These hold for any failed call. */
 export const FAILURE_EXCUSES: Excuses<Facts> = {
-  'bad-request': ({ call }) => call.fault !== undefined && call.receivers.length > 0,
-  'bad-instance': ({ call }) => call.receivers.some((receiver) => !hasWorked(receiver, call)),
-  'permission-withdrawn': ({ call, told }) => call.beganMs <= told.refused.toMs,
+  'bad-request': ({ call }) => call.fault !== undefined && call.deliveries.length > 0,
+  'bad-instance': ({ call }) => !isLost(call) && call.deliveries.at(-1)?.isBad === true,
+  // A frozen member may deliver a refusal long after it has been lifted, and so end the calls that are under way then.
+  'permission-withdrawn': ({ call, registry, told }) =>
+    call.beganMs <= told.refused.toMs &&
+    call.beganMs <= Math.max(registry.deniedUntilMs + LIMITS.reconnectMs, told.refused.fromMs),
   'no-healthy-instance': ({ call }) => stayedHealthy(call.healthy, call).length === 0,
+  'not-idempotent': ({ call }) => isLost(call) && call.method === 'POST',
+  'repeated-twice': ({ call }) => listBreaks(call).length > LIMITS.repeats,
+  'suspected-of-crashes': ({ call }) =>
+    isLost(call) && listBreaks(call).filter(({ wasBreaking }) => !wasBreaking).length >= LIMITS.crashes,
+  'retry-budget': ({ call, budgetSpent }) => isLost(call) && budgetSpent >= LIMITS.budget.most - 1,
+  'no-time-to-repeat': ({ call, nowMs }) => {
+    const brokeAtMs = listBreaks(call).at(-1)?.brokeAtMs ?? Number.NEGATIVE_INFINITY;
+    const hasTimedOut = nowMs >= call.beganMs + TIMEOUT_MS;
+    return hasTimedOut && nowMs - brokeAtMs <= (call.vanishedHosts + 1) * LIMITS.connectDelayMs;
+  },
 };
 
 /** These hold only if the caller knew no healthy instance. */
@@ -120,8 +139,14 @@ export const CRASH_EXCUSES: Excuses<Crashes> = {
     LIMITS.crashes,
 };
 
-export const BLAME_EXCUSES: Excuses<{ readonly badOperations: number }> = {
-  'many-bad-operations': ({ badOperations }) => badOperations >= LIMITS.badOperations,
+/** A healthy instance is ejected. */
+type Blame = {
+  /** The operations that fail everywhere, and that this instance has been sent. */
+  readonly operations: ReadonlySet<string>;
+};
+
+export const BLAME_EXCUSES: Excuses<Blame> = {
+  'many-bad-operations': ({ operations }) => operations.size >= LIMITS.badOperations,
 };
 
 /** A bad instance has got more calls than `LIMITS.badCalls`. */
@@ -170,6 +195,9 @@ const ALLOWANCES: Readonly<Record<string, (it: Excess) => number>> = {
   },
   'compared-with-a-hung-one': ({ hungElsewhere }) =>
     Math.min(hungElsewhere, LIMITS.search.hungRounds) * LIMITS.search.calls,
+  // Only its removal shows the caller that such an instance had registered again, so the calls before that do not count.
+  'relisted-after-a-wipe': ({ instance, times, told }) =>
+    times.filter((atMs) => atMs < (told.relistedRemovedAtMs.get(instance.id) ?? 0)).length,
 };
 
 /** An excess is put down to the allowance with which the sum of the allowances covers it. */
@@ -180,7 +208,25 @@ export const EXCESS_EXCUSES: Excuses<Excess> = Object.fromEntries(
   }),
 );
 
-export const CANARY_EXCUSES: Excuses<{ readonly dead: number }> = {
+/** What the simulated operator and the crashes have left of a service with versions. */
+export type Versions = {
+  /** The number of instances that are up and answer. */
+  readonly working: number;
+  /** Those of them whose version is neither the canary nor rolled back. */
+  readonly usual: number;
+  /** The number of instances that are listed as up, but dead. */
+  readonly dead: number;
+};
+
+export const CANARY_FAILURE_EXCUSES: Excuses<Versions> = {
+  'no-healthy-instance': ({ working }) => working === 0,
+};
+
+export const SURPLUS_EXCUSES: Excuses<Versions> = {
+  'no-other-version': ({ usual }) => usual === 0,
+};
+
+export const SHORTFALL_EXCUSES: Excuses<Versions> = {
   // The share of a dead version is divided by the instances' weights.
   'dead-instances': ({ dead }) => dead > 0,
 };

@@ -23,7 +23,7 @@ test('the guarantees explain every excuse, and no other', () => {
 });
 
 test("the guarantees have the simulator's numbers", () => {
-  const { probe, badCalls, search } = LIMITS;
+  const { probe, badCalls, search, budget, weights, latency, overhead } = LIMITS;
   const phrases: Record<keyof typeof LIMITS, string> = {
     newsMs: `learns of an instance within ${inSeconds(LIMITS.newsMs)} `,
     reconnectMs: `is back within ${inSeconds(LIMITS.reconnectMs)} `,
@@ -31,12 +31,18 @@ test("the guarantees have the simulator's numbers", () => {
     frozenMs: `needs up to ${inSeconds(LIMITS.frozenMs)} to leave a frozen member`,
     burstMs: `needs ${LIMITS.burstMs} ms more`,
     connectDelayMs: `gone takes ${LIMITS.connectDelayMs} ms`,
+    repeats: `repeated at most ${LIMITS.repeats} times`,
+    budget: `holds at least ${budget.most} repeats and second connections, and regains ${budget.perSecond} a second`,
     probe: `takes up to ${inSeconds(probe.takesMs)}, and the next begins within ${inSeconds(probe.pauseMs)}`,
     badCalls: `Within ${inSeconds(badCalls.windowMs)}, it gets at most ${badCalls.hung} if it hangs, ${badCalls.failing} if it fails all calls, and ${badCalls.flaky} if`,
     search: `more than ${search.covered} bad instances, each further one can cost ${search.calls} calls`,
     comparisonMs: `For ${inSeconds(LIMITS.comparisonMs)} after a request that fails everywhere`,
-    badOperations: `fail ${LIMITS.badOperations} different operations`,
+    badOperations: `failed ${LIMITS.badOperations} different operations`,
     crashes: `ends at most ${LIMITS.crashes} of them`,
+    canaryDeviations: `its share by ${LIMITS.canaryDeviations} standard deviations`,
+    weights: `by 1/${1 / weights.part} of that part or of the rest, whichever is less, plus ${weights.deviations} standard deviations`,
+    latency: `${latency.median} times, and the 99th percentile ${latency.p99} times`,
+    overhead: `${100 * overhead.spare} % of a slow caller's spare time, and make its median latency ${overhead.median} times`,
     healedMs: `at most ${inSeconds(LIMITS.healedMs)} to recover`,
   };
   const text = SECTION.replaceAll('\n', ' ');

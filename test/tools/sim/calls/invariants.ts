@@ -1,6 +1,6 @@
 /** What must hold of calls by name. Whatever would break an invariant does so, unless `excuses.ts` has an excuse for it. */
 import type { Clock } from '@muster/base';
-import type { Request, SimCall } from './call.ts';
+import type { Delivery, Request, SimCall } from './call.ts';
 import {
   BLAME_EXCUSES,
   CHOICE_EXCUSES,
@@ -13,6 +13,7 @@ import {
   FORWARDER_EXCUSES,
   knewHealthy,
   listAlwaysHealthy,
+  listBreaks,
   OUTDATED_EXCUSES,
   REVOKED_EXCUSES,
   STRANGER_EXCUSES,
@@ -27,6 +28,7 @@ import { FAILED, type Tally } from './tally.ts';
 /** Each invariant, with what breaks it. */
 export const INVARIANTS = {
   unsent: 'A call failed although the caller knew a healthy instance.',
+  unrepeated: 'An idempotent call that got no response failed although the caller knew a healthy instance.',
   outdated: 'A call failed although the registry listed a healthy instance.',
   unhealed: 'A call failed after all faults had ended.',
   unfinished: 'A call ended twice or never, or still counts as in flight.',
@@ -42,7 +44,8 @@ export const INVARIANTS = {
   crashes: 'One request ended three instances.',
   blamed: 'An instance that had always been healthy was ejected for requests that fail everywhere.',
   // `canaries.ts` checks this one.
-  canary: 'A canary got more than its step, or a version got less than the share that it was given.',
+  canary:
+    'A canary got more than its step, a version got less than its share, or one that was rolled back got calls.',
   // `scenes.ts` checks these.
   slow: 'Calls took much longer than through a chooser that knows every queue.',
   shares: "An instance's part of the calls was far from its part of the weights.",
@@ -71,7 +74,12 @@ export class Checker {
   readonly #calls: SimCall[] = [];
   /** The recent calls to instances that were bad, while the caller had a better choice. */
   #badCalls: { readonly instance: SimInstance; readonly atMs: number; readonly isHung: boolean }[] = [];
-  readonly #badOperations = new Set<string>();
+  /** For each server, the operations that it has failed because they fail everywhere. */
+  readonly #badOperations = new Map<Server, Set<string>>();
+  /** The time at which each forwarder first broke a connection. */
+  readonly #breakingSinceMs = new Map<Server | Forwarder, number>();
+  /** The most that can be missing from the retry budget at `atMs`. */
+  #budget = { spent: 0, atMs: 0 };
   readonly #resetters = new Set<Server>();
   readonly #badRequestAtMs = new Map<Server, number>();
 
@@ -85,7 +93,6 @@ export class Checker {
     const { clock, fleet, registry, tally } = this.#options;
     const { method, fault } = request;
     const isBad = fault !== undefined && fault !== 'killer';
-    if (isBad) this.#badOperations.add(`${method} ${fault}`);
     tally.calls++;
     if (this.isHealed) tally.healedCalls++;
 
@@ -100,7 +107,7 @@ export class Checker {
       known: healthy.filter(({ id }) => this.#told.known.has(id)),
       findable: healthy.filter(({ id }) => registry.isUpSince(id, beganMs - LIMITS.newsMs)),
       listed: this.#told.listedUrls,
-      receivers: [],
+      deliveries: [],
       crashed: [],
       vanishedHosts: 0,
       ends: 0,
@@ -121,8 +128,46 @@ export class Checker {
     if (this.isHealed) return this.#fail('unhealed', text);
     if (this.#excuse(FAILED, FAILURE_EXCUSES, facts)) return;
 
-    if (knewHealthy(facts)) this.#fail('unsent', text);
+    if (knewHealthy(facts)) this.#fail(listBreaks(call).length > 0 ? 'unrepeated' : 'unsent', text);
     else if (!this.#excuse(FAILED, OUTDATED_EXCUSES, facts)) this.#fail('outdated', text);
+  }
+
+  /** Notes that the call waits for a host that is gone, so that it may connect to a second instance. */
+  onVanished(call: SimCall): void {
+    call.vanishedHosts++;
+    this.#spendBudget();
+  }
+
+  /** Notes that the connection of the call's last delivery has broken without a response. */
+  onBreak(call: SimCall): void {
+    const nowMs = this.#options.clock.nowMs();
+    const delivery = call.deliveries.at(-1) as Delivery;
+    const { receiver } = delivery;
+    delivery.brokeAtMs = nowMs;
+    if ('closesAfterMs' in receiver && !this.#breakingSinceMs.has(receiver))
+      this.#breakingSinceMs.set(receiver, nowMs);
+    if (call.method === 'GET') this.#spendBudget();
+  }
+
+  #spendBudget(): void {
+    this.#budget = { spent: this.#getBudgetSpent() + 1, atMs: this.#options.clock.nowMs() };
+  }
+
+  #getBudgetSpent(): number {
+    const { spent, atMs } = this.#budget;
+    const regained = ((this.#options.clock.nowMs() - atMs) / 1000) * LIMITS.budget.perSecond;
+    return Math.max(0, spent - regained);
+  }
+
+  /** A new registration at the URL, or a second one, is a fresh start. */
+  #wasBreaking({ beganMs }: SimCall, receiver: Server | Forwarder, url: string): boolean {
+    const sinceMs = this.#breakingSinceMs.get(receiver) ?? Number.POSITIVE_INFINITY;
+    if (sinceMs >= beganMs) return false;
+
+    const [owner, heir] = this.#options.fleet.instances.filter((instance) => instance.url === url);
+    const { renewedAtMs, relistedRemovedAtMs } = this.#told;
+    const { id } = owner as SimInstance;
+    return !heir && Math.max(renewedAtMs.get(id) ?? 0, relistedRemovedAtMs.get(id) ?? 0) < sinceMs;
   }
 
   onEnd(call: SimCall): void {
@@ -138,17 +183,22 @@ export class Checker {
 
   /** Call this with the ids that the caller has ejected, when a request that fails everywhere has ended. */
   checkBlame(ejected: readonly string[]): void {
-    const it = { badOperations: this.#badOperations.size };
     for (const instance of this.#options.fleet.instances)
       if (ejected.includes(instance.id) && isHealthy(instance) && instance.changedAtMs === undefined)
-        this.#forbid('blamed', BLAME_EXCUSES, it, `${instance.id} is ejected`);
+        this.#forbid(
+          'blamed',
+          BLAME_EXCUSES,
+          { operations: this.#getBadOperations(instance) },
+          `${instance.id} is ejected`,
+        );
   }
 
   /** Judges a request that has reached an application at `url`, or a forwarder without one. */
   onRequest(call: SimCall, receiver: Server | Forwarder, url: string): void {
     const facts = this.#getFacts(call);
-    call.receivers.push(receiver);
-    if (call.receivers.length > 1 && call.method === 'POST')
+    const isBad = 'closesAfterMs' in receiver || receiver.behaviour !== 'healthy';
+    call.deliveries.push({ receiver, isBad, wasBreaking: this.#wasBreaking(call, receiver, url) });
+    if (call.deliveries.length > 1 && call.method === 'POST')
       this.#fail('duplicate', `${url} got ${call.path} too`);
 
     if ('closesAfterMs' in receiver)
@@ -160,13 +210,22 @@ export class Checker {
   }
 
   #onInstance(facts: Facts, instance: SimInstance): void {
-    const { call, nowMs } = facts;
+    const { call } = facts;
     this.#checkWanted(facts, instance);
 
     if (call.fault === undefined) this.#checkAvoided(facts, instance);
     else if (call.fault === 'killer') this.#checkCrashes(facts, instance);
-    else this.#badRequestAtMs.set(instance, nowMs);
+    else this.#onBadRequest(facts, instance);
+  }
+
+  #onBadRequest({ call, nowMs }: Facts, instance: SimInstance): void {
+    this.#badOperations.set(instance, this.#getBadOperations(instance).add(`${call.method} ${call.fault}`));
+    this.#badRequestAtMs.set(instance, nowMs);
     if (call.fault === 'reset') this.#resetters.add(instance);
+  }
+
+  #getBadOperations(server: Server): Set<string> {
+    return this.#badOperations.get(server) ?? new Set();
   }
 
   /** Checks that the instance may get calls at all. */
@@ -224,6 +283,7 @@ export class Checker {
       registry,
       told: this.#told,
       badRequestAtMs: this.#badRequestAtMs,
+      budgetSpent: this.#getBudgetSpent(),
     };
   }
 

@@ -18,6 +18,8 @@ export class Knowledge {
   readonly expiries = new Map<string | undefined, { readonly atMs: number; readonly leaseEndMs: number }>();
   /** The times at which the caller was told of a new registration of an id, which may be a new process. */
   readonly renewedAtMs = new Map<string, number>();
+  /** The times at which ids were removed that a wiped store had listed again unchanged. */
+  readonly relistedRemovedAtMs = new Map<string, number>();
   /** When the store that had listed the instances refused the caller, and when the caller got a list again. */
   refused = { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.NEGATIVE_INFINITY };
   /** The time at which the caller last heard that its subscription has ended. */
@@ -105,7 +107,7 @@ export class Knowledge {
     const atMs = this.#clock.nowMs();
     const leaseLeftMs = isWiped ? (instance.ttl as number) * 1000 : 0;
     this.listed.delete(id);
-    if (this.#relisted.delete(id)) this.renewedAtMs.set(id, atMs);
+    if (this.#relisted.delete(id)) this.relistedRemovedAtMs.set(id, atMs);
     if (instance.status === 'draining') this.deregisteredAtMs.set(id, atMs);
     else this.expiries.set(instance.url, { atMs, leaseEndMs: atMs + leaseLeftMs });
   }

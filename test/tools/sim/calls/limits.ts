@@ -15,6 +15,10 @@ export const LIMITS = {
   burstMs: 200,
   /** A host that is gone takes this much of a call's time, and so does the wait for load probes. */
   connectDelayMs: 250,
+  /** A request that got no response is repeated at most so often. */
+  repeats: 2,
+  /** The retry budget holds at least `most` repeats and second connections, and regains `perSecond`. */
+  budget: { most: 100, perSecond: 10 },
   /** A probe of an expired instance has finished after `takesMs`, and the next begins within `pauseMs`. */
   probe: { takesMs: 6_500, pauseMs: 22_500 },
   /** A bad instance gets at most so many calls within `windowMs`. */
@@ -27,6 +31,14 @@ export const LIMITS = {
   badOperations: 3,
   /** One request ends at most so many instances. */
   crashes: 2,
+  /** A version's count of calls may be so many standard deviations from its share. */
+  canaryDeviations: 5.5,
+  /** An instance's share may be off by `part` of itself or of the rest, and by so many standard deviations. */
+  weights: { part: 1 / 3, deviations: 5 },
+  /** The latency of a short run may be so many times that through a chooser that knows every queue. */
+  latency: { median: 1.8, p99: 2.5 },
+  /** Load probes may take `spare` of a slow caller's spare time, and multiply its median latency by `median`. */
+  overhead: { spare: 0.4, median: 1.3 },
   /** No excuse applies once the last fault is this long ago. */
   healedMs: 30_000,
 } as const;

@@ -64,6 +64,8 @@ export class SimNetwork {
   readonly probe: Probe;
   /** Hears of each request that waits for a connection to a host that is gone. */
   onVanished = (_path: string): void => {};
+  /** Hears of each request whose connection breaks before its response. */
+  onBreak = (_path: string): void => {};
   readonly #clock: Clock;
   readonly #prng: Prng;
   readonly #onRequest: OnRequest;
@@ -161,7 +163,10 @@ export class SimNetwork {
       if (error) handler.onError(error as Error);
       else handler.onComplete(null);
     };
-    const reset = () => end(errorWith('UND_ERR_SOCKET'));
+    const reset = () => {
+      if (!isOver) this.onBreak(options.path);
+      end(errorWith('UND_ERR_SOCKET'));
+    };
     const respond = (afterMs: number, status: number, headers: string[] = []) =>
       this.#clock.schedule(afterMs, () => {
         try {

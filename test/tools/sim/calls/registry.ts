@@ -39,6 +39,8 @@ export class SimRegistry {
   hasWelcomedLate = false;
   /** The code with which the caller's subscriptions are refused. */
   refusal: Refusal | undefined;
+  /** The time until which the caller last lacked the permission. It is infinite while that lasts. */
+  deniedUntilMs = Number.NEGATIVE_INFINITY;
   /** Gets each frame of the socket or of the service's subscription, just before the caller does. */
   onFrame = (_frame: ServerFrame): void => {};
   #revoked: { readonly service: string; readonly loginId: string }[] = [];
@@ -106,6 +108,10 @@ export class SimRegistry {
   setRefusal(refusal: Refusal | undefined): void {
     this.refusal = refusal;
     this.interruptedAtMs = this.#clock.nowMs();
+    this.deniedUntilMs =
+      refusal === 'PERMISSION_DENIED'
+        ? Number.POSITIVE_INFINITY
+        : Math.min(this.deniedUntilMs, this.#clock.nowMs());
     if (!refusal) return;
 
     for (const session of this.#sessions) {

@@ -2,6 +2,7 @@
 import { Prng } from '@muster/base';
 import { SCENE_EXCUSES } from './excuses.ts';
 import type { Invariant, Violation } from './invariants.ts';
+import { LIMITS } from './limits.ts';
 import { type Measured, runScene, type Setting } from './queues.ts';
 import type { Tally } from './tally.ts';
 
@@ -17,14 +18,13 @@ export const USUAL_SETTING: Setting = {
   silent: 0,
   seconds: 12,
 };
-/** The tail of one short run is a matter of luck, so a seed may exceed what the median of several runs may not. */
-const RATIO_MAX = { median: 1.8, p99: 2.5 } as const;
 
 const sum = (values: readonly number[]) => values.reduce((a, b) => a + b, 0);
 
 function checkLatency(setting: Setting, { medianMs, p99Ms }: Measured, seed: number): Violation | undefined {
   const best = runScene(setting, seed, 'all-knowing');
-  if (medianMs <= RATIO_MAX.median * best.medianMs && p99Ms <= RATIO_MAX.p99 * best.p99Ms) return undefined;
+  const { median, p99 } = LIMITS.latency;
+  if (medianMs <= median * best.medianMs && p99Ms <= p99 * best.p99Ms) return undefined;
   const format = (...times: number[]) => times.map(Math.round).join(' and ');
   const text = `${format(medianMs, p99Ms)} ms, against ${format(best.medianMs, best.p99Ms)} ms`;
   return { invariant: 'slow', text };
@@ -32,16 +32,18 @@ function checkLatency(setting: Setting, { medianMs, p99Ms }: Measured, seed: num
 
 function checkOverhead(setting: Setting, own: Measured, seed: number): Violation | undefined {
   const plain = runScene({ ...setting, silent: setting.weights.length }, seed);
-  if (own.probing <= 0.4 && own.medianMs <= 1.3 * plain.medianMs) return undefined;
+  const { spare, median } = LIMITS.overhead;
+  if (own.probing <= spare && own.medianMs <= median * plain.medianMs) return undefined;
   const text = `probes took ${own.probing} of the spare time, and calls ${own.medianMs} ms instead of ${plain.medianMs}`;
   return { invariant: 'overhead', text };
 }
 
-/** A share may be off by a third of itself or of the rest, and by five standard deviations of chance. */
 function checkShares({ weights }: Setting, { shares, calls }: Measured): Violation | undefined {
+  const { part, deviations } = LIMITS.weights;
   for (const [i, share] of shares.entries()) {
     const due = (weights[i] as number) / sum(weights);
-    if (Math.abs(share - due) > Math.min(due, 1 - due) / 3 + 5 * Math.sqrt((due * (1 - due)) / calls))
+    const margin = part * Math.min(due, 1 - due) + deviations * Math.sqrt((due * (1 - due)) / calls);
+    if (Math.abs(share - due) > margin)
       return { invariant: 'shares', text: `i${i} got ${share.toFixed(3)} instead of ${due.toFixed(3)}` };
   }
   return undefined;

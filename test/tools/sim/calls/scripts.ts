@@ -4,6 +4,7 @@
  */
 import { Prng } from '@muster/base';
 import { SERVICE, type SimInstance } from './fleet.ts';
+import { FAULTS } from './network.ts';
 import type { Result } from './run.ts';
 import type { Tally } from './tally.ts';
 import { type Setting, World } from './world.ts';
@@ -132,6 +133,48 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
       await world.wait(60_000);
       world.registry.setReachable(true);
       await world.callFor(10_000);
+    },
+  },
+  'refused-caller-waits-too-long': {
+    what: 'a caller whose permission is back calls again soon',
+    async play(world) {
+      await startIn(world, 'a');
+      world.registry.setRefusal('PERMISSION_DENIED');
+      await world.callFor(30_000);
+      world.registry.setRefusal(undefined);
+      await world.callFor(10_000);
+    },
+  },
+  'reset-is-not-repeated': {
+    what: 'an idempotent call whose instance dies under it goes to another',
+    async play(world) {
+      const [dying] = await startIn(world, 'a', 'a');
+      for (let i = 0; i < 20; i++) world.call();
+      await world.wait(1.5);
+      world.fleet.end(dying, 'dies');
+      await world.wait(45_000);
+    },
+  },
+  'reset-is-repeated-once': {
+    what: 'an idempotent call is repeated a second time after two forwarders that had broken connections before',
+    setting: { forwardMs: 1, perSecond: 20 },
+    async play(world) {
+      const instances = await startIn(world, 'a', 'a', 'b');
+      for (const instance of instances.slice(0, 2)) world.fleet.end(instance, 'dies');
+      await world.callFor(5_000);
+      await world.wait(45_000);
+    },
+  },
+  'failed-operation-counts-again': {
+    what: 'an instance is not ejected for two operations that fail everywhere, whatever its predecessor has failed',
+    async play(world) {
+      const [old] = await startIn(world, 'a');
+      for (const fault of FAULTS) world.fleet.repeatBad(fault, 10, 5);
+      await world.wait(5_000);
+      world.fleet.drain(old);
+      await startIn(world, 'a', 'a', 'a');
+      world.fleet.repeatBad('failing', 200, 20);
+      await world.callFor(5_000);
     },
   },
   'probes-ignore-errors': {

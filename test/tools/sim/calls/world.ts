@@ -53,7 +53,8 @@ export class World {
     this.#note(JSON.stringify(setting));
 
     const network = new SimNetwork(clock, prng, (...request) => this.#onRequest(...request));
-    network.onVanished = (path) => this.#checker.find(path).vanishedHosts++;
+    network.onVanished = (path) => this.#checker.onVanished(this.#checker.find(path));
+    network.onBreak = (path) => this.#checker.onBreak(this.#checker.find(path));
     const parts = { clock, prng, registry, network };
     const fleet = new Fleet(
       {
