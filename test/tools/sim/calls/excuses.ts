@@ -84,6 +84,7 @@ export const OUTDATED_EXCUSES: Excuses<Facts> = {
     registry.hasFrozenMember && call.beganMs < registry.heldSocketAtMs + LIMITS.welcomeMs,
   'frozen-before-list': (it) => it.told.awaitsList && metFrozenMember(it),
   'frozen-after-slow-welcome': (it) => it.registry.hasWelcomedLate && metFrozenMember(it),
+  'frozen-while-refused': (it) => it.call.beganMs <= it.told.refused.toMs && metFrozenMember(it),
   'member-resumes': ({ call, registry }) => call.beganMs < registry.resumedAtMs + LIMITS.burstMs,
   'vanished-hosts': ({ call, fleet }) => {
     const waits = call.vanishedHosts + (fleet.instances[0]?.waitMs ? 1 : 0);
