@@ -402,6 +402,18 @@ importers:
         specifier: ^7.30.5
         version: 7.30.5
 
+  packages/configs:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      jsonc-parser:
+        specifier: ^3.3.1
+        version: 3.3.1
+
   packages/contract:
     dependencies:
       '@muster/base':

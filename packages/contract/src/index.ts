@@ -70,6 +70,13 @@ export {
 } from './auth.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
+  CONFIG_FORMATS,
+  type ConfigFormat,
+  findFormatOfMediaType,
+  getFormatOfFile,
+  isConfigFormat,
+} from './config-formats.ts';
+export {
   CONFIG_PREFIX,
   type ConfigVersion,
   configKey,
@@ -88,6 +95,7 @@ export {
   readConfig,
   whyNotJson,
 } from './config-versions.ts';
+export { decodeText, decodeVerbatim, dropByteOrderMark, EncodingError } from './decode-text.ts';
 export { parseDurationMs, parseSeconds } from './durations.ts';
 export { ANY_EPOCH, DETAIL_METADATA, EPOCH_METADATA, formatEpoch } from './epoch.ts';
 export {
@@ -136,7 +144,6 @@ export {
   LOCAL_CLUSTER,
 } from './resource-names.ts';
 export type * from './resources.ts';
-
 export {
   CALLER_RETURN_MS,
   CLOSE_BAD_FRAME,

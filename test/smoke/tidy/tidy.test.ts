@@ -70,6 +70,10 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     values: ['base', 'admission', 'contract', 'etcd', 'services', 'store-access'],
     types: ['kv'],
   },
+  'packages/configs': {
+    values: ['base', 'admission', 'contract', 'etcd', 'registry', 'services', 'store-access'],
+    types: ['kv'],
+  },
   // The adapters and the gateway are given a Registry, and can reach nothing else of that package.
   'packages/adapters': {
     values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'services'],

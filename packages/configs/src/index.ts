@@ -1,0 +1,1 @@
+export { ConfigMistake } from './values/mistake.ts';
