@@ -1,0 +1,34 @@
+/** What a rollout asks about its trial in one service, and what it is told. */
+
+/** One step of a change's trial in one service. */
+export type ServiceTrial = {
+  /** The id of the rollout. */
+  readonly rollout: string;
+  /** The number of the step, from 0. */
+  readonly step: number;
+  /** The namespace of the service. */
+  readonly ns: string;
+  /** The name of the service. */
+  readonly service: string;
+  /** The ids of the instances that are given the new value, in this step or an earlier one. An instance whose reader has left is not among them. */
+  readonly instances: readonly string[];
+  /** Those of `instances` that have not yet said that they use the value. They may be restarting, so their health does not count. */
+  readonly taking: readonly string[];
+  /** The time by which the step has outlasted `every`. It is negative until then. */
+  readonly overtimeMs: number;
+};
+
+export type TrialVerdict = {
+  /** `harm` rolls the change back, `wait` lets the step go on, and `fine` ends the step for this service. */
+  readonly verdict: 'harm' | 'wait' | 'fine';
+  /** Says why in words, without the service's name and without any value of the configuration. */
+  readonly reason: string;
+};
+
+/** Judges trials. Neither method rejects: what cannot be read is no evidence. */
+export type TrialJudge = {
+  /** Orders some instances of a service by how much a trial on them would show. A trial takes its instances from the front. */
+  rank(service: Pick<ServiceTrial, 'ns' | 'service'>, instances: readonly string[]): Promise<string[]>;
+  /** Has all servers and callers observe the step, unless they do already, and gives the verdict on what they have seen. */
+  judge(trial: ServiceTrial): Promise<TrialVerdict>;
+};
