@@ -1,0 +1,35 @@
+/** What a rollout needs to know about the readers of its layers. */
+
+/** What a reader has last said about one value. It is `pending` until it says anything. */
+export type Answer = 'pending' | 'checking' | 'accepted' | 'refused' | 'taking' | 'taken' | 'failed';
+
+/** One subscription of a reader to a list of configurations. */
+export type ReaderFacts = {
+  /** The reader's id. A process that follows two lists has two entries with one id. */
+  readonly id: string;
+  readonly ns: string;
+  readonly lane?: string;
+  readonly instances: readonly { readonly service: string; readonly id: string }[];
+  /** A reader is `lost` if its connection broke, and has `left` if it unsubscribed or closed in order. */
+  readonly presence: 'connected' | 'lost' | 'left';
+  /** Its answer for the promoted value, or `ahead` if it keeps a newer one. It is `taken` only while it uses that value. */
+  readonly current: Answer | 'ahead';
+  /**
+   * Its answer for the value that it would have if the change were promoted now. It is `same` if that is the promoted value,
+   * and `busy` while another change has its turn. It is absent unless the change is open.
+   */
+  readonly proposed?: Answer | 'same' | 'busy';
+  /** Why it refused the proposed value or failed with it, or else the promoted value. */
+  readonly reason?: string;
+  /** The paths that its schema dropped from the last value that it accepted or took. */
+  readonly ignored?: readonly string[];
+};
+
+/** The reports of all servers, in which each subscription occurs once. */
+export type Census<Reader extends ReaderFacts = ReaderFacts> = {
+  readonly readers: readonly Reader[];
+  /** The servers that did not report, or had not yet seen the revision that was asked about. */
+  readonly unknown: readonly string[];
+  /** Whether readers that no server knows may be about to connect. */
+  readonly isReconnecting: boolean;
+};

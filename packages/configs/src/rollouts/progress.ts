@@ -1,0 +1,73 @@
+/** The part of a change's record that its rollout writes, and what follows from it for each reader. */
+import { crc32c, utf8 } from '@muster/base';
+
+/** A change is open while it is `offered` or on `trial`. The other states are final. */
+export type RolloutState = 'offered' | 'trial' | 'promoted' | 'refused' | 'rolled-back' | 'replaced';
+
+/** How the author wants a change to be rolled out. */
+export type Plan = {
+  /** For each step of the trial, the percentage of a service's readers that has the value. Without steps there is no trial. */
+  readonly steps: readonly number[];
+  /** The seconds for which each step is watched. */
+  readonly every: number;
+  /** The change goes before the other changes that share its readers. */
+  readonly now?: true;
+  /** Refusals do not end the change. */
+  readonly force?: true;
+};
+
+/** The readers of one service that try a change. The readers of a namespace that have no service form one group. */
+export type TrialGroup = {
+  readonly ns: string;
+  readonly lane?: string;
+  readonly service?: string;
+  /** The readers, each as `hashReader` of its id. */
+  readonly readers: readonly string[];
+  /** The ids of these readers' instances of the service. */
+  readonly instances: readonly string[];
+};
+
+export type Progress = {
+  readonly state: RolloutState;
+  readonly plan: Plan;
+  /** The time of the last transition, in milliseconds since 1970. It is only shown, because the servers' clocks may differ. */
+  readonly changedAtMs: number;
+  /** The step of the trial, counted from 1. It is 0 before the trial. */
+  readonly step: number;
+  /** The readers that have, or had, the value before its promotion. */
+  readonly trial: readonly TrialGroup[];
+  /** All readers of this step have taken the value, so the step's time is running. */
+  readonly isWatching?: true;
+  /** How often a step began again, because all trial readers of a service had left. */
+  readonly repeats?: number;
+  /** Why the change was refused, rolled back or replaced, or promoted in spite of something. */
+  readonly reason?: string;
+  /** Nothing is left to wait for. Only a change in a final state can be done. */
+  readonly done?: true;
+};
+
+export const isOpen = ({ state }: Progress) => state === 'offered' || state === 'trial';
+
+/** Shortens a reader's id for the record. */
+export const hashReader = (id: string) => crc32c(utf8(id)).toString(36);
+
+const trialReaders = new WeakMap<Progress, ReadonlySet<string>>();
+
+/** Returns whether the record names a reader for the trial, which may be over. */
+export function isNamed(progress: Progress, readerId: string): boolean {
+  const named = trialReaders.get(progress) ?? new Set(progress.trial.flatMap(({ readers }) => readers));
+  trialReaders.set(progress, named);
+  return named.size > 0 && named.has(hashReader(readerId));
+}
+
+/** Returns whether a reader is to use the change's value now, once it has accepted it. */
+export const isOnTrial = (progress: Progress, readerId: string) =>
+  progress.state === 'trial' && isNamed(progress, readerId);
+
+/** Orders open changes. A reader deals only with the first that alters its value. `order` rises with each change. */
+export function compareTurns(
+  a: { readonly progress: Progress; readonly order: number },
+  b: { readonly progress: Progress; readonly order: number },
+): number {
+  return Number(b.progress.plan.now ?? false) - Number(a.progress.plan.now ?? false) || a.order - b.order;
+}
