@@ -41,6 +41,11 @@ Services:
     cause: The instance is registered under another lease, is permanent and so takes no heartbeats, has a stored value that is no instance, or changes faster than it can be written.
     remedy: Give every process an id of its own, or deregister the instance first. If it only changed meanwhile, try again.
 
+Configuration:
+  CONFIG_REFUSED:
+    cause: A reader refused the change, its trial did harm, or a later change replaced it. Readers keep the promoted value.
+    remedy: Correct what the readers in the message object to. The member `rollout` has their answers. To overrule a refusal, send `force`.
+
 Keys and transactions:
   EMPTY_KEY:
     cause: The request has no key.

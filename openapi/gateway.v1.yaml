@@ -32,6 +32,7 @@ tags:
   - { name: kv, description: Keys and values }
   - { name: leases, description: Leases that make keys expire }
   - { name: services, description: The service registry }
+  - { name: configs, description: Shared configuration }
   - { name: watch, description: Streams of changes }
   - { name: cluster, description: Members and state }
 
@@ -1769,6 +1770,528 @@ paths:
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
+  /v1/configs:
+    get:
+      operationId: listConfigs
+      tags: [configs]
+      summary: List the configurations, with their versions and the state of their readers
+      description: |
+        The list has only the names that the client may read, in ascending order.
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - name: all
+          in: query
+          description: Lists the layers of all namespaces and lanes, instead of those that a reader in `ns` gets.
+          schema: { type: boolean }
+        - $ref: "#/components/parameters/limit"
+        - name: after
+          in: query
+          description: Continues after this name, which is the `next` of the page before.
+          schema: { $ref: "#/components/schemas/ConfigName" }
+      responses:
+        "200":
+          description: One page of configurations
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/ConfigList" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: applyConfigs
+      tags: [configs]
+      summary: Write many layers as one change
+      description: |
+        Readers get all of the change or nothing. The body may have 32 MiB. A 400 lists the mistakes of all files in
+        `mistakes`. A 409 lists in `layers` those that were edited by hand since the last apply. `ns` and `lane` apply to
+        the files that name no namespace.
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/changeNote"
+        - $ref: "#/components/parameters/changeBy"
+        - $ref: "#/components/parameters/changeNow"
+        - $ref: "#/components/parameters/changeForce"
+        - $ref: "#/components/parameters/changeSteps"
+        - $ref: "#/components/parameters/changeEvery"
+        - $ref: "#/components/parameters/changeDryRun"
+        - $ref: "#/components/parameters/changePrefer"
+        - $ref: "#/components/parameters/attemptId"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ConfigApply" }
+            example: { files: [{ name: orders, format: yaml, text: "rate: 20" }] }
+      responses:
+        "200": { $ref: "#/components/responses/ConfigChangeDone" }
+        "202": { $ref: "#/components/responses/ConfigChangeUnderWay" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
+  /v1/configs/{name}:
+    parameters:
+      - $ref: "#/components/parameters/configName"
+    get:
+      operationId: getConfig
+      tags: [configs]
+      summary: Read a configuration's merged value, or wait for it to change
+      description: |
+        The body is the bare value as JSON. With `wait` and the last `ETag` in `If-None-Match`, the request is a long poll.
+
+        With `reader`, the client takes part in changes, and each poll answers for the response before it. A response with
+        `Muster-Offer: true` is only to be checked. Sending its `ETag` back accepts it, and adding `refused` refuses it.
+        Any other value is to be used, and sending its `ETag` back says that it is in use.
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/configOver"
+        - $ref: "#/components/parameters/configWait"
+        - $ref: "#/components/parameters/ifNoneMatch"
+        - $ref: "#/components/parameters/prefer"
+        - name: version
+          in: query
+          description: Returns this version of this layer alone.
+          schema: { $ref: "#/components/schemas/ConfigVersionNumber" }
+        - name: source
+          in: query
+          description: Returns this layer's text as it was written, in its media type.
+          schema: { type: boolean }
+        - name: before
+          in: query
+          description: Returns the value that readers had before the one with this `ETag`.
+          schema: { $ref: "#/components/schemas/ConfigTag" }
+        - name: reader
+          in: query
+          description: Names the client, which then takes part in changes. Each process needs an id of its own.
+          schema: { $ref: "#/components/schemas/InstanceId" }
+        - name: service
+          in: query
+          description: Says that `reader` is the id of an instance of this service.
+          schema: { $ref: "#/components/schemas/ServiceName" }
+        - name: refused
+          in: query
+          description: Refuses the value whose `ETag` is in `If-None-Match`, for this reason. Name the field, and quote no value. The first 500 characters are kept.
+          schema: { type: string, maxLength: 8192 }
+      responses:
+        "200":
+          description: The value, or with `source` the text
+          headers:
+            ETag:
+              {
+                description: "The value's tag, for `If-None-Match` and `If-Match`.",
+                schema: { type: string },
+              }
+            Muster-Config-Version:
+              { description: The version of the topmost layer., schema: { type: integer } }
+            Muster-Config-Format:
+              { description: "With `source`, the format of the text.", schema: { type: string } }
+            Muster-Offer:
+              { description: "`true` if the value is only to be checked.", schema: { type: string } }
+            Muster-Trial:
+              {
+                description: "`true` if the value is on trial, and must not be saved.",
+                schema: { type: string },
+              }
+          content:
+            application/json: { schema: {} }
+            application/yaml: { schema: { type: string } }
+            application/toml: { schema: { type: string } }
+            text/x-java-properties: { schema: { type: string } }
+            text/x-dotenv: { schema: { type: string } }
+            text/plain: { schema: { type: string } }
+        "304": { $ref: "#/components/responses/NotModified" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: putConfig
+      tags: [configs]
+      summary: Write a layer of a configuration
+      description: |
+        The body is the text, which is kept as it is written. Its format is `format`, or else that of `Content-Type`. With
+        any other content type, such as curl's default, the layer keeps its format, and a new layer is JSON.
+
+        A mistake in the text gets 400 with `mistakes`. A change that is refused or rolled back gets 422 `CONFIG_REFUSED`
+        with `rollout`. `If-Match` takes the `ETag` of the value or of the source.
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - name: format
+          in: query
+          description: The format of the text. It takes precedence over `Content-Type`.
+          schema: { $ref: "#/components/schemas/ConfigFormat" }
+        - name: secret
+          in: query
+          description: Makes the configuration a secret, in all its layers.
+          schema: { type: boolean }
+        - $ref: "#/components/parameters/changeNote"
+        - $ref: "#/components/parameters/changeBy"
+        - $ref: "#/components/parameters/changeNow"
+        - $ref: "#/components/parameters/changeForce"
+        - $ref: "#/components/parameters/changeSteps"
+        - $ref: "#/components/parameters/changeEvery"
+        - $ref: "#/components/parameters/changeDryRun"
+        - $ref: "#/components/parameters/changePrefer"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
+      requestBody:
+        required: true
+        description: The text.
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/JsonObject" } }
+          application/yaml: { schema: { type: string } }
+          application/toml: { schema: { type: string } }
+          text/x-java-properties: { schema: { type: string } }
+          text/x-dotenv: { schema: { type: string } }
+          text/plain: { schema: { type: string } }
+      responses:
+        "200": { $ref: "#/components/responses/ConfigChangeDone" }
+        "202": { $ref: "#/components/responses/ConfigChangeUnderWay" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: deleteConfig
+      tags: [configs]
+      summary: Delete a layer of a configuration
+      description: |
+        The deletion is offered to the readers like any other change.
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/changeNote"
+        - $ref: "#/components/parameters/changeBy"
+        - $ref: "#/components/parameters/changeNow"
+        - $ref: "#/components/parameters/changeForce"
+        - $ref: "#/components/parameters/changeSteps"
+        - $ref: "#/components/parameters/changeEvery"
+        - $ref: "#/components/parameters/changeDryRun"
+        - $ref: "#/components/parameters/changePrefer"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
+      responses:
+        "200": { $ref: "#/components/responses/ConfigChangeDone" }
+        "202": { $ref: "#/components/responses/ConfigChangeUnderWay" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
+  /v1/configs/{name}/versions:
+    parameters:
+      - $ref: "#/components/parameters/configName"
+    get:
+      operationId: listConfigVersions
+      tags: [configs]
+      summary: List the versions of a layer, newest first
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The versions
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/ConfigHistory" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+  /v1/configs/{name}/diff:
+    parameters:
+      - $ref: "#/components/parameters/configName"
+    get:
+      operationId: diffConfig
+      tags: [configs]
+      summary: Compare two versions of a layer
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - name: from
+          in: query
+          description: The earlier version. The default is the promoted one before `to`.
+          schema: { $ref: "#/components/schemas/ConfigVersionNumber" }
+        - name: to
+          in: query
+          description: The later version. The default is the current one.
+          schema: { $ref: "#/components/schemas/ConfigVersionNumber" }
+      responses:
+        "200":
+          description: The differences
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/ConfigDiff" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+  /v1/configs/{name}/layers:
+    parameters:
+      - $ref: "#/components/parameters/configName"
+    get:
+      operationId: getConfigLayers
+      tags: [configs]
+      summary: Show which layer each value comes from
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/configOver"
+      responses:
+        "200":
+          description: The layers and their values
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/ConfigOrigins" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+  /v1/configs/{name}/readers:
+    parameters:
+      - $ref: "#/components/parameters/configName"
+    get:
+      operationId: listConfigReaders
+      tags: [configs]
+      summary: List who reads a layer, and which version each has taken or refused
+      description: |
+        The default layer has the readers of all namespaces. Those that need attention come first.
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200":
+          description: The readers
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/ConfigReaderList" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+  /v1/configs/{name}/rollout:
+    parameters:
+      - $ref: "#/components/parameters/configName"
+    get:
+      operationId: getConfigRollout
+      tags: [configs]
+      summary: Read the state of a change, or wait for it to move on
+      description: |
+        With `wait`, the response comes when the change is done, or differs from the one whose `ETag` is in `If-None-Match`.
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/changeId"
+        - $ref: "#/components/parameters/configWait"
+        - $ref: "#/components/parameters/ifNoneMatch"
+        - $ref: "#/components/parameters/prefer"
+      responses:
+        "200":
+          description: The change
+          headers:
+            ETag: { description: Identifies this state of the change., schema: { type: string } }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/ConfigRollout" } }
+        "304": { $ref: "#/components/responses/NotModified" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+    patch:
+      operationId: patchConfigRollout
+      tags: [configs]
+      summary: Promote a change that is under way, or roll it back
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/changeId"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ConfigRolloutPatch" }
+            example: { state: rolled-back, reason: checkout is slow }
+      responses:
+        "200":
+          description: The change
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/ConfigRollout" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
+  /v1/configs/{name}/rollback:
+    parameters:
+      - $ref: "#/components/parameters/configName"
+    post:
+      operationId: rollBackConfig
+      tags: [configs]
+      summary: Return a layer to an earlier version
+      description: |
+        Without `version`, this ends a change that is under way, or else returns to the promoted version before the current
+        one. The value is offered to the readers, and has no trial.
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - name: version
+          in: query
+          description: The version to return to.
+          schema: { $ref: "#/components/schemas/ConfigVersionNumber" }
+        - $ref: "#/components/parameters/changeNote"
+        - $ref: "#/components/parameters/changeBy"
+        - $ref: "#/components/parameters/changeNow"
+        - $ref: "#/components/parameters/changeForce"
+        - $ref: "#/components/parameters/changeSteps"
+        - $ref: "#/components/parameters/changeEvery"
+        - $ref: "#/components/parameters/changeDryRun"
+        - $ref: "#/components/parameters/changePrefer"
+        - $ref: "#/components/parameters/attemptId"
+      responses:
+        "200": { $ref: "#/components/responses/ConfigChangeDone" }
+        "202": { $ref: "#/components/responses/ConfigChangeUnderWay" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
   /v1/sd/prometheus:
     get:
       operationId: listPrometheusTargets
@@ -1825,7 +2348,7 @@ paths:
         - A WebSocket (subprotocol `watch.v1+json`) carries many subscriptions and takes no query parameters. See
           `ws-frames.v1.schema.json`.
         - `Accept: text/event-stream` selects Server-Sent Events, named `subscribed`, `snapshot`, `change`,
-          `bookmark`, `gap`, `cluster` and `end`. Resume with `Last-Event-ID`.
+          `bookmark`, `gap`, `cluster`, `config` and `end`. Resume with `Last-Event-ID`.
         - The default is newline-delimited JSON: the WebSocket's frames without their `id`.
 
         An HTTP stream has one selection and sends changes revision by revision. If the client stops reading, the
@@ -1846,6 +2369,15 @@ paths:
           in: query
           description: Instances of this service, or of all with `*`.
           schema: { type: string, pattern: '^(\*|[A-Za-z0-9][A-Za-z0-9._-]{0,127})$' }
+        - name: config
+          in: query
+          description: The merged value of these configurations, of which the later one wins. A comma separates names, and `%2C` is a comma within one.
+          schema:
+            { type: array, minItems: 1, maxItems: 16, items: { type: string, minLength: 1, maxLength: 512 } }
+        - name: lane
+          in: query
+          description: With `config`, the lane of the reader.
+          schema: { $ref: "#/components/schemas/LaneName" }
         - name: cluster
           in: query
           description: Alone, `true` selects the members and the leader. With `service` it is the filter of a lookup.
@@ -2127,7 +2659,7 @@ paths:
     post:
       operationId: createToken
       tags: [auth]
-      summary: Create a token that can only read and watch some services and keys
+      summary: Create a token that can only read and watch some services, configurations and keys
       description: |
         A backend calls this and hands the token to its page, which uses it like the token of a login. It never allows
         more than the caller may do at the time of its use. Writes, leases, locks, callers, members and further tokens
@@ -2259,6 +2791,78 @@ components:
       in: query
       description: The instances in this lane, instead of the ordinary ones.
       schema: { $ref: "#/components/schemas/LaneName" }
+    configName:
+      name: name
+      in: path
+      required: true
+      description: The configuration's name. A `/` in it is sent as `%2F`.
+      schema: { $ref: "#/components/schemas/ConfigName" }
+    configNs:
+      name: ns
+      in: query
+      description: The namespace of the layer, or of the reader. The default is `default`.
+      schema: { $ref: "#/components/schemas/Namespace" }
+    configLane:
+      name: lane
+      in: query
+      description: The lane of the layer, or of the reader. By default there is none.
+      schema: { $ref: "#/components/schemas/LaneName" }
+    configOver:
+      name: over
+      in: query
+      description: Configurations that lie beneath this one, lowest first. A comma separates names, and `%2C` is a comma within one.
+      schema: { type: array, maxItems: 15, items: { type: string, minLength: 1, maxLength: 512 } }
+    configWait:
+      name: wait
+      in: query
+      description: Wait up to this long (at most 10m) for something other than what `If-None-Match` names.
+      schema: { $ref: "#/components/schemas/Duration" }
+    changeId:
+      name: id
+      in: query
+      description: The change's id. The default is the layer's latest change.
+      schema: { type: string, pattern: "^[A-Za-z0-9._-]{1,64}$" }
+    changeNote:
+      name: note
+      in: query
+      description: Why the change is made. The history shows it.
+      schema: { $ref: "#/components/schemas/Reason" }
+    changeBy:
+      name: by
+      in: query
+      description: For whom the login acts. The login remains the author.
+      schema: { type: string, maxLength: 200 }
+    changeNow:
+      name: now
+      in: query
+      description: Skips the trial, as for a kill switch. Readers can still refuse the value.
+      schema: { type: boolean }
+    changeForce:
+      name: force
+      in: query
+      description: Overrules the readers' refusals.
+      schema: { type: boolean }
+    changeSteps:
+      name: steps
+      in: query
+      description: The rising shares of each service's instances that try the value, in per cent. By default there is one small step.
+      schema:
+        { type: array, minItems: 1, maxItems: 20, items: { type: number, exclusiveMinimum: 0, maximum: 100 } }
+    changeEvery:
+      name: every
+      in: query
+      description: How long a step of the trial lasts. The default is `10s`.
+      schema: { $ref: "#/components/schemas/SecondsText" }
+    changeDryRun:
+      name: dryRun
+      in: query
+      description: Only says what readers would get, and changes nothing.
+      schema: { type: boolean }
+    changePrefer:
+      name: Prefer
+      in: header
+      description: "By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all."
+      schema: { type: string }
     trafficBy:
       name: by
       in: query
@@ -2398,6 +3002,16 @@ components:
         ETag: { $ref: "#/components/headers/ETag" }
         X-Store-Cursor: { $ref: "#/components/headers/X-Store-Cursor" }
         Preference-Applied: { description: "`wait=<seconds>` after a long poll", schema: { type: string } }
+    ConfigChangeDone:
+      description: The change is done
+      content:
+        application/json: { schema: { $ref: "#/components/schemas/ConfigRollout" } }
+    ConfigChangeUnderWay:
+      description: The change goes on
+      headers:
+        Location: { description: Where to follow the change, schema: { type: string } }
+      content:
+        application/json: { schema: { $ref: "#/components/schemas/ConfigRollout" } }
     PutDone:
       description: Set (201 when the key is known to be new)
       headers:
@@ -2488,13 +3102,17 @@ components:
         token: { type: string, pattern: "^[A-Za-z0-9._~+/=-]+$" }
     TokenRequest:
       type: object
-      description: At least one service or prefix, and at most 64 together. The token may have up to 4,096 characters.
+      description: At least one service, configuration or prefix, and at most 64 together. The token may have up to 4,096 characters.
       additionalProperties: false
       properties:
         services:
           type: array
           description: Services of the request's namespace. `*` stands for all of them, and allows listing them.
           items: { type: string, pattern: '^(\*|[A-Za-z0-9][A-Za-z0-9._-]{0,127})$' }
+        configs:
+          type: array
+          description: Configurations, of which the token reads only the current value in the request's namespace. A secret is never readable.
+          items: { $ref: "#/components/schemas/ConfigName" }
         prefixes:
           type: array
           description: The token may read all keys that begin with one of these. The namespace does not apply to them.
@@ -3590,6 +4208,568 @@ components:
           properties:
             instances: { type: integer }
             serving: { type: integer }
+    ConfigName:
+      type: string
+      description: Segments that are separated by `/`, without `@` or white space.
+      maxLength: 512
+      pattern: '^[^/@\s]+(/[^/@\s]+)*$'
+    ConfigVersionNumber: { type: integer, minimum: 1, maximum: 9007199254740991 }
+    ConfigTag:
+      type: string
+      description: Identifies a value that a reader was given. It is opaque.
+      minLength: 1
+      maxLength: 2048
+    ConfigFormat:
+      type: string
+      description: How a text is written. `json` may have comments, and the value of `text` is one string.
+      enum: [json, yaml, toml, properties, env, text]
+    ConfigLayer:
+      type: object
+      description: One version of what a namespace or a lane lays over a configuration.
+      required: [name, ns, version]
+      properties:
+        name:
+          type: string
+          description: The configuration's name.
+        ns:
+          type: string
+          description: The layer's namespace.
+        lane:
+          type: string
+          description: The layer's lane, if it has one.
+        version:
+          type: integer
+          description: The layer's version.
+    ConfigLayerSummary:
+      type: object
+      description: A layer with its current version.
+      required: [name, ns, version, format]
+      properties:
+        name:
+          type: string
+          description: The configuration's name.
+        ns:
+          type: string
+          description: The layer's namespace.
+        lane:
+          type: string
+          description: The layer's lane, if it has one.
+        version:
+          type: integer
+          description: The layer's version.
+        format:
+          $ref: "#/components/schemas/ConfigFormat"
+          description: The format of its text.
+        at:
+          type: string
+          format: date-time
+          description: When the version was made.
+        by:
+          type: string
+          description: The login that made it.
+    ConfigFields:
+      type: object
+      description: The paths of the fields that a change touches, such as `limits.rate`.
+      required: [added, removed, changed]
+      properties:
+        added:
+          type: array
+          items: { type: string }
+          description: The fields that are new.
+        removed:
+          type: array
+          items: { type: string }
+          description: The fields that are gone.
+        changed:
+          type: array
+          items: { type: string }
+          description: The fields that have another value.
+        more:
+          type: integer
+          description: How many further fields are left out of these lists.
+    ConfigVersion:
+      type: object
+      description: One entry of the history of a layer.
+      required: [version, state]
+      properties:
+        version:
+          type: integer
+          description: Its number, which never means two values.
+        state:
+          type: string
+          enum: [offered, trial, promoted, refused, rolled-back, replaced, invalid]
+          description: What became of it. `invalid` is a direct write of the key that readers cannot use.
+        current:
+          type: boolean
+          description: It is the layer's value now.
+        deleted:
+          type: boolean
+          description: It deletes the layer.
+        format:
+          $ref: "#/components/schemas/ConfigFormat"
+          description: The format of its text.
+        at:
+          type: string
+          format: date-time
+          description: When it was made.
+        by:
+          type: string
+          description: The login that made it.
+        for:
+          type: string
+          description: For whom that login acted.
+        note:
+          type: string
+          description: Why it was made.
+        restores:
+          type: integer
+          description: The version to which it returns.
+        reason:
+          type: string
+          description: Why it was not promoted.
+        fields:
+          $ref: "#/components/schemas/ConfigFields"
+          description: How it differs from the promoted version before it.
+    ConfigHistory:
+      type: object
+      description: The versions of a layer.
+      required: [versions]
+      properties:
+        versions:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigVersion" }
+          description: The newest comes first.
+    ConfigDifference:
+      type: object
+      description: One field that differs between two values.
+      required: [path, change]
+      properties:
+        path:
+          type: string
+          description: The field's path, such as `limits.rate`. It is empty for the whole value.
+        change:
+          type: string
+          enum: [added, removed, changed]
+          description: What happened to the field.
+        before:
+          type: string
+          description: The earlier value as JSON text, unless it is hidden.
+        after:
+          type: string
+          description: The later value as JSON text, unless it is hidden.
+    ConfigDiff:
+      type: object
+      description: The differences between two versions of a layer.
+      required: [from, to, differences]
+      properties:
+        from:
+          type: integer
+          description: The earlier version, or 0 if there is none.
+        to:
+          type: integer
+          description: The later version.
+        hidden:
+          type: boolean
+          description: The values are left out, because the client may not read this secret.
+        differences:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigDifference" }
+          description: The fields that differ.
+    ConfigOrigin:
+      type: object
+      description: One field of a merged value.
+      required: [path, layer]
+      properties:
+        path:
+          type: string
+          description: The field's path, such as `limits.rate`.
+        value:
+          type: string
+          description: Its value as JSON text, unless it is hidden.
+        layer:
+          type: integer
+          description: The index in `layers` of the layer that it comes from.
+    ConfigOrigins:
+      type: object
+      description: A merged value, with the layer that each field comes from.
+      required: [layers, values]
+      properties:
+        layers:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigLayerSummary" }
+          description: The layers that exist, lowest first.
+        secret:
+          type: boolean
+          description: One of the layers is a secret.
+        hidden:
+          type: boolean
+          description: The values are left out, because the client may not read that secret.
+        values:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigOrigin" }
+          description: The fields.
+    ConfigReader:
+      type: object
+      description: A program that follows a configuration, with its last answer.
+      required: [id, ns, state, layers]
+      properties:
+        id:
+          type: string
+          description: The reader's id, which is that of one process.
+        ns:
+          type: string
+          description: Its namespace.
+        lane:
+          type: string
+          description: Its lane, if it has one.
+        service:
+          type: string
+          description: The service of which it is an instance.
+        instance:
+          type: string
+          description: Its id as an instance of that service.
+        address:
+          type: string
+          description: Its IP address.
+        state:
+          type: string
+          enum: [taken, taking, checking, accepted, refused, silent, behind, ahead]
+          description: "`taken` means that it uses what it should. `checking` and `accepted` concern an offer. `silent` means that it cannot be reached, `behind` that it has not confirmed the value, and `ahead` that its value is newer than the store's."
+        version:
+          type: integer
+          description: The version of this layer that it uses.
+        layers:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigLayer" }
+          description: The layers of the value that it uses.
+        trial:
+          type: boolean
+          description: Its value is on trial.
+        reason:
+          type: string
+          description: Why it has refused a value. For a secret, only those who may read it see this.
+    ReaderCounts:
+      type: object
+      description: How many readers are in each state.
+      required: [total, taken, accepted, refused, silent, behind, ahead]
+      properties:
+        total:
+          type: integer
+          description: All readers, also those that are still checking or taking a value.
+        taken:
+          type: integer
+          description: Those that use what they should.
+        accepted:
+          type: integer
+          description: Those that have accepted an offer.
+        refused:
+          type: integer
+          description: Those that have refused a value.
+        silent:
+          type: integer
+          description: Those that cannot be reached.
+        behind:
+          type: integer
+          description: Those that have not confirmed the value that they should use.
+        ahead:
+          type: integer
+          description: Those whose value is newer than the store's, as after a restore.
+    ConfigReaderList:
+      type: object
+      description: The readers of a layer, at all servers.
+      required: [counts, readers]
+      properties:
+        counts:
+          $ref: "#/components/schemas/ReaderCounts"
+          description: The numbers of all readers.
+        readers:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigReader" }
+          description: Those that need attention come first.
+        more:
+          type: integer
+          description: How many further readers are left out.
+        unknown:
+          type: array
+          items: { type: string }
+          description: The servers that did not report their readers.
+    ConfigChangedLayer:
+      type: object
+      description: What a change does to one layer.
+      required: [name, ns, version, fields]
+      properties:
+        name:
+          type: string
+          description: The configuration's name.
+        ns:
+          type: string
+          description: The layer's namespace.
+        lane:
+          type: string
+          description: The layer's lane, if it has one.
+        version:
+          type: integer
+          description: The version that the change makes.
+        before:
+          type: integer
+          description: The promoted version before the change.
+        restores:
+          type: integer
+          description: The version to which the change returns.
+        deleted:
+          type: boolean
+          description: The change deletes the layer.
+        secret:
+          type: boolean
+          description: The configuration is a secret.
+        fields:
+          $ref: "#/components/schemas/ConfigFields"
+          description: The fields that the change touches.
+    ConfigServiceTrial:
+      type: object
+      description: The trial of a change in one service.
+      required: [ns, trial]
+      properties:
+        ns:
+          type: string
+          description: The service's namespace.
+        service:
+          type: string
+          description: The service. It is absent for the readers that are no instances.
+        trial:
+          type: array
+          items: { type: string }
+          description: The instances or readers that try the value.
+        reason:
+          type: string
+          description: What the comparison with the others has found.
+    ConfigEffect:
+      type: object
+      description: What the readers of a configuration in one namespace would get.
+      required: [name, ns, differences]
+      properties:
+        name:
+          type: string
+          description: The configuration's name.
+        ns:
+          type: string
+          description: The readers' namespace.
+        lane:
+          type: string
+          description: The readers' lane, if they have one.
+        differences:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigDifference" }
+          description: How their merged value would change.
+    ConfigRolloutState:
+      type: string
+      description: How far a change has come. `unchanged` means that there was nothing to change, and `planned` is a dry run.
+      enum: [offered, trial, promoted, refused, rolled-back, replaced, unchanged, planned]
+    ConfigRollout:
+      type: object
+      description: One change of one or many layers, on its way to the readers.
+      required: [id, state, done, startedAt, changedAt, layers, readers, attention]
+      properties:
+        id:
+          type: string
+          description: Identifies the change.
+        state:
+          $ref: "#/components/schemas/ConfigRolloutState"
+          description: How far it has come.
+        done:
+          type: boolean
+          description: There is nothing more to wait for.
+        reason:
+          type: string
+          description: What it waits for, or why it has ended.
+        by:
+          type: string
+          description: The login that made it.
+        for:
+          type: string
+          description: For whom that login acted.
+        note:
+          type: string
+          description: Why it was made.
+        startedAt:
+          type: string
+          format: date-time
+          description: When it was made.
+        changedAt:
+          type: string
+          format: date-time
+          description: When its state or step last changed.
+        step:
+          type: integer
+          description: The current step of the trial, as an index of `steps`.
+        steps:
+          type: array
+          items: { type: number }
+          description: The shares of the instances that try the value, in per cent.
+        every:
+          type: number
+          description: How long a step lasts, in seconds.
+        replaces:
+          type: array
+          items: { type: string }
+          description: The ids of the changes under way that it has ended.
+        layers:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigChangedLayer" }
+          description: The layers that it changes.
+        readers:
+          $ref: "#/components/schemas/ReaderCounts"
+          description: The readers whose value it changes.
+        attention:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigReader" }
+          description: At most 20 readers that have refused, or are silent, behind or ahead.
+        ignored:
+          type: array
+          items: { type: string }
+          description: The new fields that no reader's schema has kept.
+        services:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigServiceTrial" }
+          description: The trial in each service.
+        unknown:
+          type: array
+          items: { type: string }
+          description: The servers that did not report their readers.
+        effects:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigEffect" }
+          description: In a dry run, what the readers of each namespace would get.
+    ConfigRolloutPatch:
+      type: object
+      description: Ends a change by hand.
+      additionalProperties: false
+      required: [state]
+      properties:
+        state:
+          type: string
+          enum: [promoted, rolled-back]
+          description: The outcome.
+        reason:
+          $ref: "#/components/schemas/Reason"
+          description: Why the operator ends it. By default no reason is given.
+    ConfigRolloutSummary:
+      type: object
+      description: The latest change of a configuration.
+      required: [id, state]
+      properties:
+        id:
+          type: string
+          description: Identifies the change.
+        state:
+          $ref: "#/components/schemas/ConfigRolloutState"
+          description: How far it has come.
+    ConfigSummary:
+      type: object
+      description: A configuration in a list.
+      required: [name, layers, readers]
+      properties:
+        name:
+          type: string
+          description: The configuration's name.
+        secret:
+          type: boolean
+          description: It is a secret.
+        layers:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigLayerSummary" }
+          description: Its layers.
+        rollout:
+          $ref: "#/components/schemas/ConfigRolloutSummary"
+          description: Its latest change.
+        readers:
+          $ref: "#/components/schemas/ReaderCounts"
+          description: Its readers.
+    ConfigList:
+      type: object
+      description: One page of configurations.
+      required: [configs]
+      properties:
+        configs:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigSummary" }
+          description: They are in the order of their names.
+        next:
+          type: string
+          description: The `after` of the next page, if there is one.
+    ConfigFile:
+      type: object
+      description: The text of one layer. Give either `text` or `textBase64`.
+      additionalProperties: false
+      required: [name, format]
+      properties:
+        name:
+          $ref: "#/components/schemas/ConfigName"
+          description: The configuration's name.
+        ns:
+          $ref: "#/components/schemas/Namespace"
+          description: The layer's namespace. The default is that of the request.
+        lane:
+          $ref: "#/components/schemas/LaneName"
+          description: The layer's lane. By default it has none.
+        format:
+          $ref: "#/components/schemas/ConfigFormat"
+          description: The format of the text.
+        text:
+          type: string
+          description: The text. By default `textBase64` has it.
+        textBase64:
+          type: string
+          description: The file's bytes in base64, whose encoding the server then checks. By default `text` has them.
+        secret:
+          type: boolean
+          description: Makes the configuration a secret. By default it stays what it is.
+        file:
+          type: string
+          maxLength: 1024
+          description: The file's path, for messages. By default they name the layer.
+    ConfigApply:
+      type: object
+      description: Many layers that are written as one change.
+      additionalProperties: false
+      required: [files]
+      properties:
+        files:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigFile" }
+          description: The layers.
+        prune:
+          type: boolean
+          description: Deletes the layers that an earlier apply wrote and that `files` lacks, in the namespaces of `files`. By default nothing is deleted.
+        overwrite:
+          type: boolean
+          description: Also replaces layers that were edited by hand since the last apply. By default those get 409.
+    ConfigMistake:
+      type: object
+      description: A mistake in the text of a layer.
+      required: [cause]
+      properties:
+        name:
+          type: string
+          description: The configuration's name.
+        ns:
+          type: string
+          description: The layer's namespace.
+        lane:
+          type: string
+          description: The layer's lane, if it has one.
+        file:
+          type: string
+          description: The path that the request gave for the file.
+        line:
+          type: integer
+          description: The line, counted from 1.
+        column:
+          type: integer
+          description: The column, counted from 1.
+        cause:
+          type: string
+          description: What is wrong. It quotes no value.
     PrometheusTargetGroup:
       type: object
       required: [targets, labels]
@@ -3750,6 +4930,17 @@ components:
         retryAfterMs:
           type: integer
           description: A busy server that ends a subscription says how long to wait before the next attempt.
+        rollout:
+          $ref: "#/components/schemas/ConfigRollout"
+          description: With `CONFIG_REFUSED`, the change that was refused, rolled back or replaced.
+        mistakes:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigMistake" }
+          description: The mistakes in the texts of configurations.
+        layers:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigLayer" }
+          description: With `CONFLICT`, the layers that were edited by hand since the last apply.
         removed:
           type: boolean
           description: With `NO_SPACE`, the instance asked for no more calls and was removed instead of changed.

@@ -78,7 +78,7 @@ export {
 } from './config-formats.ts';
 export {
   CONFIG_PREFIX,
-  type ConfigVersion,
+  type ConfigVersion as CopiedVersion,
   configKey,
   configVersionsPrefix,
   decodeConfigVersion,
@@ -88,7 +88,7 @@ export {
   type Config,
   type ConfigChange,
   type ConfigEntry,
-  type ConfigReader,
+  type ConfigReader as ConfigKeyReader,
   findRollback,
   planConfigWrite,
   planRestore,
@@ -145,11 +145,14 @@ export {
 } from './resource-names.ts';
 export type * from './resources.ts';
 export {
+  type AnswerFrame,
   CALLER_RETURN_MS,
   CLOSE_BAD_FRAME,
   CLOSE_SILENT,
   type ClientFrame,
   CloseCode,
+  type ConfigFrame,
+  type ConfigSelection,
   type FrameResult,
   type GapReason,
   type KvEvent,

@@ -13,6 +13,7 @@ const EXAMPLES: Readonly<Record<ServerFrame['t'], Readonly<Record<string, unknow
   routing: { services: [] },
   lag: { behind: 1 },
   cluster: { members: [], term: 1, revision: 1 },
+  config: { step: '', tag: '', rev: 1, layers: [] },
   end: {},
   err: { problem: {} },
   goaway: { afterMs: 1 },

@@ -4,6 +4,7 @@
  */
 import type {
   ClusterState,
+  ConfigLayer,
   EntryResource,
   Instance,
   InstanceFilter,
@@ -102,9 +103,26 @@ export type ServiceSelection = InstanceFilter & {
   /** The client sends requests to these instances, so it is listed among the service's observers. */
   readonly calls?: boolean;
 };
+/** The merged value of configurations. It has no cursor and no credit: each `config` frame is the whole state. */
+export type ConfigSelection = {
+  /** The later one wins. */
+  readonly names: readonly string[];
+  readonly ns?: string;
+  readonly lane?: string;
+  /** The tag of the value that the client uses, also one from its cache. */
+  readonly tag?: string;
+  /** The client takes part in changes, and answers. Without this it gets only promoted values. */
+  readonly reader?: {
+    /** It is new for each process. A second subscription with the same id and names takes the place of the first. */
+    readonly id: string;
+    /** At most 16 instances that the process has registered in this namespace and lane. */
+    readonly instances?: readonly { readonly service: string; readonly id: string }[];
+  };
+};
 export type WatchSelection =
   | { readonly kv: KvSelection }
   | { readonly service: ServiceSelection }
+  | { readonly config: ConfigSelection }
   /** Members, leader and term. No snapshot, no cursor, no credit: each `cluster` frame is the whole state. */
   | { readonly cluster: Record<string, never> };
 
@@ -130,10 +148,23 @@ export type SyncFrame = {
   /** `name` may be `*`. Its callers have `seen` only that revision so far, or some of them are `unknown`. */
   readonly services: readonly { readonly name: string; readonly seen?: number; readonly unknown?: boolean }[];
 };
+/** Tells what a reader has done with the `config` frame that had this tag. */
+export type AnswerFrame = {
+  readonly t: 'answer';
+  readonly id: string;
+  readonly tag: string;
+  /** `checking` and `taking` ask for more time. `failed` means that taking the value did harm. */
+  readonly state: 'checking' | 'accepted' | 'taking' | 'taken' | 'refused' | 'failed';
+  /** Why the value was refused or has failed. It names the field, and quotes no value. */
+  readonly reason?: string;
+  /** The paths of the fields that the reader's schema has dropped. */
+  readonly ignored?: readonly string[];
+};
 export type ClientFrame =
   | { readonly t: 'hello'; readonly v: number; readonly client?: string }
   | SubFrame
   | SyncFrame
+  | AnswerFrame
   | { readonly t: 'unsub'; readonly id: string }
   /** The client has processed everything up to `rev`. `credit` sets a new window. */
   | { readonly t: 'ack'; readonly id: string; readonly rev: number; readonly credit?: number }
@@ -194,6 +225,30 @@ export type Revoked = {
   readonly instances: readonly string[];
 };
 
+/** What a client that follows configurations should have now. */
+export type ConfigFrame = {
+  readonly t: 'config';
+  /** `take`: use the value. `offer`: check it, and take nothing. `keep`: the client's value is newer than the store's. */
+  readonly step: 'take' | 'offer' | 'keep';
+  /** Identifies the value, in answers and in the next `sub`. It is opaque. */
+  readonly tag: string;
+  readonly rev: number;
+  /** The version of the topmost layer. */
+  readonly version?: number;
+  /** The layers that exist, lowest first. */
+  readonly layers: readonly ConfigLayer[];
+  /** One of the layers is a secret. */
+  readonly secret?: true;
+  /** The value is on trial, and must not be saved. */
+  readonly trial?: true;
+  /** Why the client is to keep its value, or why the newest version is not usable. */
+  readonly reason?: string;
+  /** The value is that of the last offer, or the one in use. */
+  readonly reuse?: 'offer' | 'current';
+  /** It is the frame's last member, and is absent with `reuse`, with `keep`, or if no layer exists. */
+  readonly value?: unknown;
+};
+
 export type GapReason = 'compacted' | 'overflow' | 'epoch';
 type GoawayReason = 'shutdown' | 'rebalance';
 
@@ -229,6 +284,7 @@ export type StreamFrame =
   | { readonly t: 'routing'; readonly services: readonly Routing[]; readonly replace?: boolean }
   | { readonly t: 'lag'; readonly behind: number }
   | ({ readonly t: 'cluster' } & ClusterState)
+  | ConfigFrame
   | { readonly t: 'end'; readonly problem?: Problem };
 
 type WithId<T> = T extends { readonly t: 'bm' } ? T & { readonly id?: string } : T & { readonly id: string };
@@ -246,6 +302,8 @@ export type ServerFrame =
         readonly subs: number;
         readonly frameBytes: number;
         readonly credit: number;
+        /** The most subscriptions to configurations, apart from `subs`. A server that omits this has none. */
+        readonly configs?: number;
         /** The most ids in a `renew` frame. A server that omits this does not know that frame. */
         readonly leases?: number;
         /** The time between two `report` frames. A server that omits this wants none. */

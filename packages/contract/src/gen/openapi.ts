@@ -712,6 +712,202 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/configs": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the configurations, with their versions and the state of their readers
+         * @description The list has only the names that the client may read, in ascending order.
+         */
+        get: operations["listConfigs"];
+        put?: never;
+        /**
+         * Write many layers as one change
+         * @description Readers get all of the change or nothing. The body may have 32 MiB. A 400 lists the mistakes of all files in
+         *     `mistakes`. A 409 lists in `layers` those that were edited by hand since the last apply. `ns` and `lane` apply to
+         *     the files that name no namespace.
+         */
+        post: operations["applyConfigs"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/configs/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Read a configuration's merged value, or wait for it to change
+         * @description The body is the bare value as JSON. With `wait` and the last `ETag` in `If-None-Match`, the request is a long poll.
+         *
+         *     With `reader`, the client takes part in changes, and each poll answers for the response before it. A response with
+         *     `Muster-Offer: true` is only to be checked. Sending its `ETag` back accepts it, and adding `refused` refuses it.
+         *     Any other value is to be used, and sending its `ETag` back says that it is in use.
+         */
+        get: operations["getConfig"];
+        /**
+         * Write a layer of a configuration
+         * @description The body is the text, which is kept as it is written. Its format is `format`, or else that of `Content-Type`. With
+         *     any other content type, such as curl's default, the layer keeps its format, and a new layer is JSON.
+         *
+         *     A mistake in the text gets 400 with `mistakes`. A change that is refused or rolled back gets 422 `CONFIG_REFUSED`
+         *     with `rollout`. `If-Match` takes the `ETag` of the value or of the source.
+         */
+        put: operations["putConfig"];
+        post?: never;
+        /**
+         * Delete a layer of a configuration
+         * @description The deletion is offered to the readers like any other change.
+         */
+        delete: operations["deleteConfig"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/configs/{name}/versions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        /** List the versions of a layer, newest first */
+        get: operations["listConfigVersions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/configs/{name}/diff": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        /** Compare two versions of a layer */
+        get: operations["diffConfig"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/configs/{name}/layers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        /** Show which layer each value comes from */
+        get: operations["getConfigLayers"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/configs/{name}/readers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        /**
+         * List who reads a layer, and which version each has taken or refused
+         * @description The default layer has the readers of all namespaces. Those that need attention come first.
+         */
+        get: operations["listConfigReaders"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/configs/{name}/rollout": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Read the state of a change, or wait for it to move on
+         * @description With `wait`, the response comes when the change is done, or differs from the one whose `ETag` is in `If-None-Match`.
+         */
+        get: operations["getConfigRollout"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        /** Promote a change that is under way, or roll it back */
+        patch: operations["patchConfigRollout"];
+        trace?: never;
+    };
+    "/v1/configs/{name}/rollback": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Return a layer to an earlier version
+         * @description Without `version`, this ends a change that is under way, or else returns to the promoted version before the current
+         *     one. The value is offered to the readers, and has no trial.
+         */
+        post: operations["rollBackConfig"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/sd/prometheus": {
         parameters: {
             query?: never;
@@ -749,7 +945,7 @@ export interface paths {
          *     - A WebSocket (subprotocol `watch.v1+json`) carries many subscriptions and takes no query parameters. See
          *       `ws-frames.v1.schema.json`.
          *     - `Accept: text/event-stream` selects Server-Sent Events, named `subscribed`, `snapshot`, `change`,
-         *       `bookmark`, `gap`, `cluster` and `end`. Resume with `Last-Event-ID`.
+         *       `bookmark`, `gap`, `cluster`, `config` and `end`. Resume with `Last-Event-ID`.
          *     - The default is newline-delimited JSON: the WebSocket's frames without their `id`.
          *
          *     An HTTP stream has one selection and sends changes revision by revision. If the client stops reading, the
@@ -932,7 +1128,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Create a token that can only read and watch some services and keys
+         * Create a token that can only read and watch some services, configurations and keys
          * @description A backend calls this and hands the token to its page, which uses it like the token of a login. It never allows
          *     more than the caller may do at the time of its use. Writes, leases, locks, callers, members and further tokens
          *     get 403 `PERMISSION_DENIED`. Once it has expired, or its issuer has been deleted, requests get 401
@@ -998,10 +1194,12 @@ export interface components {
         LoggedIn: {
             token: string;
         };
-        /** @description At least one service or prefix, and at most 64 together. The token may have up to 4,096 characters. */
+        /** @description At least one service, configuration or prefix, and at most 64 together. The token may have up to 4,096 characters. */
         TokenRequest: {
             /** @description Services of the request's namespace. `*` stands for all of them, and allows listing them. */
             services?: string[];
+            /** @description Configurations, of which the token reads only the current value in the request's namespace. A secret is never readable. */
+            configs?: components["schemas"]["ConfigName"][];
             /** @description The token may read all keys that begin with one of these. The namespace does not apply to them. */
             prefixes?: string[];
             /** @description From `1s` to `24h`. The default is `10m`. */
@@ -1815,6 +2013,376 @@ export interface components {
                 serving: number;
             };
         };
+        /** @description Segments that are separated by `/`, without `@` or white space. */
+        ConfigName: string;
+        ConfigVersionNumber: number;
+        /** @description Identifies a value that a reader was given. It is opaque. */
+        ConfigTag: string;
+        /**
+         * @description How a text is written. `json` may have comments, and the value of `text` is one string.
+         * @enum {string}
+         */
+        ConfigFormat: "json" | "yaml" | "toml" | "properties" | "env" | "text";
+        /** @description One version of what a namespace or a lane lays over a configuration. */
+        ConfigLayer: {
+            /** @description The configuration's name. */
+            name: string;
+            /** @description The layer's namespace. */
+            ns: string;
+            /** @description The layer's lane, if it has one. */
+            lane?: string;
+            /** @description The layer's version. */
+            version: number;
+        };
+        /** @description A layer with its current version. */
+        ConfigLayerSummary: {
+            /** @description The configuration's name. */
+            name: string;
+            /** @description The layer's namespace. */
+            ns: string;
+            /** @description The layer's lane, if it has one. */
+            lane?: string;
+            /** @description The layer's version. */
+            version: number;
+            /** @description The format of its text. */
+            format: components["schemas"]["ConfigFormat"];
+            /**
+             * Format: date-time
+             * @description When the version was made.
+             */
+            at?: string;
+            /** @description The login that made it. */
+            by?: string;
+        };
+        /** @description The paths of the fields that a change touches, such as `limits.rate`. */
+        ConfigFields: {
+            /** @description The fields that are new. */
+            added: string[];
+            /** @description The fields that are gone. */
+            removed: string[];
+            /** @description The fields that have another value. */
+            changed: string[];
+            /** @description How many further fields are left out of these lists. */
+            more?: number;
+        };
+        /** @description One entry of the history of a layer. */
+        ConfigVersion: {
+            /** @description Its number, which never means two values. */
+            version: number;
+            /**
+             * @description What became of it. `invalid` is a direct write of the key that readers cannot use.
+             * @enum {string}
+             */
+            state: "offered" | "trial" | "promoted" | "refused" | "rolled-back" | "replaced" | "invalid";
+            /** @description It is the layer's value now. */
+            current?: boolean;
+            /** @description It deletes the layer. */
+            deleted?: boolean;
+            /** @description The format of its text. */
+            format?: components["schemas"]["ConfigFormat"];
+            /**
+             * Format: date-time
+             * @description When it was made.
+             */
+            at?: string;
+            /** @description The login that made it. */
+            by?: string;
+            /** @description For whom that login acted. */
+            for?: string;
+            /** @description Why it was made. */
+            note?: string;
+            /** @description The version to which it returns. */
+            restores?: number;
+            /** @description Why it was not promoted. */
+            reason?: string;
+            /** @description How it differs from the promoted version before it. */
+            fields?: components["schemas"]["ConfigFields"];
+        };
+        /** @description The versions of a layer. */
+        ConfigHistory: {
+            /** @description The newest comes first. */
+            versions: components["schemas"]["ConfigVersion"][];
+        };
+        /** @description One field that differs between two values. */
+        ConfigDifference: {
+            /** @description The field's path, such as `limits.rate`. It is empty for the whole value. */
+            path: string;
+            /**
+             * @description What happened to the field.
+             * @enum {string}
+             */
+            change: "added" | "removed" | "changed";
+            /** @description The earlier value as JSON text, unless it is hidden. */
+            before?: string;
+            /** @description The later value as JSON text, unless it is hidden. */
+            after?: string;
+        };
+        /** @description The differences between two versions of a layer. */
+        ConfigDiff: {
+            /** @description The earlier version, or 0 if there is none. */
+            from: number;
+            /** @description The later version. */
+            to: number;
+            /** @description The values are left out, because the client may not read this secret. */
+            hidden?: boolean;
+            /** @description The fields that differ. */
+            differences: components["schemas"]["ConfigDifference"][];
+        };
+        /** @description One field of a merged value. */
+        ConfigOrigin: {
+            /** @description The field's path, such as `limits.rate`. */
+            path: string;
+            /** @description Its value as JSON text, unless it is hidden. */
+            value?: string;
+            /** @description The index in `layers` of the layer that it comes from. */
+            layer: number;
+        };
+        /** @description A merged value, with the layer that each field comes from. */
+        ConfigOrigins: {
+            /** @description The layers that exist, lowest first. */
+            layers: components["schemas"]["ConfigLayerSummary"][];
+            /** @description One of the layers is a secret. */
+            secret?: boolean;
+            /** @description The values are left out, because the client may not read that secret. */
+            hidden?: boolean;
+            /** @description The fields. */
+            values: components["schemas"]["ConfigOrigin"][];
+        };
+        /** @description A program that follows a configuration, with its last answer. */
+        ConfigReader: {
+            /** @description The reader's id, which is that of one process. */
+            id: string;
+            /** @description Its namespace. */
+            ns: string;
+            /** @description Its lane, if it has one. */
+            lane?: string;
+            /** @description The service of which it is an instance. */
+            service?: string;
+            /** @description Its id as an instance of that service. */
+            instance?: string;
+            /** @description Its IP address. */
+            address?: string;
+            /**
+             * @description `taken` means that it uses what it should. `checking` and `accepted` concern an offer. `silent` means that it cannot be reached, `behind` that it has not confirmed the value, and `ahead` that its value is newer than the store's.
+             * @enum {string}
+             */
+            state: "taken" | "taking" | "checking" | "accepted" | "refused" | "silent" | "behind" | "ahead";
+            /** @description The version of this layer that it uses. */
+            version?: number;
+            /** @description The layers of the value that it uses. */
+            layers: components["schemas"]["ConfigLayer"][];
+            /** @description Its value is on trial. */
+            trial?: boolean;
+            /** @description Why it has refused a value. For a secret, only those who may read it see this. */
+            reason?: string;
+        };
+        /** @description How many readers are in each state. */
+        ReaderCounts: {
+            /** @description All readers, also those that are still checking or taking a value. */
+            total: number;
+            /** @description Those that use what they should. */
+            taken: number;
+            /** @description Those that have accepted an offer. */
+            accepted: number;
+            /** @description Those that have refused a value. */
+            refused: number;
+            /** @description Those that cannot be reached. */
+            silent: number;
+            /** @description Those that have not confirmed the value that they should use. */
+            behind: number;
+            /** @description Those whose value is newer than the store's, as after a restore. */
+            ahead: number;
+        };
+        /** @description The readers of a layer, at all servers. */
+        ConfigReaderList: {
+            /** @description The numbers of all readers. */
+            counts: components["schemas"]["ReaderCounts"];
+            /** @description Those that need attention come first. */
+            readers: components["schemas"]["ConfigReader"][];
+            /** @description How many further readers are left out. */
+            more?: number;
+            /** @description The servers that did not report their readers. */
+            unknown?: string[];
+        };
+        /** @description What a change does to one layer. */
+        ConfigChangedLayer: {
+            /** @description The configuration's name. */
+            name: string;
+            /** @description The layer's namespace. */
+            ns: string;
+            /** @description The layer's lane, if it has one. */
+            lane?: string;
+            /** @description The version that the change makes. */
+            version: number;
+            /** @description The promoted version before the change. */
+            before?: number;
+            /** @description The version to which the change returns. */
+            restores?: number;
+            /** @description The change deletes the layer. */
+            deleted?: boolean;
+            /** @description The configuration is a secret. */
+            secret?: boolean;
+            /** @description The fields that the change touches. */
+            fields: components["schemas"]["ConfigFields"];
+        };
+        /** @description The trial of a change in one service. */
+        ConfigServiceTrial: {
+            /** @description The service's namespace. */
+            ns: string;
+            /** @description The service. It is absent for the readers that are no instances. */
+            service?: string;
+            /** @description The instances or readers that try the value. */
+            trial: string[];
+            /** @description What the comparison with the others has found. */
+            reason?: string;
+        };
+        /** @description What the readers of a configuration in one namespace would get. */
+        ConfigEffect: {
+            /** @description The configuration's name. */
+            name: string;
+            /** @description The readers' namespace. */
+            ns: string;
+            /** @description The readers' lane, if they have one. */
+            lane?: string;
+            /** @description How their merged value would change. */
+            differences: components["schemas"]["ConfigDifference"][];
+        };
+        /**
+         * @description How far a change has come. `unchanged` means that there was nothing to change, and `planned` is a dry run.
+         * @enum {string}
+         */
+        ConfigRolloutState: "offered" | "trial" | "promoted" | "refused" | "rolled-back" | "replaced" | "unchanged" | "planned";
+        /** @description One change of one or many layers, on its way to the readers. */
+        ConfigRollout: {
+            /** @description Identifies the change. */
+            id: string;
+            /** @description How far it has come. */
+            state: components["schemas"]["ConfigRolloutState"];
+            /** @description There is nothing more to wait for. */
+            done: boolean;
+            /** @description What it waits for, or why it has ended. */
+            reason?: string;
+            /** @description The login that made it. */
+            by?: string;
+            /** @description For whom that login acted. */
+            for?: string;
+            /** @description Why it was made. */
+            note?: string;
+            /**
+             * Format: date-time
+             * @description When it was made.
+             */
+            startedAt: string;
+            /**
+             * Format: date-time
+             * @description When its state or step last changed.
+             */
+            changedAt: string;
+            /** @description The current step of the trial, as an index of `steps`. */
+            step?: number;
+            /** @description The shares of the instances that try the value, in per cent. */
+            steps?: number[];
+            /** @description How long a step lasts, in seconds. */
+            every?: number;
+            /** @description The ids of the changes under way that it has ended. */
+            replaces?: string[];
+            /** @description The layers that it changes. */
+            layers: components["schemas"]["ConfigChangedLayer"][];
+            /** @description The readers whose value it changes. */
+            readers: components["schemas"]["ReaderCounts"];
+            /** @description At most 20 readers that have refused, or are silent, behind or ahead. */
+            attention: components["schemas"]["ConfigReader"][];
+            /** @description The new fields that no reader's schema has kept. */
+            ignored?: string[];
+            /** @description The trial in each service. */
+            services?: components["schemas"]["ConfigServiceTrial"][];
+            /** @description The servers that did not report their readers. */
+            unknown?: string[];
+            /** @description In a dry run, what the readers of each namespace would get. */
+            effects?: components["schemas"]["ConfigEffect"][];
+        };
+        /** @description Ends a change by hand. */
+        ConfigRolloutPatch: {
+            /**
+             * @description The outcome.
+             * @enum {string}
+             */
+            state: "promoted" | "rolled-back";
+            /** @description Why the operator ends it. By default no reason is given. */
+            reason?: components["schemas"]["Reason"];
+        };
+        /** @description The latest change of a configuration. */
+        ConfigRolloutSummary: {
+            /** @description Identifies the change. */
+            id: string;
+            /** @description How far it has come. */
+            state: components["schemas"]["ConfigRolloutState"];
+        };
+        /** @description A configuration in a list. */
+        ConfigSummary: {
+            /** @description The configuration's name. */
+            name: string;
+            /** @description It is a secret. */
+            secret?: boolean;
+            /** @description Its layers. */
+            layers: components["schemas"]["ConfigLayerSummary"][];
+            /** @description Its latest change. */
+            rollout?: components["schemas"]["ConfigRolloutSummary"];
+            /** @description Its readers. */
+            readers: components["schemas"]["ReaderCounts"];
+        };
+        /** @description One page of configurations. */
+        ConfigList: {
+            /** @description They are in the order of their names. */
+            configs: components["schemas"]["ConfigSummary"][];
+            /** @description The `after` of the next page, if there is one. */
+            next?: string;
+        };
+        /** @description The text of one layer. Give either `text` or `textBase64`. */
+        ConfigFile: {
+            /** @description The configuration's name. */
+            name: components["schemas"]["ConfigName"];
+            /** @description The layer's namespace. The default is that of the request. */
+            ns?: components["schemas"]["Namespace"];
+            /** @description The layer's lane. By default it has none. */
+            lane?: components["schemas"]["LaneName"];
+            /** @description The format of the text. */
+            format: components["schemas"]["ConfigFormat"];
+            /** @description The text. By default `textBase64` has it. */
+            text?: string;
+            /** @description The file's bytes in base64, whose encoding the server then checks. By default `text` has them. */
+            textBase64?: string;
+            /** @description Makes the configuration a secret. By default it stays what it is. */
+            secret?: boolean;
+            /** @description The file's path, for messages. By default they name the layer. */
+            file?: string;
+        };
+        /** @description Many layers that are written as one change. */
+        ConfigApply: {
+            /** @description The layers. */
+            files: components["schemas"]["ConfigFile"][];
+            /** @description Deletes the layers that an earlier apply wrote and that `files` lacks, in the namespaces of `files`. By default nothing is deleted. */
+            prune?: boolean;
+            /** @description Also replaces layers that were edited by hand since the last apply. By default those get 409. */
+            overwrite?: boolean;
+        };
+        /** @description A mistake in the text of a layer. */
+        ConfigMistake: {
+            /** @description The configuration's name. */
+            name?: string;
+            /** @description The layer's namespace. */
+            ns?: string;
+            /** @description The layer's lane, if it has one. */
+            lane?: string;
+            /** @description The path that the request gave for the file. */
+            file?: string;
+            /** @description The line, counted from 1. */
+            line?: number;
+            /** @description The column, counted from 1. */
+            column?: number;
+            /** @description What is wrong. It quotes no value. */
+            cause: string;
+        };
         PrometheusTargetGroup: {
             /** @description The instance's `host:port` */
             targets: string[];
@@ -1935,6 +2503,12 @@ export interface components {
             compactRevision?: number;
             /** @description A busy server that ends a subscription says how long to wait before the next attempt. */
             retryAfterMs?: number;
+            /** @description With `CONFIG_REFUSED`, the change that was refused, rolled back or replaced. */
+            rollout?: components["schemas"]["ConfigRollout"];
+            /** @description The mistakes in the texts of configurations. */
+            mistakes?: components["schemas"]["ConfigMistake"][];
+            /** @description With `CONFLICT`, the layers that were edited by hand since the last apply. */
+            layers?: components["schemas"]["ConfigLayer"][];
             /** @description With `NO_SPACE`, the instance asked for no more calls and was removed instead of changed. */
             removed?: boolean;
             current?: {
@@ -2003,6 +2577,26 @@ export interface components {
             };
             content?: never;
         };
+        /** @description The change is done */
+        ConfigChangeDone: {
+            headers: {
+                [name: string]: unknown;
+            };
+            content: {
+                "application/json": components["schemas"]["ConfigRollout"];
+            };
+        };
+        /** @description The change goes on */
+        ConfigChangeUnderWay: {
+            headers: {
+                /** @description Where to follow the change */
+                Location?: string;
+                [name: string]: unknown;
+            };
+            content: {
+                "application/json": components["schemas"]["ConfigRollout"];
+            };
+        };
         /** @description Set (201 when the key is known to be new) */
         PutDone: {
             headers: {
@@ -2066,6 +2660,34 @@ export interface components {
         ns: components["schemas"]["Namespace"];
         /** @description The instances in this lane, instead of the ordinary ones. */
         lane: components["schemas"]["LaneName"];
+        /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+        configName: components["schemas"]["ConfigName"];
+        /** @description The namespace of the layer, or of the reader. The default is `default`. */
+        configNs: components["schemas"]["Namespace"];
+        /** @description The lane of the layer, or of the reader. By default there is none. */
+        configLane: components["schemas"]["LaneName"];
+        /** @description Configurations that lie beneath this one, lowest first. A comma separates names, and `%2C` is a comma within one. */
+        configOver: string[];
+        /** @description Wait up to this long (at most 10m) for something other than what `If-None-Match` names. */
+        configWait: components["schemas"]["Duration"];
+        /** @description The change's id. The default is the layer's latest change. */
+        changeId: string;
+        /** @description Why the change is made. The history shows it. */
+        changeNote: components["schemas"]["Reason"];
+        /** @description For whom the login acts. The login remains the author. */
+        changeBy: string;
+        /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+        changeNow: boolean;
+        /** @description Overrules the readers' refusals. */
+        changeForce: boolean;
+        /** @description The rising shares of each service's instances that try the value, in per cent. By default there is one small step. */
+        changeSteps: number[];
+        /** @description How long a step of the trial lasts. The default is `10s`. */
+        changeEvery: components["schemas"]["SecondsText"];
+        /** @description Only says what readers would get, and changes nothing. */
+        changeDryRun: boolean;
+        /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
+        changePrefer: string;
         /** @description What a row stands for. `service` gives one row for each service. */
         trafficBy: "service" | "version" | "instance" | "zone" | "caller" | "operation";
         /** @description Adds `points` to the first 20 rows. */
@@ -4605,6 +5227,717 @@ export interface operations {
             504: components["responses"]["Problem"];
         };
     };
+    listConfigs: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description Lists the layers of all namespaces and lanes, instead of those that a reader in `ns` gets. */
+                all?: boolean;
+                limit?: components["parameters"]["limit"];
+                /** @description Continues after this name, which is the `next` of the page before. */
+                after?: components["schemas"]["ConfigName"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One page of configurations */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ConfigList"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    applyConfigs: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description Why the change is made. The history shows it. */
+                note?: components["parameters"]["changeNote"];
+                /** @description For whom the login acts. The login remains the author. */
+                by?: components["parameters"]["changeBy"];
+                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+                now?: components["parameters"]["changeNow"];
+                /** @description Overrules the readers' refusals. */
+                force?: components["parameters"]["changeForce"];
+                /** @description The rising shares of each service's instances that try the value, in per cent. By default there is one small step. */
+                steps?: components["parameters"]["changeSteps"];
+                /** @description How long a step of the trial lasts. The default is `10s`. */
+                every?: components["parameters"]["changeEvery"];
+                /** @description Only says what readers would get, and changes nothing. */
+                dryRun?: components["parameters"]["changeDryRun"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
+                Prefer?: components["parameters"]["changePrefer"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "files": [
+                 *         {
+                 *           "name": "orders",
+                 *           "format": "yaml",
+                 *           "text": "rate: 20"
+                 *         }
+                 *       ]
+                 *     }
+                 */
+                "application/json": components["schemas"]["ConfigApply"];
+            };
+        };
+        responses: {
+            200: components["responses"]["ConfigChangeDone"];
+            202: components["responses"]["ConfigChangeUnderWay"];
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            422: components["responses"]["Problem"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    getConfig: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description Configurations that lie beneath this one, lowest first. A comma separates names, and `%2C` is a comma within one. */
+                over?: components["parameters"]["configOver"];
+                /** @description Wait up to this long (at most 10m) for something other than what `If-None-Match` names. */
+                wait?: components["parameters"]["configWait"];
+                /** @description Returns this version of this layer alone. */
+                version?: components["schemas"]["ConfigVersionNumber"];
+                /** @description Returns this layer's text as it was written, in its media type. */
+                source?: boolean;
+                /** @description Returns the value that readers had before the one with this `ETag`. */
+                before?: components["schemas"]["ConfigTag"];
+                /** @description Names the client, which then takes part in changes. Each process needs an id of its own. */
+                reader?: components["schemas"]["InstanceId"];
+                /** @description Says that `reader` is the id of an instance of this service. */
+                service?: components["schemas"]["ServiceName"];
+                /** @description Refuses the value whose `ETag` is in `If-None-Match`, for this reason. Name the field, and quote no value. The first 500 characters are kept. */
+                refused?: string;
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                /** @description `wait=30` (seconds), `return=minimal`. */
+                Prefer?: components["parameters"]["prefer"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The value, or with `source` the text */
+            200: {
+                headers: {
+                    /** @description The value's tag, for `If-None-Match` and `If-Match`. */
+                    ETag?: string;
+                    /** @description The version of the topmost layer. */
+                    "Muster-Config-Version"?: number;
+                    /** @description With `source`, the format of the text. */
+                    "Muster-Config-Format"?: string;
+                    /** @description `true` if the value is only to be checked. */
+                    "Muster-Offer"?: string;
+                    /** @description `true` if the value is on trial, and must not be saved. */
+                    "Muster-Trial"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": unknown;
+                    "application/yaml": string;
+                    "application/toml": string;
+                    "text/x-java-properties": string;
+                    "text/x-dotenv": string;
+                    "text/plain": string;
+                };
+            };
+            304: components["responses"]["NotModified"];
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    putConfig: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description The format of the text. It takes precedence over `Content-Type`. */
+                format?: components["schemas"]["ConfigFormat"];
+                /** @description Makes the configuration a secret, in all its layers. */
+                secret?: boolean;
+                /** @description Why the change is made. The history shows it. */
+                note?: components["parameters"]["changeNote"];
+                /** @description For whom the login acts. The login remains the author. */
+                by?: components["parameters"]["changeBy"];
+                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+                now?: components["parameters"]["changeNow"];
+                /** @description Overrules the readers' refusals. */
+                force?: components["parameters"]["changeForce"];
+                /** @description The rising shares of each service's instances that try the value, in per cent. By default there is one small step. */
+                steps?: components["parameters"]["changeSteps"];
+                /** @description How long a step of the trial lasts. The default is `10s`. */
+                every?: components["parameters"]["changeEvery"];
+                /** @description Only says what readers would get, and changes nothing. */
+                dryRun?: components["parameters"]["changeDryRun"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
+                Prefer?: components["parameters"]["changePrefer"];
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        /** @description The text. */
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["JsonObject"];
+                "application/yaml": string;
+                "application/toml": string;
+                "text/x-java-properties": string;
+                "text/x-dotenv": string;
+                "text/plain": string;
+            };
+        };
+        responses: {
+            200: components["responses"]["ConfigChangeDone"];
+            202: components["responses"]["ConfigChangeUnderWay"];
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            422: components["responses"]["Problem"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    deleteConfig: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description Why the change is made. The history shows it. */
+                note?: components["parameters"]["changeNote"];
+                /** @description For whom the login acts. The login remains the author. */
+                by?: components["parameters"]["changeBy"];
+                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+                now?: components["parameters"]["changeNow"];
+                /** @description Overrules the readers' refusals. */
+                force?: components["parameters"]["changeForce"];
+                /** @description The rising shares of each service's instances that try the value, in per cent. By default there is one small step. */
+                steps?: components["parameters"]["changeSteps"];
+                /** @description How long a step of the trial lasts. The default is `10s`. */
+                every?: components["parameters"]["changeEvery"];
+                /** @description Only says what readers would get, and changes nothing. */
+                dryRun?: components["parameters"]["changeDryRun"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
+                Prefer?: components["parameters"]["changePrefer"];
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: components["responses"]["ConfigChangeDone"];
+            202: components["responses"]["ConfigChangeUnderWay"];
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            422: components["responses"]["Problem"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    listConfigVersions: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The versions */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ConfigHistory"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    diffConfig: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description The earlier version. The default is the promoted one before `to`. */
+                from?: components["schemas"]["ConfigVersionNumber"];
+                /** @description The later version. The default is the current one. */
+                to?: components["schemas"]["ConfigVersionNumber"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The differences */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ConfigDiff"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    getConfigLayers: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description Configurations that lie beneath this one, lowest first. A comma separates names, and `%2C` is a comma within one. */
+                over?: components["parameters"]["configOver"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The layers and their values */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ConfigOrigins"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    listConfigReaders: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                limit?: components["parameters"]["limit"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The readers */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ConfigReaderList"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    getConfigRollout: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description The change's id. The default is the layer's latest change. */
+                id?: components["parameters"]["changeId"];
+                /** @description Wait up to this long (at most 10m) for something other than what `If-None-Match` names. */
+                wait?: components["parameters"]["configWait"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                /** @description `wait=30` (seconds), `return=minimal`. */
+                Prefer?: components["parameters"]["prefer"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The change */
+            200: {
+                headers: {
+                    /** @description Identifies this state of the change. */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ConfigRollout"];
+                };
+            };
+            304: components["responses"]["NotModified"];
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    patchConfigRollout: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description The change's id. The default is the layer's latest change. */
+                id?: components["parameters"]["changeId"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "state": "rolled-back",
+                 *       "reason": "checkout is slow"
+                 *     }
+                 */
+                "application/json": components["schemas"]["ConfigRolloutPatch"];
+            };
+        };
+        responses: {
+            /** @description The change */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ConfigRollout"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    rollBackConfig: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description The version to return to. */
+                version?: components["schemas"]["ConfigVersionNumber"];
+                /** @description Why the change is made. The history shows it. */
+                note?: components["parameters"]["changeNote"];
+                /** @description For whom the login acts. The login remains the author. */
+                by?: components["parameters"]["changeBy"];
+                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+                now?: components["parameters"]["changeNow"];
+                /** @description Overrules the readers' refusals. */
+                force?: components["parameters"]["changeForce"];
+                /** @description The rising shares of each service's instances that try the value, in per cent. By default there is one small step. */
+                steps?: components["parameters"]["changeSteps"];
+                /** @description How long a step of the trial lasts. The default is `10s`. */
+                every?: components["parameters"]["changeEvery"];
+                /** @description Only says what readers would get, and changes nothing. */
+                dryRun?: components["parameters"]["changeDryRun"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
+                Prefer?: components["parameters"]["changePrefer"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: components["responses"]["ConfigChangeDone"];
+            202: components["responses"]["ConfigChangeUnderWay"];
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            422: components["responses"]["Problem"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
     listPrometheusTargets: {
         parameters: {
             query?: {
@@ -4678,6 +6011,10 @@ export interface operations {
                 endB64?: components["parameters"]["endB64"];
                 /** @description Instances of this service, or of all with `*`. */
                 service?: string;
+                /** @description The merged value of these configurations, of which the later one wins. A comma separates names, and `%2C` is a comma within one. */
+                config?: string[];
+                /** @description With `config`, the lane of the reader. */
+                lane?: components["schemas"]["LaneName"];
                 /** @description Alone, `true` selects the members and the leader. With `service` it is the filter of a lookup. */
                 cluster?: string;
                 /** @description Namespace of services. */

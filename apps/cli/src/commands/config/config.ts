@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers';
 import { prefixEnd, printable, rawBytes, rawText } from '@muster/base';
 import {
   type Config,
-  type ConfigVersion,
+  type CopiedVersion as ConfigVersion,
   configKey,
   findRollback,
   isConfigName,

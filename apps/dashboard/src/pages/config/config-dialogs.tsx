@@ -1,4 +1,4 @@
-import { type Config, type ConfigVersion, planRestore } from '@muster/contract';
+import { type Config, type CopiedVersion as ConfigVersion, planRestore } from '@muster/contract';
 import { useState } from 'preact/hooks';
 import { label } from '../../api/raw-names.ts';
 import { userName } from '../../api/session.ts';

@@ -1,6 +1,6 @@
 import {
   type Config,
-  type ConfigVersion,
+  type CopiedVersion as ConfigVersion,
   configKey,
   configVersionsPrefix,
   findRollback,

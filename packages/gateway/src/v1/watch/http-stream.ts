@@ -42,6 +42,7 @@ const EVENT_NAMES: Readonly<Record<StreamFrame['t'], string>> = {
   lag: 'lag',
   routing: 'routing',
   cluster: 'cluster',
+  config: 'config',
   end: 'end',
 };
 
