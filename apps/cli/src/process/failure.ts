@@ -30,6 +30,19 @@ export function badArgs(message: string): Failure {
   return new Failure(message, Exit.BAD_ARGS);
 }
 
+const PROBLEMS_SHOWN = 20;
+
+/** An invalid file or folder: exit code 3. */
+export function refuseFile(file: string, problems: readonly string[]): Failure {
+  const more = problems.length > PROBLEMS_SHOWN ? [`and ${problems.length - PROBLEMS_SHOWN} more`] : [];
+  const lines = [
+    `${file} is not valid, so nothing was written:`,
+    ...problems.slice(0, PROBLEMS_SHOWN),
+    ...more,
+  ];
+  return new Failure(lines.join('\n  '), Exit.INVALID_INPUT);
+}
+
 const CODE_NAMES = listGrpcCodeNames();
 
 /**

@@ -2,10 +2,8 @@
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { parse } from 'yaml';
-import { Exit, Failure } from './failure.ts';
+import { Failure, refuseFile } from './failure.ts';
 import type { Io } from './io.ts';
-
-const PROBLEMS_SHOWN = 20;
 
 /** Reads a file, or standard input for `-`. `name` is what messages call it. */
 export async function readInput(
@@ -26,16 +24,6 @@ export function parseYaml(source: string, file: string): unknown {
   } catch (error) {
     throw refuseFile(file, [(error as Error).message.replace(/:?\n.*|; please use .*/s, '')]);
   }
-}
-
-export function refuseFile(file: string, problems: readonly string[]): Failure {
-  const more = problems.length > PROBLEMS_SHOWN ? [`and ${problems.length - PROBLEMS_SHOWN} more`] : [];
-  const lines = [
-    `${file} is not valid, so nothing was written:`,
-    ...problems.slice(0, PROBLEMS_SHOWN),
-    ...more,
-  ];
-  return new Failure(lines.join('\n  '), Exit.INVALID_INPUT);
 }
 
 export function isMap(value: unknown): value is Record<string, unknown> {

@@ -39,7 +39,8 @@ import {
   toOriginKey,
   toRulesKey,
 } from '@muster/services';
-import { isMap, parseYaml, refuseFile } from '../../process/yaml-file.ts';
+import { refuseFile } from '../../process/failure.ts';
+import { isMap, parseYaml } from '../../process/yaml-file.ts';
 
 export type AccessFile = {
   /** The permissions of each service, by the name of its user. */

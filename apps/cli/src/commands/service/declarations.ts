@@ -9,7 +9,8 @@ import {
   parseRules,
   type Registration,
 } from '@muster/services';
-import { isMap, parseYaml, refuseFile } from '../../process/yaml-file.ts';
+import { refuseFile } from '../../process/failure.ts';
+import { isMap, parseYaml } from '../../process/yaml-file.ts';
 
 export type Declarations = {
   /** The registrations by service and id. A service may have none. */
