@@ -72,7 +72,7 @@ class SdkRegistry implements Registry {
   async prepare(spec: ServiceSpec): Promise<void> {
     const access = await this.#openAccess(spec);
     // A placeholder that cannot be expanded must fail the command now, and not the main loop later.
-    planLaunchWith(access, spec, { id: '', label: '', port: 0 });
+    planLaunchWith(access, spec, { id: '', label: '', port: 0, values: [] });
     this.#accesses.set(spec, access);
     this.#agents.add(access.agent);
   }

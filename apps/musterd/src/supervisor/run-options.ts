@@ -224,6 +224,7 @@ export function buildSpec(declaration: Declaration, given: Record<string, unknow
     upstreams: parseUpstreams(values.upstream).map((upstream) => ({ ...upstream, isListed: true })),
     setsProxy: values.proxy ?? false,
     cacheFile: values.cacheFile,
+    configs: [],
     replicas: 1,
     restart: 'no',
     dependsOn: [],

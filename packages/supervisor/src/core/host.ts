@@ -1,6 +1,6 @@
 /** The interfaces through which the supervisor reaches the world. `musterd` implements them for a machine, and the simulator on virtual time. */
 import type { InstanceHealth, Rollout } from '@muster/contract';
-import type { ServiceSpec, Signal } from './service-spec.ts';
+import type { ConfigSpec, ServiceSpec, Signal } from './service-spec.ts';
 
 /** Prints a line for the user. */
 export type Say = (text: string) => void;
@@ -10,6 +10,8 @@ export interface Host {
   readonly processes: Processes;
   readonly ports: Ports;
   readonly registry: Registry;
+  /** Only a service with `configs` needs it. */
+  readonly configs?: Configs;
   readonly say: Say;
   /** Returns a random id for an instance of the service. */
   createId(spec: ServiceSpec): string;
@@ -23,12 +25,21 @@ export type Launch = {
   readonly label: string;
   /** The port on which the program is to listen. */
   readonly port: number;
+  /** The values that the program starts with. Each has a text. */
+  readonly values: ConfigValues;
 };
 
 export interface Processes {
-  /** Starts a program in a process group of its own. A program that cannot start has an `error` in its `Ending`. */
-  start(spec: ServiceSpec, launch: Launch): { readonly program: Program; readonly probe: Probe };
+  /** Writes the instance's files, and starts its program in a process group of its own. If either fails, the `Ending` has an `error`. */
+  start(spec: ServiceSpec, launch: Launch): Started;
 }
+
+export type Started = {
+  readonly program: Program;
+  readonly probe: Probe;
+  /** An instance without files has no folder. */
+  readonly folder?: ConfigFolder | undefined;
+};
 
 /** How a program has ended. */
 export type Ending =
@@ -165,4 +176,56 @@ export interface Registry {
   readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined>;
   /** Ends the running rollout of the spec's version, if the service's login may. */
   rollBack(spec: ServiceSpec, reason: string): Promise<void>;
+}
+
+/** The merged value of one entry of `configs`. It is plain data, and the host may add members of its own. */
+export type ConfigValue = {
+  /** The value as JSON. It is absent if no layer exists. */
+  readonly text: string | undefined;
+  /** Names the layers and their versions, alike on all hosts, such as `shared v2 + orders@prod v7`. */
+  readonly versions: string;
+  /** Whether the value may still be rolled back. */
+  readonly isTrial: boolean;
+  /** Whether the output of a command that has seen the value must stay on this host. */
+  readonly isSecret: boolean;
+};
+
+/** One value for each entry of a spec's `configs`, in their order. */
+export type ConfigValues = readonly ConfigValue[];
+
+/** The private folder with one instance's files. */
+export interface ConfigFolder {
+  /** Replaces each file whose content differs, atomically. Throws if one cannot be written. */
+  write(values: ConfigValues): void;
+  /** Runs the `reload` command of an entry, with the instance's variables. */
+  runReload(entry: ConfigSpec): Command;
+  remove(): void;
+}
+
+/** A short command that runs beside a program. */
+export interface Command {
+  /** Resolves with `undefined` at a success. Nothing of the command is left by then. */
+  readonly fault: Promise<Fault | undefined>;
+  /** Kills the command, and removes its files. */
+  cancel(): void;
+}
+
+export type Fault = {
+  /** A clause that quotes no value, such as `its check ended with exit status 1`. */
+  readonly reason: string;
+  /** The command's last lines. They are not sent to the registry if a value is a secret. */
+  readonly output?: string | undefined;
+};
+
+/** The configurations on this machine. */
+export interface Configs {
+  /**
+   * Turns the values into files and variables in a folder of their own, and runs the `check` of each of `entries` that has one.
+   * A value without a text is left out.
+   */
+  check(spec: ServiceSpec, values: ConfigValues, entries: readonly ConfigSpec[]): Command;
+  /** Returns what `save` has last got for the same service, registry, namespace, lane and source, also in an earlier process. */
+  readSaved(spec: ServiceSpec, entry: ConfigSpec): ConfigValue | undefined;
+  /** Keeps a promoted value that works. It never throws. */
+  save(spec: ServiceSpec, entry: ConfigSpec, value: ConfigValue): void;
 }

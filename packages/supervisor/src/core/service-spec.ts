@@ -48,6 +48,9 @@ export type ServiceSpec = {
   /** The file in which the proxy keeps the instances of the called services. */
   readonly cacheFile: string | undefined;
 
+  /** The configurations that the program gets as files or as variables. */
+  readonly configs: readonly ConfigSpec[];
+
   /** The number of instances. */
   readonly replicas: number;
   /** After which endings the program is started again. */
@@ -106,6 +109,18 @@ export type UpstreamSpec = {
   readonly port: number;
   /** Whether `upstream` lists the service, so that the program gets `NAME_URL`. Otherwise only a placeholder names it. */
   readonly isListed: boolean;
+};
+
+/** An entry of `configs`. */
+export type ConfigSpec = {
+  /** The names of the configurations. A later one lies over an earlier one. */
+  readonly source: readonly string[];
+  /** The name of the file in the instance's folder. Without it, the value becomes variables. */
+  readonly target: string | undefined;
+  /** A command that exits with 0 if the program can use a candidate. */
+  readonly check: CommandLine | undefined;
+  /** What makes the program read the file again. Without it, a change replaces the instance. */
+  readonly reload: { readonly signal: Signal } | { readonly command: CommandLine } | undefined;
 };
 
 /** An entry of `depends_on`, as in the Compose Specification. */

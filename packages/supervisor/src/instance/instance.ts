@@ -237,7 +237,7 @@ export class Instance {
 
   #startProgram(): void {
     this.announce();
-    const launch = { id: this.id, label: this.#label, port: this.#port?.value ?? 0 };
+    const launch = { id: this.id, label: this.#label, port: this.#port?.value ?? 0, values: [] };
     const { program, probe } = this.#host.processes.start(this.spec, launch);
     this.program = program;
     this.#probe = probe;

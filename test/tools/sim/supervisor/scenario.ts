@@ -105,6 +105,7 @@ function drawService(prng: Prng, earlier: readonly Version[]): Version {
     upstreams: prng.chance(0.5) ? [{ service: `s${prng.int(0, 4)}`, port: 0, isListed: true }] : [],
     setsProxy: false,
     cacheFile: undefined,
+    configs: [],
     replicas: isExclusive ? 1 : prng.int(1, 3),
     restart: kind === 'job' ? 'no' : prng.pick(['on-failure', 'on-failure', 'always', 'no']),
     dependsOn: earlier.filter(() => prng.chance(0.3)).map((needed) => drawDependency(prng, needed)),
