@@ -15,6 +15,8 @@ export type TokenOptions = CallOptions & {
   readonly services?: readonly string[];
   /** The prefixes of the keys that the token may read and watch. Default: none. */
   readonly prefixes?: readonly string[];
+  /** The names of the configurations whose current value the token may read and follow, in the client's namespace. Default: none. */
+  readonly configs?: readonly string[];
   /** How long the token lasts, from 1 s to 24 h. Default: 10 minutes. */
   readonly ttl?: Duration;
 };
@@ -30,7 +32,7 @@ export type ScopedToken = {
 
 export interface AuthApi {
   /**
-   * Creates a token that can only read and watch the given services and key prefixes, and never more than this client's
+   * Creates a token that can only read and watch the given services, key prefixes and configurations, and never more than this client's
    * user may (`POST /v1/auth/tokens`). Rejects with `BAD_REQUEST` if the scope or `ttl` is invalid, and with
    * `PERMISSION_DENIED` if the user may not read the scope, or if this client has such a token itself.
    */
@@ -46,11 +48,12 @@ export interface AuthApi {
 export function createAuth(restClient: RestClient): AuthApi {
   return {
     async createToken(options = {}) {
-      checkOptions('createToken', options, { services: 1, prefixes: 1, ttl: 1, ...CALL_OPTIONS });
-      const { services, prefixes, ttl } = options;
+      checkOptions('createToken', options, { services: 1, prefixes: 1, configs: 1, ttl: 1, ...CALL_OPTIONS });
+      const { services, prefixes, configs, ttl } = options;
       const body = JSON.stringify({
         services,
         prefixes,
+        configs,
         ttl: ttl === undefined ? ttl : `${ttlSeconds(ttl)}s`,
       });
       const path = '/v1/auth/tokens';

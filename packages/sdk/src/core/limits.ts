@@ -168,6 +168,16 @@ export const TRACKED_SERVICES_MAX = 4_096;
 export const NAMES_ALONE_MAX = 128;
 /** The delay before watching a configuration again after the registry has refused it. */
 export const CONFIG_RETRY_MS = 10_000;
+/** A write of a configuration waits for its readers' checks, which may be commands. */
+export const CONFIG_OFFER_TIMEOUT_MS = 120_000;
+/** A reader that still checks or takes a value says so this often. */
+export const CONFIG_PROGRESS_MS = 1_000;
+/** A server keeps this much of a reader's reason, so many of its instances, and so many of the paths that it ignores. */
+export const CONFIG_REASON_CHARS_MAX = 500;
+export const CONFIG_INSTANCES_MAX = 16;
+export const CONFIG_IGNORED = { countMax: 100, charsMax: 100 } as const;
+/** A program that starts while its configuration is invalid tries at most so many earlier values. */
+export const CONFIG_EARLIER_MAX = 100;
 /** The first call to a name waits this long for the registry, and then for the shared view, before it finds nobody. */
 export const NAME_CHECK_MS = 1_000;
 /** The list of service names in error messages is cached for this long. */

@@ -23,7 +23,8 @@ export type Verdict = 'ok' | 'again' | { readonly violation: string };
 export interface Subscriber {
   /** Returns the `sub` frame, or `undefined` to wait for `Attachment.subscribe`. */
   subscribe(id: string, epoch: string): SubFrame | undefined;
-  receive(frame: NamedFrame): Verdict;
+  /** `source` is the frame's text, in which long numbers still have their digits. */
+  receive(frame: NamedFrame, source: string): Verdict;
   bookmark(rev: number): void;
   /** The socket is gone; `subscribe` follows when there is another. */
   detached(cause: string): void;
@@ -230,7 +231,7 @@ export class Connection {
     const endpoint = this.#options.endpoints.pick(new Set(avoid));
     const handlers: SessionHandlers = {
       onWelcome: () => this.#adopt(link),
-      onFrame: (frame) => this.#onFrame(link, frame),
+      onFrame: (frame, source) => this.#onFrame(link, frame, source),
       onGone: (cause) => this.#onGone(link, cause),
       onRefused: (error) => {
         for (const subscriber of [...this.#subscribers.keys()]) subscriber.refused?.(error);
@@ -283,25 +284,31 @@ export class Connection {
     if (!link) this.nudge();
     if (!link?.present(this.#options.login?.latest)) return;
     this.#lastFailure = undefined;
-    for (const [subscriber, entry] of [...this.#subscribers]) {
-      const { id } = entry;
-      entry.id = undefined;
-      // The new subscription comes first, so that a drain always finds this client among the observers.
-      this.#subscribe(subscriber, link);
-      if (id === undefined) continue;
-      this.#byId.delete(id);
-      link.send({ t: 'unsub', id });
-    }
+    for (const subscriber of [...this.#subscribers.keys()]) this.renew(subscriber);
   }
 
-  #onFrame(link: SocketSession, frame: ServerFrame): void {
+  /** Replaces a subscription by a new one. Without a socket, the next one does that anyway. */
+  renew(subscriber: Subscriber): void {
+    const entry = this.#subscribers.get(subscriber);
+    const link = this.link();
+    if (!entry || !link) return;
+    const { id } = entry;
+    entry.id = undefined;
+    // The new subscription comes first, so that a drain or a rollout always finds this client.
+    this.#subscribe(subscriber, link);
+    if (id === undefined) return;
+    this.#byId.delete(id);
+    link.send({ t: 'unsub', id });
+  }
+
+  #onFrame(link: SocketSession, frame: ServerFrame, source: string): void {
     if (link !== this.link()) return;
     if (frame.t === 'goaway')
       this.#drain(this.#options.prng.float() * frame.afterMs, frame.reason === UPGRADE);
     else if (frame.t === 'err')
       this.#options.logger.warn('the server reports a problem', { ...frame.problem });
     else if (frame.t === 'bm') this.#onBookmark(frame.rev, frame.id);
-    else if ('id' in frame) this.#onNamed(link, frame as NamedFrame);
+    else if ('id' in frame) this.#onNamed(link, frame as NamedFrame, source);
   }
 
   #onBookmark(rev: number, id: string | undefined): void {
@@ -310,16 +317,16 @@ export class Connection {
     else for (const subscriber of [...this.#byId.values()]) subscriber.bookmark(rev);
   }
 
-  #onNamed(link: SocketSession, frame: NamedFrame): void {
+  #onNamed(link: SocketSession, frame: NamedFrame, source: string): void {
     const subscriber = this.#byId.get(frame.id);
     const entry = subscriber && this.#subscribers.get(subscriber);
     if (!entry) return;
-    const isData = frame.t === 'ev' || frame.t === 'snap';
+    const isData = frame.t === 'ev' || frame.t === 'snap' || frame.t === 'config';
     if (isData) this.#revision = Math.max(this.#revision, frame.rev);
     const problem = frame.t === 'end' ? frame.problem : undefined;
     if (problem && this.#options.login?.refused(entry.token, problem.status))
       return this.#resubscribe(subscriber, entry, link, true);
-    const verdict = subscriber.receive(frame);
+    const verdict = subscriber.receive(frame, source);
     // The frame may have closed the subscriber.
     if (!this.#subscribers.has(subscriber)) return;
     if (verdict === 'ok') {

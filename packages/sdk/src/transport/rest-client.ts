@@ -70,6 +70,8 @@ export type CallSpec = {
   readonly lacksRevision?: boolean;
   /** The call is neither hedged nor retried, because its caller repeats it or has no connection to spare. */
   readonly isSingleAttempt?: boolean;
+  /** The server holds the request on purpose, so the call is retried but not hedged. */
+  readonly isLongPoll?: boolean | undefined;
   /** The first attempt goes to another member than this one, if there is any. */
   readonly avoid?: string | undefined;
   /** Returns a request that the same server gets in place of one that it has refused, or throws a better error. */
@@ -193,7 +195,11 @@ export class RestClient {
     const { spec, repeat, timeoutMs, deadlineMs, callSignal } = state;
     const { length: members } = endpoints.urls;
     const inFlightMax =
-      repeat === 'once' || spec.isSingleAttempt ? 1 : members > 1 ? members : SINGLE_ENDPOINT_ATTEMPTS_MAX;
+      repeat === 'once' || spec.isSingleAttempt || spec.isLongPoll
+        ? 1
+        : members > 1
+          ? members
+          : SINGLE_ENDPOINT_ATTEMPTS_MAX;
     const hedgeDelayMs = Math.min(spec.hedgeDelayMs ?? HEDGE_DELAY_MS, timeoutMs / 3);
     const inFlight = new Map<PendingAttempt, string>();
     const tried = new Set<string>();

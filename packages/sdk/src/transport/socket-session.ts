@@ -17,8 +17,8 @@ type Renewed = Extract<ServerFrame, { readonly t: 'renewed' }>;
 
 export type SessionHandlers = {
   onWelcome(): void;
-  /** Receives every frame except `welcome`, `limits`, `renewed` and `pong`. */
-  onFrame(frame: ServerFrame): void;
+  /** Receives every frame except `welcome`, `limits`, `renewed` and `pong`. `source` is its text. */
+  onFrame(frame: ServerFrame, source: string): void;
   /** The socket has failed. This is the last call, and it does not happen after `close`. */
   onGone(cause: string): void;
   /** The credentials were rejected, and a retry will not help. `onGone` may follow. */
@@ -193,7 +193,7 @@ export class SocketSession {
       this.#handlers.onWelcome();
     } else if (frame.t === 'renewed') this.onRenewed?.(frame);
     else if (frame.t === 'limits') Object.assign((this.welcome as Welcome).limits, frame);
-    else this.#handlers.onFrame(frame);
+    else this.#handlers.onFrame(frame, text);
     // Bookmarks trigger the pings, because browsers throttle the timers of a hidden tab.
     if (frame.t === 'bm' && this.#clock.nowMs() - this.#lastSentMs >= (this.welcome?.heartbeatMs ?? 0) / 2)
       this.#ping();

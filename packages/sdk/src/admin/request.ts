@@ -1,0 +1,105 @@
+/** A request as data, and the one function that sends it. */
+import { utf8Text } from '@muster/base';
+import type { Client } from '../client.ts';
+import { MusterError } from '../core/errors.ts';
+import { checkOptions, omitUndefined } from '../core/options.ts';
+import { explainUnknownPath, type FieldNeeds, omitUnknownFields } from '../transport/optional-fields.ts';
+import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest-client.ts';
+import type { HttpRequest, HttpResponse } from '../transport/transport.ts';
+import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
+
+/** Parameters that are `undefined` are left out, and a list repeats its parameter. */
+export type Query = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+
+/** A request as data, so that it can be both sent and shown. `T` is the body of its response. */
+export type ApiRequest<T = unknown> = {
+  /** Default: `GET`. */
+  readonly method?: HttpRequest['method'];
+  /** It is already encoded, such as `/v1/services`. */
+  readonly path: string;
+  /** The parameters of the URL. Default: none. */
+  readonly query?: Query;
+  /** Headers to send besides the client's own. Default: none. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** An object is sent as JSON, and a string as plain text. Default: no body. */
+  readonly body?: object | string;
+  /** Leaves the body of the response as text, even if it is JSON. Default: false. */
+  readonly isText?: boolean;
+  /** The milliseconds that `send` allows a request which waits at the server. Default: the client's `timeout`. */
+  readonly timeout?: number;
+  /** The server holds the request until something changes, so a late response is no reason to ask another member. Default: false. */
+  readonly isLongPoll?: boolean;
+  /** Says which fields are left out if an older server does not offer them. By default that server's refusal stands. */
+  readonly needs?: FieldNeeds;
+  /** Only carries the type. It is never set, and has no default. */
+  readonly returns?: T;
+};
+
+/** `body` is parsed if it is JSON, is `undefined` if it is empty, and is otherwise text. */
+export type ApiResponse<T> = Omit<HttpResponse, 'body'> & { readonly body: T };
+
+/** Returns `?a=1&b=2`, or nothing if no value is defined. */
+export function encodeQuery(query: Query = {}): string {
+  const text = Object.entries(query)
+    .flatMap(([name, values = []]) => [values].flat().map((value) => `${name}=${encodeURIComponent(value)}`))
+    .join('&');
+  return text && `?${text}`;
+}
+
+/** Returns the request as it goes over the wire, without the client's own headers and credentials. */
+export function encodeRequest({ method = 'GET', path, query, headers, body }: ApiRequest) {
+  const isText = typeof body === 'string';
+  const type = isText ? 'text/plain; charset=utf-8' : 'application/json';
+  return {
+    method,
+    path: path + encodeQuery(query),
+    headers: { ...(body !== undefined && { 'content-type': type }), ...headers },
+    ...(body !== undefined && { body: isText ? body : JSON.stringify(body) }),
+  };
+}
+
+/**
+ * Resolves with a successful response or a 304, and otherwise rejects with a `MusterError`. A `GET` is retried at other
+ * members, and any other request only if it had no effect. With `retry: false` the first failure ends the call.
+ *
+ * @example
+ * const { body } = await send(muster, overrideInstance({ service: 'orders', id: 'a' }, { status: 'draining' }));
+ */
+export async function send<T>(
+  client: Pick<Client, 'kv'>,
+  request: ApiRequest<T>,
+  options: CallOptions & {
+    /** Whether a failed request may be tried again. Default: true. */
+    readonly retry?: boolean;
+  } = {},
+): Promise<ApiResponse<T>> {
+  checkOptions('send', options, { retry: 1, ...CALL_OPTIONS });
+  const { restClient, warnings } = SOCKET_CONTEXTS.get(client) ?? {};
+  if (!restClient) throw new MusterError('BAD_REQUEST', 'expected a client from connect()');
+  const encoded = encodeRequest(request);
+  // The SDK's own calls never use PUT, but here the caller has chosen the method.
+  const method = encoded.method as Exclude<typeof encoded.method, 'PUT'>;
+  const repeat = method === 'GET' ? 'safe' : 'once';
+  const isSingleAttempt = options.retry === false;
+  const amend = request.needs && omitUnknownFields(request.needs, { restClient, warnings });
+  const { isLongPoll, timeout } = request;
+  const spec = {
+    ...encoded,
+    method,
+    repeat,
+    isSingleAttempt,
+    isLongPoll,
+    amend,
+    lacksRevision: true,
+  } as const;
+  const response = await restClient
+    .call(spec, { ...(timeout && { timeout }), ...omitUndefined(options) })
+    .catch(explainUnknownPath);
+  return { status: response.status, header: response.header, body: readBody(request, response) as T };
+}
+
+function readBody({ isText }: ApiRequest, response: HttpResponse): unknown {
+  if (isText && response.status !== 304) return utf8Text(response.body);
+  const isJson = response.body.length > 0 && response.header('content-type')?.includes('json');
+  return isJson ? parseJsonBody(response) : utf8Text(response.body) || undefined;
+}
