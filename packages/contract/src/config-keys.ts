@@ -1,7 +1,8 @@
 /**
- * The keys of live configuration. `config/<name>` holds the JSON exactly as it was written. `config/<name>@<number>`
- * holds one of the recent versions, with its author and time.
+ * The keys of configurations that clients can see or need permissions for. `config/<name>` holds the promoted value of the default
+ * namespace as JSON, and `config/<name>@<number>` one of its recent versions. Both are copies of what the servers keep for themselves.
  */
+import { DEFAULT_NAMESPACE } from './resource-names.ts';
 
 /** A name consists of segments separated by `/`, without `@` or white space. */
 const NAME = /^[^/@\s]+(\/[^/@\s]+)*$/;
@@ -30,6 +31,26 @@ export function isConfigName(name: unknown): name is string {
 export const CONFIG_PREFIX = 'config/';
 export const configKey = (name: string): string => CONFIG_PREFIX + name;
 export const configVersionsPrefix = (name: string): string => `${configKey(name)}@`;
+
+/** Only the servers and root read and write under this prefix, which has all layers, versions and secrets. */
+export const CONFIG_STORE_PREFIX = '/muster-configs/';
+/** The records of versions, from which the registry derives its events. */
+export const CONFIG_RECORDS_PREFIX = `${CONFIG_STORE_PREFIX}versions/`;
+export const CONFIG_SECRETS_PREFIX = '/muster-secrets/configs/';
+
+/**
+ * Returns the key that stands for a layer in permissions: whoever may read it gets the value, and whoever may write it may
+ * publish. For a lane, `ns` is the result of `toLaneNamespace`. With the beginning of a name, the result is the prefix of all such layers.
+ */
+export const toConfigLayerKey = (name: string, ns: string): string =>
+  ns === DEFAULT_NAMESPACE ? configKey(name) : `${CONFIG_PREFIX}@${ns}/${name}`;
+
+/** Whoever may read this prefix gets a layer's history, its source, its readers and its rollouts. */
+export const toConfigHistoryPrefix = (name: string, ns: string): string => `${toConfigLayerKey(name, ns)}@`;
+
+/** The values of a secret's layer also need the permission to read this key. */
+export const toConfigSecretKey = (name: string, ns: string): string =>
+  `${CONFIG_SECRETS_PREFIX}${ns}/${name}`;
 
 export function encodeConfigVersion({ number: _, ...version }: ConfigVersion): string {
   return JSON.stringify(version);

@@ -78,11 +78,18 @@ export {
 } from './config-formats.ts';
 export {
   CONFIG_PREFIX,
+  CONFIG_RECORDS_PREFIX,
+  CONFIG_SECRETS_PREFIX,
+  CONFIG_STORE_PREFIX,
   type ConfigVersion as CopiedVersion,
   configKey,
   configVersionsPrefix,
   decodeConfigVersion,
+  encodeConfigVersion,
   isConfigName,
+  toConfigHistoryPrefix,
+  toConfigLayerKey,
+  toConfigSecretKey,
 } from './config-keys.ts';
 export {
   type Config,
