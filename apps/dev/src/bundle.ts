@@ -67,6 +67,8 @@ export async function bundle({ entries, outDir, platform, format, dependencies }
     target: 'es2022',
     outExtensions: () => (isCommonJs ? { js: '.cjs', dts: '.d.cts' } : { js: '.js' }),
     dts: isCommonJs,
+    // This package's main file hides its `require` calls from bundlers.
+    alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
     plugins: [
       bundleAssets({ emit: !isCommonJs }),
       omitSketchEncoding,

@@ -3,15 +3,16 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
+import { parseEnvFile, parseRawEnvFile } from '@muster/configs/values';
 import { FieldError, isMap } from '@muster/services';
 import {
   createScope,
+  escapeDollars,
   interpolate,
   PORT_PLACEHOLDER,
   type Scope,
   type Template,
 } from '../supervisor/references.ts';
-import { parseEnvFile, parseRawEnvFile } from './env-file.ts';
 import type { ServiceValues } from './fields.ts';
 import { checkMembers, parseBoolean, refuse } from './mistakes.ts';
 import type { Source } from './service.ts';
@@ -117,7 +118,7 @@ function readAssignments({ path, isRequired, isRaw }: EnvFile, source: Source) {
   if (content === undefined) refuse('env_file', `cannot read ${path}`);
 
   const parse = isRaw ? parseRawEnvFile : parseEnvFile;
-  return parse(content, (line, problem) => refuse('env_file', `${path}:${line}: ${problem}`));
+  return parse(content, (line, problem) => refuse('env_file', `${path}:${line}: ${problem}`), escapeDollars);
 }
 
 function interpolateLine(where: string, text: string, lookUp: Scope['lookUp'], { warn }: Source): Template {

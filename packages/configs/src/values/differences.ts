@@ -1,3 +1,4 @@
+import { abridged } from '@muster/base';
 import { JsonText } from '@muster/contract';
 import { extendPath } from './paths.ts';
 import { readTree, type Tree, writeTree } from './tree.ts';
@@ -15,6 +16,7 @@ type Difference = {
 type Fields = Record<Difference['change'], string[]> & { more?: number };
 
 const FIELDS_MAX = 20;
+const PATH_CHARS_MAX = 200;
 
 /** Writes JSON that is the same for equal values, whatever their white space, escapes and order of members. */
 export function toCanonicalJson(json: string): string {
@@ -69,7 +71,8 @@ function getMember(tree: Tree | undefined, name: string): Tree | undefined {
 /** Names the first fields that differ, and counts the others. The result is small enough to be stored with a version. */
 export function summarizeFields(differences: readonly Difference[]): Fields {
   const fields: Fields = { added: [], removed: [], changed: [] };
-  for (const { path, change } of differences.slice(0, FIELDS_MAX)) fields[change].push(path);
+  for (const { path, change } of differences.slice(0, FIELDS_MAX))
+    fields[change].push(abridged(path, PATH_CHARS_MAX));
   if (differences.length > FIELDS_MAX) fields.more = differences.length - FIELDS_MAX;
   return fields;
 }

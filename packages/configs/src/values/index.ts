@@ -5,9 +5,11 @@ export {
   summarizeFields,
   toCanonicalJson,
 } from './differences.ts';
+export { parseEnvFile, parseRawEnvFile } from './env-file.ts';
 export { listOrigins, mergeLayers } from './layers.ts';
 export { CONFIG_BYTES_MAX } from './limits.ts';
 export { ConfigMistake } from './mistake.ts';
-export { parseConfig } from './parse.ts';
+export { checkPlainJson, parseConfig } from './parse.ts';
 export { extendPath } from './paths.ts';
+export { toVariables } from './variables.ts';
 export { writeConfig } from './write.ts';

@@ -1,3 +1,6 @@
+import { abridged } from '@muster/base';
+import { quote } from './paths.ts';
+
 /** A text that has no value, or a value that cannot be written. Its message names lines and fields, and never quotes a value. */
 export class ConfigMistake extends Error {
   /** The line of the text, counted from 1. The message begins with it. */
@@ -10,7 +13,17 @@ export class ConfigMistake extends Error {
   }
 }
 
-/** Returns the line, counted from 1, of the character at `offset`. */
-export function findLine(text: string, offset: number): number {
-  return text.slice(0, offset).split(/\r\n?|\n/).length;
+const NAME_CHARS_MAX = 200;
+
+/** Throws for the line of the character at `offset`. */
+export function refuseAt(text: string, offset: number, cause: string): never {
+  throw new ConfigMistake(cause, text.slice(0, offset).split(/\r\n?|\n/).length);
+}
+
+export function describeField(path: string): string {
+  return path === '' ? 'the value' : `the field ${abridged(path, NAME_CHARS_MAX)}`;
+}
+
+export function describeRepeatedName(name: string): string {
+  return `the name ${quote(abridged(name, NAME_CHARS_MAX))} is repeated`;
 }

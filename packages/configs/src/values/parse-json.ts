@@ -1,40 +1,67 @@
+import { JsonText } from '@muster/contract';
 import { printParseErrorCode, visit } from 'jsonc-parser';
-import { DEPTH_MAX } from './limits.ts';
-import { ConfigMistake, findLine } from './mistake.ts';
-import { quote } from './paths.ts';
-import { readTree, writeTree } from './tree.ts';
+import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from './limits.ts';
+import { describeRepeatedName, refuseAt } from './mistake.ts';
+import type { Members, Tree } from './tree.ts';
 
-/** Returns plain JSON as it is. */
-export function parseJson(text: string, isStrict: boolean): string {
-  const names: Set<string>[] = [];
-  const begin = (offset: number) => {
-    if (names.push(new Set()) > DEPTH_MAX) throw new ConfigMistake('too deep', findLine(text, offset));
+const CAUSES: Record<ReturnType<typeof printParseErrorCode>, string> = {
+  InvalidSymbol: 'this is not JSON: names and strings need double quotes',
+  InvalidNumberFormat: 'a number is malformed',
+  PropertyNameExpected: 'expected a name in double quotes',
+  ValueExpected: 'expected a value',
+  ColonExpected: 'expected a colon after the name',
+  CommaExpected: 'expected a comma before this',
+  CloseBraceExpected: 'expected a closing }',
+  CloseBracketExpected: 'expected a closing ]',
+  EndOfFileExpected: 'expected nothing more after the value',
+  InvalidCommentToken: 'plain JSON has no comments',
+  UnexpectedEndOfComment: 'a comment has no closing */',
+  UnexpectedEndOfString: 'a string has no closing quote in its line',
+  UnexpectedEndOfNumber: 'a number is incomplete',
+  InvalidUnicode: 'expected four hex digits after \\u',
+  InvalidEscapeCharacter: 'a string has an unknown escape: write \\\\ for a backslash',
+  InvalidCharacter: 'a string has a tab or another control character, which needs an escape',
+  '<unknown ParseErrorCode>': 'this is not JSON',
+};
+
+/** Unless `isPlain`, the text may have comments and trailing commas. */
+export function parseJson(text: string, { isPlain = false } = {}): Tree {
+  const roots: Tree[] = [];
+  const open: (Members | Tree[])[] = [roots];
+  let name = '';
+  let values = 0;
+
+  const add = (tree: Tree, offset: number): void => {
+    if (++values > VALUES_MAX) refuseAt(text, offset, TOO_MANY_VALUES);
+
+    const parent = open.at(-1) as Members | Tree[];
+    if (parent instanceof Map) parent.set(name, tree);
+    else parent.push(tree);
   };
-  const end = () => void names.pop();
+  const begin = (tree: Members | Tree[], offset: number): void => {
+    if (open.length > DEPTH_MAX) refuseAt(text, offset, TOO_DEEP);
+
+    add(tree, offset);
+    open.push(tree);
+  };
+
   visit(
     text,
     {
-      onObjectBegin: begin,
-      onArrayBegin: begin,
-      onObjectEnd: end,
-      onArrayEnd: end,
-      onObjectProperty: (name, offset) => {
-        const seen = names.at(-1) as Set<string>;
-        if (seen.has(name))
-          throw new ConfigMistake(`the name ${quote(name)} is repeated`, findLine(text, offset));
-        seen.add(name);
+      onObjectBegin: (offset) => begin(new Map(), offset),
+      onArrayBegin: (offset) => begin([], offset),
+      onObjectEnd: () => open.pop(),
+      onArrayEnd: () => open.pop(),
+      onObjectProperty(next, offset) {
+        if ((open.at(-1) as Members).has(next)) refuseAt(text, offset, describeRepeatedName(next));
+        name = next;
       },
-      onError: (code, offset) => {
-        throw new ConfigMistake(printParseErrorCode(code), findLine(text, offset));
+      onLiteralValue(value, offset, length) {
+        add(typeof value === 'number' ? new JsonText(text.slice(offset, offset + length)) : value, offset);
       },
+      onError: (code, offset) => refuseAt(text, offset, CAUSES[printParseErrorCode(code)]),
     },
-    { allowTrailingComma: !isStrict, disallowComments: isStrict },
+    { allowTrailingComma: !isPlain, disallowComments: isPlain },
   );
-  const plain = text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\/\/[^\r\n]*|\/\*.*?\*\//gs, '$1');
-  try {
-    JSON.parse(text);
-    return text;
-  } catch {
-    return writeTree(readTree(plain));
-  }
+  return roots[0] as Tree;
 }

@@ -1,10 +1,9 @@
 /** The syntax of Compose's `.env` and `env_file`. test/interop/compose compares it with Compose itself. */
-import { escapeDollars } from '../supervisor/references.ts';
 
-export type Assignment = {
+type Assignment = {
   /** The variable's name. */
   readonly name: string;
-  /** The value without quotes and escapes, which is yet to be interpolated. A name that stands alone has none. */
+  /** The value without quotes and escapes. A name that stands alone has none. */
   readonly text: string | undefined;
   /** The line in which the assignment begins, counted from 1. */
   readonly line: number;
@@ -12,6 +11,9 @@ export type Assignment = {
 
 /** Throws for a mistake. The `problem` quotes no value, because the file holds secrets. */
 type Fail = (line: number, problem: string) => never;
+
+/** Gets each part of a value whose dollar signs are meant literally, for a caller that goes on to expand variables. */
+type Protect = (literal: string) => string;
 
 const BLANKS_AND_COMMENTS = /^(?:\s+|#[^\n]*)*/;
 const NAME = /^(?:export\s+)?([\p{L}\p{N}_.[\]-]+)[^\S\n]*(?:([=:])[^\S\n]*|\n|$)/u;
@@ -26,12 +28,11 @@ const ESCAPES: Readonly<Record<string, string>> = {
   r: '\r',
   t: '\t',
   v: '\v',
-  $: '$$',
   '"': '"',
   '\\': '\\',
 };
 
-export function parseEnvFile(content: string, fail: Fail): Assignment[] {
+export function parseEnvFile(content: string, fail: Fail, protect: Protect): Assignment[] {
   let rest = content;
   let currentLine = 1;
   const consume = (pattern: RegExp): readonly string[] => {
@@ -52,34 +53,35 @@ export function parseEnvFile(content: string, fail: Fail): Assignment[] {
     const [written] = separator ? consume(VALUE) : [];
     if (separator && written === undefined) fail(line, `${name}: expected a closing quote`);
 
-    assignments.push({ name, text: written && unquote(written), line });
+    assignments.push({ name, text: written && unquote(written, protect), line });
     consume(BLANKS_AND_COMMENTS);
   }
   return assignments;
 }
 
-function unquote(written: string): string {
+function unquote(written: string, protect: Protect): string {
   const inner = written.slice(1, -1);
-  if (written.startsWith("'")) return escapeDollars(inner.replaceAll("\\'", "'"));
-  if (written.startsWith('"')) return inner.replace(/\\(0\d{0,3}|.)/g, replaceEscape);
+  if (written.startsWith("'")) return protect(inner.replaceAll("\\'", "'"));
+  if (written.startsWith('"'))
+    return inner.replace(/\\(0\d{0,3}|.)/g, (whole, code) => replaceEscape(whole, code, protect));
   return written.replace(/ #.*/s, '').trimEnd();
 }
 
-function replaceEscape(whole: string, code: string): string {
+function replaceEscape(whole: string, code: string, protect: Protect): string {
   if (/^0[0-3][0-7]{2}$/.test(code)) return String.fromCharCode(Number.parseInt(code, 8));
   // Compose drops the zero of an octal escape that is not complete.
   if (code.startsWith('0')) return `\\${code.slice(1)}`;
-  return ESCAPES[code] ?? whole;
+  return code === '$' ? protect(code) : (ESCAPES[code] ?? whole);
 }
 
 /** Parses a file with `format: raw`, in which a value is the rest of its line as it stands. */
-export function parseRawEnvFile(content: string, fail: Fail): Assignment[] {
+export function parseRawEnvFile(content: string, fail: Fail, protect: Protect): Assignment[] {
   return content.split(/\r?\n|\r$/).flatMap((written, index) => {
     if (/^\s*(#|$)/.test(written)) return [];
 
     const line = index + 1;
     const [, name, value] = /^\s*([^\s=]+)(?:=(.*))?$/s.exec(written) ?? [];
     if (name === undefined) fail(line, 'expected NAME=VALUE, with no space in the name');
-    return { name, text: value && escapeDollars(value), line };
+    return { name, text: value && protect(value), line };
   });
 }
