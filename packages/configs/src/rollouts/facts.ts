@@ -1,4 +1,5 @@
 /** What a rollout needs to know about the readers of its layers. */
+import type { ConfigLayer } from '@muster/contract';
 
 /** What a reader has last said about one value. It is `pending` until it says anything. */
 export type Answer = 'pending' | 'checking' | 'accepted' | 'refused' | 'taking' | 'taken' | 'failed';
@@ -9,11 +10,20 @@ export type ReaderFacts = {
   readonly id: string;
   readonly ns: string;
   readonly lane?: string;
+  /** The configurations that it follows. */
+  readonly names: readonly string[];
+  /** The layers of the value that it uses. */
+  readonly layers: readonly ConfigLayer[];
+  /** Its IP address. */
+  readonly address?: string;
+  /** The instances that its process has registered. */
   readonly instances: readonly { readonly service: string; readonly id: string }[];
   /** A reader is `lost` if its connection broke, and has `left` if it unsubscribed or closed in order. */
   readonly presence: 'connected' | 'lost' | 'left';
-  /** Its answer for the promoted value, or `ahead` if it keeps a newer one. It is `taken` only while it uses that value. */
+  /** Its answer for the value that it is to use now, or `ahead` if it keeps a newer one. It is `taken` only while it uses that value. */
   readonly current: Answer | 'ahead';
+  /** The value that it is to use now is on trial, in this change or in another. */
+  readonly trial?: true;
   /**
    * Its answer for the value that it would have if the change were promoted now. It is `same` if that is the promoted value,
    * and `busy` while another change has its turn. It is absent unless the change is open.
@@ -26,8 +36,8 @@ export type ReaderFacts = {
 };
 
 /** The reports of all servers, in which each subscription occurs once. */
-export type Census<Reader extends ReaderFacts = ReaderFacts> = {
-  readonly readers: readonly Reader[];
+export type Census = {
+  readonly readers: readonly ReaderFacts[];
   /** The servers that did not report, or had not yet seen the revision that was asked about. */
   readonly unknown: readonly string[];
   /** Whether readers that no server knows may be about to connect. */

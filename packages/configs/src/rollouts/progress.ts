@@ -1,5 +1,6 @@
 /** The part of a change's record that its rollout writes, and what follows from it for each reader. */
 import { crc32c, utf8 } from '@muster/base';
+import type { ConfigRollout } from '@muster/contract';
 
 /** A change is open while it is `offered` or on `trial`. The other states are final. */
 export type RolloutState = 'offered' | 'trial' | 'promoted' | 'refused' | 'rolled-back' | 'replaced';
@@ -23,9 +24,16 @@ export type TrialGroup = {
   readonly service?: string;
   /** The readers, each as `hashReader` of its id. */
   readonly readers: readonly string[];
-  /** The ids of these readers' instances of the service. */
-  readonly instances: readonly string[];
+  /** The ids of the first of their instances, or of the readers themselves, for people to read. */
+  readonly names: readonly string[];
+  /** How often all of the group's trial readers have left, so that others had to try the change. */
+  readonly repeats?: number;
+  /** What the last comparison with the other instances has found. */
+  readonly reason?: string;
 };
+
+/** How the readers stand. */
+export type Summary = Pick<ConfigRollout, 'readers' | 'attention' | 'unknown'>;
 
 export type Progress = {
   readonly state: RolloutState;
@@ -36,14 +44,14 @@ export type Progress = {
   readonly step: number;
   /** The readers that have, or had, the value before its promotion. */
   readonly trial: readonly TrialGroup[];
-  /** All readers of this step have taken the value, so the step's time is running. */
-  readonly isWatching?: true;
-  /** How often a step began again, because all trial readers of a service had left. */
-  readonly repeats?: number;
+  /** The new fields that no reader has kept. */
+  readonly ignored?: readonly string[];
   /** Why the change was refused, rolled back or replaced, or promoted in spite of something. */
   readonly reason?: string;
   /** Nothing is left to wait for. Only a change in a final state can be done. */
   readonly done?: true;
+  /** How the readers stood when the change was done. */
+  readonly outcome?: Summary;
 };
 
 export const isOpen = ({ state }: Progress) => state === 'offered' || state === 'trial';

@@ -1,0 +1,143 @@
+/** Chooses the readers that try a change. */
+import type { ReaderFacts } from './facts.ts';
+import { hashReader, isNamed, type Progress, type TrialGroup } from './progress.ts';
+import { isConcerned } from './standing.ts';
+
+/** The limit on the readers that one record names, which keeps it small. */
+const TRIAL_READERS_MAX = 4000;
+const NAMES_MAX = 10;
+
+type GroupName = Pick<TrialGroup, 'ns' | 'lane' | 'service'>;
+
+/** The connected readers of one service whose value a change alters. */
+export type Cohort = {
+  readonly name: GroupName;
+  /** The subscriptions of each instance, by its id. Where there is no service, each reader counts as an instance. */
+  readonly instances: Map<string, ReaderFacts[]>;
+};
+
+export const toGroupKey = ({ ns, lane = '', service = '' }: GroupName) => `${ns}/${lane}/${service}`;
+
+export const hasAccepted = ({ proposed }: ReaderFacts) =>
+  proposed === 'accepted' || proposed === 'taking' || proposed === 'taken';
+
+/** Returns the groups to which a reader belongs, each with the instance as which it counts there. */
+function listPlaces({ id, ns, lane, instances }: ReaderFacts): { name: GroupName; instance: string }[] {
+  const scope = { ns, ...(lane !== undefined && { lane }) };
+  if (instances.length === 0) return [{ name: scope, instance: id }];
+
+  return instances.map(({ service, id: instance }) => ({ name: { ...scope, service }, instance }));
+}
+
+/** Groups the readers by `toGroupKey`. A trial reader stays in its group while its connection is lost. */
+export function listCohorts(progress: Progress, readers: readonly ReaderFacts[]): Map<string, Cohort> {
+  const cohorts = new Map<string, Cohort>();
+  for (const reader of readers) {
+    if (!isConcerned(reader)) continue;
+    if (reader.presence !== 'connected' && !isNamed(progress, reader.id)) continue;
+
+    for (const { name, instance } of listPlaces(reader)) {
+      const key = toGroupKey(name);
+      const cohort = cohorts.get(key) ?? { name, instances: new Map() };
+      cohorts.set(key, cohort);
+
+      const others = cohort.instances.get(instance);
+      if (others) others.push(reader);
+      else cohort.instances.set(instance, [reader]);
+    }
+  }
+  return cohorts;
+}
+
+/** Returns the instances of a cohort whose readers have all accepted the change. */
+export function listCandidates({ instances }: Cohort): string[] {
+  return [...instances].filter(([, readers]) => readers.every(hasAccepted)).map(([instance]) => instance);
+}
+
+/** The readers of a trial while they are being chosen. One process can be an instance of several services, and counts in each. */
+export class Selection {
+  readonly #cohorts: ReadonlyMap<string, Cohort>;
+  readonly #percent: number;
+  readonly #readers = new Set<string>();
+  /** The instances of each group that have a chosen reader. */
+  readonly #tried = new Map<string, Set<string>>();
+
+  /** Begins with the trial readers of `progress` that are still there. */
+  constructor(progress: Progress, cohorts: ReadonlyMap<string, Cohort>, step: number) {
+    this.#cohorts = cohorts;
+    this.#percent = progress.plan.steps[step - 1] as number;
+
+    const readers = [...cohorts.values()].flatMap(({ instances }) => [...instances.values()].flat());
+    this.#add(readers.filter(({ id, proposed }) => isNamed(progress, id) && proposed !== 'refused'));
+  }
+
+  /** Adds instances of a group, in the given order, until the group has `most` of them or its share. */
+  fill(key: string, candidates: readonly string[], most = Number.POSITIVE_INFINITY): void {
+    const wanted = Math.min(most, this.#findQuota(key));
+    for (const instance of candidates) {
+      if (this.count(key) >= wanted || this.#readers.size >= TRIAL_READERS_MAX) return;
+
+      const readers = this.#cohorts.get(key)?.instances.get(instance) ?? [];
+      if (this.#hasRoomFor(readers)) this.#add(readers);
+    }
+  }
+
+  /** Returns the number of a group's instances that try the change. */
+  count(key: string): number {
+    return this.#tried.get(key)?.size ?? 0;
+  }
+
+  /** Returns the groups that have trial readers. */
+  listGroups(): TrialGroup[] {
+    return [...this.#tried].map(([key, tried]) => {
+      const { name, instances } = this.#cohorts.get(key) as Cohort;
+      const ids = [...tried].flatMap((instance) => instances.get(instance) ?? []).map(({ id }) => id);
+      const readers = [...new Set(ids)].filter((id) => this.#readers.has(id)).map(hashReader);
+      return { ...name, readers, names: [...tried].slice(0, NAMES_MAX) };
+    });
+  }
+
+  #findQuota(key: string): number {
+    const size = this.#cohorts.get(key)?.instances.size ?? 0;
+    return Math.max(1, Math.floor((size * this.#percent) / 100));
+  }
+
+  /** A group without a trial always has room, even for a process that has registered several instances. */
+  #hasRoomFor(readers: readonly ReaderFacts[]): boolean {
+    const grown = new Map<string, Set<string>>();
+    for (const { name, instance } of readers.flatMap(listPlaces)) {
+      const key = toGroupKey(name);
+      const added = grown.get(key) ?? new Set();
+      if (!this.#tried.get(key)?.has(instance)) grown.set(key, added.add(instance));
+    }
+
+    return [...grown].every(
+      ([key, added]) => this.count(key) === 0 || this.count(key) + added.size <= this.#findQuota(key),
+    );
+  }
+
+  #add(readers: readonly ReaderFacts[]): void {
+    for (const reader of readers) {
+      this.#readers.add(reader.id);
+      for (const { name, instance } of listPlaces(reader)) {
+        const key = toGroupKey(name);
+        this.#tried.set(key, (this.#tried.get(key) ?? new Set<string>()).add(instance));
+      }
+    }
+  }
+}
+
+/** Returns the groups of a step: the trial readers that are still there, and further ones from the front of each group's `ranking`. */
+export function chooseTrial(
+  progress: Progress,
+  cohorts: ReadonlyMap<string, Cohort>,
+  step: number,
+  rankings: ReadonlyMap<string, readonly string[]>,
+): TrialGroup[] {
+  const selection = new Selection(progress, cohorts, step);
+
+  // Every service gets its first instance before a large one can use up the record.
+  for (const [key, candidates] of rankings) selection.fill(key, candidates, 1);
+  for (const [key, candidates] of rankings) selection.fill(key, candidates);
+  return selection.listGroups();
+}

@@ -1,0 +1,121 @@
+/**
+ * Finds out for whom a change waits, and for how long it has waited. The times come from the clock of the elected server alone, and
+ * begin again after a failover, so that readers get their full time to return and no two clocks have to agree.
+ */
+import type { Census, ReaderFacts } from './facts.ts';
+import { hashReader, isNamed, isOpen, type Progress } from './progress.ts';
+import { hasLeft, isConcerned } from './standing.ts';
+
+/** A `silent` reader owes an answer, a `slow` one has said that it needs time, and a `busy` one deals with another change first. */
+export type Wait = { readonly reader: ReaderFacts; readonly kind: 'silent' | 'slow' | 'busy' };
+
+/** What a change waits for at one moment. */
+export type Waits = {
+  readonly readers: readonly Wait[];
+  /** The trial readers that no server knows, each as its hash. */
+  readonly missing: readonly string[];
+  /** The reasons for which the census may lack readers. */
+  readonly gaps: readonly string[];
+};
+
+/** What the elected server remembers about a change from round to round. */
+export type Timing = {
+  /** The time of the latest round. */
+  readonly nowMs: number;
+  /** Identifies the state and the step, and changes when a step begins again. */
+  readonly phase: string;
+  /** When the phase began, or a reader was last busy with another change. */
+  readonly turnSinceMs: number;
+  /** Since when only silent readers have held the phase up. */
+  readonly quietSinceMs: number;
+  /** When all trial readers had taken the value, which starts the time of the step. */
+  readonly watchedSinceMs: number | undefined;
+  /** Since when each silent reader, missing reader and gap has been waited for. It carries over to the next phase. */
+  readonly silentSinceMs: ReadonlyMap<string, number>;
+};
+
+export function listWaits(progress: Progress, census: Census): Waits {
+  const findKind = isOpen(progress) ? findKindWhileOpen : findKindAfterEnd;
+  const readers: Wait[] = [];
+  for (const reader of census.readers) {
+    const kind = findKind(progress, reader);
+    if (kind) readers.push({ reader, kind });
+  }
+
+  // A change that was not promoted has only reached the readers that its record names.
+  const concernsAll = isOpen(progress) || progress.state === 'promoted';
+  const gaps = [...census.unknown, ...(census.isReconnecting ? ['reconnecting readers'] : [])];
+  return { readers, missing: listMissing(progress, census), gaps: concernsAll ? gaps : [] };
+}
+
+function findKindWhileOpen(progress: Progress, reader: ReaderFacts): Wait['kind'] | undefined {
+  const { proposed, current, presence } = reader;
+  if (!isConcerned(reader) || proposed === 'refused' || proposed === 'failed') return undefined;
+
+  const isOnTrial = isNamed(progress, reader.id);
+  if (proposed === 'accepted' && !isOnTrial) return undefined;
+  if (presence === 'lost') return 'silent';
+  if (proposed === 'taken') return undefined;
+  if (proposed === 'busy') return 'busy';
+
+  return needsTime(proposed) || needsTime(current) ? 'slow' : 'silent';
+}
+
+function findKindAfterEnd(progress: Progress, reader: ReaderFacts): Wait['kind'] | undefined {
+  const { current, presence } = reader;
+  if (hasLeft(reader)) return undefined;
+  if (progress.state !== 'promoted' && !isNamed(progress, reader.id)) return undefined;
+  if (current === 'taken' || current === 'refused' || current === 'failed' || current === 'ahead')
+    return undefined;
+
+  return presence === 'connected' && needsTime(current) ? 'slow' : 'silent';
+}
+
+const needsTime = (answer: ReaderFacts['proposed' | 'current']) => answer === 'checking' || answer === 'taking';
+
+function listMissing({ state, trial }: Progress, { readers }: Census): string[] {
+  if (state === 'promoted' || trial.length === 0) return [];
+
+  const known = new Set(readers.map(({ id }) => hashReader(id)));
+  return trial.flatMap((group) => group.readers).filter((hash) => !known.has(hash));
+}
+
+/** Returns the timing after a round. `before` is absent in the first round that this server runs for the change. */
+export function advanceTiming(before: Timing | undefined, progress: Progress, waits: Waits, nowMs: number): Timing {
+  const repeats = progress.trial.reduce((sum, group) => sum + (group.repeats ?? 0), 0);
+  const phase = `${progress.state} ${progress.step} ${repeats}`;
+  const same = before?.phase === phase ? before : undefined;
+
+  const onTrial = waits.readers.filter(({ reader }) => isNamed(progress, reader.id));
+  const haveAllTaken = progress.state === 'trial' && onTrial.length + waits.missing.length === 0;
+  const isInterrupted = onTrial.some(({ kind }) => kind === 'busy');
+  const watchedBefore = isInterrupted ? undefined : same?.watchedSinceMs;
+  const watchedSinceMs = watchedBefore ?? (haveAllTaken ? nowMs : undefined);
+
+  const isBusy = waits.readers.some(({ kind }) => kind === 'busy');
+  const isWatching = progress.state === 'trial' && measureOvertimeMs(progress, { nowMs, watchedSinceMs }) < 0;
+  const isQuiet = !isWatching && waits.readers.every(({ kind }) => kind === 'silent');
+
+  const silent = waits.readers.filter(({ kind }) => kind === 'silent').map(({ reader }) => reader.id);
+  const keys = [...silent, ...waits.missing, ...waits.gaps];
+  return {
+    nowMs,
+    phase,
+    turnSinceMs: same && !isBusy ? same.turnSinceMs : nowMs,
+    quietSinceMs: same && isQuiet ? same.quietSinceMs : nowMs,
+    watchedSinceMs,
+    silentSinceMs: new Map(keys.map((key) => [key, before?.silentSinceMs.get(key) ?? nowMs])),
+  };
+}
+
+/** Returns the time by which a step has outlasted `every`. It is negative until then. */
+export function measureOvertimeMs(
+  { plan }: Progress,
+  { nowMs, watchedSinceMs = nowMs }: Pick<Timing, 'nowMs' | 'watchedSinceMs'>,
+): number {
+  return nowMs - watchedSinceMs - plan.every * 1000;
+}
+
+export function measureSilenceMs({ nowMs, silentSinceMs }: Timing, key: string): number {
+  return nowMs - (silentSinceMs.get(key) ?? nowMs);
+}
