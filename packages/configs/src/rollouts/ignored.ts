@@ -2,10 +2,12 @@
 import type { ConfigChangedLayer } from '@muster/contract';
 import type { ReaderFacts } from './facts.ts';
 
+type Layer = Pick<ConfigChangedLayer, 'name' | 'ns' | 'lane' | 'fields'>;
+
 const IGNORED_MAX = 20;
 
 /** `readers` have accepted the change. A reader without a schema keeps every field. */
-export function listIgnored(layers: readonly ConfigChangedLayer[], readers: readonly ReaderFacts[]): string[] {
+export function listIgnored(layers: readonly Layer[], readers: readonly ReaderFacts[]): string[] {
   const ignored = new Set<string>();
   for (const layer of layers) {
     if (layer.fields.added.length === 0) continue;
@@ -15,7 +17,7 @@ export function listIgnored(layers: readonly ConfigChangedLayer[], readers: read
   return [...ignored].slice(0, IGNORED_MAX);
 }
 
-function listIgnoredOfLayer(layer: ConfigChangedLayer, all: readonly ReaderFacts[]): string[] {
+function listIgnoredOfLayer(layer: Layer, all: readonly ReaderFacts[]): string[] {
   const readers = all.filter((reader) => reads(reader, layer));
   const dropped = readers[0]?.ignored ?? [];
 
@@ -28,7 +30,7 @@ function listIgnoredOfLayer(layer: ConfigChangedLayer, all: readonly ReaderFacts
   );
 }
 
-function reads(reader: ReaderFacts, { name, ns, lane }: ConfigChangedLayer): boolean {
+function reads(reader: ReaderFacts, { name, ns, lane }: Layer): boolean {
   if (!reader.names.includes(name)) return false;
   if (lane !== undefined) return reader.ns === ns && reader.lane === lane;
   return ns === 'default' || reader.ns === ns;
