@@ -413,6 +413,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
       dot-properties:
         specifier: ^1.1.2
         version: 1.1.2

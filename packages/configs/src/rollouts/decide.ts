@@ -40,7 +40,11 @@ export type Decision =
   | { readonly action: 'step' }
   /** Drops the trial readers that have left, and chooses others for the groups in `refill`. */
   | { readonly action: 'mend'; readonly refill: readonly string[] }
-  | { readonly action: 'end'; readonly state: 'promoted' | 'refused' | 'rolled-back'; readonly reason?: string }
+  | {
+      readonly action: 'end';
+      readonly state: 'promoted' | 'refused' | 'rolled-back';
+      readonly reason?: string;
+    }
   /** Marks the change as done. */
   | { readonly action: 'finish' };
 

@@ -75,7 +75,9 @@ export function describeReader(reader: ReaderFacts, layers: readonly LayerName[]
 /** Sums up how the readers of a change stand while it goes on. */
 export function summarize(census: Census, layers: readonly LayerName[]): Summary {
   const readers = census.readers.filter((reader) => !hasLeft(reader) && reader.proposed !== 'same');
-  const troubled = TROUBLES.flatMap((trouble) => readers.filter((reader) => findStanding(reader) === trouble));
+  const troubled = TROUBLES.flatMap((trouble) =>
+    readers.filter((reader) => findStanding(reader) === trouble),
+  );
   const unknown = [...census.unknown, ...(census.isReconnecting ? [RECONNECTING] : [])];
 
   return {

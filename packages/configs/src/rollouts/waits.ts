@@ -71,7 +71,8 @@ function findKindAfterEnd(progress: Progress, reader: ReaderFacts): Wait['kind']
   return presence === 'connected' && needsTime(current) ? 'slow' : 'silent';
 }
 
-const needsTime = (answer: ReaderFacts['proposed' | 'current']) => answer === 'checking' || answer === 'taking';
+const needsTime = (answer: ReaderFacts['proposed' | 'current']) =>
+  answer === 'checking' || answer === 'taking';
 
 function listMissing({ state, trial }: Progress, { readers }: Census): string[] {
   if (state === 'promoted' || trial.length === 0) return [];
@@ -81,7 +82,12 @@ function listMissing({ state, trial }: Progress, { readers }: Census): string[] 
 }
 
 /** Returns the timing after a round. `before` is absent in the first round that this server runs for the change. */
-export function advanceTiming(before: Timing | undefined, progress: Progress, waits: Waits, nowMs: number): Timing {
+export function advanceTiming(
+  before: Timing | undefined,
+  progress: Progress,
+  waits: Waits,
+  nowMs: number,
+): Timing {
   const repeats = progress.trial.reduce((sum, group) => sum + (group.repeats ?? 0), 0);
   const phase = `${progress.state} ${progress.step} ${repeats}`;
   const same = before?.phase === phase ? before : undefined;
