@@ -91,6 +91,7 @@ export {
   toConfigLayerKey,
   toConfigSecretKey,
 } from './config-keys.ts';
+export { escapeAsUtf16, extendPath, quote } from './config-paths.ts';
 export {
   type Config,
   type ConfigChange,

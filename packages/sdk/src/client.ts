@@ -1,12 +1,15 @@
 import { type Chance, type Clock, type Deferred, deferred, withDefaultHost } from '@muster/base';
 import { describeCleartext, isCleartext } from '@muster/contract';
 import { type AuthApi, createAuth } from './auth.ts';
+import type { LiveConfig } from './config/live-config.ts';
+import { followInPage } from './config/page-config.ts';
 import type { Duration } from './core/duration.ts';
 import { closedError, MusterError } from './core/errors.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './core/events.ts';
 import { FirstReads } from './core/first-reads.ts';
 import { SOCKET_SHARE_MAX } from './core/limits.ts';
 import { checkEvent, checkOptions, checkWatchable } from './core/options.ts';
+import type { StandardSchema } from './kv/codec.ts';
 import { createKv, type Kv } from './kv/kv.ts';
 import { KeepAliveManager } from './leases/keep-alive.ts';
 import { createLeases, type Leases } from './leases/leases.ts';
@@ -33,7 +36,7 @@ export type ConnectOptions = {
    * 2379 of this machine. In a browser it is the page's origin.
    */
   readonly endpoints?: string | readonly string[];
-  /** The namespace of services. Default: `default`. */
+  /** The namespace of services and configurations. Default: `default`. */
   readonly namespace?: string;
   /**
    * Credentials for a server that has authentication enabled. In Node, if `endpoints` is omitted too, they default to
@@ -83,6 +86,15 @@ export interface Client extends AsyncDisposable {
    * for await (const change of muster.watch({ prefix: 'flags/' })) console.log(change);
    */
   watch<T = string>(selector: WatchSelector, options?: WatchOptions<T>): Watch<T>;
+  /**
+   * Follows a configuration with its layers in the client's namespace. Of several names, the later one wins. `schema` is any
+   * Standard Schema (zod, valibot, arktype), and in Node a change that it refuses is stopped before any program takes it.
+   * Rejects with `INVALID_CONFIG` if there is no valid value.
+   *
+   * @example
+   * const shop = await muster.config(['shared', 'shop'], z.object({ currency: z.string() }));
+   */
+  config<T = unknown>(names: string | readonly string[], schema?: StandardSchema<T>): Promise<LiveConfig<T>>;
   /** Returns a live view of the members and the leader. */
   cluster(): ClusterView;
   /** Returns the state of the socket that watches and views share. */
@@ -169,6 +181,7 @@ export function createClient(options: ConnectOptions, platform: Platform) {
     leases: createLeases(shared),
     services: createServices(shared),
     watch: (selector, watchOptions) => watch(selector, watchOptions),
+    config: (names, schema) => channels.firstReads.guard(followInPage(shared, names, schema)),
     cluster: () => {
       open();
       const view = new LiveClusterView(connection);

@@ -1,5 +1,8 @@
 /** The types that the entry points for Node and for browsers both export. */
+
+export type { ConfigLayer } from '@muster/contract';
 export type { AuthApi, ScopedToken, TokenOptions } from './auth.ts';
+export type { ConfigChange, InvalidConfig, LiveConfig } from './config/live-config.ts';
 export type { Duration } from './core/duration.ts';
 export type { ClientErrorCode, MusterErrorCode, ProblemLike } from './core/errors.ts';
 export type { ConnectionStatus, Logger, Off } from './core/events.ts';

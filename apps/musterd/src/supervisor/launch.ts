@@ -80,6 +80,7 @@ function listProvidedVariables(
   { id, port, env, findPort }: LaunchContext,
 ): NodeJS.ProcessEnv {
   const provided: NodeJS.ProcessEnv = { ...env, ...spec.variables, PORT: String(port) };
+  provided.MUSTER_INSTANCE = `${spec.name}/${id}`;
   if (spec.kind === 'self-registering' || spec.kind === 'worker') provided.MUSTER_ID = id;
 
   for (const { service, isListed } of spec.upstreams)

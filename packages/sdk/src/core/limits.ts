@@ -166,10 +166,15 @@ export const TRACKED_SERVICES_MAX = 4_096;
  * application needs some too.
  */
 export const NAMES_ALONE_MAX = 128;
-/** The delay before watching a configuration again after the registry has refused it. */
-export const CONFIG_RETRY_MS = 10_000;
+/** The delay before a view that began from the cache is opened again, after the registry has refused it. */
+export const VIEW_RETRY_MS = 10_000;
 /** A write of a configuration waits for its readers' checks, which may be commands. */
 export const CONFIG_OFFER_TIMEOUT_MS = 120_000;
+/** One selection has at most this many configurations, and a socket this many selections. */
+export const CONFIG_NAMES_MAX = 16;
+export const CONFIGS_MAX = 20_000;
+/** A reader waits this long for its asynchronous `change` listeners before it answers. */
+export const CONFIG_LISTENERS_MS = 5_000;
 /** A reader that still checks or takes a value says so this often. */
 export const CONFIG_PROGRESS_MS = 1_000;
 /** A server keeps this much of a reader's reason, so many of its instances, and so many of the paths that it ignores. */

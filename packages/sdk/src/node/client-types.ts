@@ -4,7 +4,6 @@ import type { Explanation, Session } from '@muster/calls';
 import type { RouteRule } from '@muster/contract';
 import type { Client as CommonClient } from '../client.ts';
 import type { Off } from '../core/events.ts';
-import type { StandardSchema } from '../kv/codec.ts';
 import type { Locks } from '../locks/locks.ts';
 import type {
   ServiceView as CommonView,
@@ -12,7 +11,6 @@ import type {
   DiscoverOptions,
   Instance,
 } from '../services/service-view.ts';
-import type { LiveConfig } from './live-config.ts';
 import type { Agent, Dispatcher } from './platform-types.ts';
 import type { RegisterOptions, Registration } from './registration/register.ts';
 
@@ -166,12 +164,4 @@ export interface Client extends Omit<CommonClient, 'services'>, Locks {
    * await axios.get('http://orders.muster/orders/7');
    */
   install(): Off;
-  /**
-   * Follows the JSON at `config/<name>` and validates it with any Standard Schema (zod, valibot, arktype). Rejects with
-   * `INVALID_CONFIG` if neither the current value nor an earlier version is valid.
-   *
-   * @example
-   * const shop = await muster.config('shop', z.object({ currency: z.string() }));
-   */
-  config<T>(name: string, schema: StandardSchema<T>): Promise<LiveConfig<T>>;
 }

@@ -12,6 +12,7 @@ import { listServices } from './calls/service-names.ts';
 import { CallsByName } from './calls-by-name.ts';
 import type { Client } from './client-types.ts';
 import { withWarning } from './codec-warning.ts';
+import { ConfigReaders } from './config/readers.ts';
 import { type CoreClient, createCoreClient } from './core-client.ts';
 import { CacheFile } from './discovery/cache-file.ts';
 import type { ViewManagerOptions } from './discovery/view-manager.ts';
@@ -23,7 +24,6 @@ import { mocks } from './integrations/mocks/mock-relay.ts';
 import { next } from './integrations/next/next-fetch.ts';
 import { tracing } from './integrations/tracing/call-span.ts';
 import { withListRetry } from './list-retry.ts';
-import { liveConfig } from './live-config.ts';
 import { createTlsReader, readAuth, type Tls } from './process/environment.ts';
 import { followTracedServers } from './process/lane-context.ts';
 import { findRegistry } from './process/project.ts';
@@ -164,11 +164,15 @@ function buildClient(
       (what, integration) => integration.prepareRegistration?.(what, logger) ?? what,
       given,
     );
+  const readers = new ConfigReaders({ client: common, endpoints: restClient.endpoints, lane, logger, cache });
   const adoptLane = createLaneAdopter(calls);
   const register = async (given: RegisterOptions) => {
     const what = prepare(lane === undefined || given?.lane !== undefined ? given : { ...given, lane });
     const context = { client: common, restClient, namespace, logger, readTls };
-    return adoptLane(what.lane, registerInstance(what, context));
+    const registration = await adoptLane(what.lane, registerInstance(what, context));
+    // Instances of another lane have other layers.
+    if ((what.lane || undefined) === lane) readers.addInstance(registration);
+    return registration;
   };
   // Whatever a client keeps running refers to its `restClient`.
   const offEnd = closeAtEnd(restClient, () => client.close());
@@ -204,10 +208,10 @@ function buildClient(
     },
     agent: createAgent(calls.start),
     install: () => calls.install(),
-    config: (name, schema) =>
+    config: (names, schema) =>
       interruptible(
         'config',
-        liveConfig(client, name, schema, { logger, cache, endpoints: restClient.endpoints }),
+        detached(() => readers.follow(names, schema)),
       ),
     close: () => (closing ??= close()),
     [Symbol.asyncDispose]: () => client.close(),

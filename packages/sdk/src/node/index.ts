@@ -18,7 +18,6 @@ export type {
   ViewEvents,
 } from './client-types.ts';
 export { type ConnectOptions, connect } from './connect.ts';
-export type { ConfigChange, InvalidConfig, LiveConfig } from './live-config.ts';
 export type { Agent, Dispatcher, DispatcherResponse } from './platform-types.ts';
 export type { Tls } from './process/environment.ts';
 export type { NodeServer } from './registration/app-server.ts';

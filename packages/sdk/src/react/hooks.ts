@@ -74,7 +74,7 @@ function connectLatest(latest: { readonly current: ConnectOptions }): Client {
 const IDLE: LiveResult<never> = { ...LOADING, isLoading: false };
 
 /** Hooks with the same `id` share a subscription. Without an `id` there is none. */
-function useLive<T>(id: string | undefined, open: Open<T>): LiveResult<T> {
+export function useLive<T>(id: string | undefined, open: Open<T>): LiveResult<T> {
   const store = useContext(StoreContext);
   // biome-ignore lint/correctness/useExhaustiveDependencies: `id` stands for `open`.
   const subscribe = useMemo(

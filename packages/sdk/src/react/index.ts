@@ -11,3 +11,4 @@ export {
   useService,
 } from './hooks.ts';
 export type { LiveResult } from './live-store.ts';
+export { type ConfigResult, useConfig } from './use-config.ts';

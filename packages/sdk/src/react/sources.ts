@@ -1,11 +1,14 @@
 /** The subscriptions behind the hooks. Unlike `discover` and `watch`, they outlast a refusal, and recover from it. */
 import { deferred } from '@muster/base';
 import type { KvEvent, KvItem } from '@muster/contract';
+import { ConfigFeed, type ConfigValue } from '../config/config-feed.ts';
+import { parseConfigArguments, warnOfRounding } from '../config/live-config.ts';
 import { closedError, MusterError } from '../core/errors.ts';
 import { checkWatchable } from '../core/options.ts';
 import { type RawValue, rawCodec } from '../kv/codec.ts';
 import { type Entry, toEntry } from '../kv/entry.ts';
 import { checkName, type DiscoverOptions, type Instance, LiveServiceView } from '../services/service-view.ts';
+import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { KV_SHAPE } from '../watch/item-shapes.ts';
 import { Subscription } from '../watch/subscription.ts';
 import type { Open } from './live-store.ts';
@@ -87,6 +90,51 @@ export function keySource(key: string): Open<Entry<RawValue> | null> {
       close() {
         answered.reject(closedError('the watch'));
         subscription.close();
+      },
+    };
+  };
+}
+
+export function configSource(given: string | readonly string[]): Open<ConfigValue> {
+  return ({ connection, namespace: ns, slowCalls, warnings = CONSOLE }, changed) => {
+    const names = parseConfigArguments(given);
+    let data: ConfigValue | undefined;
+    let cause: string | undefined = '';
+    let error: MusterError | undefined;
+    const answered = deferred<void>();
+    const feed = new ConfigFeed(
+      connection,
+      { names, ...(ns && { ns }) },
+      {
+        getValue: () => data,
+        onStep(step) {
+          if (step.step === 'take' && step.tag !== data?.tag) {
+            if (step.text !== data?.text) warnOfRounding(names, step, warnings);
+            data = step;
+          }
+          cause = error = undefined;
+          answered.resolve();
+          changed();
+        },
+        onInterrupted(why) {
+          cause = why;
+          changed();
+        },
+        onFailed(refusal) {
+          error = refusal;
+          cause = refusal.message;
+          answered.reject(refusal);
+          changed();
+        },
+      },
+    );
+    answered.promise.catch(() => {});
+    slowCalls?.track(`useConfig(${names})`, answered.promise);
+    return {
+      read: () => ({ data, cause, error }),
+      close() {
+        answered.reject(closedError('the configuration'));
+        feed.close();
       },
     };
   };

@@ -182,6 +182,7 @@ const FRAMES: Readonly<Record<string, ServerFrame['t']>> = {
   gap: 'gap',
   routing: 'routing',
   cluster: 'cluster',
+  config: 'config',
   end: 'end',
 };
 
@@ -190,12 +191,14 @@ const PARAMETERS: Readonly<Record<string, string>> = {
   keyBase64: 'keyB64',
   prefixBase64: 'prefixB64',
   name: 'service',
+  names: 'config',
 };
 
 function toQuery({ sel, from, snapshot }: SubFrame): URLSearchParams {
   const query = new URLSearchParams();
-  const members = 'kv' in sel ? sel.kv : 'service' in sel ? sel.service : { cluster: true };
-  for (const [name, value] of Object.entries(members)) {
+  // An event stream cannot answer, so it has no reader.
+  const { reader: _, ...members } = 'cluster' in sel ? { cluster: true } : Object.values(sel)[0];
+  for (const [name, value] of Object.entries<object>(members)) {
     if (name !== 'metadata')
       for (const item of [value].flat()) query.append(PARAMETERS[name] ?? name, String(item));
     else for (const [key, metaValue] of Object.entries(value)) query.append(`meta.${key}`, String(metaValue));
@@ -291,7 +294,7 @@ class EventStreams implements Socket {
       epoch: parsed.epoch,
       rev: parsed.revision,
       heartbeatMs: STREAM_HEARTBEAT_MS,
-      limits: { subs: 0, frameBytes: 0, credit: 0 },
+      limits: { subs: 0, frameBytes: 0, credit: 0, configs: 1 },
     });
   }
 

@@ -5,9 +5,10 @@ import { fileURLToPath } from 'node:url';
 import { sleep } from '@muster/base';
 import { DEFAULT_NAMESPACE, type Routing } from '@muster/contract';
 import { INSTANCE_FILTERS, type Instance, parseRules } from '@muster/services';
+import type { ConfigValue } from '../../config/config-feed.ts';
 import { MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
-import { CACHE_WRITE_MS, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
+import { CACHE_WRITE_MS, CONFIGS_MAX, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
 import type { InstanceFilter } from '../../services/service-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
@@ -28,8 +29,9 @@ export type Saved = Origin & {
   readonly instances: readonly SavedInstance[];
   readonly routing?: readonly Routing[];
 };
-/** The last valid text of a configuration, or `null` if its key did not exist. */
-type SavedConfig = Origin & { readonly text: string | null };
+/** The last valid text of a configuration, or `null` if it did not exist. Entries of earlier releases have only the text. */
+type SavedConfig = Origin &
+  Partial<Pick<ConfigValue, 'tag' | 'version' | 'layers'>> & { readonly text: string | null };
 type CacheRecord = Saved | SavedConfig;
 
 const FORMAT = 'muster-cache-1';
@@ -48,6 +50,8 @@ export class CacheFile {
   readonly #changed = new Map<string, () => CacheRecord>();
   readonly #closed = new AbortController();
   #reading: Promise<Map<string, CacheRecord>> | undefined;
+  /** Configurations share a recent read, because a program may open thousands of them, one after the other. */
+  #lately: Promise<(key: string) => CacheRecord | undefined> | undefined;
   #writing: Promise<void> | undefined;
   readonly #warned = new Set<string>();
 
@@ -77,7 +81,11 @@ export class CacheFile {
 
   /** Resolves with what was last saved for the configuration at this key. */
   async loadConfig(key: string): Promise<SavedConfig | undefined> {
-    const saved = (await this.#open())(key);
+    if (!this.#lately) {
+      this.#lately = this.#open();
+      void this.#lately.then(() => setTimeout(() => (this.#lately = undefined), CACHE_WRITE_MS).unref());
+    }
+    const saved = (await this.#lately)(key);
     return saved && 'text' in saved ? saved : undefined;
   }
 
@@ -127,7 +135,7 @@ export class CacheFile {
       }
       const written = [...this.#changed].filter(([key]) => views.has(key));
       this.#changed.clear();
-      const text = JSON.stringify({ format: FORMAT, views: [...views].slice(-TRACKED_SERVICES_MAX) });
+      const text = JSON.stringify({ format: FORMAT, views: keepNewest([...views]) });
       const restMs = Math.max(CACHE_WRITE_MS, text.length / CHARS_PER_MS);
       await this.#replace(text);
       // The pause differs between processes that started together, and may just have overwritten each other's views.
@@ -172,13 +180,20 @@ export class CacheFile {
   }
 }
 
+/** Views and configurations each have their own limit, so that neither drives the other out. */
+function keepNewest(entries: readonly [string, CacheRecord][]): readonly [string, CacheRecord][] {
+  const views = entries.filter(([, entry]) => !('text' in entry));
+  const configs = entries.filter(([, entry]) => 'text' in entry);
+  return [...views.slice(-TRACKED_SERVICES_MAX), ...configs.slice(-CONFIGS_MAX)];
+}
+
 function isEntry([key, entry]: [string, CacheRecord]): boolean {
   const { savedAt, endpoints, epoch, revision } = entry;
   return (
     areAll('string', key, epoch, ...endpoints) &&
     areAll('number', savedAt, revision) &&
     ('text' in entry
-      ? areAll('string', entry.text ?? '')
+      ? areAll('string', entry.text ?? '', entry.tag ?? '') && Array.isArray(entry.layers ?? [])
       : entry.instances.every(isInstance) && (entry.routing ?? []).every(isRouting))
   );
 }

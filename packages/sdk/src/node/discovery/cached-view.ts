@@ -2,7 +2,7 @@ import { onAbort, sleep } from '@muster/base';
 import { getLeaseMs, instanceIdentity, type RetainingSource } from '@muster/services';
 import { type MusterError, toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
-import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
+import { CACHE_FALLBACK_MS, VIEW_RETRY_MS } from '../../core/limits.ts';
 import {
   type Diff,
   type DiscoverOptions,
@@ -199,7 +199,7 @@ class CachedView implements View {
         if (signal.aborted || code === 'CLOSED') return;
         if (opening === first && !this.refusal)
           logger.warn(`Muster: the saved instances stay in use, because the registry refuses: ${message}`);
-        await new Promise((resolve) => setTimeout(resolve, CONFIG_RETRY_MS).unref());
+        await new Promise((resolve) => setTimeout(resolve, VIEW_RETRY_MS).unref());
       }
     }
   }
