@@ -80,7 +80,8 @@ function listProvidedVariables(
   { id, port, env, findPort }: LaunchContext,
 ): NodeJS.ProcessEnv {
   const provided: NodeJS.ProcessEnv = { ...env, ...spec.variables, PORT: String(port) };
-  provided.MUSTER_INSTANCE = `${spec.name}/${id}`;
+  // The SDK names this instance when it answers for a configuration.
+  if (spec.kind === 'server' && id) provided.MUSTER_INSTANCE = `${spec.name}/${id}`;
   if (spec.kind === 'self-registering' || spec.kind === 'worker') provided.MUSTER_ID = id;
 
   for (const { service, isListed } of spec.upstreams)
