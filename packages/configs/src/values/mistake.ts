@@ -17,7 +17,11 @@ const NAME_CHARS_MAX = 200;
 
 /** Throws for the line of the character at `offset`. */
 export function refuseAt(text: string, offset: number, cause: string): never {
-  throw new ConfigMistake(cause, text.slice(0, offset).split(/\r\n?|\n/).length);
+  let line = 1;
+  for (let i = 0; i < offset; i++) {
+    if (text[i] === '\n') line++;
+  }
+  throw new ConfigMistake(cause, line);
 }
 
 export function describeField(path: string): string {

@@ -6,6 +6,7 @@ import { parse, TomlError } from 'smol-toml';
 import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from './limits.ts';
 import { ConfigMistake, refuseAt } from './mistake.ts';
 import { toJsonNumber } from './numbers.ts';
+import { pauseIfLong } from './pause.ts';
 import type { Tree } from './tree.ts';
 
 /** A number, a date or a time. */
@@ -19,9 +20,13 @@ const TOKEN = new RegExp(`#[^\\n]*|${STRING.source}|${WORD.source}|[=[\\]{}]`, '
 
 const DATE_OR_TIME = /^(?:\d{4}-|\d\d:)/;
 
-export function parseToml(text: string): Tree {
+export async function parseToml(text: string): Promise<Tree> {
   const { indexed, literals } = indexLiterals(text);
+  await pauseIfLong(text);
   checkSyntax(text);
+  await pauseIfLong(text);
+  const root = parse(indexed);
+  await pauseIfLong(text);
 
   const convert = (value: unknown, depth: number): Tree => {
     if (typeof value === 'number') return readLiteral(text, literals[value] as Literal);
@@ -32,7 +37,7 @@ export function parseToml(text: string): Tree {
       Object.entries(value as object).map(([name, member]) => [name, convert(member, depth + 1)]),
     );
   };
-  return convert(parse(indexed), 0);
+  return convert(root, 0);
 }
 
 function checkSyntax(text: string): void {

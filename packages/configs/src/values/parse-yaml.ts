@@ -18,6 +18,7 @@ import {
 import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from './limits.ts';
 import { describeRepeatedName, refuseAt } from './mistake.ts';
 import { toJsonNumber } from './numbers.ts';
+import { pauseIfLong } from './pause.ts';
 import type { Members, Tree } from './tree.ts';
 
 type NodeEvent = ScalarEvent | SequenceEvent | MappingEvent;
@@ -45,8 +46,10 @@ const LOOKUP_TAG = /^!(?:include\w*|import\w*|secret|vault|env(?:_var)?|ref|refe
 const SEVERAL_DOCUMENTS =
   'a second document begins here, but a configuration is one: put the values of each environment into a layer of its own';
 
-export function parseYaml(text: string): Tree {
-  return new Composer(text, readEvents(text)).composeStream();
+export async function parseYaml(text: string): Promise<Tree> {
+  const events = readEvents(text);
+  await pauseIfLong(text);
+  return new Composer(text, events).composeStream();
 }
 
 function readEvents(text: string): Event[] {

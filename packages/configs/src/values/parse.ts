@@ -4,6 +4,7 @@ import { parseEnvFile } from './env-file.ts';
 import { checkTextSize, checkTree, checkValueSize } from './limits.ts';
 import { ConfigMistake, refuseAt } from './mistake.ts';
 import { parseJson } from './parse-json.ts';
+import { pauseIfLong } from './pause.ts';
 import { type Members, type Tree, writeTree } from './tree.ts';
 
 /** A library is loaded with the first text in its format. */
@@ -28,6 +29,7 @@ export async function parseConfig(format: ConfigFormat, text: string): Promise<s
 
 async function convert(format: keyof typeof PARSERS, text: string): Promise<string> {
   const tree = await PARSERS[format](text.replace(/\r\n?/g, '\n'));
+  await pauseIfLong(text);
   checkTree(tree);
 
   const isPlainJson = format === 'json' && orElse(() => JSON.parse(text), undefined) !== undefined;
