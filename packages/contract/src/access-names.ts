@@ -6,6 +6,7 @@
  * | `viewer`, `operator`, `root` | a built-in role; the access file calls the last one `admin` |
  * | `service:orders` | all that one service may do |
  * | `lane:alice`, `rollout:staging/orders` | the grant of one lane, or of the rollouts of one service |
+ * | `config:default/orders`, `publish:staging/*` | the grant to read or to publish configurations in a namespace, or as `~alice.staging` in a lane |
  * | `muster-…` | a record that Muster keeps in a role, because only root can change a role |
  *
  * | user | meaning |
@@ -42,11 +43,23 @@ export type BuiltInRole = (typeof BUILT_IN_ROLES)[number];
 const GRANT_KINDS = ['lane', 'rollout'] as const;
 export type GrantKind = (typeof GRANT_KINDS)[number];
 
+/** The right to read or to publish some configurations in a namespace, or in one of its lanes. */
+export type ConfigGrant = {
+  /** The field of the access file that gives it. */
+  readonly kind: 'config' | 'publish';
+  readonly ns: string;
+  readonly lane?: string | undefined;
+  /** A name, or the beginning of names followed by a star. */
+  readonly pattern: string;
+};
+
+const CONFIG_ROLE = /^(config|publish):(?:~([^./]+)\.)?([^/]+)\/(.+)$/;
+
 /** What a user or a rule is given. */
 export type Grant = {
   /** The role that applies in all namespaces. */
   readonly role?: BuiltInRole;
-  /** The store's roles for single lanes and rollouts, such as `lane:alice`. */
+  /** The store's roles for single lanes, rollouts and configurations, such as `lane:alice`. */
   readonly grants?: readonly string[];
 };
 
@@ -105,6 +118,20 @@ export function parseGrantRole(role: string): { kind: GrantKind; ns: string; nam
   return undefined;
 }
 
+/** The role always has the namespace, because the name of a configuration may have a slash. */
+export function toConfigRole({ kind, ns, lane, pattern }: ConfigGrant): string {
+  return `${kind}:${lane === undefined ? '' : `~${lane}.`}${ns}/${pattern}`;
+}
+
+/** Returns what a role grants of configurations, or `undefined` for a role of another kind. */
+export function parseConfigRole(role: string): ConfigGrant | undefined {
+  const [, kind, lane, ns, pattern] = CONFIG_ROLE.exec(role) ?? [];
+  return ns && pattern ? { kind: kind as ConfigGrant['kind'], ns, lane, pattern } : undefined;
+}
+
+/** Whether a role is one that `Grant.grants` can have. */
+export const isGrantRole = (role: string): boolean => Boolean(parseGrantRole(role) ?? parseConfigRole(role));
+
 /** Returns the store's roles for a grant. */
 export function toStoreRoles({ role, grants = [] }: Grant): readonly string[] {
   if (role === undefined) return grants;
@@ -113,7 +140,7 @@ export function toStoreRoles({ role, grants = [] }: Grant): readonly string[] {
 
 /** Whether the access file gives such a role to people and tools, under `users` or in a rule. */
 export function isUserRole(role: string): boolean {
-  return role === 'viewer' || role === 'operator' || role === ROOT || parseGrantRole(role) !== undefined;
+  return role === 'viewer' || role === 'operator' || role === ROOT || isGrantRole(role);
 }
 
 /** Whether a role is one of Muster's own records, which permit nothing. */

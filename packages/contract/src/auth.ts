@@ -124,7 +124,7 @@ export function decodeAccess(permissions: readonly { readonly key: Uint8Array }[
   return newest;
 }
 
-/** Returns the users as whom a token may act: that of `matchRule`, and then those of its other rules with lanes or rollouts. */
+/** Returns the users as whom a token may act: that of `matchRule`, and then those of its other rules with grants. */
 export function matchUsers(rules: readonly ClaimRule[], claims: object): string[] {
   const granting = rules.filter((rule) => rule.grants && matchRule([rule], claims));
   return [...new Set([matchRule(rules, claims) ?? [], granting].flat().map(toRuleUser))];
@@ -155,6 +155,8 @@ export function readClaim(claims: object, path: string): string[] {
 
 const SERVICE_KEY = /^\/muster\/(?:~([^./]+)\.)?([^/]+)\/services\/([^/]*)(\/.)?/;
 const CHECK_KEY = /^\/muster(?:\/_health|-secrets)\/checks\/([^/]+)\/([^/]+)\//;
+const CONFIG_KEY = /^config\/(?:@(?:~([^./]+)\.)?([^/]+)\/)?([^@]*[^@/])(?:@|$)/;
+const SECRET_CONFIG_KEY = /^\/muster-secrets\/configs\/(?:~([^./]+)\.)?([^/]+)\/(.+)/;
 const SHOWN_CHARS = 200;
 
 /**
@@ -169,6 +171,9 @@ export function suggestAccessLine(
 ): string {
   const shownKey = key.slice(0, SHOWN_CHARS);
   const [, lane, ns = DEFAULT_NAMESPACE, name, instance] = SERVICE_KEY.exec(shownKey) ?? [];
+  const configLine = suggestConfigLine(access, shownKey, user, hasRole);
+  if (configLine) return configLine;
+
   const roleLine = suggestUserLine(`role: ${findLeastRole(access, key)}`, user);
   if (hasRole) return lane ? suggestGrantLine('lanes', ns, lane, user) : roleLine;
 
@@ -181,6 +186,27 @@ export function suggestAccessLine(
   if (!name || !mayBeRegistering) return line;
   const owner = joinServiceName(ns, name);
   return `${line}. To register, log in as ${owner} instead, with services: { ${owner}: {} }`;
+}
+
+/** Returns the line with `config` or `publish` that permits the access, if the key is that of a layer or of a secret. */
+function suggestConfigLine(
+  access: 'read' | 'write',
+  key: string,
+  user: string | undefined,
+  hasRole: boolean,
+): string | undefined {
+  const secret = SECRET_CONFIG_KEY.exec(key);
+  const [, lane, ns = DEFAULT_NAMESPACE, name] = secret ?? CONFIG_KEY.exec(key) ?? [];
+  if (name === undefined || (secret && (hasRole || access === 'write'))) return undefined;
+
+  const home = hasRole ? DEFAULT_NAMESPACE : splitServiceName(user ?? '').ns;
+  const isOwn = lane === undefined && (ns === home || (ns === DEFAULT_NAMESPACE && access === 'read'));
+  const names = `[${/^\w[\w./-]*$/.test(name) ? name : JSON.stringify(name)}]`;
+  const scope = lane === undefined ? ns : `${ns}/${lane}`;
+  const field = `${access === 'read' ? 'config' : 'publish'}: ${isOwn ? names : `{ ${scope}: ${names} }`}`;
+
+  if (hasRole) return suggestUserLine(field, user);
+  return `services: { ${user ?? 'NAME'}: { ${field} } }`;
 }
 
 function findLeastRole(access: 'read' | 'write', key: string): BuiltInRole {
@@ -213,7 +239,7 @@ function suggestField(access: 'read' | 'write', key: string, user: string | unde
   const [, checkedNs, checked] = CHECK_KEY.exec(key) ?? [];
   if (checked !== undefined) return isOwn(checkedNs, checked) ? 'checks: true' : undefined;
 
-  return suggestKeyField(access, key);
+  return suggestKeyField(key);
 }
 
 function suggestCallsField(ns: string, name: string | undefined, home: string): string {
@@ -222,9 +248,8 @@ function suggestCallsField(ns: string, name: string | undefined, home: string): 
   return name ? `calls: [${called}]` : `calls: ["${called}"]`;
 }
 
-function suggestKeyField(access: 'read' | 'write', key: string): string | undefined {
-  if (key.startsWith(CONFIG_PREFIX))
-    return access === 'read' ? `config: [${key.slice(CONFIG_PREFIX.length).split('@')[0]}]` : undefined;
+function suggestKeyField(key: string): string | undefined {
+  if (key.startsWith(CONFIG_PREFIX)) return undefined;
 
   const isWholeStore = key === '' || key === '\0';
   return isWholeStore || key.startsWith('/muster') ? undefined : `keys: [${JSON.stringify(key)}]`;

@@ -2,12 +2,14 @@ export {
   ACCESS_ROLE,
   BUILT_IN_ROLES,
   type BuiltInRole,
+  type ConfigGrant,
   findServerName,
   formatGrant,
   type Grant,
   type GrantKind,
   isCustomRole,
   isGatewayUser,
+  isGrantRole,
   isInternalRole,
   isIssuerRole,
   isRuleUser,
@@ -16,12 +18,14 @@ export {
   isUserRole,
   joinServiceName,
   LOGOUTS_ROLE,
+  parseConfigRole,
   parseGrantRole,
   parseServiceRole,
   REVOKED_ROLE,
   ROOT,
   splitServiceName,
   toClientUser,
+  toConfigRole,
   toGatewayUser,
   toGrantRole,
   toIssuerRole,
@@ -91,6 +95,7 @@ export {
   toConfigLayerKey,
   toConfigSecretKey,
 } from './config-keys.ts';
+export { judgeConfigRollout } from './config-outcome.ts';
 export { escapeAsUtf16, extendPath, quote } from './config-paths.ts';
 export {
   type Config,

@@ -22,6 +22,7 @@ const GRANTS = {
   'service `till`': ['till', { service: 'till' }],
   '`lanes: [eva]`': ['developer', { lanes: ['eva'] }],
   '`rollouts: [stock]`': ['pipeline', { rollouts: ['stock'] }],
+  '`publish: { staging: [till] }`': ['publisher', { publish: { staging: ['till'] } }],
   '`viewer`': ['reader', { role: 'viewer' }],
   '`operator`': ['on-call', { role: 'operator' }],
   '`admin`': ['owner', { role: 'admin' }],
@@ -70,6 +71,16 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   'find and follow `stock`': find('stock'),
   'find and follow other services': find('tax'),
   'read the configuration `till`': read('config/till'),
+  'read its layer in `staging`': {
+    ...read('config/@staging/till'),
+    rest: 'GET /v1/configs/till?ns=staging',
+    selection: { config: { names: ['till'], ns: 'staging' } },
+  },
+  'read the values of the secret `till-db`': {
+    ...read('/muster-secrets/configs/default/till-db'),
+    rest: 'GET /v1/configs/till-db',
+    selection: { config: { names: ['till-db'] } },
+  },
   'read other configurations': read('config/tax'),
   'register, drain and remove `till`': register('till'),
   'register, drain and remove other services': register('tax'),
@@ -77,7 +88,11 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   'register in other lanes': register('till', 'max'),
   'change the rules and rollouts of `stock`': route('stock'),
   'change other rules and rollouts': route('till'),
-  'change configurations': write('config/till'),
+  'change the layer of `till` in `staging`': write('config/@staging/till', [
+    'PUT /v1/configs/till?ns=staging',
+    {},
+  ]),
+  'change other layers and configurations': write('config/till'),
   'read other keys': read('other'),
   'write other keys': write('other'),
   'list the members': { rest: 'GET /v1/members', grpc: ['memberList', {}], selection: { cluster: {} } },
@@ -134,7 +149,7 @@ async function createLogins({ server, issuer, issue, ask }: Setup): Promise<Logi
   for (const [name] of grants) await asRoot(server.store, 'auth/user/add', { name, password: 'pw' });
   const rules = grants.map(([value, grant]) => ({ claim: 'sub', value, ...grant }));
   const file = {
-    services: { till: { calls: ['stock'], config: ['till'] } },
+    services: { till: { calls: ['stock'], config: ['till', 'till-db'] } },
     users: Object.fromEntries(grants.slice(1)),
     issuers: [{ url: issuer.url, audience: AUDIENCE, rules }],
   };
@@ -143,6 +158,8 @@ async function createLogins({ server, issuer, issue, ask }: Setup): Promise<Logi
   // A gateway learns of a new file when a token needs its rules.
   const owner = await issuer.sign({ sub: 'owner' });
   await ask(owner, 'GET /v1/auth/user');
+  for (const layer of ['till?ns=staging', 'till-db?secret=true'])
+    await ask(owner, [`PUT /v1/configs/${layer}`, {}]);
   const scoped = await ask(owner, ['POST /v1/auth/tokens', { services: ['stock'] }]);
   const logins = [
     { column: 'no login', kind: '', token: '', tls },

@@ -124,6 +124,7 @@ test('an invalid file gets all its problems with their places, and writes nothin
       fine: { role: 'viewer' },
       dev: { lanes: ['a.b'], rollouts: ['*'] },
       idle: {},
+      ci: { config: ['*/orders', 'a**'], publish: { '*': ['orders'], prod: 'orders' } },
     },
     issuers: [
       {
@@ -151,10 +152,14 @@ test('an invalid file gets all its problems with their places, and writes nothin
     'issuers[0].ca: expected a readable PEM file',
     'issuers[0].rules[0].value: expected a text, got 7: put it in quotes',
     'issuers[0].rules[0].service: shop is not listed',
-    'issuers[0].rules[1]: expected either service, or role, lanes or rollouts',
+    'issuers[0].rules[1]: expected either service, or role, lanes, rollouts, config or publish',
     'users.dev.lanes: expected names',
     'users.dev.rollouts: expected names',
-    'users.idle: expected role, lanes or rollouts',
+    'users.idle: expected role, lanes, rollouts, config or publish',
+    'users.ci.config: expected names of configurations, with a star only at the end, as in "tenants/*", got "*/orders"',
+    'got "a**"',
+    'users.ci.publish: expected a NAMESPACE or a NAMESPACE/LANE, without a star, got "*"',
+    'users.ci.publish.prod: expected a list',
   ])
     assert.ok(stderr.includes(problem), `${problem}\n${stderr}`);
   for (const text of ['', '[', '- a'])

@@ -9,11 +9,10 @@ import {
   type BuiltInRole,
   type ClaimRule,
   CONFIG_PREFIX,
-  configKey,
-  configVersionsPrefix,
+  type ConfigGrant,
+  DEFAULT_NAMESPACE,
   type Grant,
   type GrantKind,
-  isConfigName,
   isGatewayUser,
   isLaneName,
   isLoopback,
@@ -22,11 +21,13 @@ import {
   isServiceName,
   joinServiceName,
   type OidcIssuer,
+  parseConfigRole,
   parseGrantRole,
   parseSeconds,
   parseUrl,
   ROOT,
   splitServiceName,
+  toConfigRole,
   toGrantRole,
 } from '@muster/contract';
 import type { Permission, PermissionType } from '@muster/kv';
@@ -41,6 +42,7 @@ import {
 } from '@muster/services';
 import { refuseFile } from '../../process/failure.ts';
 import { isMap, parseYaml } from '../../process/yaml-file.ts';
+import { addLanes, isConfigPattern, permitConfigs, permitSecrets } from './config-permissions.ts';
 
 export type AccessFile = {
   /** The permissions of each service, by the name of its user. */
@@ -70,10 +72,15 @@ export const ROLE_PERMISSIONS: Readonly<Record<Exclude<BuiltInRole, 'admin'>, re
   ],
 };
 
-const GRANT_FIELDS = ['role', 'lanes', 'rollouts'];
+const GRANT_FIELDS = ['role', 'lanes', 'rollouts', 'config', 'publish'];
+const SERVICE_FIELDS = ['calls', 'config', 'publish', 'keys', 'lanes', 'checks', 'sync'];
+const ANY_GRANT = 'role, lanes, rollouts, config or publish';
 
-/** Returns the permissions of a role such as `lane:alice` or `rollout:staging/orders`. */
+/** Returns the permissions of a role such as `lane:alice`, `rollout:staging/orders` or `publish:staging/*`. */
 export function listGranted(role: string, { calls }: AccessFile): Permission[] {
+  const configs = parseConfigRole(role);
+  if (configs) return permitConfigs(configs);
+
   const granted = parseGrantRole(role);
   if (!granted) return [];
 
@@ -158,7 +165,7 @@ class Reader {
     );
     this.#expect(at, !isGatewayUser(user), 'another namespace, because gateways name their users so');
     this.#expect(at, user !== ROOT, 'another name, because the user root may do everything');
-    const fields = this.readFields(at, line, ['calls', 'config', 'keys', 'lanes', 'checks', 'sync']);
+    const fields = this.readFields(at, line, SERVICE_FIELDS);
     const readTexts = (field: string, isValid: (text: string) => boolean, expected: string) =>
       this.readList(`${at}.${field}`, fields[field]).map((item) =>
         this.#readText(`${at}.${field}`, item, expected, isValid),
@@ -172,15 +179,18 @@ class Reader {
     const isOutside = (prefix: string) => !prefix.startsWith('/muster') && !'/muster'.startsWith(prefix);
     this.#expect(`${at}.checks`, typeof (fields.checks ?? false) === 'boolean', 'true or false');
     const imported = readTexts('sync', (text) => text === '*' || isServiceName(text), 'services, or "*"');
+    const lanes = readTexts('lanes', isLaneName, 'names of lanes');
+    const configs = addLanes(
+      this.#readConfigGrants(at, fields, ns),
+      lanes.map((lane) => ({ ns, lane })),
+    );
+
     return [
       ...(fields.sync ? [permit('read', servicesPrefix(ns)), permit('readwrite', toOriginKey(ns, ''))] : []),
       ...this.calls[user].map(permitCall),
-      ...readTexts('config', isConfigName, 'names of configurations').flatMap((config): Permission[] => [
-        { type: 'read', key: utf8(configKey(config)) },
-        permit('read', configVersionsPrefix(config)),
-      ]),
-      // The last of two permissions on one range counts, so those that write come last.
-      ...[undefined, ...readTexts('lanes', isLaneName, 'names of lanes')].map((lane) =>
+      ...configs.flatMap(permitConfigs),
+      ...configs.filter(({ kind }) => kind === 'config').flatMap(permitSecrets),
+      ...[undefined, ...lanes].map((lane) =>
         permit('readwrite', servicesPrefix(toLaneNamespace(ns, lane), name)),
       ),
       ...readTexts('keys', isOutside, 'prefixes of keys outside /muster').map((prefix) =>
@@ -201,7 +211,7 @@ class Reader {
       'the common name of a certificate',
     );
     const grant = this.#readGrant(at, this.readFields(at, line, GRANT_FIELDS));
-    this.#expect(at, Object.keys(grant).length > 0, 'role, lanes or rollouts');
+    this.#expect(at, Object.keys(grant).length > 0, ANY_GRANT);
     this.#expect(`${at}.role`, name !== ROOT || grant.role === 'admin', 'admin, which root always is');
     return grant;
   }
@@ -251,7 +261,7 @@ class Reader {
     const { claim, value, service } = fields;
     const grant = this.#readGrant(at, fields);
     const isEmpty = Object.keys(grant).length === 0;
-    this.#expect(at, isEmpty !== (service === undefined), 'either service, or role, lanes or rollouts');
+    this.#expect(at, isEmpty !== (service === undefined), `either service, or ${ANY_GRANT}`);
     const match = {
       claim: this.#readText(`${at}.claim`, claim, 'the name of a claim, such as sub or groups'),
       value: this.#readText(`${at}.value`, typeof value === 'boolean' ? String(value) : value, 'a text'),
@@ -268,10 +278,48 @@ class Reader {
         .map((item) => this.#readText(`${at}.${kind}s`, item, 'names, as NAME or NAMESPACE/NAME', isValid))
         .map((name) => toGrantRole(kind, name));
     };
-    const grants = [...new Set([...read('lane', isLaneName), ...read('rollout', isServiceName)])].sort();
+    const laneRoles = read('lane', isLaneName);
+    const lanes = laneRoles
+      .flatMap((role) => parseGrantRole(role) ?? [])
+      .map(({ ns, name }) => ({ ns, lane: name }));
+    const configRoles = addLanes(this.#readConfigGrants(at, fields, DEFAULT_NAMESPACE), lanes).map(
+      toConfigRole,
+    );
+
+    const grants = [...new Set([...laneRoles, ...read('rollout', isServiceName), ...configRoles])].sort();
     const given = fields.role === undefined ? {} : { role: this.#readRole(`${at}.role`, fields.role) };
     // An admin lacks nothing, and the check for a lockout knows its tokens as the user role:admin.
     return grants.length === 0 || given.role === 'admin' ? given : { ...given, grants };
+  }
+
+  /** Reads `config` and `publish`. Each is a list for the namespace `home`, or a map of lists by `NAMESPACE` or `NAMESPACE/LANE`. */
+  #readConfigGrants(at: string, fields: Readonly<Record<string, unknown>>, home: string): ConfigGrant[] {
+    return (['config', 'publish'] as const).flatMap((kind) => {
+      const given = fields[kind];
+      if (!isMap(given))
+        return this.#readPatterns(`${at}.${kind}`, given).map((pattern) => ({ kind, ns: home, pattern }));
+
+      return Object.entries(given).flatMap(([scope, list]) => {
+        const [ns = '', lane, ...rest] = scope.split('/');
+        const isScope = isNamespace(ns) && (lane === undefined || isLaneName(lane)) && rest.length === 0;
+        this.#expect(
+          `${at}.${kind}`,
+          isScope,
+          `a NAMESPACE or a NAMESPACE/LANE, without a star, got ${JSON.stringify(scope)}`,
+        );
+        return this.#readPatterns(`${at}.${kind}.${scope}`, list).map((pattern) => ({
+          kind,
+          ns,
+          lane,
+          pattern,
+        }));
+      });
+    });
+  }
+
+  #readPatterns(at: string, list: unknown): string[] {
+    const expected = 'names of configurations, with a star only at the end, as in "tenants/*"';
+    return this.readList(at, list).map((item) => this.#readText(at, item, expected, isConfigPattern));
   }
 
   #readRole(at: string, role: unknown): BuiltInRole {

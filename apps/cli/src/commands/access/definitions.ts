@@ -12,7 +12,7 @@ export const ACCESS: Group = {
       usage: 'FILE',
       description:
         'The file is YAML or JSON, and - reads standard input. For example: ' +
-        '{services: {orders: {calls: [payments], config: [orders]}}, users: {ann: {role: operator}}}. ' +
+        '{services: {orders: {calls: [payments], config: [orders]}}, users: {ann: {role: operator}, ci: {publish: {staging: [orders]}}}}. ' +
         'What the former file declared and this one does not is removed. ' +
         'Nothing is written unless the whole file is valid, and only what differs is written.',
       flags: ACCESS_FLAGS,

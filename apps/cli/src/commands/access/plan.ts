@@ -1,5 +1,5 @@
 /** Works out the changes of users and roles that make the store what an access file declares. */
-import { equalBytes, hex, utf8Text } from '@muster/base';
+import { equalBytes, hex, prefixEnd, utf8Text } from '@muster/base';
 import {
   ACCESS_ROLE,
   type AccessDocument,
@@ -7,11 +7,11 @@ import {
   encodeAccess,
   formatGrant,
   isCustomRole,
+  isGrantRole,
   isInternalRole,
   isRuleUser,
   isTokenRole,
   isUserRole,
-  parseGrantRole,
   parseServiceRole,
   ROOT,
   toRuleUser,
@@ -66,8 +66,23 @@ export type Plan = {
 
 const identifyRange = ({ key, rangeEnd }: Permission): string =>
   `${hex(key)} ${hex(rangeEnd ?? new Uint8Array())}`;
-const describe = ({ type, key, rangeEnd }: Permission): string =>
-  `${type} ${utf8Text(key)}${rangeEnd?.length ? '*' : ''}`;
+
+function describe({ type, key, rangeEnd }: Permission): string {
+  const start = `${type} ${utf8Text(key)}`;
+  if (!rangeEnd?.length) return start;
+  return equalBytes(rangeEnd, prefixEnd(key)) ? `${start}*` : `${start} up to ${utf8Text(rangeEnd)}`;
+}
+
+/** The store keeps only the last of two permissions on one range, so those of different types become one. */
+function mergeByRange(permissions: readonly Permission[]): Map<string, Permission> {
+  const merged = new Map<string, Permission>();
+  for (const permission of permissions) {
+    const range = identifyRange(permission);
+    const isMixed = (merged.get(range) ?? permission).type !== permission.type;
+    merged.set(range, isMixed ? { ...permission, type: 'readwrite' } : permission);
+  }
+  return merged;
+}
 
 /** Throws a `Failure` if a role that the file needs belongs to somebody else, or if a service would have the role root. */
 export function planAccess(file: AccessFile, state: AuthState): Plan {
@@ -202,7 +217,7 @@ function pruneRuleUsers({ state, planner }: Planning, document: AccessDocument):
 
 function pruneGrantRoles({ state, planner }: Planning, grants: readonly string[]): Step[] {
   return [...state.roles.keys()]
-    .filter((role) => parseGrantRole(role) && !grants.includes(role))
+    .filter((role) => isGrantRole(role) && !grants.includes(role))
     .map((name) => toRemoval('role', name, planner.deleteRole(name)));
 }
 
@@ -254,6 +269,20 @@ const compareLines = (old: readonly string[], now: readonly string[]): string[] 
   ...old.filter((line) => !now.includes(line)).map((line) => `-${line}`),
 ];
 
+/** Of the ranges that begin with one key, etcd changes the type of only the first. Any other would keep its former type too. */
+function sharesKey(permission: Permission, others: readonly Permission[]): boolean {
+  const range = identifyRange(permission);
+  return others.some((other) => equalBytes(other.key, permission.key) && identifyRange(other) !== range);
+}
+
+function toGrant(name: string, permission: Permission): Write {
+  return (api, options) => api.roleGrantPermission({ name, permission }, options);
+}
+
+function toRevocation(role: string, { type: _, ...range }: Permission): Write {
+  return (api, options) => api.roleRevokePermission({ role, ...range }, options);
+}
+
 /** Collects writes. Each method returns the changes that it has planned. */
 class Planner {
   readonly #additions: Write[] = [];
@@ -275,19 +304,25 @@ class Planner {
 
   putRole(name: string, permissions: readonly Permission[]): string[] {
     const held = this.#roles.get(name);
-    const wanted = new Map(permissions.map((permission) => [identifyRange(permission), permission]));
-    const has = new Map(held?.map((permission) => [identifyRange(permission), permission.type]));
+    const wanted = mergeByRange(permissions);
+    const has = mergeByRange(held ?? []);
     const missing = [...wanted.values()].filter(
-      (permission) => has.get(identifyRange(permission)) !== permission.type,
+      (permission) => has.get(identifyRange(permission))?.type !== permission.type,
     );
     const surplus = (held ?? []).filter((permission) => !wanted.has(identifyRange(permission)));
     this.#roles.set(name, permissions);
     if (!held) this.#additions.push((api, options) => api.roleAdd({ name }, options));
-    for (const permission of missing)
-      this.#additions.push((api, options) => api.roleGrantPermission({ name, permission }, options));
-    for (const { type: _, ...range } of surplus)
-      this.#removals.push((api, options) => api.roleRevokePermission({ role: name, ...range }, options));
-    return compareLines(surplus.map(describe), missing.map(describe));
+
+    const ranges = [...has.values(), ...missing];
+    for (const permission of missing) {
+      const mustRevokeFirst = has.has(identifyRange(permission)) && sharesKey(permission, ranges);
+      if (mustRevokeFirst) this.#removals.push(toRevocation(name, permission), toGrant(name, permission));
+      else this.#additions.push(toGrant(name, permission));
+    }
+    for (const permission of surplus) this.#removals.push(toRevocation(name, permission));
+
+    const replaced = missing.flatMap((permission) => has.get(identifyRange(permission)) ?? []);
+    return compareLines([...surplus, ...replaced].map(describe), missing.map(describe));
   }
 
   /** Gives the user `roles`, which may replace what the file gave before. A user who exists keeps the password and other roles. */

@@ -1,0 +1,18 @@
+import type { ConfigRollout } from './resources.ts';
+
+/**
+ * Returns the exit status of a command that has followed a change: 0 if every reader has it, 6 if it was refused, rolled back or
+ * replaced, and otherwise 1. With `goal`, the command has itself ended the change, so that this end is its success.
+ */
+export function judgeConfigRollout(
+  { state, done, readers, unknown = [] }: Pick<ConfigRollout, 'state' | 'done' | 'readers' | 'unknown'>,
+  goal?: 'rolled-back',
+): 0 | 1 | 6 {
+  if (state === 'planned') return 0;
+  if (state !== goal && (state === 'refused' || state === 'rolled-back' || state === 'replaced')) return 6;
+
+  // A reader that refused what has been taken back has what it should.
+  const refusing = state === goal ? 0 : readers.refused;
+  const lacking = refusing + readers.silent + readers.behind + readers.ahead + unknown.length;
+  return done && lacking === 0 ? 0 : 1;
+}
