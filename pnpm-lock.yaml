@@ -71,6 +71,9 @@ importers:
       '@muster/store-access':
         specifier: workspace:*
         version: link:../../packages/store-access
+      diff:
+        specifier: ^10.0.1
+        version: 10.0.1
       yaml:
         specifier: ^2.9.1
         version: 2.9.1

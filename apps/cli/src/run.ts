@@ -40,9 +40,6 @@ type RunOptions = {
   readonly connect?: Connect;
 };
 
-/** These explain a refusal. All others print what etcdctl does, which scripts may compare. */
-const OWN_COMMANDS = ['access', 'config'];
-
 /** Runs one command line to its end, errors printed; resolves with the exit code. */
 export async function run(options: RunOptions): Promise<number> {
   const { name, argv, io, signal, guard, credentials, findLogin, connect } = options;
@@ -107,7 +104,8 @@ export async function run(options: RunOptions): Promise<number> {
     return Exit.SUCCESS;
   } catch (error) {
     const status = report(error instanceof FieldError ? badArgs(error.message) : error, io, signal);
-    if (OWN_COMMANDS.includes(command)) explainRefusal(error, io);
+    // The other commands that speak gRPC print what etcdctl does, which scripts may compare.
+    if (command === 'access') explainRefusal(error, io);
     return status && (findErrorExit(argv[0], error) ?? status);
   } finally {
     await Promise.allSettled(opened.map(async (client) => (await client).close()));

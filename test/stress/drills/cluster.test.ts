@@ -81,7 +81,7 @@ async function loseTwoMembers(): Promise<void> {
   for (const host of ['member2', 'member3']) await run(host, 'sudo ip link set eth0 up');
   await followSection('lost-majority.md', 'Back to three members');
   // A member that has just joined may not name its clients to doctor yet, which then leaves that check out.
-  await until(() => run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 9 of 9.'));
+  await until(() => run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 10 of 10.'));
 
   await refuse('admin', 'musterd ctl user get ann', /not found/);
   await run('admin', 'musterd ctl member list | grep -c "started.*false"', '3');

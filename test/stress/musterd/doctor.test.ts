@@ -160,7 +160,7 @@ describe('musterd doctor', { concurrency: 3 }, () => {
     const before = await readIndex();
     const sound = await runDoctor(env);
     assertFindings(sound);
-    assert.deepEqual([sound.skipped, sound.passed.length], [[], 9]);
+    assert.deepEqual([sound.skipped, sound.passed.length], [[], 10]);
     assert.equal(await readIndex(), before);
 
     const pages = await Promise.all([0, 1, 2].map(readMetrics));
@@ -337,7 +337,7 @@ describe('musterd doctor', { concurrency: 3 }, () => {
     const plain = await runMusterd(['doctor', ...PATIENT], { ETCDCTL_ENDPOINTS: cluster.endpoints[0] });
     assert.match(plain.stdout, /^FOUND +users +Users are off.*\n +remedy: +\S/m);
     assert.match(plain.stdout, /^not checked +certificates +No URL has TLS\.$/m);
-    assert.match(plain.stdout, /^Findings: 4\. Checks passed: 4 of 9\.\n$/m);
+    assert.match(plain.stdout, /^Findings: 4\. Checks passed: 5 of 10\.\n$/m);
     assert.deepEqual([plain.status, plain.stderr], [1, '']);
 
     await gateway.start();

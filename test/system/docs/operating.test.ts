@@ -145,7 +145,7 @@ async function moveMembers(): Promise<void> {
   const list = "musterd ctl member list | cut -d' ' -f3,6 | sort";
   await changeMembers('replace 10.0.0.11 spare.test', 'spare.test is serving.');
   await run('admin', list, '10.0.0.12, false', '10.0.0.13, false', 'spare.test, false');
-  await run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 9 of 9.');
+  await run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 10 of 10.');
   await changeMembers('add 10.0.0.11', '...', 'The former data is in ...', '10.0.0.11 is ...');
   await run('admin', list, '10.0.0.11, false', '10.0.0.12, false', '10.0.0.13, false', 'spare.test, false');
   await checkServices();
@@ -211,7 +211,7 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
       'the services register and call': async () => {
         await startServices(printed.get('musterd cert issue access.yaml') as string);
         await checkServices();
-        await run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 9 of 9.');
+        await run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 10 of 10.');
       },
       'the cluster is secured, and systemd accepts its unit': checkSecured,
       'Prometheus reaches all targets': scrapeWithPrometheus,

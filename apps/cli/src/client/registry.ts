@@ -24,9 +24,12 @@ class RegistryFailure extends Failure {
   }
 }
 
+/** Returns the server's answer, if the error is its refusal of a request. */
+export const findProblem = (error: unknown): ProblemLike | undefined =>
+  error instanceof RegistryFailure ? error.problem : undefined;
+
 /** Whether the registry has refused a request with this code. */
-export const isRefusedWith = (error: unknown, code: string): boolean =>
-  error instanceof RegistryFailure && error.problem?.code === code;
+export const isRefusedWith = (error: unknown, code: string): boolean => findProblem(error)?.code === code;
 
 /** Whether a request that has failed so may succeed later. */
 export function isOutage(error: unknown): boolean {

@@ -11,7 +11,7 @@ import { ALARM_VERBS, DOWNGRADE_VERBS, MAINTENANCE_VERBS } from './cluster/maint
 import { MEMBER_VERBS } from './cluster/member.ts';
 import { ELECT } from './concurrency/elect.ts';
 import { LOCK } from './concurrency/lock.ts';
-import { CONFIG_VERBS } from './config/config.ts';
+import { CONFIG } from './config/definitions.ts';
 import { DOCTOR } from './doctor/definitions.ts';
 import { KV_COMMANDS } from './kv/definitions.ts';
 import { LEASE_VERBS } from './lease/lease.ts';
@@ -45,13 +45,7 @@ const VERSION = verb({
 });
 
 const COMMANDS = groupCommands<Verb | Group>({
-  Services: [
-    SERVICE,
-    EVENTS,
-    ROLLOUT,
-    LANE,
-    { name: 'config', summary: 'Live configuration of services, with its history', children: CONFIG_VERBS },
-  ],
+  Services: [SERVICE, EVENTS, ROLLOUT, LANE, CONFIG],
   'Keys, leases and locks': [
     ...KV_COMMANDS,
     { name: 'lease', summary: 'Lease related commands', children: LEASE_VERBS },

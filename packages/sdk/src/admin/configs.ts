@@ -177,7 +177,15 @@ export const configs = {
   },
 
   /** Lists the programs that follow the configuration, with their versions and answers. */
-  readers: (layer: Layer): ApiRequest<ConfigReaderList> => locate(layer, '/readers'),
+  readers(
+    layer: Layer,
+    options: {
+      /** The largest number of readers in the response. Default: the server's. */
+      readonly limit?: number | undefined;
+    } = {},
+  ): ApiRequest<ConfigReaderList> {
+    return locate(layer, '/readers', options);
+  },
 
   /** Reads a rollout of the layer. */
   rollout(

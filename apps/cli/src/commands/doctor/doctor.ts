@@ -15,6 +15,7 @@ import {
   formatBuild,
   readBuild,
 } from './cluster.ts';
+import { checkConfigs } from './configs.ts';
 import type { DOCTOR_FLAGS } from './flags.ts';
 import { checkInstances } from './instances.ts';
 import { type Check, lacksMajority, type Remark, type Survey, surveyCluster } from './survey.ts';
@@ -29,10 +30,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
   backups: checkBackups,
   disks: checkDisks,
   instances: checkInstances,
+  configs: checkConfigs,
 };
 const PRODUCTION_CHECKS = ['peer-ports', 'users', 'compaction', 'backups'];
 /** These checks and their remedies need a majority. */
-const MAJORITY_CHECKS = ['users', 'instances'];
+const MAJORITY_CHECKS = ['users', 'instances', 'configs'];
 
 type Result = { readonly check: string; readonly remarks: readonly Remark[] };
 

@@ -1,0 +1,60 @@
+/** The flags of the commands for configurations. The definitions offer them, and the code takes its types from them. */
+import { CONFIG_FORMATS } from '@muster/contract';
+import { NAME_FIELDS } from '@muster/services';
+import { createFieldFlags } from '../../flags/field-flags.ts';
+import { bool, filePath, string, strings } from '../../flags/flag.ts';
+import { LANE_FIELD } from '../../flags/lane.ts';
+
+export const LAYER_FLAGS = createFieldFlags({
+  namespace: NAME_FIELDS.namespace,
+  lane: { ...LANE_FIELD, help: "Uses this lane's layer, which lies over that of the namespace." },
+});
+
+export const CHANGE_FLAGS = {
+  ...LAYER_FLAGS,
+  by: string('For whom the login acts (default without a login: the local user)', '', {
+    placeholder: 'NAME',
+  }),
+  note: string('Reason for the change, shown in the history'),
+  now: bool('skip the trial, as for a kill switch; readers can still refuse'),
+  force: bool("overrule the readers' refusals"),
+  'dry-run': bool('write nothing, and show what the readers in each namespace would get'),
+};
+
+export const TRIAL_FLAGS = {
+  ...CHANGE_FLAGS,
+  steps: strings(
+    "The rising shares of each service's instances that try the change, in per cent (default: one small step)",
+  ),
+  every: string('How long a step lasts (default: 10s)', '', { placeholder: 'DURATION' }),
+};
+
+export const SET_FLAGS = {
+  ...TRIAL_FLAGS,
+  file: filePath('The file that has the text, in the format of its extension'),
+  format: string('The format of the text (default: that of --file, or else json)', '', {
+    choices: Object.keys(CONFIG_FORMATS),
+  }),
+  secret: bool('let only its services and admins read the values, in all layers'),
+};
+
+export const APPLY_FLAGS = {
+  ...TRIAL_FLAGS,
+  secret: bool('make all configurations of the folder secrets'),
+  prune: bool(
+    "delete the layers that an earlier apply wrote and the folder lacks, in the folder's namespaces",
+  ),
+  overwrite: bool('also replace layers that were edited by hand since the last apply'),
+};
+
+export const GET_FLAGS = {
+  ...LAYER_FLAGS,
+  source: bool("print this layer's text as it was written, and on standard error the layer of each value"),
+};
+
+export const LIST_FLAGS = { ...LAYER_FLAGS, all: bool('list the layers of all namespaces and lanes') };
+
+export const STATUS_FLAGS = {
+  ...LAYER_FLAGS,
+  wait: bool('first follow the latest change to its end, and exit with the status that set would have'),
+};

@@ -1,0 +1,78 @@
+/** Finds the layer that a command line names, and reads from it. */
+
+import { type ConfigSummary, isConfigName } from '@muster/contract';
+import { type ApiRequest, type ApiResponse, configs } from '@muster/sdk/admin';
+import { findProblem, type RegistryClient } from '../../client/registry.ts';
+import type { Call } from '../../parser/command.ts';
+import { badArgs, Failure } from '../../process/failure.ts';
+import { readLane, readNamespace } from '../service/service.ts';
+
+const NAMES_SHOWN = 20;
+
+export type Scope = { readonly ns: string; readonly lane?: string | undefined };
+export type Layer = Scope & { readonly name: string };
+
+export const readScope = (call: Call): Scope => ({ ns: readNamespace(call), lane: readLane(call) });
+
+/** Takes the name from the first of at most `argsMax` arguments. */
+export function readLayer(call: Call, verb: string, argsMax = 1): Layer {
+  const [name] = call.args;
+  if (call.args.length > argsMax)
+    throw badArgs(`config ${verb} takes ${argsMax} arguments at most, got ${call.args.length}`);
+  if (!isConfigName(name))
+    throw badArgs(
+      `config ${verb} needs a name such as orders, without @ or spaces${name ? `, got ${name}` : ''}`,
+    );
+
+  return { name, ...readScope(call) };
+}
+
+export function parseVersion(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  if (!/^[1-9]\d{0,14}$/.test(text))
+    throw badArgs(`expected the number of a version, as config history shows it, got ${text}`);
+  return Number(text);
+}
+
+/** Sends a request about a layer. If no configuration has its name, the failure lists those that exist. */
+export async function sendAbout<T>(
+  registry: RegistryClient,
+  { name, ...scope }: Layer,
+  request: ApiRequest<T>,
+): Promise<ApiResponse<T>> {
+  try {
+    return await registry.send(request);
+  } catch (error) {
+    if (findProblem(error)?.code !== 'NOT_FOUND') throw error;
+
+    const list = await registry.send(configs.list({ ...scope, limit: NAMES_SHOWN })).catch(() => undefined);
+    const names = list?.body.configs.map((config) => config.name) ?? [];
+    if (names.length === 0 || names.includes(name)) throw error;
+    throw new Failure(
+      `${(error as Error).message}; found ${names.join(', ')}${list?.body.next ? ' and more' : ''}`,
+    );
+  }
+}
+
+/** Resolves with the body, or with `undefined` if what the request names does not exist. */
+export function findBody<T>(registry: RegistryClient, request: ApiRequest<T>): Promise<T | undefined> {
+  return registry.send(request).then(
+    ({ body }) => body,
+    (error) => (findProblem(error)?.code === 'NOT_FOUND' ? undefined : Promise.reject(error)),
+  );
+}
+
+/** Reads all pages of the list. */
+export async function listConfigs(
+  registry: RegistryClient,
+  options: Partial<Scope> & { readonly all?: boolean },
+): Promise<ConfigSummary[]> {
+  const pages: (readonly ConfigSummary[])[] = [];
+  let after: string | undefined;
+  do {
+    const { body } = await registry.send(configs.list({ ...options, after }));
+    pages.push(body.configs);
+    after = body.next;
+  } while (after !== undefined);
+  return pages.flat();
+}

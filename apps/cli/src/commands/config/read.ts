@@ -1,0 +1,126 @@
+/** `config get`, `history` and `diff`. */
+
+import { printableLines } from '@muster/base';
+import type { ConfigOrigins, ConfigVersion } from '@muster/contract';
+import { configs } from '@muster/sdk/admin';
+import type { RegistryClient } from '../../client/registry.ts';
+import type { Call, Run } from '../../parser/command.ts';
+import { listView, rowText, type View } from '../../print/printer.ts';
+import { inParallel } from '../../process/parallel.ts';
+import { openRegistry } from '../service/service.ts';
+import type { GET_FLAGS, LAYER_FLAGS } from './flags.ts';
+import { findBody, type Layer, parseVersion, readLayer, sendAbout } from './layer.ts';
+import { describeAuthor, formatScope, summarizeFields } from './words.ts';
+
+const CONCURRENCY = 8;
+
+export const showConfig: Run<typeof GET_FLAGS> = async (call) => {
+  const layer = readLayer(call, 'get', 2);
+  const wanted = parseVersion(call.args[1]);
+  const registry = await openRegistry(call);
+  if (call.flags.source) return showSource(call, registry, layer, wanted);
+
+  const { body: text, header } = await sendAbout(registry, layer, configs.get(layer, { version: wanted }));
+  const version = wanted ?? Number(header('muster-config-version'));
+  return {
+    simple: () => [toOutput(call, text.endsWith('\n') ? text : `${text}\n`)],
+    json: () => ({ ...layer, version, text }),
+  };
+};
+
+/** The origins are those of the current value, so an earlier version has none. */
+async function showSource(
+  call: Call,
+  registry: RegistryClient,
+  layer: Layer,
+  wanted: number | undefined,
+): Promise<View> {
+  const origins =
+    wanted === undefined ? (await sendAbout(registry, layer, configs.layers(layer))).body : undefined;
+  if (origins && call.printer.format === 'simple') call.io.err(formatOrigins(origins));
+
+  const { body: text = '', header } = await sendAbout(
+    registry,
+    layer,
+    configs.source(layer, { version: wanted }),
+  );
+  const version = wanted ?? Number(header('muster-config-version'));
+  return {
+    simple: () => [toOutput(call, text)],
+    json: () => ({ ...layer, version, format: header('muster-config-format'), text, ...origins }),
+  };
+}
+
+function formatOrigins({ layers, values }: ConfigOrigins): string {
+  const rows = values.map(({ path, layer: index }) => {
+    const layer = layers[index];
+    return [path || 'all', layer ? formatScope(layer) : '', String(layer?.version)];
+  });
+  return [['FIELD', 'NAMESPACE', 'VERSION'], ...rows].map(rowText).join('');
+}
+
+/** A pipe or a file gets the text byte for byte. A terminal gets no control characters. */
+function toOutput({ io }: Call, text: string): string {
+  return io.outIsTerminal ? printableLines(text.replaceAll('\r\n', '\n')) : text;
+}
+
+export const showHistory: Run<typeof LAYER_FLAGS> = async (call) => {
+  const layer = readLayer(call, 'history');
+  const registry = await openRegistry(call);
+  const { versions } = (await sendAbout(registry, layer, configs.history(layer))).body;
+  const texts = call.printer.format === 'json' ? await readTexts(registry, layer, versions) : undefined;
+
+  const rows = versions.map((version, i) => [
+    String(version.version),
+    version.at ?? 'unknown',
+    describeAuthor(version),
+    describeChange(version, i === versions.length - 1),
+    getNote(version) ?? '',
+    describeState(version),
+  ]);
+  const json = () =>
+    versions.map((version) => ({
+      ...version,
+      by: version.by ?? version.for,
+      note: getNote(version),
+      text: texts?.get(version.version),
+    }));
+  return listView(['VERSION', 'WHEN', 'WHO', 'CHANGED', 'NOTE', 'STATE'], rows, json);
+};
+
+function describeChange({ deleted, fields }: ConfigVersion, isOldest: boolean): string {
+  if (deleted) return 'deleted';
+  return fields && !isOldest ? summarizeFields(fields) : '';
+}
+
+function getNote({ note, restores }: ConfigVersion): string | undefined {
+  return note ?? (restores === undefined ? undefined : `as version ${restores}`);
+}
+
+function describeState({ state, current, reason }: ConfigVersion): string {
+  return `${current ? 'current' : state}${reason ? `: ${reason}` : ''}`;
+}
+
+/** Returns the JSON of each version that has a value. A listing never shows that of a secret. */
+async function readTexts(registry: RegistryClient, layer: Layer, versions: readonly ConfigVersion[]) {
+  const texts = new Map<number, string | undefined>();
+  const origins = await findBody(registry, configs.layers(layer));
+  if (!origins || origins.secret) return texts;
+
+  const left = versions.filter(({ deleted, state }) => !deleted && state !== 'invalid').values();
+  await inParallel(CONCURRENCY, async () => {
+    for (const { version } of left)
+      texts.set(version, await findBody(registry, configs.get(layer, { version })));
+  });
+  return texts;
+}
+
+export const showDiff: Run<typeof LAYER_FLAGS> = async (call) => {
+  const layer = readLayer(call, 'diff', 3);
+  const [from, to] = call.args.slice(1).map(parseVersion);
+  const registry = await openRegistry(call);
+  const { differences } = (await sendAbout(registry, layer, configs.diff(layer, { from, to }))).body;
+
+  const { formatDifferences } = await import('./differences.ts');
+  return { simple: () => formatDifferences(differences), json: () => differences };
+};

@@ -1,0 +1,91 @@
+/** `config list` and `config status`. */
+
+import { printable } from '@muster/base';
+import type { ConfigReader, ConfigReaderList, ConfigRollout, ConfigSummary } from '@muster/contract';
+import { configs } from '@muster/sdk/admin';
+import type { Run } from '../../parser/command.ts';
+import { listView } from '../../print/printer.ts';
+import { badArgs } from '../../process/failure.ts';
+import { openRegistry } from '../service/service.ts';
+import type { LIST_FLAGS, STATUS_FLAGS } from './flags.ts';
+import { findBody, type Layer, listConfigs, parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
+import { requireSuccess } from './outcome.ts';
+import { followChange } from './progress.ts';
+import { describeAuthor, describeCounts, describeScope, formatScope } from './words.ts';
+
+const READERS_MAX = 1000;
+
+export const showList: Run<typeof LIST_FLAGS> = async (call) => {
+  if (call.args.length > 0)
+    throw badArgs('config list takes no arguments: config status shows one configuration');
+
+  const summaries = await listConfigs(await openRegistry(call), { ...readScope(call), all: call.flags.all });
+  const head = ['NAME', 'NAMESPACE', 'VERSION', 'FORMAT', 'WHEN', 'WHO', 'LATEST CHANGE', 'READERS'];
+  return listView(head, summaries.flatMap(toLayerRows), () => summaries);
+};
+
+/** The last two cells are about the whole configuration, so only its first row has them. */
+function toLayerRows({ name, secret, layers, rollout, readers }: ConfigSummary): string[][] {
+  const whole = [rollout?.state ?? '', describeCounts(readers)];
+  if (layers.length === 0) return [[name, '', '', '', '', '', ...whole]];
+
+  return layers.map((layer, i) => [
+    name,
+    formatScope(layer),
+    String(layer.version),
+    secret ? `${layer.format} (secret)` : layer.format,
+    layer.at ?? 'unknown',
+    describeAuthor(layer),
+    ...(i === 0 ? whole : ['', '']),
+  ]);
+}
+
+export const showStatus: Run<typeof STATUS_FLAGS> = async (call) => {
+  const layer = readLayer(call, 'status', 2);
+  const version = parseVersion(call.args[1]);
+  const registry = await openRegistry(call);
+
+  const latest = await findBody(registry, configs.rollout(layer));
+  const rollout = latest && call.flags.wait ? await followChange(call, registry, latest) : latest;
+  const { body: list } = await sendAbout(registry, layer, configs.readers(layer, { limit: READERS_MAX }));
+  const readers = list.readers.filter((reader) => version === undefined || reader.version === version);
+
+  if (call.printer.format !== 'json') {
+    for (const line of summarize(layer, rollout, list)) call.io.err(`${printable(line)}\n`);
+  }
+  const head = ['READER', 'SERVICE', 'NAMESPACE', 'VERSION', 'STATE', 'REASON'];
+  await call.printer.print(
+    listView(head, readers.map(toReaderRow), () => ({ ...layer, rollout, ...list, readers })),
+  );
+
+  if (rollout && call.flags.wait) requireSuccess(rollout);
+};
+
+function summarize(layer: Layer, rollout: ConfigRollout | undefined, list: ConfigReaderList): string[] {
+  const { counts, more, unknown = [] } = list;
+  return [
+    ...(rollout ? [describeLatest(layer, rollout)] : []),
+    `Readers of ${layer.name} in ${describeScope(layer)}: ${describeCounts(counts)}`,
+    ...(more ? [`Warning: this lacks ${more} further readers`] : []),
+    ...unknown.map((server) => `Warning: this lacks the readers of ${server}`),
+  ];
+}
+
+function describeLatest({ name, ns, lane }: Layer, rollout: ConfigRollout): string {
+  const { layers, state, startedAt, reason } = rollout;
+  const own = layers.find((layer) => layer.name === name && layer.ns === ns && layer.lane === lane);
+  const change = `version ${own?.version} by ${describeAuthor(rollout)} at ${startedAt}`;
+  return `Latest change: ${change}, ${state}${reason ? `: ${reason}` : ''}`;
+}
+
+function toReaderRow(reader: ConfigReader): string[] {
+  const { id, instance, service, address, version, state, trial, reason } = reader;
+  return [
+    instance ?? (address ? `${id} at ${address}` : id),
+    service ?? '',
+    formatScope(reader),
+    String(version ?? 'none'),
+    trial ? `${state} (trial)` : state,
+    reason ?? '',
+  ];
+}

@@ -1,0 +1,43 @@
+/** How the commands name layers, authors and readers. The results are not yet printable. */
+
+import type { ConfigFields, ConfigReader, ReaderCounts } from '@muster/contract';
+import type { Scope } from './layer.ts';
+
+const FIELDS_SHOWN = 3;
+const TROUBLES = ['refused', 'silent', 'behind', 'ahead'] as const;
+
+export const count = (n: number, noun: string): string => `${n} ${noun}${n === 1 ? '' : 's'}`;
+
+export const describeScope = ({ ns, lane }: Scope): string =>
+  `${lane ? `lane ${lane} of ` : ''}namespace ${ns}`;
+
+/** Returns a scope as the access file writes it, for a column. */
+export const formatScope = ({ ns, lane }: Scope): string => (lane ? `${ns}/${lane}` : ns);
+
+/** Returns the flags that select a scope, each after a space. */
+export const toScopeFlags = ({ ns, lane }: Scope): string =>
+  ` --namespace ${ns}${lane ? ` --lane ${lane}` : ''}`;
+
+/** While users are off there is no login, and only `for` is known. */
+export function describeAuthor(author: { readonly by?: string; readonly for?: string }): string {
+  const names = [...new Set([author.by, author.for])].filter(Boolean);
+  return names.join(' for ') || 'unknown';
+}
+
+export function summarizeFields({ added, changed, removed, more = 0 }: ConfigFields): string {
+  const paths = [...changed, ...added, ...removed].map((path) => path || 'all');
+  const omitted = Math.max(0, paths.length - FIELDS_SHOWN) + more;
+  return `${paths.slice(0, FIELDS_SHOWN).join(' ')}${omitted > 0 ? ` and ${omitted} more` : ''}`;
+}
+
+export function describeReader({ id, service, instance, address }: ConfigReader): string {
+  if (instance !== undefined) return `instance ${instance} of ${service}`;
+  return `reader ${id}${address ? ` at ${address}` : ''}`;
+}
+
+export function describeCounts(counts: ReaderCounts): string {
+  if (counts.total === 0) return 'none';
+
+  const states = (['taken', 'accepted', ...TROUBLES] as const).filter((state) => counts[state] > 0);
+  return `${counts.total}: ${states.map((state) => `${counts[state]} ${state}`).join(' and ') || 'no answer yet'}`;
+}
