@@ -410,12 +410,18 @@ importers:
 
   packages/configs:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/registry':
+        specifier: workspace:*
+        version: link:../registry
       '@muster/services':
         specifier: workspace:*
         version: link:../services

@@ -18,7 +18,7 @@ export { writeLoginIds } from './revocation/login-ids.ts';
 export type { Registrants } from './revocation/revocations.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
 export type { Credentials } from './store/login.ts';
-export type { QueryPeers } from './store/peer-queries.ts';
+export { describeUnknown, PeerQueries, type QueryPeers } from './store/peer-queries.ts';
 export type { VersionTotal } from './traffic/traffic-table.ts';
 export type { Precondition } from './writer/compare-and-set.ts';
 export type { Registered } from './writer/register.ts';

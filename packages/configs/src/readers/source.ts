@@ -1,5 +1,5 @@
 /** What the readers' table needs from the store. */
-import type { ConfigLayer } from '@muster/contract';
+import { type ConfigLayer, DEFAULT_NAMESPACE } from '@muster/contract';
 import type { Progress } from '../rollouts/progress.ts';
 
 export type LayerName = Omit<ConfigLayer, 'version'>;
@@ -56,4 +56,13 @@ export interface ConfigSource {
   listOpenChanges(): readonly OpenChange[];
   /** Calls the listener after each revision, with the names whose layers or changes it has touched. `undefined` stands for all. */
   onChange(listener: (names: Iterable<string> | undefined) => void): void;
+}
+
+/** Lists the layers that a selection reads if they exist, lowest first. */
+export function listLayers({ names, ns, lane }: Selection): LayerName[] {
+  return names.flatMap((name) => [
+    { name, ns: DEFAULT_NAMESPACE },
+    ...(ns === DEFAULT_NAMESPACE ? [] : [{ name, ns }]),
+    ...(lane === undefined ? [] : [{ name, ns, lane }]),
+  ]);
 }

@@ -1,0 +1,88 @@
+/** The reports in which servers tell each other about their readers, and their sum. */
+import type { Census, ReaderFacts } from '../rollouts/facts.ts';
+import type { LayerName } from './source.ts';
+
+/** Stands for the reason of a reader whose value has a secret, which the reason may quote. */
+export const HIDDEN_REASON = 'its reason is shown only to those who may read its secret';
+
+export type CensusQuestion = {
+  /** The census covers the readers of any of these layers. */
+  readonly layers: readonly LayerName[];
+  /** The id of the change about which the readers' answers are wanted. */
+  readonly rollout?: string | undefined;
+  /** Each server answers as of this revision or a later one. */
+  readonly revision: number;
+};
+
+export type ReaderRow = ReaderFacts & {
+  /** Its user, while logins are on. */
+  readonly login?: string;
+  /** The last reason of a reader of a secret, with the keys that one must be permitted to read to see it. */
+  readonly hidden?: { readonly reason: string; readonly guardedBy: readonly string[] };
+  /** It is an HTTP reader between two polls, whose next poll may be at another server. */
+  readonly isResting?: true;
+};
+
+export type ReaderCensus = Omit<Census, 'readers'> & { readonly readers: readonly ReaderRow[] };
+
+/** What tells readers apart that otherwise stand alike. */
+export type Identity = readonly [
+  id: string,
+  instances: ReaderFacts['instances'],
+  address?: string | null,
+  login?: string | null,
+];
+export type Standing = Omit<ReaderRow, 'id' | 'instances' | 'address' | 'login'>;
+
+/** One server's readers. Those that stand alike share one entry, so that a report on thousands of them stays short. */
+export type Report = {
+  readonly groups: readonly (readonly [Standing, readonly Identity[]])[];
+  readonly isReconnecting: boolean;
+};
+
+export function listRows({ groups }: Report): ReaderRow[] {
+  const rows: ReaderRow[] = [];
+  for (const [standing, identities] of groups)
+    for (const [id, instances, address, login] of identities)
+      rows.push({ id, instances, address: address ?? undefined, login: login ?? undefined, ...standing });
+  return rows;
+}
+
+/** Adds up the rows of all servers. A reader that has moved is known to several, and counts where it is now. */
+export function mergeRows(rowsByServer: readonly (readonly ReaderRow[])[]): ReaderRow[] {
+  const places = new Map<string, { server: number; rank: number; rows: ReaderRow[] }>();
+  for (const [server, rows] of rowsByServer.entries()) {
+    for (const row of rows) {
+      const key = `${row.id} ${row.login} ${row.ns} ${row.lane} ${row.names.join(' ')}`;
+      const known = places.get(key);
+      const rank = rankRow(row);
+      // One process may follow the same names twice, with different checks.
+      if (known?.server === server) known.rows.push(row);
+      else if (known === undefined || rank > known.rank) places.set(key, { server, rank, rows: [row] });
+    }
+  }
+  return dropSuperseded([...places.values()].flatMap(({ rows }) => rows));
+}
+
+const PRESENCE_RANKS = { lost: 0, left: 1, connected: 2 };
+
+/** A server may take a dead connection for a live one. The reader's answers show where it really is. */
+function rankRow({ presence, isResting, current, proposed }: ReaderRow): number {
+  const answers = Number(current !== 'pending') + Number(proposed !== 'pending');
+  const isListening = presence === 'connected' && !isResting;
+  return PRESENCE_RANKS[presence] * 10 + answers * 2 + Number(isListening);
+}
+
+/** Drops the lost readers whose instances have restarted, and read under a new id. A crash on a trial value must still be seen. */
+function dropSuperseded(rows: ReaderRow[]): ReaderRow[] {
+  const mayBeSuperseded = ({ presence, instances, trial }: ReaderRow) =>
+    presence === 'lost' && instances.length > 0 && !trial;
+  if (!rows.some(mayBeSuperseded)) return rows;
+
+  const nameInstances = ({ ns, lane, instances }: ReaderRow) =>
+    instances.map(({ service, id }) => `${ns} ${lane} ${service} ${id}`);
+  const claimed = new Set(rows.filter(({ presence }) => presence === 'connected').flatMap(nameInstances));
+  return rows.filter(
+    (row) => !mayBeSuperseded(row) || !nameInstances(row).every((name) => claimed.has(name)),
+  );
+}

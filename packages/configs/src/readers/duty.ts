@@ -1,0 +1,117 @@
+/** Decides what a reader should have now, from the store's state and the reader's answers. */
+import type { Answer, ReaderFacts } from '../rollouts/facts.ts';
+import { isOnTrial } from '../rollouts/progress.ts';
+import type { MergedValue, OpenChange } from './source.ts';
+import { isAhead, type Tag } from './tag.ts';
+
+export type TaggedValue = { readonly value: MergedValue; readonly tag: Tag };
+
+/** The value that a selection would have if a change were promoted. Its tag is that of the trial. */
+export type Proposal = TaggedValue & {
+  readonly change: OpenChange;
+  /** Identifies the change and the value. */
+  readonly offer: string;
+};
+
+/** What one revision of the store holds for a selection. */
+export type View = {
+  readonly revision: number;
+  readonly promoted: TaggedValue;
+  /** One for each open change of the selection's layers, in the order of their turns. */
+  readonly proposals: readonly Proposal[];
+};
+
+/** What a reader has last said about a value. */
+export type Response = { readonly answer: Answer; readonly reason?: string | undefined };
+
+/** What a server knows of one subscription. */
+export type ReaderState = {
+  /** The value that it has last confirmed. */
+  readonly used?: Tag | undefined;
+  /** The last value that it was told to take, or that it came with. */
+  readonly take?: (Response & { readonly tag: Tag }) | undefined;
+  /** The last offer that it got. */
+  readonly offer?: (Response & { readonly offer: string }) | undefined;
+};
+
+export type Duty =
+  | { readonly step: 'take'; readonly target: TaggedValue }
+  | { readonly step: 'offer'; readonly target: Proposal }
+  | { readonly step: 'keep'; readonly target: TaggedValue };
+
+export const isRejection = (answer: Answer | undefined) => answer === 'refused' || answer === 'failed';
+
+/** `readerId` is absent for a client that takes no part in changes. */
+export function decideDuty(view: View, state: ReaderState, readerId: string | undefined): Duty {
+  const { promoted } = view;
+  const isKeeping = isAhead(state.used, promoted.value);
+  const turn = readerId === undefined ? undefined : findTurn(view, state);
+
+  if (turn && isOnTrial(turn.change.progress, readerId as string) && hasAccepted(state, turn))
+    return { step: 'take', target: turn };
+
+  // A reader that has refused the promoted value gets offers too, because one of them may repair it.
+  const isSettled = isKeeping || findTakeResponse(state, promoted).answer !== 'pending';
+  if (turn && isSettled) return { step: 'offer', target: turn };
+
+  return { step: isKeeping ? 'keep' : 'take', target: promoted };
+}
+
+/** Says how a reader stands with the value that it is to use, and with the open change that has this id. */
+export function assessReader(
+  view: View,
+  state: ReaderState,
+  readerId: string,
+  changeId: string | undefined,
+): Pick<ReaderFacts, 'current' | 'trial' | 'proposed' | 'reason'> {
+  const duty = decideDuty(view, state, readerId);
+  const inUse = duty.step === 'take' ? duty.target : view.promoted;
+  const isKeeping = !inUse.tag.isTrial && isAhead(state.used, inUse.value);
+  const current = findTakeResponse(state, inUse);
+
+  const proposal = view.proposals.find(({ change }) => change.id === changeId);
+  const proposed = proposal && assessProposal(view, state, proposal);
+  const reason = proposed?.reason ?? current.reason;
+
+  return {
+    current: isKeeping ? 'ahead' : current.answer,
+    ...(inUse.tag.isTrial && { trial: true }),
+    ...(proposed && { proposed: proposed.answer }),
+    ...(reason !== undefined && { reason }),
+  };
+}
+
+function assessProposal(
+  view: View,
+  state: ReaderState,
+  proposal: Proposal,
+): { readonly answer: NonNullable<ReaderFacts['proposed']>; readonly reason?: string | undefined } {
+  if (!isAlteredBy(proposal, view, state)) return { answer: 'same' };
+  if (findTurn(view, state) !== proposal) return { answer: 'busy' };
+
+  const taken = findTakeResponse(state, proposal);
+  return taken.answer === 'pending' ? findOfferResponse(state, proposal) : taken;
+}
+
+const findTurn = (view: View, state: ReaderState) =>
+  view.proposals.find((proposal) => isAlteredBy(proposal, view, state));
+
+/** A reader that is ahead is concerned only by a change that ends that, even if the store's value stays the same. */
+function isAlteredBy({ value }: Proposal, { promoted }: View, { used }: ReaderState): boolean {
+  return isAhead(used, promoted.value) ? !isAhead(used, value) : value.hash !== promoted.value.hash;
+}
+
+/** A reader that comes from another server with the trial's value has accepted it there. */
+function hasAccepted(state: ReaderState, proposal: Proposal): boolean {
+  return (
+    findOfferResponse(state, proposal).answer === 'accepted' || state.take?.tag.hash === proposal.value.hash
+  );
+}
+
+const PENDING: Response = { answer: 'pending' };
+
+export const findTakeResponse = ({ take }: ReaderState, { value }: TaggedValue): Response =>
+  take?.tag.hash === value.hash ? take : PENDING;
+
+export const findOfferResponse = ({ offer }: ReaderState, proposal: Proposal): Response =>
+  offer?.offer === proposal.offer ? offer : PENDING;

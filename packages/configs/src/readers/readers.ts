@@ -1,0 +1,311 @@
+/** This server's table of readers. Their answers stay in memory, and cost no entry in the log. */
+import type { ClientId } from '@muster/admission';
+import { type Clock, type Steps, waitAtMost } from '@muster/base';
+import { CALLER_RETURN_MS, KvError } from '@muster/contract';
+import { describeUnknown, type PeerQueries } from '@muster/registry';
+import type { ReaderFacts } from '../rollouts/facts.ts';
+import {
+  type CensusQuestion,
+  HIDDEN_REASON,
+  type Identity,
+  listRows,
+  mergeRows,
+  type ReaderCensus,
+  type ReaderRow,
+  type Report,
+  type Standing,
+} from './census.ts';
+import { assessReader, type View } from './duty.ts';
+import type { ConfigSource, Selection } from './source.ts';
+import {
+  type Departure,
+  type Reader,
+  Subscription,
+  type SubscriptionListener,
+  type SubscriptionOptions,
+} from './subscription.ts';
+import { identifySelection } from './tag.ts';
+import { identifyLayer, Topic } from './topic.ts';
+
+export const READER_LIMITS = {
+  /** The open subscriptions of one server. */
+  subscriptions: 200_000,
+  /** The readers that are remembered after their subscription has ended. The oldest are forgotten first. */
+  absent: 50_000,
+  /** The characters of all distinct merged values that are followed. */
+  valueChars: 512 * 1024 * 1024,
+} as const;
+
+/** An HTTP reader counts as connected for this long after a response. */
+const RESTING_MS = 10_000;
+/** A rollout must be able to see how a reader with its trial value has ended. */
+const TRIAL_MEMORY_MS = 60_000;
+/** An absent reader whose instance stays registered is remembered for this long. */
+const INSTANCE_MEMORY_MS = 3_600_000;
+/** A report waits this long for the revision. The server that has asked for the report waits longer. */
+const CATCH_UP_MS = 300;
+
+export type ReadersOptions = {
+  readonly clock: Clock;
+  readonly source: ConfigSource;
+  readonly peerQueries: Pick<PeerQueries, 'add'>;
+  /** Tells whether an instance is registered, as far as this server knows. */
+  isRegistered(
+    instance: Pick<Selection, 'ns' | 'lane'> & ReaderFacts['instances'][number],
+  ): boolean | Promise<boolean>;
+  /** Whether readers that no server knows may be about to connect. */
+  isReconnecting(): boolean;
+};
+
+type Absence = { readonly departure: Departure; readonly sinceMs: number };
+
+export class Readers {
+  readonly #options: ReadersOptions;
+  readonly #query;
+  readonly #topics = new Map<string, Topic>();
+  readonly #topicsByName = new Map<string, Set<Topic>>();
+  /** The subscriptions of each reader to each selection, on its latest connection. */
+  readonly #byReader = new Map<string, Subscription[]>();
+  /** The readers whose subscriptions have ended, oldest first. */
+  readonly #absent = new Map<Subscription, Absence>();
+  /** The subscriptions whose readers have since come by another connection. */
+  readonly #superseded = new WeakSet<Subscription>();
+  #open = 0;
+  /** An estimate of the characters that the topics hold, with the number of topics that may be added before the next. */
+  #usage = { chars: 0, topicsUntilCount: 0 };
+
+  constructor(options: ReadersOptions) {
+    this.#options = options;
+    const report = (questions: readonly CensusQuestion[]) => this.#answerPeer(questions);
+    this.#query = options.peerQueries.add({ name: 'configReaders', questionsMax: 8, report });
+    options.source.onChange((names) => this.#refresh(names));
+  }
+
+  /** The caller must have checked that the client may read the value. Throws RATE_LIMITED if the table is full. */
+  subscribe(
+    selection: Selection,
+    options: SubscriptionOptions,
+    listener: SubscriptionListener,
+  ): Subscription {
+    this.#forgetAbsent();
+    if (this.#open >= READER_LIMITS.subscriptions) {
+      const detail = `this server has ${this.#open} subscriptions to configurations, which is the limit`;
+      throw new KvError('RATE_LIMITED', { detail });
+    }
+
+    const topic = this.#topics.get(identifySelection(selection)) ?? this.#addTopic(selection);
+    if (topic.isStale) topic.refresh();
+
+    const subscription = new Subscription(topic, options, listener, this.#onClose);
+    topic.subscriptions.add(subscription);
+    this.#open++;
+    if (subscription.reader) this.#enter(subscription);
+    return subscription;
+  }
+
+  /** Lists the readers of some layers at all servers. */
+  async gather(question: CensusQuestion, client: ClientId = { connection: this }): Promise<ReaderCensus> {
+    const layers = question.layers.map(({ name, ns, lane }) => ({ name, ns, lane }));
+    const [own, others] = await Promise.all([
+      this.#report(question),
+      this.#query.ask({ ...question, layers }, client) ?? [],
+    ]);
+    const answers = others?.map(({ server, report }) => ({ server, report: report ?? undefined }));
+    const reports = [own, ...(answers ?? []).map(({ report }) => report)].flatMap((report) => report ?? []);
+
+    return {
+      readers: mergeRows(reports.map(listRows)),
+      unknown: [...(own ? [] : ['the clients of this server, which lags']), ...describeUnknown([], answers)],
+      isReconnecting: reports.some((report) => report.isReconnecting),
+    };
+  }
+
+  #addTopic(selection: Selection): Topic {
+    this.#requireRoom();
+    const { names, ns, lane } = selection;
+    const topic = new Topic(this.#options.source, { names, ns, lane });
+    this.#topics.set(identifySelection(selection), topic);
+    for (const name of names)
+      this.#topicsByName.set(name, (this.#topicsByName.get(name) ?? new Set()).add(topic));
+    return topic;
+  }
+
+  /** Counting takes a pass over all topics, so it is repeated only when their number has grown by a part. */
+  #requireRoom(): void {
+    const usage = this.#usage;
+    if (usage.topicsUntilCount-- <= 0) {
+      usage.chars = 0;
+      for (const topic of this.#topics.values()) usage.chars += topic.chars;
+      usage.topicsUntilCount = Math.min(this.#topics.size / 16, 256);
+    }
+    if (usage.chars < READER_LIMITS.valueChars) return;
+
+    const detail =
+      'the configurations that are followed at this server fill the memory for them: follow fewer';
+    throw new KvError('RATE_LIMITED', { detail });
+  }
+
+  #refresh(names: Iterable<string> | undefined): void {
+    this.#forgetAbsent();
+    const topics = names
+      ? [...names].flatMap((name) => [...(this.#topicsByName.get(name) ?? [])])
+      : this.#topics.values();
+    for (const topic of new Set(topics)) topic.refresh();
+  }
+
+  /** A reader's new subscription takes the place of those that have ended, and of those on an earlier connection. */
+  #enter(subscription: Subscription): void {
+    const key = identifyReader(subscription);
+    const siblings = [subscription];
+    for (const earlier of this.#byReader.get(key) ?? []) {
+      if (this.#absent.has(earlier)) this.#remove(earlier);
+      else if (earlier.reader?.connection === subscription.reader?.connection) siblings.push(earlier);
+      else this.#superseded.add(earlier);
+    }
+    this.#byReader.set(key, siblings);
+  }
+
+  readonly #onClose = (subscription: Subscription, departure: Departure): void => {
+    this.#open--;
+    const siblings = subscription.reader && this.#byReader.get(identifyReader(subscription));
+    const isLast = siblings?.length === 1 && siblings[0] === subscription;
+    if (!isLast) return this.#remove(subscription);
+
+    this.#absent.set(subscription, { departure, sinceMs: this.#options.clock.nowMs() });
+    this.#forgetAbsent();
+  };
+
+  #remove(subscription: Subscription): void {
+    const { topic, reader } = subscription;
+    this.#absent.delete(subscription);
+    if (reader) {
+      const key = identifyReader(subscription);
+      const siblings = this.#byReader.get(key)?.filter((other) => other !== subscription) ?? [];
+      if (siblings.length > 0) this.#byReader.set(key, siblings);
+      else this.#byReader.delete(key);
+    }
+
+    if (!topic.subscriptions.delete(subscription) || topic.subscriptions.size > 0) return;
+    this.#topics.delete(identifySelection(topic.selection));
+    for (const name of topic.selection.names) {
+      const topics = this.#topicsByName.get(name);
+      if (topics?.delete(topic) && topics.size === 0) this.#topicsByName.delete(name);
+    }
+  }
+
+  #forgetAbsent(): void {
+    const nowMs = this.#options.clock.nowMs();
+    for (const [subscription, { sinceMs }] of this.#absent) {
+      if (this.#absent.size <= READER_LIMITS.absent && nowMs - sinceMs < INSTANCE_MEMORY_MS) break;
+      this.#remove(subscription);
+    }
+  }
+
+  *#answerPeer(questions: readonly CensusQuestion[]): Steps<Promise<(Report | undefined)[]>> {
+    yield;
+    return Promise.all(questions.map((question) => this.#report(question)));
+  }
+
+  /** Resolves with `undefined` if this server cannot answer as of the revision in time. */
+  async #report(question: CensusQuestion): Promise<Report | undefined> {
+    const { clock, isReconnecting } = this.#options;
+    const isFollowed = question.layers.some(({ name }) => this.#topicsByName.has(name));
+    const prepared = isFollowed ? waitAtMost(clock, CATCH_UP_MS, this.#prepareTopics(question)) : [];
+    const topics = await Promise.resolve(prepared).catch(() => undefined);
+    if (topics === undefined) return undefined;
+
+    const groups = topics.flatMap((topic) => this.#groupReaders(topic, question.rollout));
+    return { groups, isReconnecting: isReconnecting() };
+  }
+
+  /** Finds the topics that read the layers, once they have reached the revision and have forgotten the readers that are gone. */
+  async #prepareTopics({ layers, revision }: CensusQuestion): Promise<Topic[]> {
+    await this.#options.source.reach(revision);
+
+    const topics = new Set<Topic>();
+    for (const layer of layers)
+      for (const topic of this.#topicsByName.get(layer.name) ?? [])
+        if (topic.layers.has(identifyLayer(layer))) topics.add(topic);
+
+    this.#forgetAbsent();
+    const absent = [...this.#absent].filter(([{ topic }]) => topics.has(topic));
+    await Promise.all(absent.map(([subscription, absence]) => this.#forgetIfGone(subscription, absence)));
+
+    for (const topic of topics) {
+      if (topic.isStale) topic.refresh();
+      const { changes } = topic;
+      while (topic.reflectedChanges < changes && topic.loading) await topic.loading;
+      if (topic.reflectedChanges < changes) throw new KvError('UNAVAILABLE');
+    }
+    return [...topics];
+  }
+
+  async #forgetIfGone(subscription: Subscription, { departure, sinceMs }: Absence): Promise<void> {
+    const { clock, isRegistered } = this.#options;
+    const returnMs = CALLER_RETURN_MS + (departure === 'resting' ? RESTING_MS : 0);
+    const memoryMs = subscription.state.take?.tag.isTrial ? TRIAL_MEMORY_MS : returnMs;
+    if (clock.nowMs() - sinceMs < memoryMs) return;
+
+    const { ns, lane } = subscription.topic.selection;
+    const { instances } = subscription.reader as Reader;
+    const found = await Promise.all(instances.map((instance) => isRegistered({ ns, lane, ...instance })));
+    if (!found.includes(true)) this.#remove(subscription);
+  }
+
+  #groupReaders(topic: Topic, changeId: string | undefined): Report['groups'] {
+    const groups = new Map<string, [Standing, Identity[]]>();
+    const nowMs = this.#options.clock.nowMs();
+    for (const subscription of topic.subscriptions) {
+      const { reader, state, ignored, lastReason } = subscription;
+      if (reader === undefined || this.#superseded.has(subscription)) continue;
+
+      const assessment = assessReader(topic.view as View, state, reader.id, changeId);
+      const presence = findPresence(this.#absent.get(subscription), nowMs);
+      const { current, proposed, trial, reason } = assessment;
+      const key = [presence, current, proposed, trial, state.used?.text, ignored, reason, lastReason].join(
+        '\n',
+      );
+
+      const group = groups.get(key) ?? [describeStanding(subscription, assessment, presence), []];
+      groups.set(key, group);
+      group[1].push([reader.id, reader.instances, reader.address, reader.login]);
+    }
+    return [...groups.values()];
+  }
+}
+
+type Presence = ReaderRow['presence'] | 'resting';
+
+const identifyReader = ({ reader, topic }: Subscription) =>
+  `${reader?.id} ${identifySelection(topic.selection)}\n${reader?.login}`;
+
+function findPresence(absence: Absence | undefined, nowMs: number): Presence {
+  if (absence === undefined) return 'connected';
+  return absence.departure === 'resting' && nowMs - absence.sinceMs >= RESTING_MS
+    ? 'lost'
+    : absence.departure;
+}
+
+function describeStanding(
+  { topic, state, ignored, lastReason }: Subscription,
+  assessment: ReturnType<typeof assessReader>,
+  presence: Presence,
+): Standing {
+  const { names, ns, lane } = topic.selection;
+  const { promoted, proposals } = topic.view as View;
+  const secrets = [promoted, ...proposals].map(({ value }) => value).filter(({ isSecret }) => isSecret);
+  const guardedBy = [...new Set(secrets.flatMap((value) => value.guardedBy))];
+  const isSecret = secrets.length > 0;
+
+  return {
+    names,
+    ns,
+    ...(lane !== undefined && { lane }),
+    layers: state.used?.layers ?? [],
+    ...(presence === 'resting' ? { presence: 'connected', isResting: true } : { presence }),
+    ...assessment,
+    ...(ignored && { ignored }),
+    ...(isSecret && assessment.reason !== undefined && { reason: HIDDEN_REASON }),
+    ...(isSecret && lastReason !== undefined && { hidden: { reason: lastReason, guardedBy } }),
+  };
+}

@@ -1,0 +1,258 @@
+/** One client's subscription to a selection: what it has been told, and what it has answered. */
+import { abridged, printable } from '@muster/base';
+import type { AnswerFrame, KvError } from '@muster/contract';
+import type { ReaderFacts } from '../rollouts/facts.ts';
+import {
+  type Duty,
+  decideDuty,
+  findOfferResponse,
+  findTakeResponse,
+  isRejection,
+  type Proposal,
+  type ReaderState,
+  type Response,
+  type TaggedValue,
+  type View,
+} from './duty.ts';
+import type { MergedValue } from './source.ts';
+import { formatOfferTag, isAhead, parseOfferTag, parseTag, type Tag } from './tag.ts';
+import type { Topic } from './topic.ts';
+
+const REASON_CHARS_MAX = 500;
+const IGNORED_PATHS_MAX = 100;
+const PATH_CHARS_MAX = 200;
+
+const KEEP_REASON =
+  "the value in use is newer than the store's, which was restored or wiped: it stays until the configuration is written again";
+
+/** What to tell a client. */
+export type Instruction = {
+  readonly step: Duty['step'];
+  readonly tag: string;
+  /** With `keep`, this is the store's value, which the client must not get. */
+  readonly value: MergedValue;
+  /** The layers of the value that the client is to use or check. */
+  readonly layers: Tag['layers'];
+  readonly revision: number;
+  readonly isTrial: boolean;
+  /** The client has the value already, from its last offer or its last take. */
+  readonly reuse: 'offer' | 'current' | undefined;
+  /** Why the client is to keep its value, or why the newest version is not used. */
+  readonly reason: string | undefined;
+};
+
+export type ReaderAnswer = Omit<AnswerFrame, 't' | 'id'>;
+
+/** A client that takes part in changes. */
+export type Reader = Pick<ReaderFacts, 'id' | 'instances' | 'address'> & {
+  /** Its user, so that no other user can speak for it. */
+  readonly login?: string | undefined;
+  /** Stands for its connection. Subscriptions on a later connection take the place of those on an earlier one. */
+  readonly connection?: object | undefined;
+};
+
+export type SubscriptionListener = {
+  /** `next` may have something to tell. */
+  onChange(): void;
+  /** The value cannot be read, so the subscription has to be closed. */
+  onError(error: KvError): void;
+};
+
+export type SubscriptionOptions = {
+  /** The tag of the value that the client uses. */
+  readonly tag?: string | undefined;
+  /** Without it the client gets only promoted values, and is not listed. */
+  readonly reader?: Reader | undefined;
+};
+
+/** An HTTP reader is `resting` between two polls. */
+export type Departure = 'left' | 'lost' | 'resting';
+
+export class Subscription {
+  readonly topic: Topic;
+  readonly reader: Reader | undefined;
+  /** It is absent once the subscription is closed. */
+  listener: SubscriptionListener | undefined;
+  state: ReaderState;
+  /** The paths that the reader's schema dropped from the last value that it accepted or took. */
+  ignored: readonly string[] | undefined;
+  /** Why the reader has last refused a value or failed with it, also if that change is over. */
+  lastReason: string | undefined;
+  readonly #onClose: (subscription: Subscription, departure: Departure) => void;
+  /** The topic's changes before the subscription began. An older view would take the client back in time. */
+  readonly #sinceChanges: number;
+  /** The tag and the reason that the client was told last. */
+  #told: { readonly tag: string; readonly step?: string; readonly reason?: string | undefined } | undefined;
+  /** The offer whose value the client still holds. */
+  #heldOffer: Proposal | undefined;
+
+  constructor(
+    topic: Topic,
+    { tag, reader }: SubscriptionOptions,
+    listener: SubscriptionListener,
+    onClose: (subscription: Subscription, departure: Departure) => void,
+  ) {
+    this.topic = topic;
+    this.reader = reader;
+    this.listener = listener;
+    this.#onClose = onClose;
+    this.#sinceChanges = topic.changes;
+
+    const used = tag === undefined ? undefined : parseTag(topic.selection, tag);
+    this.state = { used: reader && used, take: used && { tag: used, answer: 'pending' } };
+  }
+
+  /** Returns what the client should have now, unless it has been told that. The caller must pass it on. */
+  next(): Instruction | undefined {
+    const { view, reflectedChanges } = this.topic;
+    if (view === undefined || reflectedChanges < this.#sinceChanges) return undefined;
+
+    const duty = decideDuty(view, this.state, this.reader?.id);
+    const instruction = this.#instruct(duty, view);
+    if (instruction === undefined || this.#hasBeenTold(instruction)) return undefined;
+
+    this.#told = instruction;
+    if (duty.step === 'take') this.#noteTake(duty.target);
+    if (duty.step === 'offer') this.#noteOffer(duty.target);
+    return this.topic.share(instruction);
+  }
+
+  /** Records an answer. One that concerns neither the last offer nor the last take changes nothing that is shown. */
+  answer({ tag: text, state: answer, reason, ignored }: ReaderAnswer): void {
+    if (this.reader === undefined) return;
+
+    const response = toResponse(answer, reason);
+    const isOfOffer = text.startsWith('o') || text.startsWith('x');
+    const isRecorded = isOfOffer
+      ? this.#recordOfferAnswer(text, response)
+      : this.#recordTakeAnswer(text, response);
+    if (!isRecorded) return;
+
+    if (isRejection(answer)) this.lastReason = response.reason;
+    if (answer === 'accepted' || answer === 'taken') this.ignored = ignored && boundPaths(ignored);
+    this.listener?.onChange();
+  }
+
+  /** Takes what an HTTP reader says with a poll: that it has accepted or taken the value with this tag, or refuses it. */
+  answerByPoll(text: string, refusal: string | undefined): void {
+    const { selection } = this.topic;
+    const offered = parseOfferTag(selection, text);
+    const tag = offered?.before ?? parseTag(selection, text);
+    if (tag === undefined) return;
+
+    const hasRefusedTake = offered ? offered.hasRefused : refusal !== undefined;
+    const take = toResponse(hasRefusedTake ? 'refused' : 'taken', offered ? undefined : refusal);
+    const offer = offered && {
+      offer: offered.offer,
+      ...toResponse(refusal === undefined ? 'accepted' : 'refused', refusal),
+    };
+    this.state = { used: hasRefusedTake || !this.reader ? undefined : tag, take: { tag, ...take }, offer };
+    this.lastReason = offer?.reason ?? take.reason;
+    this.#told = { tag: text };
+  }
+
+  close(departure: Departure): void {
+    if (this.listener === undefined) return;
+
+    this.listener = undefined;
+    this.#onClose(this, departure);
+  }
+
+  #hasBeenTold({ step, tag, reason }: Instruction): boolean {
+    const told = this.#told;
+    // A poll names only a tag.
+    return told?.tag === tag && (told.step === undefined || (told.step === step && told.reason === reason));
+  }
+
+  #instruct(duty: Duty, { revision, promoted }: View): Instruction | undefined {
+    const { step, target } = duty;
+    const { value } = target;
+    const { used, take } = this.state;
+    const common = {
+      step,
+      value,
+      revision,
+      layers: value.layers,
+      isTrial: false,
+      reuse: undefined,
+      reason: undefined,
+    };
+
+    if (duty.step === 'keep') {
+      const { text, layers } = used as Tag;
+      return { ...common, tag: text, layers, reason: KEEP_REASON };
+    }
+
+    if (duty.step === 'offer') {
+      if (this.state.offer?.offer === duty.target.offer && this.#heldOffer) return undefined;
+      const isKeeping = isAhead(used, promoted.value);
+      const before = isKeeping ? (used as Tag) : promoted.tag;
+      const hasRefused = !isKeeping && isRejection(take?.answer);
+      return { ...common, tag: formatOfferTag({ offer: duty.target.offer, before, hasRefused }) };
+    }
+
+    // A reader would only refuse the value again, or come to harm again.
+    if (isRejection(findTakeResponse(this.state, target).answer)) return undefined;
+    const { text, isTrial } = target.tag;
+    return { ...common, tag: text, isTrial, reuse: this.#findReuse(value), reason: value.reason };
+  }
+
+  #findReuse({ hash, json }: MergedValue): Instruction['reuse'] {
+    if (json === undefined) return undefined;
+    if (this.state.take?.tag.hash === hash) return 'current';
+
+    const held = this.#heldOffer;
+    const isAccepted = held?.value.hash === hash && findOfferResponse(this.state, held).answer === 'accepted';
+    return isAccepted ? 'offer' : undefined;
+  }
+
+  /** An answer stays valid while the value stays the same, so a promotion needs no new answer from the trial's readers. */
+  #noteTake(target: TaggedValue): void {
+    const { tag } = target;
+    const { answer, reason } = findTakeResponse(this.state, target);
+    const used = this.state.used?.hash === tag.hash ? tag : this.state.used;
+    this.state = { ...this.state, used, take: { tag, answer, reason } };
+    this.#heldOffer = undefined;
+  }
+
+  #noteOffer(proposal: Proposal): void {
+    const { answer, reason } = findOfferResponse(this.state, proposal);
+    this.state = { ...this.state, offer: { offer: proposal.offer, answer, reason } };
+    this.#heldOffer = proposal;
+  }
+
+  #recordOfferAnswer(text: string, response: Response): boolean {
+    const offer = this.state.offer?.offer;
+    const isAboutOffers = response.answer !== 'taking' && response.answer !== 'taken';
+    if (offer === undefined || !isAboutOffers || !text.startsWith(`${offer}.`, 2)) return false;
+
+    this.state = { ...this.state, offer: { offer, ...response } };
+    return true;
+  }
+
+  #recordTakeAnswer(text: string, response: Response): boolean {
+    const { take } = this.state;
+    const tag = take?.tag.text === text ? take.tag : parseTag(this.topic.selection, text);
+    if (take === undefined || tag === undefined || response.answer === 'accepted') return false;
+
+    const isLatest = tag.hash === take.tag.hash;
+    // Even a late confirmation says which value the reader uses.
+    if (response.answer === 'taken') this.state = { ...this.state, used: isLatest ? take.tag : tag };
+    if (isLatest) this.state = { ...this.state, take: { tag: take.tag, ...response } };
+    return isLatest;
+  }
+}
+
+function toResponse(answer: ReaderAnswer['state'], reason: string | undefined): Response {
+  if (!isRejection(answer) || !reason) return { answer };
+  return { answer, reason: boundText(reason, REASON_CHARS_MAX) };
+}
+
+const boundPaths = (paths: readonly string[]) =>
+  paths.slice(0, IGNORED_PATHS_MAX).map((path) => abridged(path, PATH_CHARS_MAX));
+
+/** A reason is shown in terminals and logs, on one line. */
+function boundText(text: string, charsMax: number): string {
+  const line = text.slice(0, charsMax).replaceAll(/\s+/g, ' ').trim();
+  return printable(line).slice(0, charsMax).toWellFormed();
+}

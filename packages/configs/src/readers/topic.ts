@@ -1,0 +1,119 @@
+/** One selection with all its subscriptions at this server. It is merged once for all of them. */
+import { setRecent } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { compareTurns } from '../rollouts/progress.ts';
+import type { View } from './duty.ts';
+import {
+  type ConfigSource,
+  type LayerName,
+  listLayers,
+  type MergedValue,
+  type OpenChange,
+  type Selection,
+} from './source.ts';
+import type { Instruction, Subscription } from './subscription.ts';
+import { createTag, identifyOffer } from './tag.ts';
+
+/** Nearly all readers get one of a few instructions. */
+const SHARED_INSTRUCTIONS_MAX = 16;
+
+export const identifyLayer = ({ name, ns, lane }: LayerName) => `${ns} ${lane ?? ''} ${name}`;
+
+export class Topic {
+  readonly selection: Selection;
+  /** The layers that the selection reads if they exist, each as `identifyLayer` names it. */
+  readonly layers: ReadonlySet<string>;
+  readonly subscriptions = new Set<Subscription>();
+  /** It is absent until the values have been merged for the first time. */
+  view: View | undefined;
+  /** Counts the changes that have concerned this selection. */
+  changes = 0;
+  /** How many of those changes `view` reflects. */
+  reflectedChanges = -1;
+  /** Resolves when `view` has moved on. It is absent while that is current. */
+  loading: Promise<void> | undefined;
+  readonly #source: ConfigSource;
+  readonly #instructions = new Map<string, Instruction>();
+
+  constructor(source: ConfigSource, selection: Selection) {
+    this.#source = source;
+    this.selection = selection;
+    this.layers = new Set(listLayers(selection).map(identifyLayer));
+  }
+
+  /** The length of the values that the topic keeps in memory. */
+  get chars(): number {
+    return this.view?.promoted.value.json?.length ?? 0;
+  }
+
+  /** Brings the view up to date, and then tells the subscriptions. */
+  refresh(): void {
+    this.changes++;
+    if (!this.loading) this.#load();
+  }
+
+  /** Returns one object for equal instructions, so that a transport encodes each only once. */
+  share(instruction: Instruction): Instruction {
+    const key = `${instruction.step} ${instruction.reuse} ${instruction.tag}`;
+    const known = this.#instructions.get(key);
+    if (known) return known;
+
+    setRecent(this.#instructions, key, instruction, SHARED_INSTRUCTIONS_MAX);
+    return instruction;
+  }
+
+  #load(): void {
+    const { changes } = this;
+    this.loading = this.#readView().then(
+      (view) => this.#show(view, changes),
+      (error) => this.#fail(KvError.from(error), changes),
+    );
+  }
+
+  /** All merges begin before the first wait, so they are of one revision. */
+  async #readView(): Promise<View> {
+    const { selection } = this;
+    const source = this.#source;
+    const { revision } = source;
+    const changes = source
+      .listOpenChanges()
+      .filter((change) => change.layers.some((layer) => this.layers.has(identifyLayer(layer))))
+      .sort(compareTurns);
+    const merges = [source.merge(selection), ...changes.map(({ id }) => source.merge(selection, id))];
+    const [promoted, ...proposed] = (await Promise.all(merges)) as [MergedValue, ...MergedValue[]];
+
+    const proposals = proposed.map((value, i) => {
+      const change = changes[i] as OpenChange;
+      return {
+        change,
+        value,
+        tag: createTag(selection, promoted, value),
+        offer: identifyOffer(change.id, value),
+      };
+    });
+    return { revision, promoted: { value: promoted, tag: createTag(selection, promoted) }, proposals };
+  }
+
+  #show(view: View, changes: number): void {
+    this.view = view;
+    this.reflectedChanges = changes;
+    this.#instructions.clear();
+    this.loading = undefined;
+    if (this.changes > changes) this.#load();
+
+    for (const subscription of this.subscriptions) subscription.listener?.onChange();
+  }
+
+  #fail(error: KvError, changes: number): void {
+    this.loading = undefined;
+    // A later change may have dropped a text that this load still wanted.
+    if (this.changes > changes) return this.#load();
+
+    for (const subscription of this.subscriptions) subscription.listener?.onError(error);
+  }
+
+  /** Whether the last load has failed, so that the view is not current and none is coming. */
+  get isStale(): boolean {
+    return !this.loading && this.reflectedChanges < this.changes;
+  }
+}
