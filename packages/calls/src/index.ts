@@ -6,7 +6,7 @@ export { DedicatedConnection } from './attempt/dedicated-connection.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
 export { closeAfterGrace, type DrainListener, STREAMS_MS } from './attempt/drains.ts';
 export { isConnectionLost } from './attempt/failure.ts';
-export { TrafficMeter } from './attempt/traffic-meter.ts';
+export { TRIAL_PACE, TrafficMeter } from './attempt/traffic-meter.ts';
 export { isUndiciTraced } from './attempt/undici-tracers.ts';
 export { closeWebSockets, GOING_AWAY } from './attempt/websockets.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';

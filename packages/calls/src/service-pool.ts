@@ -120,6 +120,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#stillCalled = new StillCalledInstances(clock, () => this.#balancer.hasAlternativeToDraining());
     if (this.meter) {
       this.meter.explainAvoidance = (target) => this.#balancer.explainAvoidance(target);
+      this.meter.onTrial = (ids) => this.#balancer.setTrial(ids);
       this.meter.listStillCalled = () => this.#stillCalled.list();
     }
 

@@ -185,6 +185,7 @@ export {
   type SubFrame,
   SYNC_SERVICES_MAX,
   type SyncFrame,
+  type TrialFrame,
   WATCH_PROTOCOL,
   WATCH_VERSION,
   type WatchSelection,

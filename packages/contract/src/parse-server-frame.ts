@@ -5,6 +5,7 @@ import type { FrameResult, ServerFrame } from './ws-frames.ts';
 const EXAMPLES: Readonly<Record<ServerFrame['t'], Readonly<Record<string, unknown>>>> = {
   welcome: { epoch: '', rev: 1, heartbeatMs: 1 },
   limits: {},
+  trial: { since: 1, instances: [] },
   subd: { mode: '', rev: 1 },
   snap: { rev: 1, items: [], more: true },
   ev: { rev: 1, events: [] },

@@ -57,6 +57,10 @@ export type ReportRow = {
   readonly random?: boolean;
   /** The calls came from the visitors of this random cohort, from 0 to 15. A rollout can so tell one visitor's failures from those of many. */
   readonly cohort?: number;
+  /** The `since` of the service's `TrialFrame` when the calls were counted, or 0 if they were counted just before the first such frame. */
+  readonly trial?: number;
+  /** The calls went to instances that this frame names. */
+  readonly onTrial?: boolean;
   readonly calls: number;
   readonly errors: number;
   /** The number of calls with each `CallStatus`. */
@@ -65,6 +69,16 @@ export type ReportRow = {
   readonly bodies?: { readonly html?: number; readonly empty?: number };
   /** Pairs of a bin's index and its count. The sketch's unit is the microsecond. */
   readonly latency?: readonly number[];
+};
+
+/** Tells a caller which instances of a service are trying a new configuration. Without instances, the trial is over. */
+export type TrialFrame = {
+  readonly t: 'trial';
+  readonly ns: string;
+  readonly service: string;
+  /** The server's time at which these instances were named, in milliseconds since 1970. */
+  readonly since: number;
+  readonly instances: readonly string[];
 };
 
 /** The two close codes that clients send. They stand alone so that browser bundles can omit `CloseCode`. */
@@ -312,6 +326,7 @@ export type ServerFrame =
     }
   /** Replaces limits of `welcome`. */
   | { readonly t: 'limits'; readonly reportMs: number }
+  | TrialFrame
   | WithId<StreamFrame>
   | { readonly t: 'err'; readonly problem: Problem }
   | { readonly t: 'goaway'; readonly afterMs: number; readonly reason: GoawayReason }

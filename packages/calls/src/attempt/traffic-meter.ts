@@ -1,4 +1,4 @@
-import { type CallStatus, classifyStatus, isError, LATENCY_SKETCH, type ReportRow } from '@muster/contract';
+import { type CallStatus, classifyStatus, isError, LATENCY_SKETCH, type ReportRow, type TrialFrame } from '@muster/contract';
 import type { Target } from '../pick/target.ts';
 import type { BodyKind } from './response-progress.ts';
 
@@ -7,6 +7,10 @@ const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy
 /** This many instances get a row each, or twice as many if they have errors or have expired. Further instances share a row for each version and zone. */
 const ROWS_MAX = 250;
 const COHORTS = 16;
+/** While a service has a trial, its callers report this many times as often. */
+export const TRIAL_PACE = 4;
+/** A meter that cannot be reported keeps at most this many rows from earlier trials. */
+const EARLIER_ROWS_MAX = 8 * ROWS_MAX;
 
 function findBin(latencyMs: number): number {
   const microseconds = Math.max(1, latencyMs * 1000);
@@ -66,6 +70,8 @@ export class TrafficMeter {
   explainAvoidance = (_target: Target): string | undefined => undefined;
   /** The pool sets this too. */
   listStillCalled = (): Pick<ReportRow, 'instance' | 'stillCalled'>[] => [];
+  /** Gets the ids of the instances that are trying a new configuration. The pool sets this too. */
+  onTrial = (_instances: readonly string[]): void => {};
   /** Has the meter reported at once. The reporter sets this. */
   onUrgent = (): void => {};
   readonly #service: string;
@@ -75,11 +81,40 @@ export class TrafficMeter {
   readonly #running = new Set<Slot>();
   readonly #callers = new Map<string, TrafficMeter>();
   #isDue = false;
+  /** The `since` of the trial under which calls are being counted. */
+  #trialSince: number | undefined;
+  /** The rows that were counted before the trial last changed. */
+  #earlier: ReportRow[] = [];
 
   /** `onFirst` is called whenever the meter begins to need a `take`. */
   constructor(service: string, onFirst: () => void) {
     this.#service = service;
     this.#onFirst = onFirst;
+  }
+
+  get hasTrial(): boolean {
+    return this.#trialSince !== undefined;
+  }
+
+  /** Counts the further calls apart from those so far, because some instances have changed their configuration. */
+  setTrial({ since, instances }: Pick<TrialFrame, 'since' | 'instances'>): void {
+    const next = instances.length > 0 ? since : undefined;
+    if (next === this.#trialSince) return;
+
+    const counted = this.#takeCounted().map((row) => ({ ...row, trial: this.#trialSince ?? 0 }));
+    this.#earlier = [...this.#earlier, ...counted].slice(-EARLIER_ROWS_MAX);
+    if (counted.length > 0) this.#markDue();
+    this.#trialSince = next;
+    this.onTrial(instances);
+    this.#relabel();
+  }
+
+  /** The empty rows of avoided instances stay in the meter, and say whether their instance is on trial. */
+  #relabel(): void {
+    const avoided = [...this.#rows.keys()];
+    this.#rows.clear();
+    for (const target of avoided) if (typeof target === 'object') this.#add(target, false);
+    for (const meter of this.#callers.values()) meter.#relabel();
   }
 
   /** Returns the meter for the calls that are made on behalf of a service. Its rows are taken together with this meter's. */
@@ -140,26 +175,40 @@ export class TrafficMeter {
     row.add(status, bin);
 
     const version = random ? (target?.instance.version ?? '') : undefined;
+    const onTrial = target?.isOnTrial ?? false;
     const cohortRow =
-      random && visitor !== undefined && this.#findOperationRow(operation, version, visitor % COHORTS);
-    (cohortRow || this.#findOperationRow(operation, version))?.add(status, bin, body);
+      random && visitor !== undefined && this.#findOperationRow(operation, version, onTrial, visitor % COHORTS);
+    (cohortRow || this.#findOperationRow(operation, version, onTrial))?.add(status, bin, body);
   }
 
   /** Finds the row of an operation, or adds it if there is room. `version` is given for a call whose version chance has chosen. */
-  #findOperationRow(operation: string, version: string | undefined, cohort?: number): Row | undefined {
-    const key = version === undefined ? operation : `${operation}\n${version}\n${cohort}`;
+  #findOperationRow(operation: string, version: string | undefined, onTrial: boolean, cohort?: number): Row | undefined {
+    const name = onTrial ? `\n${operation}` : operation;
+    const key = version === undefined ? name : `${name}\n${version}\n${cohort}`;
     const known = this.#operations.get(key);
     const room = ROWS_MAX * (cohort === undefined ? 4 : 2);
     if (known || this.#operations.size >= room) return known;
 
     const labels = version === undefined ? {} : { random: true, version: cut(version, 64) };
-    const row = new Row({ operation, ...labels, ...(cohort !== undefined && { cohort }) });
+    const row = new Row({ operation, ...labels, ...(onTrial && { onTrial }), ...(cohort !== undefined && { cohort }) });
     this.#operations.set(key, row);
     return row;
   }
 
   /** Returns the rows of a report, and empties the meter. An instance that is avoided stays, because no call may bring it back. */
   take(): ReportRow[] {
+    const trial = this.#trialSince;
+    const counted = this.#takeCounted();
+    const rows = [...this.#earlier, ...(trial ? counted.map((row) => ({ ...row, trial })) : counted)];
+    this.#earlier = [];
+
+    const stillCalled = this.listStillCalled();
+    if (stillCalled.length > 0) this.#markDue();
+    for (const news of stillCalled) rows.push({ service: this.#service, ...news, calls: 0, errors: 0 });
+    return rows;
+  }
+
+  #takeCounted(): ReportRow[] {
     for (const slot of this.#running) if (slot.reportIfLong?.()) this.#running.delete(slot);
 
     const taken = [...this.#rows, ...this.#operations];
@@ -180,10 +229,6 @@ export class TrafficMeter {
       };
     });
     for (const [from, meter] of this.#callers) for (const row of meter.take()) rows.push({ ...row, from });
-
-    const stillCalled = this.listStillCalled();
-    if (stillCalled.length > 0) this.#markDue();
-    for (const news of stillCalled) rows.push({ service: this.#service, ...news, calls: 0, errors: 0 });
     return rows;
   }
 
@@ -201,6 +246,7 @@ export class TrafficMeter {
       ...(version && { version: cut(version, 64) }),
       ...(zone && { zone: cut(zone, 128) }),
       ...(target.isRemote && { remote: true }),
+      ...(target.isOnTrial && { onTrial: true }),
     };
     const key = target && (hasRoom ? target : JSON.stringify(labels));
     const row = this.#rows.get(key) ?? new Row(labels ?? {});

@@ -71,6 +71,9 @@ const LATENCY_WEIGHT = 0.1;
 /** An instance is reported as slow if its latest calls all took this much longer than the average of its service. */
 const SLOW = { times: 4, plusMs: 50 } as const;
 
+/** Two errors would make a caller avoid an instance that is trying a new configuration. So few prove nothing, and the configuration would pass. */
+const TRIAL_ERRORS = 20;
+
 /** The priority levels for each scheme. `seen` is the value of `Balancer.#changes` when the levels were last updated. */
 type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; readonly seen: number }>;
 
@@ -118,6 +121,8 @@ export class Balancer {
   readonly #warming = new Set<Target>();
   #reweighAtMs = Number.POSITIVE_INFINITY;
   #logLatency: number | undefined;
+  /** The ids of the instances that are trying a new configuration. */
+  #onTrial: ReadonlySet<string> = new Set();
   last: Choice | undefined;
 
   constructor(options: BalancerOptions) {
@@ -151,8 +156,21 @@ export class Balancer {
     if (target.isRemote) this.#remote.add(target);
     else this.#remote.delete(target);
 
+    if (!known) this.#markTrial(target);
     this.#weigh(target);
     this.#logChange(target);
+  }
+
+  /** Names the instances that are trying a new configuration. */
+  setTrial(ids: readonly string[]): void {
+    this.#onTrial = new Set(ids);
+    for (const target of this.#targets.values()) this.#markTrial(target);
+  }
+
+  #markTrial(target: Target): void {
+    const { id, lane } = target.instance;
+    target.isOnTrial = this.#onTrial.has(id) && lane === undefined && !target.isRemote;
+    target.spareErrors = target.isOnTrial ? TRIAL_ERRORS : 0;
   }
 
   delete(identity: string): void {
@@ -308,7 +326,7 @@ export class Balancer {
     if (affinity === undefined ? errorRate <= ERROR_RATE.tolerated : !target.isEjected(nowMs)) return target;
 
     const most = Math.min(ERROR_RATE.reliable, errorRate - ERROR_RATE.tolerated);
-    const isReliable = (candidate: Target) => candidate.errorRate(nowMs, kind) <= most;
+    const isReliable = (candidate: Target) => candidate.spareErrors === 0 && candidate.errorRate(nowMs, kind) <= most;
     const remark = ` in place of ${target.instance.id}, which has errors`;
     const suspects = groups.remote.size > 0 ? [] : [groups.suspect];
     for (const candidates of new Set([usual, groups.serving, ...suspects])) {
@@ -328,6 +346,11 @@ export class Balancer {
   record(target: Target, result: Result, nowMs = this.#options.clock.nowMs()): void {
     const { status, latencyMs, kind = {}, hasBegun } = result;
     const outcome = classifyStatus(status);
+    if (target.spareErrors > 0 && isError(outcome) && status !== 'unreachable') {
+      target.spareErrors--;
+      return;
+    }
+
     const log = this.#failures[hasBegun ? 'body' : 'head'];
     if (outcome === 'success' || outcome === 'clientError') log.addSuccess(kind);
     const isOwn = !isError(outcome) || isConnectFailure(status) || log.addFailure(target, kind);

@@ -62,6 +62,7 @@ export function isSooner(
 /** Returns the latency of `target` divided by the latency of `other`, or 1 if the ratio is within the tolerance. */
 function compareLatencies(target: Target, other: Target, tolerance: number, nowMs: number): number {
   if (!target.latency.isMeasured || !other.latency.isMeasured) return 1;
+  if (target.isOnTrial || other.isOnTrial) return 1;
   // Adding 1 makes differences below a millisecond irrelevant.
   const own = (target.latency.averageMs as number) + 1;
   const others = (other.latency.averageMs as number) + 1;

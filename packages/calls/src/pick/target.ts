@@ -37,6 +37,10 @@ export class Target {
    * that picks the instance has the source refreshed, and is not taken for the cause if its connection breaks too.
    */
   isCutOff = false;
+  /** Whether the instance is trying a new configuration. It then keeps its share of the calls for longer, so that they show any harm. */
+  isOnTrial = false;
+  /** The number of its errors that are still to be overlooked for that purpose. */
+  spareErrors = 0;
 
   constructor(instance: Instance) {
     this.instance = instance;

@@ -10,6 +10,7 @@ import {
   type ObserverList,
   type StillCalled,
   type SyncFrame,
+  type TrialFrame,
   splitServiceName,
 } from '@muster/contract';
 import { type Credentials, identifyLogin } from '../store/login.ts';
@@ -57,6 +58,8 @@ export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
   readonly listNamedCallers?: (ns: string, service: string) => readonly string[] | undefined;
   /** Returns the draining instances of a service that the client has said it still calls. */
   listStillCalled?(ns: string, service: string): readonly StillCalled[];
+  /** Tells the client which instances of a service are trying a new configuration, if it reports its calls to that service. */
+  tellTrial?(frame: TrialFrame): void;
   /** If the client is an importer, this is its latest report on the callers in its own cluster. */
   readonly sync?: SyncFrame | undefined;
 };
@@ -259,6 +262,13 @@ export class Observers {
     return waitAtMost(this.clock, VERDICT_MS, Promise.all(verdicts)).then(() =>
       getScheduler(this.clock).run(rest, { connection: this }),
     );
+  }
+
+  /** Passes a frame on to the connected clients that follow its service. */
+  announceTrial(frame: TrialFrame): void {
+    for (const name of [frame.service, '*'])
+      for (const { client, lostAtMs } of this.#byService.get(toKey(frame.ns, name)) ?? [])
+        if (lostAtMs === undefined) client.tellTrial?.(frame);
   }
 
   /** Lists the open and permitted subscriptions of a namespace, service by service. It yields `undefined` for every other subscription. */

@@ -3,10 +3,11 @@ import {
   type ReportRow,
   type StillCalled,
   type SyncFrame,
+  type TrialFrame,
   type WatchSelection,
 } from '@muster/contract';
 import { instanceOfKey } from '@muster/services';
-import { PROGRAM, type TrafficTable } from '../traffic/traffic-table.ts';
+import { PROGRAM, type Reporter, type TrafficTable } from '../traffic/traffic-table.ts';
 import { listCallers, toCaller } from './calls.ts';
 import type { CallerLogin } from './logins.ts';
 import type { ObserverClient, Observers, Permission } from './observers.ts';
@@ -33,10 +34,12 @@ type Calling = {
  * Learns from the subscriptions on one socket which services the socket's client calls, and which services it registers. A client that
  * registers an instance watches the instance's key, to restore the key if it is deleted. Callers and pages subscribe to services.
  */
-export class SocketClient implements ObserverClient {
+export class SocketClient implements ObserverClient, Reporter {
   /** The name that the client has given itself. */
   client = '';
   sync: SyncFrame | undefined;
+  /** Sends a frame to the client. The socket sets this. */
+  onTrial: ((frame: TrialFrame) => void) | undefined;
   readonly address: string;
   readonly #observers: Observers;
   readonly #traffic: TrafficTable;
@@ -49,7 +52,9 @@ export class SocketClient implements ObserverClient {
   #namedCount = 0;
   #stillCalled: StillCalledReports | undefined;
   /** The instances whose keys the client watches, by the id of the subscription. Most sockets have none. */
-  #instances: Map<string, { readonly namespace: string; readonly service: string }> | undefined;
+  #instances: Map<string, ReturnType<Reporter['listInstances']>[number]> | undefined;
+  /** The running trials that the client has been told of, by the namespace and the name of the service. */
+  #told: Map<string, TrialFrame> | undefined;
 
   constructor(observers: Observers, traffic: TrafficTable, address: string) {
     this.#traffic = traffic;
@@ -78,7 +83,7 @@ export class SocketClient implements ObserverClient {
   delete(id: string, isLost: boolean): void {
     this.#instances?.delete(id);
     this.#calling.get(id)?.leave(isLost);
-    this.#calling.delete(id);
+    if (this.#calling.delete(id)) this.#told?.clear();
   }
 
   /** Ends all subscriptions. Reports on a lost client still name its services. */
@@ -106,6 +111,36 @@ export class SocketClient implements ObserverClient {
     // A short-lived client reports at once and leaves, so one report may wait until the store has named the user.
     this.#hasWaited = true;
     void loading.then(() => this.#addReport(rows, ns, open));
+  }
+
+  tellTrial(frame: TrialFrame): void {
+    const { ns, service, instances } = frame;
+    const key = `${ns}/${service}`;
+    if (this.#told?.get(key) === frame || !this.#mayReport(ns, service)) return;
+
+    if (instances.length > 0) (this.#told ??= new Map()).set(key, frame);
+    else this.#told?.delete(key);
+    this.onTrial?.(frame);
+  }
+
+  #mayReport(ns: string, service: string): boolean {
+    return [...this.#calling.values()].some(
+      ({ ns: own, name, feed, login }) =>
+        own === ns && [service, '*'].includes(name) && feed.delivered !== undefined && login?.isCallerOf(ns, service),
+    );
+  }
+
+  /** A client that has subscribed during a trial learns of it with its first report. */
+  #tellTrials(ns: string, rows: readonly ReportRow[]): void {
+    if (this.#traffic.trials.size === 0) return;
+    for (const service of new Set(rows.map((row) => row.service))) {
+      const frame = this.#traffic.trials.get(`${ns}/${service}`);
+      if (frame) this.tellTrial(frame);
+    }
+  }
+
+  listInstances() {
+    return [...(this.#instances?.values() ?? [])];
   }
 
   /** The news counts only while the client is among the service's observers. */
@@ -148,8 +183,9 @@ export class SocketClient implements ObserverClient {
     for (const [named, some] of byCaller) {
       const [{ from, program } = {}] =
         named === undefined ? listCallers(this, ns, user) : [toCaller(this, named)];
-      this.#traffic.add(ns, from ?? PROGRAM + program, some, mayReport, user);
+      this.#traffic.add(ns, from ?? PROGRAM + program, some, mayReport, user, this);
     }
+    this.#tellTrials(ns, rows);
   }
 
   /** Returns the sorted names of the client's services in a namespace. */

@@ -64,22 +64,25 @@ const createStep = (sinceMs: number) => ({
   others: new Map<string, Findings>(),
 });
 
+/** What an analysis needs to know of a rollout. */
+type Step = Pick<Rollout, 'version' | 'share' | 'startedAt' | 'changedAt' | 'accept'>;
+
 export class Analysis {
-  step: Rollout;
+  step: Step;
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #ejections = new Map<string, { readonly text: string; readonly atMs: number }>();
   readonly #failureRates = new FailureRates();
   #earlier: Sample[][] = [];
   #present;
 
-  constructor(step: Rollout, clock: Pick<Clock, 'nowMs'>) {
+  constructor(step: Step, clock: Pick<Clock, 'nowMs'>) {
     this.step = step;
     this.#clock = clock;
     this.#present = createStep(clock.nowMs());
   }
 
   /** Begins a step, unless it has begun. Of the earlier steps, only the statuses stay. */
-  enter(step: Rollout): this {
+  enter(step: Step): this {
     if (step.changedAt === this.step.changedAt) return this;
 
     const samples = [...this.#present.samples.values()];
@@ -96,7 +99,8 @@ export class Analysis {
   add(caller: string, rows: readonly ReportRow[], user = ''): void {
     const atMs = this.#clock.nowMs();
     for (const reported of rows) {
-      if (reported.remote) continue;
+      // An instance that is trying a new configuration is no example of its version.
+      if (reported.remote || reported.onTrial) continue;
 
       const isAccepted = this.step.accept?.includes(reported.operation ?? '');
       const row = isAccepted ? acceptChanges(reported) : reported;

@@ -125,7 +125,7 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
 }
 
 /** Whether a comparison proves the new version worse. `tests` is the number of comparisons in all steps, which share `ALPHA`. */
-function isWorse({ evidence, isClear, table, aspect }: Comparison, tests: number, isLate: boolean): boolean {
+export function isWorse({ evidence, isClear, table, aspect }: Comparison, tests: number, isLate: boolean): boolean {
   if (isLate && aspect === 'errors' && hasKeptFailing(table)) return true;
   if (isLate && boundExcess(table) >= MARGIN) return evidence >= EVIDENCE.strong;
   return isClear && evidence >= tests / ALPHA;
@@ -170,7 +170,7 @@ function isInconclusive(comparison: GroupComparison, mayProlong: boolean, isLast
 }
 
 /** Compares the calls of each caller to each operation. To find what is spread thinly, it also compares each operation, and all calls. */
-function compareAll(samples: readonly Sample[], changedAt: string): GroupComparison[] {
+export function compareAll(samples: readonly Sample[], changedAt: string): GroupComparison[] {
   const byOperation = [...groupBy(samples, ({ operation }) => operation).values()];
   const byCaller = byOperation.map((group) => [
     ...groupBy(group, ({ user, caller }) => `${user}\n${caller}`).values(),
@@ -197,7 +197,7 @@ function compareAll(samples: readonly Sample[], changedAt: string): GroupCompari
   });
 }
 
-const countSide = (samples: readonly Sample[], side: 'canary' | 'baseline', outcome?: 'success') =>
+export const countSide = (samples: readonly Sample[], side: 'canary' | 'baseline', outcome?: 'success') =>
   sum(samples, (sample) => countCalls(sample[side], outcome));
 
 function findEjection(findings: readonly Findings[]): string | undefined {

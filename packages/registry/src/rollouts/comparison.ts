@@ -32,6 +32,8 @@ export type Comparison = {
   readonly isClear: boolean;
   /** What differs. A warm-up or too much load could explain `speed`, and all but `errors` may be meant. */
   readonly aspect: 'errors' | 'client errors' | 'answer' | 'speed';
+  /** If the aspect is `answer`, the one that the new version gives more often, such as `302` or `HTML`. */
+  readonly answer?: string;
   /** Names the operation, the status and the caller. */
   describe(): string;
 };
@@ -134,6 +136,7 @@ export function compareAnswers(samples: readonly Sample[]): Comparison[] {
       evidence: Math.exp(weighEvidence(table)),
       isClear: table.canary.bad >= FAILURES_MIN,
       aspect: 'answer',
+      answer: name,
       describe: () => describeWorst(samples, count, () => `got ${name}`),
     };
   });

@@ -3,7 +3,6 @@ import { groupBy, type Steps, sleep } from '@muster/base';
 import {
   type Instance,
   KvError,
-  type ReportRow,
   type Rollout,
   type RolloutPatch,
   type RolloutStart,
@@ -17,7 +16,7 @@ import type { RoutingTable } from '../routing/routing-table.ts';
 import { explainRulesDenial, type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.ts';
 import type { RulesDocument } from '../routing/rules-document.ts';
 import { identify, type PeerQueries } from '../store/peer-queries.ts';
-import type { TrafficTable } from '../traffic/traffic-table.ts';
+import type { Report, TrafficTable } from '../traffic/traffic-table.ts';
 import { Analysis, type Findings } from './analysis.ts';
 import { measureCapacity } from './capacity.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
@@ -56,7 +55,7 @@ export class Rollouts {
   constructor(host: RolloutHost) {
     this.#host = host;
     this.#query = host.peerQueries.addSingle('rolloutFindings', this.#report.bind(this));
-    host.traffic.onReport = this.#take.bind(this);
+    host.traffic.listeners.add((report) => this.#take(report));
   }
 
   /** Follows the rollouts until the signal fires, and advances them while this server `isElected`. */
@@ -225,7 +224,7 @@ export class Rollouts {
     return snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value)).filter(isLocal);
   }
 
-  #take(ns: string, caller: string, rows: readonly ReportRow[], user?: string): void {
+  #take({ ns, caller, rows, user }: Report): void {
     if (this.#analyses.size === 0) return;
     for (const [service, own] of groupBy(rows, (row) => row.service))
       this.#analyses.get(`${ns}/${service}`)?.add(caller, own, user);

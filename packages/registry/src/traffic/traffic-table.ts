@@ -1,6 +1,6 @@
 /** Keeps the reports of this server's clients on their calls in the last five minutes, in time slots of `SLOT_MS`. */
 import { type Clock, type Steps, sortInSteps } from '@muster/base';
-import { LATENCY_SKETCH, type ReportRow, type TrafficBy, type TrafficProblem } from '@muster/contract';
+import { LATENCY_SKETCH, type ReportRow, type TrafficBy, type TrafficProblem, type TrialFrame } from '@muster/contract';
 import { Counters, type Counts } from './counters.ts';
 import { Cell, FAILING, findSymptoms, type Symptoms, selectProblems } from './symptoms.ts';
 
@@ -54,6 +54,21 @@ export type VersionTotal = {
   usedAtMs: number;
 };
 
+/** The client on one socket. */
+export type Reporter = {
+  /** Returns the instances that the client registers. */
+  listInstances(): readonly { readonly namespace: string; readonly service: string; readonly id: string }[];
+};
+
+/** The permitted rows of one report, without those of lanes. */
+export type Report = {
+  readonly ns: string;
+  readonly caller: string;
+  readonly rows: readonly ReportRow[];
+  readonly user?: string | undefined;
+  readonly reporter?: Reporter | undefined;
+};
+
 export const compareRows = (a: Pick<Counts, 'calls' | 'errors'>, b: typeof a): number =>
   b.errors - a.errors || b.calls - a.calls;
 
@@ -63,8 +78,10 @@ export class TrafficTable {
   readonly totals = new Map<string, VersionTotal>();
   /** The number of open sockets that have sent a report. */
   reporters = 0;
-  /** Gets the permitted rows of each report. */
-  onReport = (_ns: string, _caller: string, _rows: readonly ReportRow[], _user?: string): void => {};
+  /** These get each report. */
+  readonly listeners = new Set<(report: Report) => void>();
+  /** The instances that are trying a new configuration, by `<ns>/<service>`. */
+  readonly trials = new Map<string, TrialFrame>();
   readonly #clock: Clock;
   readonly #cellsMax: number;
   /** Oldest first. Slots without calls are left out. */
@@ -90,6 +107,7 @@ export class TrafficTable {
     rows: readonly ReportRow[],
     mayReport: (service: string) => boolean,
     user?: string,
+    reporter?: Reporter,
   ): void {
     if (!rows.every(hasValidBins)) return void this.reports.malformed++;
     const nowMs = this.#clock.wallMs();
@@ -101,7 +119,7 @@ export class TrafficTable {
     }
     this.reports[result]++;
     const permitted = rows.filter(({ service, lane }) => !lane && mayReport(service));
-    this.onReport(ns, caller, permitted, user);
+    for (const listener of this.listeners) listener({ ns, caller, rows: permitted, user, reporter });
   }
 
   /** Adds up the slots from `fromMs` on. */
@@ -131,6 +149,15 @@ export class TrafficTable {
     return sorted.slice(0, ROWS_MAX.counts + 1).map(({ cells, ...row }, at) => {
       if (!points || at >= 2 * ROWS_MAX.points) return row;
       return { ...row, points: cells.map(([timeMs, cell]) => ({ timeMs, ...cell.toCounts() })) };
+    });
+  }
+
+  /** Lists the slots in which a service has had calls, newest first. The cells of the present slot go on growing. */
+  listSlots(ns: string, service: string): (ServiceCells & { readonly timeMs: number })[] {
+    const fromMs = this.#clock.wallMs() - WINDOW_MS;
+    return this.#slots.toReversed().flatMap(({ timeMs, services }) => {
+      const cells = services.get(`${ns}/${service}`);
+      return cells && timeMs >= fromMs ? { ...cells, timeMs } : [];
     });
   }
 

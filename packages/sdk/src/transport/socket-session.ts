@@ -4,7 +4,7 @@ import {
   CLOSE_SILENT,
   type ClientFrame,
   parseServerFrame,
-  type ServerFrame,
+  type ServerFrame, type TrialFrame,
   WATCH_VERSION,
 } from '@muster/contract';
 import { MusterError, type ProblemLike } from '../core/errors.ts';
@@ -58,6 +58,8 @@ export class SocketSession {
   declare problem: ProblemLike | undefined;
   /** It is set while a renewal awaits its answer. */
   declare onRenewed: ((frame: Renewed) => void) | undefined;
+  /** The reporter of traffic sets this. */
+  declare onTrial: ((frame: TrialFrame) => void) | undefined;
   readonly #timeoutMs: number;
   #timer: Timer | undefined;
   #lastHeardMs = 0;
@@ -192,6 +194,7 @@ export class SocketSession {
       this.#startWatchdog(this.#quietMs());
       this.#handlers.onWelcome();
     } else if (frame.t === 'renewed') this.onRenewed?.(frame);
+    else if (frame.t === 'trial') this.onTrial?.(frame);
     else if (frame.t === 'limits') Object.assign((this.welcome as Welcome).limits, frame);
     else this.#handlers.onFrame(frame, text);
     // Bookmarks trigger the pings, because browsers throttle the timers of a hidden tab.

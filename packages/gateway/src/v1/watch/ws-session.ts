@@ -115,6 +115,7 @@ export class WsSession {
       this.#close(CloseCode.LATER, 'too many requests'),
     );
     this.#self = this.#context.registry.trackSocket(request.socket.remoteAddress ?? '');
+    this.#self.onTrial = (frame) => this.#control(frame);
     this.#heardAtMs = this.#context.clock.nowMs();
     this.#token = socketToken(request.headers) ?? certificate;
     this.#hooks = {

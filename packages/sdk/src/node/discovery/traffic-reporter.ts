@@ -1,5 +1,5 @@
-import { TrafficMeter } from '@muster/calls';
-import { REPORT_BYTES_MAX, type ReportRow } from '@muster/contract';
+import { TRIAL_PACE, TrafficMeter } from '@muster/calls';
+import { DEFAULT_NAMESPACE, REPORT_BYTES_MAX, type ReportRow, type TrialFrame } from '@muster/contract';
 import type { Connection } from '../../transport/connection.ts';
 import { detached } from '../process/trace-context.ts';
 import type { View } from './permitted-view.ts';
@@ -18,6 +18,8 @@ export class TrafficReporter {
   readonly #connection: Connection;
   readonly #namespace: string | undefined;
   readonly #pending = new Map<TrafficMeter, Pending>();
+  /** The service of each open meter. */
+  readonly #services = new Map<TrafficMeter, string>();
   readonly #declared: ReportRow[] = [];
   #timer: NodeJS.Timeout | undefined;
   #link: ReturnType<Connection['link']>;
@@ -25,6 +27,7 @@ export class TrafficReporter {
   constructor(connection: Connection, namespace: string | undefined) {
     this.#connection = connection;
     this.#namespace = namespace;
+    connection.onStatus(({ state }) => state !== 'draining' && this.#followTrials());
   }
 
   /** The server accepts the meter's rows only while `view` is subscribed. */
@@ -34,7 +37,33 @@ export class TrafficReporter {
       this.#schedule();
     });
     meter.onUrgent = () => this.flush([meter]);
+    this.#services.set(meter, service);
     return meter;
+  }
+
+  /** Reports the last calls of a meter, and forgets it. */
+  closeMeter(meter: TrafficMeter): void {
+    this.flush([meter]);
+    this.#services.delete(meter);
+  }
+
+  /** What a server has said about trials ends with its socket. */
+  #followTrials(): void {
+    const link = this.#connection.link();
+    if (link?.onTrial) return;
+
+    for (const meter of this.#services.keys()) meter.setTrial({ since: 0, instances: [] });
+    if (link) link.onTrial = (frame) => this.#setTrial(frame);
+  }
+
+  #setTrial(frame: TrialFrame): void {
+    if (frame.ns !== (this.#namespace ?? DEFAULT_NAMESPACE)) return;
+    for (const [meter, service] of this.#services) if (service === frame.service) meter.setTrial(frame);
+
+    // All callers get the frame at once, and must not all report at once.
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#schedule(Math.random());
   }
 
   /** Tells this server, and every later one, that the client calls `service` on behalf of the service `from`. */
@@ -68,7 +97,8 @@ export class TrafficReporter {
     for (const some of splitRows(rows)) link.send({ t: 'report', ...ns, rows: some });
   }
 
-  #schedule(): void {
+  /** `part` shortens the wait. */
+  #schedule(part = 1): void {
     if (this.#timer || this.#pending.size === 0) return;
     const link = this.#connection.link();
     const isNew = link !== (this.#link ?? link);
@@ -79,7 +109,9 @@ export class TrafficReporter {
       if (this.#connection.link() === link) this.flush();
       this.#schedule();
     };
-    const delayMs = Math.max(RETRY_MS, (!isNew && link?.welcome?.limits.reportMs) || 0);
+    const usualMs = Math.max(RETRY_MS, (!isNew && link?.welcome?.limits.reportMs) || 0);
+    const hasTrial = [...this.#services.keys()].some((meter) => meter.hasTrial);
+    const delayMs = (part * usualMs) / (hasTrial ? TRIAL_PACE : 1);
     this.#timer = detached(() => setTimeout(tick, delayMs).unref());
   }
 

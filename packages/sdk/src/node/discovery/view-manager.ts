@@ -161,7 +161,7 @@ export class ViewManager {
     const refresh = (done: () => void) => !isCatchingUp(view) && this.#memberCheck.run(key, done);
     const meter = retains ? this.reporter?.createMeter(name, view) : undefined;
     const pool = new ServicePool(name, retaining, { ...this.#options, refresh, meter, waits: true });
-    if (meter) pool.closed.add(() => this.reporter?.flush([meter]));
+    if (meter) pool.closed.add(() => this.reporter?.closeMeter(meter));
     this.#pools.add(pool);
     pool.closed.add(() => this.#pools.delete(pool));
     let wasTrusting = false;
