@@ -200,7 +200,7 @@ export function compareAll(samples: readonly Sample[], changedAt: string): Group
 export const countSide = (samples: readonly Sample[], side: 'canary' | 'baseline', outcome?: 'success') =>
   sum(samples, (sample) => countCalls(sample[side], outcome));
 
-function findEjection(findings: readonly Findings[]): string | undefined {
+export function findEjection(findings: readonly Findings[]): string | undefined {
   const ejections: Findings['ejections'] = Object.assign({}, ...findings.map((finding) => finding.ejections));
   return ejections.baseline ? undefined : ejections.canary;
 }

@@ -118,7 +118,7 @@ function isRepaired(operation: readonly Sample[]): boolean {
 }
 
 /** Returns NaN if the side has had no calls. One visitor cannot make the old version look broken. */
-function computeFailureRate(samples: readonly Sample[], side: keyof Sides<unknown>): number {
+export function computeFailureRate(samples: readonly Sample[], side: keyof Sides<unknown>): number {
   const counters = countByCohort(
     samples,
     side,

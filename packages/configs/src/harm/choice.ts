@@ -1,0 +1,55 @@
+/** Says which instances a trial should take, and with which others they are compared. */
+import { groupBy } from '@muster/base';
+import type { Instance, TrafficRow } from '@muster/contract';
+import { computeSlowStart, isServing } from '@muster/services';
+import type { TrialQuestion } from './question.ts';
+
+export type ServiceState = {
+  readonly instances: readonly Instance[];
+  /** The recent calls, by instance. */
+  readonly traffic: readonly TrafficRow[];
+  /** The version of the code that a running canary tries. */
+  readonly canary: string | undefined;
+  readonly wallMs: number;
+};
+
+/** Orders instances so that a trial on the first ones shows most. Equal instances keep their order. */
+export function rankInstances(ids: readonly string[], { instances, traffic, canary, wallMs }: ServiceState): string[] {
+  const byId = new Map(instances.map((instance) => [instance.id, instance]));
+  const rows = new Map(traffic.map((row) => [row.instance, row]));
+  const versions = groupBy(instances.filter(isServing), getVersion);
+
+  /** The first merit that differs decides. */
+  const listMerits = (instance: Instance, row: TrafficRow | undefined) => [
+    instance.status === 'up' && instance.health !== 'critical',
+    isServing(instance),
+    canary === undefined || instance.version !== canary,
+    !row?.avoided,
+    Boolean(row?.calls),
+    !row?.failingShare,
+    computeSlowStart(instance, wallMs).part === 1,
+    versions.get(getVersion(instance))?.length ?? 0,
+  ];
+  const candidates = ids.map((id) => {
+    const instance = byId.get(id);
+    return { id, merits: instance ? listMerits(instance, rows.get(id)).map(Number) : [-1] };
+  });
+  return candidates.sort((a, b) => findDifference(b.merits, a.merits)).map(({ id }) => id);
+}
+
+const findDifference = (a: readonly number[], b: readonly number[]) =>
+  a.map((merit, at) => merit - (b[at] ?? 0)).find((difference) => difference !== 0) ?? 0;
+
+/** Reports cut a version at this length. */
+const getVersion = ({ version = '' }: Instance) => [...version].slice(0, 64).join('');
+
+/** Like is compared with like: an instance on trial with the others that run its version of the code. */
+export function findPeers(ids: readonly string[], all: readonly Instance[]): Pick<TrialQuestion, 'versions' | 'isAlone'> {
+  const onTrial = new Set(ids);
+  const called = all.filter((instance) => onTrial.has(instance.id) || isServing(instance));
+  const versions = [...groupBy(called, getVersion)].map(([version, alike]) => ({
+    version,
+    share: (100 * alike.filter(({ id }) => onTrial.has(id)).length) / alike.length,
+  }));
+  return { versions: versions.filter(({ share }) => share > 0), isAlone: called.every(({ id }) => onTrial.has(id)) };
+}

@@ -1,0 +1,121 @@
+/** Collects what the clients of this server report during one step of a trial in one service. */
+import type { Clock } from '@muster/base';
+import type { ReportRow } from '@muster/contract';
+import type { Analysis, Report } from '@muster/registry/verdicts';
+import { type CallsByService, OutgoingLog } from './outgoing-calls.ts';
+import { type Past, type Period, summarizePast, toPeriod } from './past.ts';
+import type { TrialFindings, TrialQuestion } from './question.ts';
+import { createAnalysis, putOnSide } from './sides.ts';
+
+/** At most this many rows of the last moments before the change are kept. */
+const LATEST_ROWS_MAX = 5000;
+/** A trial is compared within at most this many versions of the code. */
+const VERSIONS_MAX = 8;
+
+export class Observation {
+  /** The wall time at which this server heard of the step. Calls that a caller has counted under an earlier frame precede it. */
+  readonly sinceMs: number;
+  /** The latest question, and the time at which it came. */
+  question: TrialQuestion;
+  askedAtMs = 0;
+  /** The latest findings of the other servers, if this one has asked them. One that does not answer keeps its last. */
+  readonly others = new Map<string, TrialFindings>();
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #beganAtMs: number;
+  #onTrial: ReadonlySet<string | undefined> = new Set();
+  readonly #peers = new Map<string, Analysis>();
+  readonly #own: Analysis;
+  readonly #outgoing = new OutgoingLog();
+  readonly #periods: readonly Period[];
+  /** The calls that callers had counted, but not reported, when the step began. */
+  readonly #latest: ReportRow[] = [];
+  readonly #followsTrialValue: boolean;
+  #past: Past | undefined;
+
+  /** `followsTrialValue` says that some instances had a value until just now which has not been promoted. */
+  constructor(
+    question: TrialQuestion,
+    clock: Pick<Clock, 'nowMs'>,
+    start: { sinceMs: number; periods: readonly Period[]; followsTrialValue: boolean },
+  ) {
+    this.question = question;
+    this.sinceMs = start.sinceMs;
+    this.#clock = clock;
+    this.#beganAtMs = clock.nowMs();
+    this.#own = createAnalysis(clock);
+    this.#periods = start.periods;
+    this.#followsTrialValue = start.followsTrialValue;
+  }
+
+  /** The periods before the change, newest first. */
+  get periods(): Period[] {
+    return this.#latest.length > 0 ? [toPeriod(this.#latest), ...this.#periods] : [...this.#periods];
+  }
+
+  /** An instance that is being replaced may be absent for a while, so the versions stay, and so does the kind of comparison with the past. */
+  update(question: TrialQuestion): void {
+    this.question = { ...question, isAlone: this.question.isAlone };
+    this.askedAtMs = this.#clock.nowMs();
+    this.#onTrial = new Set(question.instances);
+    for (const { version, share } of question.versions)
+      if (!this.#peers.has(version) && this.#peers.size < VERSIONS_MAX)
+        this.#peers.set(version, createAnalysis(this.#clock, share % 100));
+  }
+
+  /** Adds the rows of one report that concern the service. */
+  addCalls({ caller, user }: Report, rows: readonly ReportRow[]): void {
+    const present: ReportRow[] = [];
+    for (const row of rows) {
+      if (row.remote) continue;
+      if (row.trial === undefined || row.trial >= this.sinceMs) present.push(row);
+      else this.#addLatest(row);
+    }
+
+    const { isAlone } = this.question;
+    for (const [version, analysis] of isAlone ? [] : this.#peers) {
+      const alike = present.filter((row) => (row.version ?? '') === version);
+      analysis.add(caller, alike.flatMap((row) => this.#compareWithPeers(row)), user);
+    }
+
+    const own = present.filter((row) => (isAlone ? row.operation : this.#onTrial.has(row.instance)));
+    // The past knows neither the callers nor the kinds of bodies.
+    this.#own.add('', own.map((row) => ({ ...putOnSide(row, 'canary'), random: true, bodies: {} })));
+  }
+
+  /** A caller that knows of the trial tells its operations apart by side. Of any other caller, only the rows of instances can be compared. */
+  #compareWithPeers(row: ReportRow): ReportRow[] {
+    const isMarked = row.trial !== undefined;
+    if (row.operation !== undefined) return isMarked ? [putOnSide(row, row.onTrial ? 'canary' : 'baseline')] : [];
+    if (row.instance === undefined) return [];
+
+    const isOnTrial = this.#onTrial.has(row.instance) || row.onTrial;
+    return [{ ...putOnSide(row, isOnTrial ? 'canary' : 'baseline'), random: !isMarked }];
+  }
+
+  #addLatest(row: ReportRow): void {
+    const mayHaveTrialValue = this.#followsTrialValue && row.trial !== 0;
+    if (mayHaveTrialValue || this.#latest.length === LATEST_ROWS_MAX) return;
+
+    this.#latest.push(row);
+    this.#past = undefined;
+  }
+
+  /** Adds the calls that one of the service's instances has made. `recent` has its calls before these. */
+  addOutgoing(id: string, reported: CallsByService, recent: CallsByService): void {
+    if (this.#onTrial.has(id)) this.#outgoing.addTrial(id, reported, recent);
+    else this.#outgoing.addPeer(reported);
+  }
+
+  report(): TrialFindings {
+    this.#past ??= summarizePast(this.periods, this.question);
+    const { own, before, wasAvoided } = this.#past;
+    return {
+      peers: [...this.#peers].map(([version, analysis]) => ({ version, findings: analysis.report() })),
+      own: [...this.#own.report().samples, ...own],
+      before,
+      wasAvoided,
+      outgoing: this.#outgoing.list(),
+      elapsedMs: this.#clock.nowMs() - this.#beganAtMs,
+    };
+  }
+}

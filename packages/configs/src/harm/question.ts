@@ -1,0 +1,30 @@
+import type { Findings, Sample } from '@muster/registry/verdicts';
+import type { OutgoingCalls } from './outgoing-calls.ts';
+import type { ServiceTrial } from './trial.ts';
+import type { Vitals } from './vitals.ts';
+
+/** Has a server observe one step of a trial, and asks what it has seen. */
+export type TrialQuestion = Omit<ServiceTrial, 'taking'> & {
+  /** The versions of the code that the trial's instances run, each with the percentage of its serving instances that are on trial. */
+  readonly versions: readonly { readonly version: string; readonly share: number }[];
+  /** Whether the trial has all serving instances of the service. */
+  readonly isAlone: boolean;
+  /** What the elected server has noted of the instances' health. The other servers keep it for that server's successor. */
+  readonly vitals: Vitals | undefined;
+};
+
+/** What the clients of one server have reported. The side `canary` has the calls to the trial's instances. */
+export type TrialFindings = {
+  /** For each version of the code, the calls during the step, beside those to the other instances of that version. */
+  readonly peers: readonly { readonly version: string; readonly findings: Findings }[];
+  /** The calls during the step, beside those to the same instances before the change. */
+  readonly own: readonly Sample[];
+  /** The calls before the change, beside those to the other instances at that time. */
+  readonly before: readonly Sample[];
+  /** Whether a caller avoided one of the trial's instances before the change. */
+  readonly wasAvoided: boolean;
+  /** The calls that the service's instances have made. */
+  readonly outgoing: readonly OutgoingCalls[];
+  /** The time for which the server has observed the step. */
+  readonly elapsedMs: number;
+};
