@@ -114,10 +114,13 @@ export class Registry {
   readonly rollouts: Rollouts;
   /** Ends the calls to what a revoked login has registered, once a server has it `run`. */
   readonly revocations: Revocations;
+  /** The questions that servers ask each other. */
+  readonly peerQueries: PeerQueries;
+  /** Calls the store with the server's own permissions. */
+  readonly session: Session;
   readonly #registrants: Registrants | undefined;
   readonly #events: Events;
   readonly #isMember: boolean;
-  readonly #peerQueries: PeerQueries;
   readonly #trafficReader: TrafficReader;
   readonly #callers: Callers;
   readonly #feeds: ServiceFeeds;
@@ -132,6 +135,7 @@ export class Registry {
       undefined,
       ROUTING_REMEDY,
     );
+    this.session = session;
     const table = new RoutingTable(session, options.allowsLanes ?? false);
     this.routing = table;
     this.rules = new RulesStore(context, session, table);
@@ -143,8 +147,8 @@ export class Registry {
     this.traffic = new TrafficTable(context.clock, trafficRows);
     this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);
     this.#isMember = options.isMember ?? false;
-    this.#peerQueries = new PeerQueries(context.scheduler, options.queryPeers);
-    this.#peerQueries.addSingle('publicKey', function* () {
+    this.peerQueries = new PeerQueries(context.scheduler, options.queryPeers);
+    this.peerQueries.addSingle('publicKey', function* () {
       yield;
       return options.publicKey;
     });
@@ -156,10 +160,10 @@ export class Registry {
       table,
       rules,
       traffic,
-      peerQueries: this.#peerQueries,
+      peerQueries: this.peerQueries,
     });
-    this.#trafficReader = new TrafficReader(context, this.traffic, this.#peerQueries);
-    this.#callers = new Callers(context, this.observers, this.#peerQueries, options);
+    this.#trafficReader = new TrafficReader(context, this.traffic, this.peerQueries);
+    this.#callers = new Callers(context, this.observers, this.peerQueries, options);
     this.#feeds = new ServiceFeeds(context, limits);
   }
 
@@ -405,7 +409,7 @@ export class Registry {
 
   /** Answers a question that another server has sent with `queryPeers`, or resolves with `undefined` if it cannot. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.#peerQueries.answer(question);
+    return this.peerQueries.answer(question);
   }
 
   /** Call this for each new connection to a remote cluster. Nothing else shows that etcd has been replaced meanwhile. */

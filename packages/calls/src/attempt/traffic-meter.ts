@@ -1,4 +1,11 @@
-import { type CallStatus, classifyStatus, isError, LATENCY_SKETCH, type ReportRow, type TrialFrame } from '@muster/contract';
+import {
+  type CallStatus,
+  classifyStatus,
+  isError,
+  LATENCY_SKETCH,
+  type ReportRow,
+  type TrialFrame,
+} from '@muster/contract';
 import type { Target } from '../pick/target.ts';
 import type { BodyKind } from './response-progress.ts';
 
@@ -177,12 +184,19 @@ export class TrafficMeter {
     const version = random ? (target?.instance.version ?? '') : undefined;
     const onTrial = target?.isOnTrial ?? false;
     const cohortRow =
-      random && visitor !== undefined && this.#findOperationRow(operation, version, onTrial, visitor % COHORTS);
+      random &&
+      visitor !== undefined &&
+      this.#findOperationRow(operation, version, onTrial, visitor % COHORTS);
     (cohortRow || this.#findOperationRow(operation, version, onTrial))?.add(status, bin, body);
   }
 
   /** Finds the row of an operation, or adds it if there is room. `version` is given for a call whose version chance has chosen. */
-  #findOperationRow(operation: string, version: string | undefined, onTrial: boolean, cohort?: number): Row | undefined {
+  #findOperationRow(
+    operation: string,
+    version: string | undefined,
+    onTrial: boolean,
+    cohort?: number,
+  ): Row | undefined {
     const name = onTrial ? `\n${operation}` : operation;
     const key = version === undefined ? name : `${name}\n${version}\n${cohort}`;
     const known = this.#operations.get(key);
@@ -190,7 +204,12 @@ export class TrafficMeter {
     if (known || this.#operations.size >= room) return known;
 
     const labels = version === undefined ? {} : { random: true, version: cut(version, 64) };
-    const row = new Row({ operation, ...labels, ...(onTrial && { onTrial }), ...(cohort !== undefined && { cohort }) });
+    const row = new Row({
+      operation,
+      ...labels,
+      ...(onTrial && { onTrial }),
+      ...(cohort !== undefined && { cohort }),
+    });
     this.#operations.set(key, row);
     return row;
   }

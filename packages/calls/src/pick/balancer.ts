@@ -326,7 +326,8 @@ export class Balancer {
     if (affinity === undefined ? errorRate <= ERROR_RATE.tolerated : !target.isEjected(nowMs)) return target;
 
     const most = Math.min(ERROR_RATE.reliable, errorRate - ERROR_RATE.tolerated);
-    const isReliable = (candidate: Target) => candidate.spareErrors === 0 && candidate.errorRate(nowMs, kind) <= most;
+    const isReliable = (candidate: Target) =>
+      candidate.spareErrors === 0 && candidate.errorRate(nowMs, kind) <= most;
     const remark = ` in place of ${target.instance.id}, which has errors`;
     const suspects = groups.remote.size > 0 ? [] : [groups.suspect];
     for (const candidates of new Set([usual, groups.serving, ...suspects])) {

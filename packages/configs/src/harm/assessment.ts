@@ -52,7 +52,10 @@ export type Assessment = {
 
 /** `isLate` says that the step cannot be prolonged any further, so that less evidence must do. */
 export function assess(all: readonly TrialFindings[], isLate: boolean): Assessment {
-  const byVersion = groupBy(all.flatMap(({ peers }) => peers), ({ version }) => version);
+  const byVersion = groupBy(
+    all.flatMap(({ peers }) => peers),
+    ({ version }) => version,
+  );
   const versions = [...byVersion.values()].map((parts) => parts.map(({ findings }) => findings));
   const withPeers = versions.map((findings) => findings.flatMap(({ samples }) => samples));
   const own = all.flatMap((findings) => findings.own);
@@ -73,7 +76,9 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
   const failsTotally = errors >= Math.max(TOTAL_FAILURE.calls, TOTAL_FAILURE.rate * calls);
   return {
     difference: differences.find(({ isProven }) => isProven) ?? differences[0],
-    ejection: all.some(({ wasAvoided }) => wasAvoided) ? undefined : versions.map(findOwnEjection).find(Boolean),
+    ejection: all.some(({ wasAvoided }) => wasAvoided)
+      ? undefined
+      : versions.map(findOwnEjection).find(Boolean),
     failsWithoutStandard: failsTotally && hasLasted && !hasStandard,
     calls,
     errors,
@@ -81,11 +86,19 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
 }
 
 /** Lists the comparisons that are suspicious at least. */
-function findDifferences(samples: readonly Sample[], standard: Difference['standard'], isLate: boolean): Difference[] {
+function findDifferences(
+  samples: readonly Sample[],
+  standard: Difference['standard'],
+  isLate: boolean,
+): Difference[] {
   const comparisons = compareAll(omitOutages(samples), STEP);
   return comparisons
     .filter(({ answer }) => answer === undefined || WITHOUT_DATA.test(answer))
-    .map((comparison) => ({ ...comparison, standard, isProven: isWorse(comparison, CAUTION * comparisons.length, isLate) }))
+    .map((comparison) => ({
+      ...comparison,
+      standard,
+      isProven: isWorse(comparison, CAUTION * comparisons.length, isLate),
+    }))
     .filter((difference) => difference.isProven || isSuspicious(difference));
 }
 
@@ -95,13 +108,20 @@ function omitOutages(samples: readonly Sample[]): Sample[] {
     const rate = computeFailureRate(operation, 'baseline');
     return rate >= OUTAGE.rate && computeFailureRate(operation, 'canary') < rate + OUTAGE.excess;
   };
-  return [...groupBy(samples, ({ operation }) => operation).values()].filter((group) => !isOutage(group)).flat();
+  return [...groupBy(samples, ({ operation }) => operation).values()]
+    .filter((group) => !isOutage(group))
+    .flat();
 }
 
-const isLarge = ({ table }: Comparison) => computeRate(table.canary) >= computeRate(table.baseline) + FROM_PAST.excess;
+const isLarge = ({ table }: Comparison) =>
+  computeRate(table.canary) >= computeRate(table.baseline) + FROM_PAST.excess;
 
 /** Where the trial's instances were worse than the others before the change, they must also have become worse than they were. */
-function omitOldWeaknesses(fromPeers: readonly Difference[], before: readonly Sample[], fromPast: readonly Difference[]): Difference[] {
+function omitOldWeaknesses(
+  fromPeers: readonly Difference[],
+  before: readonly Sample[],
+  fromPast: readonly Difference[],
+): Difference[] {
   if (fromPeers.length === 0 || countSide(before, 'baseline') === 0) return [...fromPeers];
 
   const weaknesses = compare(before, STEP).filter(isSuspicious);
@@ -117,7 +137,9 @@ function findOwnEjection(findings: readonly Findings[]): string | undefined {
   const peerCalls = sum(findings, ({ baseline }) => baseline.calls);
   const peerErrors = sum(findings, ({ baseline }) => baseline.errors);
   const errors = sum(findings, ({ canary }) => canary.errors);
-  return peerCalls >= CALLS.step && errors > 0 && peerErrors <= errors / 10 ? findEjection(findings) : undefined;
+  return peerCalls >= CALLS.step && errors > 0 && peerErrors <= errors / 10
+    ? findEjection(findings)
+    : undefined;
 }
 
 function countErrors(samples: readonly Sample[]): number {

@@ -14,7 +14,10 @@ export type ServiceState = {
 };
 
 /** Orders instances so that a trial on the first ones shows most. Equal instances keep their order. */
-export function rankInstances(ids: readonly string[], { instances, traffic, canary, wallMs }: ServiceState): string[] {
+export function rankInstances(
+  ids: readonly string[],
+  { instances, traffic, canary, wallMs }: ServiceState,
+): string[] {
   const byId = new Map(instances.map((instance) => [instance.id, instance]));
   const rows = new Map(traffic.map((row) => [row.instance, row]));
   const versions = groupBy(instances.filter(isServing), getVersion);
@@ -44,12 +47,18 @@ const findDifference = (a: readonly number[], b: readonly number[]) =>
 const getVersion = ({ version = '' }: Instance) => [...version].slice(0, 64).join('');
 
 /** Like is compared with like: an instance on trial with the others that run its version of the code. */
-export function findPeers(ids: readonly string[], all: readonly Instance[]): Pick<TrialQuestion, 'versions' | 'isAlone'> {
+export function findPeers(
+  ids: readonly string[],
+  all: readonly Instance[],
+): Pick<TrialQuestion, 'versions' | 'isAlone'> {
   const onTrial = new Set(ids);
   const called = all.filter((instance) => onTrial.has(instance.id) || isServing(instance));
   const versions = [...groupBy(called, getVersion)].map(([version, alike]) => ({
     version,
     share: (100 * alike.filter(({ id }) => onTrial.has(id)).length) / alike.length,
   }));
-  return { versions: versions.filter(({ share }) => share > 0), isAlone: called.every(({ id }) => onTrial.has(id)) };
+  return {
+    versions: versions.filter(({ share }) => share > 0),
+    isAlone: called.every(({ id }) => onTrial.has(id)),
+  };
 }

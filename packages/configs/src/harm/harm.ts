@@ -43,9 +43,16 @@ export class Harm implements TrialJudge {
       this.#listInstances({ ns, service }),
       waitAtMost(context.clock, PATIENCE_MS, this.#readTraffic({ ns, service })),
     ]);
-    const canary = routing.listRunningRollouts().find((running) => running.ns === ns && running.service === service);
+    const canary = routing
+      .listRunningRollouts()
+      .find((running) => running.ns === ns && running.service === service);
     const wallMs = context.clock.wallMs();
-    return rankInstances(ids, { instances, traffic: traffic?.result.rows ?? [], canary: canary?.rollout.version, wallMs });
+    return rankInstances(ids, {
+      instances,
+      traffic: traffic?.result.rows ?? [],
+      canary: canary?.rollout.version,
+      wallMs,
+    });
   }
 
   async judge(trial: ServiceTrial): Promise<TrialVerdict> {
@@ -61,7 +68,11 @@ export class Harm implements TrialJudge {
 
     const onTrial = new Set(trial.instances);
     const checkMs = measureCheckMs(all?.filter(({ id }) => onTrial.has(id)) ?? []);
-    return decide(trial, { findings: [observation.report(), ...observation.others.values()], ailment, checkMs });
+    return decide(trial, {
+      findings: [observation.report(), ...observation.others.values()],
+      ailment,
+      checkMs,
+    });
   }
 
   close(): void {
@@ -86,12 +97,19 @@ export class Harm implements TrialJudge {
       for (const { server, report } of (await this.#query.ask(question, client)) ?? [])
         if (report) others.set(server, report);
     };
-    await waitAtMost(this.#registry.context.clock, PATIENCE_MS, gather().catch(() => {}));
+    await waitAtMost(
+      this.#registry.context.clock,
+      PATIENCE_MS,
+      gather().catch(() => {}),
+    );
     client.aborted = true;
   }
 
   /** Only the events tell an instance that has expired from one that has been deregistered. */
-  async #confirm(ailments: readonly Ailment[], { question, sinceMs }: Observation): Promise<Ailment | undefined> {
+  async #confirm(
+    ailments: readonly Ailment[],
+    { question, sinceMs }: Observation,
+  ): Promise<Ailment | undefined> {
     const evident = ailments.find(({ kind }) => kind !== 'gone');
     if (evident || ailments.length === 0) return evident;
 
@@ -102,13 +120,17 @@ export class Harm implements TrialJudge {
 
   /** Instances of other clusters have configurations of their own. */
   async #listInstances({ ns, service }: ServiceId): Promise<Instance[] | undefined> {
-    const answer = await this.#call((call) => this.#registry.catalog.read({ ns, service, serializable: true }, call));
+    const answer = await this.#call((call) =>
+      this.#registry.catalog.read({ ns, service, serializable: true }, call),
+    );
     const instances = answer?.snapshot.states.flatMap((state) => state.instances.map(({ value }) => value));
     return instances?.filter(({ cluster }) => cluster === undefined);
   }
 
   #readTraffic(id: ServiceId) {
-    return this.#call((call) => this.#registry.readTraffic({ ...id, by: 'instance', windowMs: RECENT_MS }, call));
+    return this.#call((call) =>
+      this.#registry.readTraffic({ ...id, by: 'instance', windowMs: RECENT_MS }, call),
+    );
   }
 
   /** Calls with the server's own login. Resolves with `undefined` after a failure, which is logged. */

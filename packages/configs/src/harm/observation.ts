@@ -1,7 +1,7 @@
 /** Collects what the clients of this server report during one step of a trial in one service. */
 import type { Clock } from '@muster/base';
 import type { ReportRow } from '@muster/contract';
-import type { Analysis, Report } from '@muster/registry/verdicts';
+import type { Analysis, Report, Step } from '@muster/registry/verdicts';
 import { type CallsByService, OutgoingLog } from './outgoing-calls.ts';
 import { type Past, type Period, summarizePast, toPeriod } from './past.ts';
 import type { TrialFindings, TrialQuestion } from './question.ts';
@@ -23,8 +23,8 @@ export class Observation {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #beganAtMs: number;
   #onTrial: ReadonlySet<string | undefined> = new Set();
-  readonly #peers = new Map<string, Analysis>();
-  readonly #own: Analysis;
+  readonly #peers = new Map<string, Analysis<Step>>();
+  readonly #own: Analysis<Step>;
   readonly #outgoing = new OutgoingLog();
   readonly #periods: readonly Period[];
   /** The calls that callers had counted, but not reported, when the step began. */
@@ -74,18 +74,26 @@ export class Observation {
     const { isAlone } = this.question;
     for (const [version, analysis] of isAlone ? [] : this.#peers) {
       const alike = present.filter((row) => (row.version ?? '') === version);
-      analysis.add(caller, alike.flatMap((row) => this.#compareWithPeers(row)), user);
+      analysis.add(
+        caller,
+        alike.flatMap((row) => this.#compareWithPeers(row)),
+        user,
+      );
     }
 
     const own = present.filter((row) => (isAlone ? row.operation : this.#onTrial.has(row.instance)));
     // The past knows neither the callers nor the kinds of bodies.
-    this.#own.add('', own.map((row) => ({ ...putOnSide(row, 'canary'), random: true, bodies: {} })));
+    this.#own.add(
+      '',
+      own.map((row) => ({ ...putOnSide(row, 'canary'), random: true, bodies: {} })),
+    );
   }
 
   /** A caller that knows of the trial tells its operations apart by side. Of any other caller, only the rows of instances can be compared. */
   #compareWithPeers(row: ReportRow): ReportRow[] {
     const isMarked = row.trial !== undefined;
-    if (row.operation !== undefined) return isMarked ? [putOnSide(row, row.onTrial ? 'canary' : 'baseline')] : [];
+    if (row.operation !== undefined)
+      return isMarked ? [putOnSide(row, row.onTrial ? 'canary' : 'baseline')] : [];
     if (row.instance === undefined) return [];
 
     const isOnTrial = this.#onTrial.has(row.instance) || row.onTrial;

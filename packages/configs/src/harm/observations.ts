@@ -150,7 +150,8 @@ export class Observations {
 
       const reported = countCalls(rows.filter(({ from = service }) => from === service));
       const recent = this.#findRecentCalls(reporter, service);
-      for (const observation of this.#list(ns, service)) observation.addOutgoing(instance.id, reported, recent);
+      for (const observation of this.#list(ns, service))
+        observation.addOutgoing(instance.id, reported, recent);
       addRecentCalls(recent, reported);
     }
   }

@@ -121,7 +121,8 @@ export function findFailingCalls(all: readonly OutgoingCalls[]) {
 }
 
 function merge(parts: readonly OutgoingCalls[]): Omit<OutgoingCalls, 'to'> {
-  const addUp = (side: 'trial' | 'before' | 'peers') => parts.reduce((total, part) => add(total, part[side]), NONE);
+  const addUp = (side: 'trial' | 'before' | 'peers') =>
+    parts.reduce((total, part) => add(total, part[side]), NONE);
   const badReports = Math.max(0, ...parts.map((part) => part.badReports));
   return { trial: addUp('trial'), before: addUp('before'), peers: addUp('peers'), badReports };
 }

@@ -55,7 +55,8 @@ export function summarizePast(periods: readonly Period[], { instances, isAlone }
     if (sum(own, ({ calls }) => calls) >= ENOUGH_CALLS || differ(own, rows)) break;
 
     own.push(...rows);
-    if (!isAlone) others.push(...cells.flatMap(([label, counts]) => (onTrial.has(label) ? [] : toRow(counts))));
+    if (!isAlone)
+      others.push(...cells.flatMap(([label, counts]) => (onTrial.has(label) ? [] : toRow(counts))));
   }
 
   const latest = periods.slice(0, 2).flatMap(({ instance }) => [...instance]);
@@ -66,7 +67,10 @@ export function summarizePast(periods: readonly Period[], { instances, isAlone }
   };
 }
 
-function toRow({ calls, errors, statuses = {}, latency }: Counts, operation: string | null = null): ReportRow {
+function toRow(
+  { calls, errors, statuses = {}, latency }: Counts,
+  operation: string | null = null,
+): ReportRow {
   return { service: '', calls, errors, statuses, latency, ...(operation && { operation }) };
 }
 

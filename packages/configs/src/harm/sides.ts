@@ -1,7 +1,7 @@
 /** Lets the analysis of canaries compare any two sets of calls. */
 import type { Clock } from '@muster/base';
 import type { ReportRow } from '@muster/contract';
-import { Analysis, type Sample } from '@muster/registry/verdicts';
+import { Analysis, type Sample, type Step } from '@muster/registry/verdicts';
 
 export type Side = 'canary' | 'baseline';
 
@@ -9,8 +9,8 @@ export type Side = 'canary' | 'baseline';
 export const STEP = '';
 
 /** `share` is the percentage of the calls that is due to the side `canary`, or 0 if the sides do not share their calls. */
-export const createAnalysis = (clock: Pick<Clock, 'nowMs'>, share = 0): Analysis =>
-  new Analysis({ version: 'canary', share, startedAt: STEP, changedAt: STEP }, clock);
+export const createAnalysis = (clock: Pick<Clock, 'nowMs'>, share = 0): Analysis<Step> =>
+  new Analysis({ version: 'canary', share, changedAt: STEP }, clock);
 
 /** An analysis tells its sides apart by their versions. */
 export const putOnSide = (row: ReportRow, side: Side): ReportRow => ({

@@ -40,19 +40,22 @@ export function decide(trial: ServiceTrial, { findings, ailment, checkMs = 0 }: 
   const isLate = trial.overtimeMs >= PROLONGED_MS;
   const { difference, ejection, failsWithoutStandard, calls, errors } = assess(findings, isLate);
   const outgoing = findFailingCalls(findings.flatMap((part) => part.outgoing));
-  if (difference?.isProven) return harm(describe(who, difference) + (difference.aspect === 'errors' ? '' : IF_MEANT));
+  if (difference?.isProven)
+    return harm(describe(who, difference) + (difference.aspect === 'errors' ? '' : IF_MEANT));
   if (ejection) return harm(ejection);
   if (failsWithoutStandard) return harm(`calls to ${who} fail: ${errors} of ${calls} were errors`);
   if (outgoing?.isProven) return harm(`calls from ${who} fail more often: ${outgoing.text}`);
 
-  const figures = calls > 0 ? `${who} had ${errors} errors in ${calls} calls` : `no caller has reported calls to ${who}`;
+  const figures =
+    calls > 0 ? `${who} had ${errors} errors in ${calls} calls` : `no caller has reported calls to ${who}`;
   if (trial.overtimeMs < 0) return wait(figures);
   if (difference && !isLate) return wait(`comparing for longer, because ${difference.describe()}`);
   if (outgoing && !isLate) return wait(`comparing for longer, because ${outgoing.text}`);
   if (calls > 0) return { verdict: 'fine', reason: `${figures}, which is no worse` };
 
   const elapsedMs = Math.max(0, ...findings.map((part) => part.elapsedMs));
-  if (elapsedMs < Math.min(checkMs, CHECKS_MAX_MS)) return wait(`waiting for the health checks, because ${figures}`);
+  if (elapsedMs < Math.min(checkMs, CHECKS_MAX_MS))
+    return wait(`waiting for the health checks, because ${figures}`);
   return { verdict: 'fine', reason: `${figures}, so only health and crashes have counted` };
 }
 

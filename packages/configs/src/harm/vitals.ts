@@ -1,12 +1,15 @@
 /** Follows the health of a trial's instances. */
-import { parseDurationMs } from '@muster/services';
-import type { Instance } from '@muster/contract';
+import { type Instance, parseDurationMs } from '@muster/contract';
 import type { ServiceTrial } from './trial.ts';
 
 /** What is known of a service's instances from earlier in the step. */
 export type Vitals = {
   /** The instances on trial. `registration` is the `createRevision` with which one was first seen to be well on the new value. */
-  readonly trial: readonly { readonly id: string; readonly wasIll: boolean; readonly registration?: number }[];
+  readonly trial: readonly {
+    readonly id: string;
+    readonly wasIll: boolean;
+    readonly registration?: number;
+  }[];
   /** The number of the other instances that were well when the step began. */
   readonly peers: number;
   /** The newest `createRevision` at that time. */
@@ -46,7 +49,10 @@ export function findAilments(vitals: Vitals, trial: ServiceTrial, all: readonly 
   });
 }
 
-function diagnose(instance: Instance | undefined, registration: number | undefined): Ailment['kind'] | undefined {
+function diagnose(
+  instance: Instance | undefined,
+  registration: number | undefined,
+): Ailment['kind'] | undefined {
   if (!instance) return 'gone';
   if (instance.status === 'draining' || instance.status === 'maintenance') return undefined;
   if (instance.health === 'critical') return 'critical';
@@ -56,7 +62,8 @@ function diagnose(instance: Instance | undefined, registration: number | undefin
 
 function countWellPeers(trial: ServiceTrial, all: readonly Instance[], revision: number): number {
   const onTrial = new Set(trial.instances);
-  const isWellPeer = (peer: Instance) => !onTrial.has(peer.id) && !isIll(peer) && peer.createRevision <= revision;
+  const isWellPeer = (peer: Instance) =>
+    !onTrial.has(peer.id) && !isIll(peer) && peer.createRevision <= revision;
   return all.filter(isWellPeer).length;
 }
 
@@ -64,5 +71,8 @@ function countWellPeers(trial: ServiceTrial, all: readonly Instance[], revision:
 export function measureCheckMs(instances: readonly Instance[]): number {
   const measure = ({ interval = '', timeout = '', failures = 0 }: NonNullable<Instance['check']>) =>
     failures * (parseDurationMs(interval) ?? 0) + (parseDurationMs(timeout) ?? 0);
-  return instances.reduce((most, { check, verdict }) => Math.max(most, check && verdict ? measure(check) : 0), 0);
+  return instances.reduce(
+    (most, { check, verdict }) => Math.max(most, check && verdict ? measure(check) : 0),
+    0,
+  );
 }

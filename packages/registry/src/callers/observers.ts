@@ -10,8 +10,8 @@ import {
   type ObserverList,
   type StillCalled,
   type SyncFrame,
-  type TrialFrame,
   splitServiceName,
+  type TrialFrame,
 } from '@muster/contract';
 import { type Credentials, identifyLogin } from '../store/login.ts';
 import { CallerLogin, type Users } from './logins.ts';

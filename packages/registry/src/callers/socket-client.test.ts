@@ -37,7 +37,7 @@ test('a shared client names the caller of each row, unless it has a user', async
     const clock = new ManualClock();
     const users = { accounts: { access }, identify: async () => ({ user: 'shop' }) } as unknown as Users;
     const [traffic, callers]: [TrafficTable, string[]] = [new TrafficTable(clock, 100), []];
-    traffic.onReport = (_, caller) => callers.push(caller);
+    traffic.listeners.add(({ caller }) => callers.push(caller));
     const client = new SocketClient(new Observers(clock, 100, users), traffic, '10.0.0.1');
     client.client = 'up';
     client.add('s1', { service: { name: 'orders', calls: true } }, 'token', () => 1, {

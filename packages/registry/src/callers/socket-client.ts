@@ -126,7 +126,10 @@ export class SocketClient implements ObserverClient, Reporter {
   #mayReport(ns: string, service: string): boolean {
     return [...this.#calling.values()].some(
       ({ ns: own, name, feed, login }) =>
-        own === ns && [service, '*'].includes(name) && feed.delivered !== undefined && login?.isCallerOf(ns, service),
+        own === ns &&
+        [service, '*'].includes(name) &&
+        feed.delivered !== undefined &&
+        login?.isCallerOf(ns, service),
     );
   }
 

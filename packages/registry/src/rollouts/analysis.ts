@@ -65,24 +65,24 @@ const createStep = (sinceMs: number) => ({
 });
 
 /** What an analysis needs to know of a rollout. */
-type Step = Pick<Rollout, 'version' | 'share' | 'startedAt' | 'changedAt' | 'accept'>;
+export type Step = Pick<Rollout, 'version' | 'share' | 'changedAt' | 'accept'>;
 
-export class Analysis {
-  step: Step;
+export class Analysis<Own extends Step = Rollout> {
+  step: Own;
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #ejections = new Map<string, { readonly text: string; readonly atMs: number }>();
   readonly #failureRates = new FailureRates();
   #earlier: Sample[][] = [];
   #present;
 
-  constructor(step: Step, clock: Pick<Clock, 'nowMs'>) {
+  constructor(step: Own, clock: Pick<Clock, 'nowMs'>) {
     this.step = step;
     this.#clock = clock;
     this.#present = createStep(clock.nowMs());
   }
 
   /** Begins a step, unless it has begun. Of the earlier steps, only the statuses stay. */
-  enter(step: Step): this {
+  enter(step: Own): this {
     if (step.changedAt === this.step.changedAt) return this;
 
     const samples = [...this.#present.samples.values()];

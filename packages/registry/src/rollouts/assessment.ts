@@ -125,7 +125,11 @@ export function assess(rollout: Rollout, findings: readonly Findings[], capacity
 }
 
 /** Whether a comparison proves the new version worse. `tests` is the number of comparisons in all steps, which share `ALPHA`. */
-export function isWorse({ evidence, isClear, table, aspect }: Comparison, tests: number, isLate: boolean): boolean {
+export function isWorse(
+  { evidence, isClear, table, aspect }: Comparison,
+  tests: number,
+  isLate: boolean,
+): boolean {
   if (isLate && aspect === 'errors' && hasKeptFailing(table)) return true;
   if (isLate && boundExcess(table) >= MARGIN) return evidence >= EVIDENCE.strong;
   return isClear && evidence >= tests / ALPHA;

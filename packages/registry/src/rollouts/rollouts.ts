@@ -1,12 +1,6 @@
 /** Runs rollouts. Every server analyses the reports of its own callers, and the elected server asks all servers and decides. */
 import { groupBy, type Steps, sleep } from '@muster/base';
-import {
-  type Instance,
-  KvError,
-  type Rollout,
-  type RolloutPatch,
-  type RolloutStart,
-} from '@muster/contract';
+import { type Instance, KvError, type Rollout, type RolloutPatch, type RolloutStart } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { decodeInstance, FieldError, type ServiceId, serviceSpan } from '@muster/services';
 import { SCAN_LIMITS, type StoreContext, scan } from '@muster/store-access';

@@ -1,6 +1,12 @@
 /** Keeps the reports of this server's clients on their calls in the last five minutes, in time slots of `SLOT_MS`. */
 import { type Clock, type Steps, sortInSteps } from '@muster/base';
-import { LATENCY_SKETCH, type ReportRow, type TrafficBy, type TrafficProblem, type TrialFrame } from '@muster/contract';
+import {
+  LATENCY_SKETCH,
+  type ReportRow,
+  type TrafficBy,
+  type TrafficProblem,
+  type TrialFrame,
+} from '@muster/contract';
 import { Counters, type Counts } from './counters.ts';
 import { Cell, FAILING, findSymptoms, type Symptoms, selectProblems } from './symptoms.ts';
 

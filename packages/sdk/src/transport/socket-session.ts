@@ -4,7 +4,8 @@ import {
   CLOSE_SILENT,
   type ClientFrame,
   parseServerFrame,
-  type ServerFrame, type TrialFrame,
+  type ServerFrame,
+  type TrialFrame,
   WATCH_VERSION,
 } from '@muster/contract';
 import { MusterError, type ProblemLike } from '../core/errors.ts';
