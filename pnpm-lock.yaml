@@ -419,6 +419,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/kv':
+        specifier: workspace:*
+        version: link:../kv
       '@muster/registry':
         specifier: workspace:*
         version: link:../registry
