@@ -14,6 +14,7 @@ export class ConfigMistake extends Error {
 }
 
 const NAME_CHARS_MAX = 200;
+const NEARBY_CHARS = 80;
 
 /** Throws for the line of the character at `offset`. */
 export function refuseAt(text: string, offset: number, cause: string): never {
@@ -21,7 +22,13 @@ export function refuseAt(text: string, offset: number, cause: string): never {
   for (let i = 0; i < offset; i++) {
     if (text[i] === '\n') line++;
   }
-  throw new ConfigMistake(cause, line);
+  throw new ConfigMistake(cause + hintAtSpace(text, offset), line);
+}
+
+/** A no-break space comes with a text that was copied from a page, and nobody can see it. Some parsers stumble only in the next line. */
+function hintAtSpace(text: string, offset: number): string {
+  const nearby = text.slice(Math.max(0, offset - NEARBY_CHARS), offset + 1);
+  return nearby.includes('\u00a0') ? ' (there is a no-break space at or before this place)' : '';
 }
 
 export function describeField(path: string): string {

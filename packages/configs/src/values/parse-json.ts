@@ -5,7 +5,7 @@ import { describeRepeatedName, refuseAt } from './mistake.ts';
 import type { Members, Tree } from './tree.ts';
 
 const CAUSES: Record<ReturnType<typeof printParseErrorCode>, string> = {
-  InvalidSymbol: 'this is not JSON: names and strings need double quotes',
+  InvalidSymbol: 'this is not JSON: a name, a string, NaN or Infinity needs double quotes',
   InvalidNumberFormat: 'a number is malformed',
   PropertyNameExpected: 'expected a name in double quotes',
   ValueExpected: 'expected a value',

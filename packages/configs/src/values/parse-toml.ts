@@ -48,7 +48,9 @@ function checkSyntax(text: string): void {
 
     // The further lines of the message quote the text.
     const cause = (error.message.split('\n')[0] as string).replace('Invalid TOML document: ', '');
-    throw new ConfigMistake(explain(cause), error.line);
+    const linesBefore = text.split('\n', error.line - 1);
+    const lineStart = linesBefore.reduce((chars, line) => chars + line.length + 1, 0);
+    refuseAt(text, lineStart + error.column - 1, explain(cause));
   }
 }
 

@@ -65,6 +65,8 @@ function readEvents(text: string): Event[] {
 function explain(reason: string): string {
   if (reason.includes('maxDepth')) return TOO_DEEP;
   if (/\btag\b/.test(reason)) return 'a tag is malformed: put a value that begins with ! in quotes';
+  if (reason.startsWith('end of the stream'))
+    return 'this line does not continue the one before: check their colons and indentation';
   if (reason.startsWith('bad indentation'))
     return `${reason}, or a value with a colon or another special character that needs quotes`;
   return reason;

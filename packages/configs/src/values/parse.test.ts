@@ -87,6 +87,8 @@ const MISTAKES: readonly (readonly [ConfigFormat, text: string, cause: RegExp])[
   ['yaml', 'a: 1\n<<: hunter2', /needs a mapping/],
   ['toml', 'a = 1\na = "hunter2"', /repeated/],
   ['toml', 'a = 1\nb = hunter2', /needs quotes/],
+  ['toml', 'a = 1\nb =\u00a0"hunter2"', /no-break space/],
+  ['yaml', 'a:\u00a0hunter2\nb: 1', /no-break space/],
   ['toml', 'a = 1\nb = nan', /NaN/],
   ['toml', 'a = 1\nb = 2023-02-30', /invalid date/],
   ['properties', 'a=1\nb=C:\\users\\hunter2', /four hex digits/],
