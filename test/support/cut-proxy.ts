@@ -15,6 +15,7 @@ export function reset(socket: Socket): void {
 export class CutProxy {
   cutting = false;
   cuts = 0;
+  bytesToClients = 0;
   target: string;
   readonly #prng: Prng;
   readonly #bytesMax: number;
@@ -63,6 +64,7 @@ export class CutProxy {
     upstream.on('error', end).on('close', end);
     client.pipe(upstream);
     upstream.on('data', (chunk: Buffer) => {
+      this.bytesToClients += chunk.length;
       if (!this.cutting || chunk.length < left) {
         if (this.cutting) left -= chunk.length;
         if (!client.write(chunk)) {

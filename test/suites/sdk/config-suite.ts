@@ -1,0 +1,248 @@
+/** Live configuration, checked by the schemas that people use, and written by whatever writes. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import {
+  bytesCodec,
+  type Client,
+  type ConfigChange,
+  connect,
+  type InvalidConfig,
+  jsonCodec,
+  type LiveConfig,
+  type MusterError,
+} from '@muster/sdk';
+import { configs, send } from '@muster/sdk/admin';
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { type } from 'arktype';
+import * as v from 'valibot';
+import { z } from 'zod';
+import { until } from '../../support/until.ts';
+import type { StartCluster, TestCluster } from './cluster.ts';
+
+const changed = <T>(config: LiveConfig<T>) =>
+  new Promise<ConfigChange<T>>((resolve) => config.on('change', resolve));
+const refused = (config: LiveConfig<unknown>) =>
+  new Promise<InvalidConfig>((resolve) => config.on('invalid', resolve));
+
+type Limits = { limits: { rate: number } };
+const SCHEMAS: Readonly<Record<string, StandardSchemaV1<unknown, Limits>>> = {
+  zod: z.object({ limits: z.object({ rate: z.number() }) }),
+  valibot: v.object({ limits: v.object({ rate: v.number() }) }),
+  arktype: type({ limits: { rate: 'number' } }),
+};
+
+export function configSuite(startCluster: StartCluster): void {
+  let cluster: TestCluster;
+  let muster: Client;
+  const warnings: string[] = [];
+
+  before(async () => {
+    cluster = await startCluster(1);
+    const logger = { info() {}, warn: (text: string) => void warnings.push(text) };
+    muster = connect({ endpoints: cluster.endpoints, logger });
+  });
+  after(async () => {
+    await muster?.close();
+    await cluster?.close();
+  });
+
+  /** As `curl -X PUT …/v1/kv/config/<name>` does it. */
+  async function write(name: string, body: string): Promise<void> {
+    const answer = await fetch(`${cluster.endpoints[0]}/v1/kv/config/${name}`, { method: 'PUT', body });
+    assert.ok(answer.ok, await answer.text());
+  }
+
+  const set = (name: string, text: string, ns?: string, lane?: string) =>
+    send(muster, configs.set({ name, ns, lane }, { text }, { now: true, wait: '30s' }));
+
+  for (const [library, schema] of Object.entries(SCHEMAS)) {
+    test(`follows what ${library} lets through, and says what it does not`, async () => {
+      await write(library, '{ "limits": { "rate": 10 } }');
+      const config = await muster.config(library, schema);
+      const rate: number = config.value.limits.rate;
+      assert.equal(rate, 10);
+
+      const bad = refused(config);
+      await write(library, '{ "limits": { "rate": "fast" } }');
+      const { message, revision } = await bad;
+      assert.match(message, /^limits\.rate: .*number/);
+      assert.equal(config.value.limits.rate, 10);
+      assert.deepEqual(config.invalid, { message, revision });
+      const warning = warnings.at(-1) ?? '';
+      assert.ok(warning.includes(`config/${library}`) && warning.includes(message), warning);
+
+      const good = changed(config);
+      await write(library, '{ "limits": { "rate": 20 } }');
+      const { value, before } = await good;
+      assert.deepEqual([value.limits.rate, before.limits.rate, config.value], [20, 10, value]);
+      assert.equal(config.invalid, undefined);
+      await config.close();
+    });
+  }
+
+  test('no part of a program can change it for the others', async () => {
+    await write('shared', '{ "hosts": [{ "name": "a" }] }');
+    const schema = z.object({ hosts: z.array(z.object({ name: z.string() })) });
+    await using config = await muster.config('shared', schema);
+    const { hosts } = config.value;
+    assert.throws(() => hosts.push({ name: 'b' }), TypeError);
+    assert.throws(() => Object.assign(hosts[0] ?? {}, { name: 'b' }), TypeError);
+    assert.deepEqual(config.value, { hosts: [{ name: 'a' }] });
+  });
+
+  test('refuses bytes that are not UTF-8', async () => {
+    await write('bytes', '255');
+    await using config = await muster.config('bytes', z.unknown());
+    // The second value reads as the valid one when it is converted to a string.
+    for (const bytes of [Uint8Array.of(0x22, 0xff, 0x22), Uint8Array.of(255)]) {
+      const heard = Promise.race([refused(config), changed(config)]);
+      await muster.kv.put('config/bytes', bytes, { codec: bytesCodec });
+      await heard;
+      assert.equal(config.value, 255);
+      assert.match(config.invalid?.message ?? '', /UTF-8/);
+    }
+  });
+
+  test('a plain watch of its prefix warns of a value that is not JSON, and delivers the next', async () => {
+    await write('plain/a', '{');
+    const seen: unknown[] = [];
+    for await (const change of muster.watch('config/plain/', { codec: jsonCodec() })) {
+      seen.push(change.type === 'put' ? change.entry.value : change.type);
+      if (change.type === 'synced') await write('plain/a', '2');
+      if (change.type === 'put') break;
+    }
+    assert.deepEqual(seen, ['invalid', 'synced', 2]);
+    assert.match(warnings.at(-1) ?? '', /config\/plain\/a is not JSON/);
+  });
+
+  test('keeps the last value through a deletion and through what is not JSON', async () => {
+    await write('kept', '7');
+    const config = await muster.config('kept', z.number());
+    const gone = refused(config);
+    await muster.kv.delete('config/kept');
+    assert.match((await gone).message, /expected number/);
+    const torn = refused(config);
+    await write('kept', '{ "a": ');
+    assert.match((await torn).message, /JSON|line 1/);
+    assert.equal(config.value, 7);
+  });
+
+  test('has what the schema gives where nothing is written', async () => {
+    const config = await muster.config('absent', z.object({ rate: z.number() }).default({ rate: 5 }));
+    assert.equal(config.value.rate, 5);
+    const first = changed(config);
+    await write('absent', '{ "rate": 6 }');
+    assert.equal((await first).value.rate, 6);
+  });
+
+  test('begins with the newest version that fits, where what is written does not', async () => {
+    for (const text of ['9', '10', '"wrong"', '"worse"']) await set('former', text);
+    const config = await muster.config('former', z.number());
+    assert.deepEqual([config.value, config.version], [10, 2]);
+    assert.match(config.invalid?.message ?? '', /expected number/);
+    await set('former', '11');
+    assert.deepEqual([config.value, config.version, config.invalid], [11, 5, undefined]);
+  });
+
+  test('rejects where nothing fits, and says what to write', async () => {
+    await assert.rejects(muster.config('none', z.number()), {
+      code: 'INVALID_CONFIG',
+      message:
+        /^config\/none does not exist \(.*expected number.*\); write .*: npx --no-install musterd ctl config set none '\{…\}'$/,
+    });
+    await write('wrong', '{}');
+    await assert.rejects(muster.config('wrong', z.number()), /config\/wrong does not match its schema/);
+    for (const name of ['', 'a@1', '/a', [], ['a', 'b c']]) {
+      await assert.rejects(muster.config(name, z.number()), /expected a name such as orders/);
+    }
+    await assert.rejects(muster.config('none', {} as never), /expected a schema of zod/);
+  });
+
+  test('merges names and layers, and tells their versions', async () => {
+    await set('base', '{ "a": 1, "b": { "c": 1, "d": 1 } }');
+    await set('base', '{ "b": { "c": 2 } }', 'prod');
+    await set('shop,eu', '{ "a": 3 }');
+    await using prod = connect({ endpoints: cluster.endpoints, namespace: 'prod' });
+    const config = await prod.config(['base', 'shop,eu']);
+    assert.deepEqual(config.value, { a: 3, b: { c: 2, d: 1 } });
+    const layers = () => config.layers.map(({ name, ns, version }) => `${name}@${ns} ${version}`);
+    assert.deepEqual(layers(), ['base@default 1', 'base@prod 1', 'shop,eu@default 1']);
+
+    // The reader's value stays the same, because the later name covers the field.
+    config.on('change', () => assert.fail('nothing has changed'));
+    const { value } = config;
+    await set('base', '{ "a": 9, "b": { "c": 1, "d": 1 } }');
+    await until(() => layers()[0] === 'base@default 2');
+    assert.equal(config.value, value);
+    assert.equal((await muster.config('nowhere')).value, undefined);
+  });
+
+  test('one client follows 300 tenants', async () => {
+    const names = Array.from({ length: 300 }, (_, i) => `tenants/${i}`);
+    const files = names.map((name, i) => ({ name, format: 'json', text: `{ "seats": ${i} }` }) as const);
+    await send(muster, configs.apply({ files }, { wait: '30s' }));
+    await using client = connect({ endpoints: cluster.endpoints });
+    const schema = z.object({ seats: z.number() });
+    const tenants = await Promise.all(names.map((name) => client.config(name, schema)));
+    assert.deepEqual(
+      tenants.map(({ value }) => value.seats),
+      [...names.keys()],
+    );
+
+    await set('tenants/299', '{ "seats": 0 }');
+    assert.equal(tenants[299]?.value.seats, 0);
+  });
+
+  test('no log, error or answer quotes a value', async () => {
+    const { parse } = JSON;
+    const quoting: Readonly<Record<string, StandardSchemaV1>> = {
+      valibot: v.object({ password: v.number() }),
+      arktype: type({ password: 'number' }),
+      union: type({ password: 'number' }).or({ user: 'string', password: 'boolean' }),
+      custom: z.object({
+        password: z.unknown().refine((it) => it === 1, { error: ({ input }) => `bad ${input}` }),
+      }),
+      throwing: z.object({ password: z.unknown().transform((it) => parse(String(it))) }),
+    };
+    const said: unknown[] = [];
+    for (const [library, schema] of Object.entries(quoting)) {
+      const name = `quoting/${library}`;
+      await set(name, '{ "password": 1 }');
+      await using config = await muster.config(name, schema);
+      await assert.rejects(set(name, '{ "password": "hunter2" }'), (error: MusterError) => {
+        said.push(error.message);
+        return error.code === 'CONFIG_REFUSED';
+      });
+      for (const text of ['{ "password": "hunter2" }', '{ "password": hunter2 }']) {
+        const bad = refused(config);
+        await write(name, text);
+        said.push(await bad);
+      }
+      await write(`${name}-new`, '{ "password": "hunter2" }');
+      await muster.config(`${name}-new`, schema).then(assert.ifError, (error) => said.push(error.stack));
+    }
+    assert.equal(said.length, 20);
+    assert.doesNotMatch(JSON.stringify([said, warnings]), /hunter2/);
+  });
+
+  test('warns of a number that JavaScript rounds, which the admin calls keep', async () => {
+    const text = '{"id":12345678901234567891}';
+    await set('long', text);
+    await using config = await muster.config('long', z.object({ id: z.number() }));
+    assert.equal(config.value.id, Number('12345678901234567891'));
+    assert.match(warnings.at(-1) ?? '', /config\/long has a number that JavaScript rounds/);
+    assert.equal((await send(muster, configs.get({ name: 'long' }))).body, text);
+  });
+
+  test('follows on after the registry was away', async () => {
+    await write('away', '1');
+    const config = await muster.config('away', z.number());
+    const [member] = cluster.members;
+    await member?.stop('SIGKILL');
+    assert.equal(config.value, 1);
+    await member?.start();
+    const next = changed(config);
+    await write('away', '2');
+    assert.equal((await next).value, 2);
+  });
+}
