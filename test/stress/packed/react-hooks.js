@@ -4,7 +4,7 @@ import { afterEach, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { connect, jsonCodec } from '@muster/sdk';
 import { createWatchClient } from '@muster/sdk/modular';
-import { MusterProvider, useKey, useService } from '@muster/sdk/react';
+import { MusterProvider, useConfig, useKey, useService } from '@muster/sdk/react';
 import { Window } from 'happy-dom';
 import { createElement as h, StrictMode, version } from 'react';
 import { renderToString } from 'react-dom/server';
@@ -15,7 +15,7 @@ const own = (name) => `${name}-${version}`;
 const register = (name, id, more) =>
   writer.kv.put(`/muster/default/services/${name}/${id}`, JSON.stringify({ url: `http://${id}/`, ...more }));
 const scoped = async (scope) => (await writer.auth.createToken(scope)).token;
-const token = await scoped({ services: ['*'], prefixes: ['app/'] });
+const token = await scoped({ services: ['*'], prefixes: ['app/'], configs: [own('theme')] });
 const options = () => ({ endpoints, auth: { token: () => token }, logger: { info() {}, warn() {} } });
 
 const window = new Window();
@@ -110,6 +110,41 @@ test('hooks share one socket, equal ones share a subscription, and inline option
   await writer.kv.delete(key);
   await until(() => json.at(-1).data === null && !json.at(-1).error);
   assert.deepEqual([sockets.length, subscriptions()], [1, 2]);
+});
+
+test('useConfig keeps the last value that its inline schema accepts, and shares the subscription', async () => {
+  const name = own('theme');
+  const write = (size) => writer.kv.put(`config/${name}`, JSON.stringify({ size }));
+  const validate = async (value) =>
+    typeof value.size === 'number'
+      ? { value }
+      : { issues: [{ message: `got ${value.size}`, path: ['size'] }] };
+  await write(1);
+  const [checked, raw, denied] = [[], [], []];
+  const show = () =>
+    render(
+      { options: options() },
+      h(Probe, { results: checked, use: () => useConfig([name], { '~standard': { validate } }) }),
+      h(Probe, { results: raw, use: () => useConfig(name) }),
+    );
+  show();
+  await until(() => checked.at(-1).data?.size === 1);
+  assert.deepEqual([checked[0].isLoading, checked.at(-1).version, subscriptions()], [true, 1, 1]);
+  const before = checked.at(-1);
+  show();
+  assert.equal(checked.at(-1), before);
+
+  await write('huge');
+  await until(() => raw.at(-1).data?.size === 'huge' && checked.at(-1).error);
+  const { data, version, error } = checked.at(-1);
+  assert.deepEqual([data, version, error.code], [{ size: 1 }, 1, 'INVALID_CONFIG']);
+  assert.doesNotMatch(error.message, /huge/);
+  await write(2);
+  await until(() => checked.at(-1).data.size === 2 && !checked.at(-1).error);
+
+  render({ options: options() }, h(Probe, { results: denied, use: () => useConfig('other') }));
+  await until(() => denied.at(-1).error?.code === 'PERMISSION_DENIED');
+  assert.ok(denied.every((result) => result.data === undefined));
 });
 
 test('a changed name never shows the old data and keeps the socket, and null follows nothing', async () => {

@@ -69,7 +69,7 @@ describe('the hooks for React', { concurrency: true }, () => {
 
       await t.test('follow services and keys under StrictMode', async () => {
         cpSync(new URL('./react-hooks.js', import.meta.url), join(cwd, 'hooks.js'));
-        assert.match((await node('--test-reporter=tap', 'hooks.js')).stdout, /^# pass 7$/m);
+        assert.match((await node('--test-reporter=tap', 'hooks.js')).stdout, /^# pass 8$/m);
       });
 
       await t.test('render on a server without a connection or a token', async () => {

@@ -55,6 +55,12 @@ for await (const change of muster.watch({ key })) {
 }
 assert.deepEqual(seen, ['here']);
 await assert.rejects(muster.kv.put(key, 'again', { ifAbsent: true }), MusterError);
+
+await muster.kv.put('config/' + id, '{ "rate": 1 }');
+const config = await muster.config(id);
+const changed = new Promise((resolve) => config.on('change', resolve));
+await muster.kv.put('config/' + id, '{ "rate": 2 }');
+assert.deepEqual([(await changed).before, config.value], [{ rate: 1 }, { rate: 2 }]);
 await muster.close();
 console.log(id);
 `;

@@ -92,6 +92,8 @@ type SubscriberState = {
   token?: string | undefined;
   timer?: Timer | undefined;
   attempts: number;
+  /** Why the server has ended the subscription, until it accepts it again. */
+  failure?: SocketFailure | undefined;
 };
 
 /**
@@ -111,6 +113,8 @@ export class Connection {
   #progressed = false;
   /** Whether a member has refused a token since the last welcome. */
   #wasRefused = false;
+  /** Whether a socket has ever been full. The log says so once, however many subscriptions wait for room. */
+  #wasLimited = false;
   #nextId = 0;
   #revision = 0;
   #lastFailure: SocketFailure | undefined;
@@ -148,9 +152,9 @@ export class Connection {
     return this.#subscribers.size;
   }
 
-  /** This is `undefined` while the connection is healthy. */
+  /** This is `undefined` while the socket and all its subscriptions are healthy. */
   get lastFailure(): SocketFailure | undefined {
-    return this.#lastFailure;
+    return this.#lastFailure ?? [...this.#subscribers.values()].find(({ failure }) => failure)?.failure;
   }
 
   onStatus(listener: (status: ConnectionStatus) => void): Off {
@@ -330,13 +334,19 @@ export class Connection {
     // The frame may have closed the subscriber.
     if (!this.#subscribers.has(subscriber)) return;
     if (verdict === 'ok') {
+      entry.failure = undefined;
       if (isData || frame.t === 'cluster') entry.attempts = 0;
       if (isData) {
         this.#progressed = true;
         this.#lastFailure = undefined;
       }
     } else if (verdict === 'again') {
+      if (problem?.code === 'RATE_LIMITED' && !this.#wasLimited) {
+        this.#wasLimited = true;
+        this.#options.logger.warn('the server reports a problem', { ...problem });
+      }
       this.#lastFailure = { endpoint: link.endpoint, cause: 'the watch was ended', opened: true, problem };
+      entry.failure = this.#lastFailure;
       this.#resubscribe(subscriber, entry, link, false, problem?.retryAfterMs);
       // A 503 means that the member is cut off from its cluster, which affects all subscriptions.
       if (problem?.status === 503) this.failOver(link);

@@ -41,6 +41,7 @@ const BY_PROBLEM: Readonly<Record<string, string>> = {
   INVALID_AUTH_TOKEN: 'The token has ended, so `auth.token` must be a function that returns a new one.',
   PERMISSION_DENIED: 'The user needs a role that permits this.',
   NO_LEADER: MAJORITY,
+  RATE_LIMITED: 'Watch a prefix instead of many keys, or raise --max-subscriptions.',
 };
 
 /**

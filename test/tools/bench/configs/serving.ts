@@ -13,7 +13,7 @@ import { configs, send } from '@muster/sdk/admin';
 import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { debianProgram } from '../../../support/debian.ts';
 import { goProgram } from '../../../support/go.ts';
-import { freePorts } from '../../../support/ports.ts';
+import { portsInARow } from '../../../support/ports.ts';
 import { median } from '../median.ts';
 import { machine } from '../report.ts';
 import { etcdProgram, musterProgram, type Program, post, startCluster } from '../servers.ts';
@@ -58,7 +58,7 @@ const listOwnLayers = (name: string) => [
   toFile(name, writeFields((2 * FIELDS) / 3, FIELDS, name), NS),
 ];
 
-const apply = async (muster: Client, files: readonly ConfigFile[]) =>
+const apply = async (muster: Client, files: ConfigFile[]) =>
   (await send(muster, configs.apply({ files }, { wait: '5m' }))).body;
 
 async function measureMs(run: () => Promise<unknown>): Promise<number> {
@@ -164,9 +164,7 @@ async function measureApply(muster: Client): Promise<Row> {
 
 /** Starts one member, whose peer port is the one after its client port. */
 async function start(program: Program) {
-  const [port = 0, next] = await freePorts(2);
-  if (next !== port + 1) return start(program);
-  const cluster = await startCluster(program, 1, port);
+  const cluster = await startCluster(program, 1, await portsInARow(2));
   return { url: cluster.nodes[0]?.url as string, [Symbol.asyncDispose]: cluster.close };
 }
 
