@@ -1,149 +1,138 @@
-/** `musterctl config`, and what others write past it, beside a program that follows the same configuration. */
+/** `ctl config` while something gets in the way of a change. `test/system/config-commands` has the usual cases. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { after, before, describe, test } from 'node:test';
-import { connect } from '@muster/sdk';
-import { z } from 'zod';
-import { type Servers, startServers } from '../interop/servers.ts';
-import { MUSTERCTL } from '../support/programs.ts';
+import { type TestContext, test } from 'node:test';
+import type { Child } from '../support/child.ts';
+import { createCommands, listPageSizes, startReaders } from '../support/config-commands.ts';
+import { runDoctor } from '../support/doctor.ts';
+import { startEtcd } from '../support/etcd.ts';
+import { makeGateway } from '../support/gateway.ts';
+import { goProgram } from '../support/go.ts';
+import { startMuster } from '../support/muster.ts';
+import { freePorts } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
-describe('musterctl config', () => {
-  let servers: Servers;
-  before(async () => {
-    servers = await startServers('muster');
-  });
-  after(() => servers?.stop());
+const ETCD = goProgram('etcd-3.7.5');
 
-  /** Standard output, or the code and what was said on standard error. */
-  const ctl = (args: readonly string[], input = '') =>
-    new Promise<string>((resolve) => {
-      const line = [`--endpoints=${servers.addresses[0]}`, ...args];
-      const child = execFile(
-        MUSTERCTL,
-        line,
-        { timeout: 30_000, killSignal: 'SIGKILL', maxBuffer: 16_000_000 },
-        (error, out, err) => resolve(error ? `${error.code}: ${err}` : out),
-      );
-      child.stdin?.on('error', () => {}).end(input);
-    });
-  const config = (...args: string[]) => ctl(['config', ...args]);
-  const curl = async (body: string) => {
-    const answer = await fetch(`${servers.endpoints[0]}/v1/kv/config/orders`, { method: 'PUT', body });
-    assert.ok(answer.ok);
+/** Starts members, and three instances of `orders` with the page size 10. */
+async function setUp(t: TestContext, members = 1) {
+  const muster = await startMuster(members);
+  t.after(() => muster.close());
+  const ctl = createCommands(muster.endpoints);
+  await ctl.config('set', 'orders', '{"pageSize":10}');
+  const readers = await startReaders(t, muster.endpoints, { name: 'orders' });
+
+  const startTrial = async (pageSize: number, every: string) => {
+    const command = ctl.start('set', 'orders', JSON.stringify({ pageSize }), `--every=${every}`);
+    t.after(() => command.stop('SIGKILL'));
+    await until(() => assert.match(command.output, /^Trial, step 1/m));
+    return command;
   };
-
-  test('sets, shows, compares and takes back, with who and why', async () => {
-    assert.equal(
-      await config('set', 'orders', '{"limits":{"rate":10},"on":true}', '--by=ann'),
-      'orders is at version 1\n',
+  const assertAllHave = (size: number) =>
+    until(() =>
+      assert.deepEqual(
+        readers.map((reader) => listPageSizes(reader).at(-1)),
+        [size, size, size],
+      ),
     );
-    const muster = connect({ endpoints: servers.endpoints });
-    const schema = z.object({ limits: z.object({ rate: z.number() }) });
-    const followed = await muster.config('orders', schema);
-    const seen: number[] = [];
-    followed.on('change', ({ value }) => seen.push(value.limits.rate));
-    const line = ['config', 'set', 'orders', '--by=bob', '--note=sale'];
-    assert.equal(await ctl(line, '{"limits":{"rate":20}}\n'), 'orders is at version 2\n');
-    assert.equal(await config('set', 'orders', '{"limits":{"rate":20}}'), 'orders is unchanged\n');
-    assert.equal(await config('get', 'orders'), '{"limits":{"rate":20}}\n');
-    assert.equal(await config('diff', 'orders'), '- limits.rate: 10\n+ limits.rate: 20\n- on: true\n');
+  const listFindings = async () => {
+    const { findings } = await runDoctor({ MUSTER_ENDPOINTS: `${muster.endpoints}` }, '--development');
+    return findings.map(({ problem, remedy }) => `${problem} ${remedy}`).join('\n');
+  };
+  return { muster, ctl, readers, startTrial, assertAllHave, listFindings };
+}
+
+const assertEnd = async (command: Child, status: number, output: RegExp) => {
+  assert.equal(await command.exited, `exit code ${status}`, command.output);
+  await until(() => assert.match(command.output, output));
+};
+
+test('set follows its change through the loss of the leader', async (t) => {
+  const { muster, startTrial, assertAllHave } = await setUp(t, 3);
+  const command = await startTrial(20, '5s');
+
+  await muster.members[await muster.leader()]?.stop('SIGKILL');
+
+  await assertEnd(command, 0, /^orders is at version 2$/m);
+  await assertAllHave(20);
+});
+
+test('after Ctrl-C the servers go on, and status --wait follows them', async (t) => {
+  const { ctl, startTrial, assertAllHave } = await setUp(t);
+  const command = await startTrial(20, '5s');
+
+  command.process.kill('SIGINT');
+
+  await assertEnd(command, 130, /The servers go on.*config status orders --namespace default --wait/);
+  assert.partialDeepStrictEqual(await ctl.json('status', 'orders', '--wait'), {
+    rollout: { state: 'promoted', done: true },
+  });
+  await assertAllHave(20);
+});
+
+test('a later change replaces one under way, a rollback ends one, and both commands say so', async (t) => {
+  const { ctl, startTrial, assertAllHave } = await setUp(t);
+  const first = await startTrial(20, '5m');
+  const second = await startTrial(30, '5m');
+  assert.match(second.output, /This replaces 1 change/);
+  await assertEnd(first, 6, /version 2 of orders .* was replaced/);
+
+  assert.equal(
+    await ctl.config('rollback', 'orders'),
+    'orders is as it was before version 3, which was under way\n',
+  );
+  await assertEnd(second, 6, /version 3 of orders .* was rolled back/);
+  await assertAllHave(10);
+});
+
+test('a reader that hangs leaves the status 1, and doctor names it', async (t) => {
+  const { ctl, readers, listFindings } = await setUp(t);
+  readers[1]?.process.kill('SIGSTOP');
+
+  const { status, stdout, stderr } = await ctl.run(['config', 'set', 'orders', '{"pageSize":20}', '--now']);
+
+  assert.deepEqual([status, stdout], [1, 'orders is at version 2\n']);
+  assert.match(stderr, /stands, but.*\n +instance orders-2 of orders/);
+  assert.match(await listFindings(), /1 of the 3 readers of orders .*orders-2.*config status orders/);
+
+  readers[1]?.process.kill('SIGCONT');
+  await until(async () => assert.equal(await listFindings(), ''));
+});
+
+test('a forced value that the readers refuse leaves the status 1, and doctor tells the remedy', async (t) => {
+  const { ctl, listFindings } = await setUp(t);
+
+  assert.match(
+    await ctl.fail(1, ['set', 'orders', '{}', '--force', '--now']),
+    /stands.*refuses it: .*pageSize/s,
+  );
+  assert.match(
+    await listFindings(),
+    /3 of the 3 readers of orders refuse it.*pageSize.*config rollback orders/,
+  );
+
+  await ctl.config('rollback', 'orders');
+  assert.equal(await listFindings(), '');
+});
+
+test('at etcd it asks for a gateway, and works through one', { skip: !ETCD }, async (t) => {
+  const etcd = await startEtcd(ETCD as string);
+  t.after(() => etcd.stop());
+  for (const args of [['get', 'orders'], ['set', 'orders', '1'], ['list'], ['status', 'orders']])
     assert.match(
-      await config('history', 'orders'),
-      /^VERSION, WHEN, WHO, CHANGED, NOTE\n2, \d{4}-.*Z, bob, limits\.rate on, sale\n1, \d{4}-.*Z, ann, , \n$/,
+      await createCommands([etcd.url]).fail(1, args),
+      /If it is etcd, start "musterd gateway --endpoints /,
     );
-    const again = 'orders is at version 3, which is version 1 again\n';
-    assert.equal(await config('rollback', 'orders', '--by=ann'), again);
-    assert.equal(await config('get', 'orders'), '{"limits":{"rate":10},"on":true}\n');
-    const [newest] = JSON.parse(await config('history', 'orders', '-w', 'json'));
-    assert.deepEqual([newest.version, newest.by, newest.note], [3, 'ann', 'as version 1']);
-    while (seen.length < 2) await new Promise((resolve) => followed.on('change', resolve));
-    assert.deepEqual(seen, [20, 10]);
-    await muster.close();
-  });
 
-  test('knows what others have written since, and keeps it through a compaction', async () => {
-    for (const body of ['{"limits":{"rate":30}}', '{"limits":{"rate":40}}']) await curl(body);
-    const shown = /^5, unknown, unknown, limits\.rate, \n4, unknown, unknown, limits\.rate on, \n3, /m;
-    assert.match(await config('history', 'orders'), shown);
-    assert.equal(await config('diff', 'orders', '4'), '- limits.rate: 30\n+ limits.rate: 40\n');
-    assert.equal(await config('set', 'orders', '{"limits":{"rate":50}}'), 'orders is at version 6\n');
-    const { modRevision } = await (
-      await fetch(`${servers.endpoints[0]}/v1/kv/config/orders`, { headers: { accept: 'application/json' } })
-    ).json();
-    await ctl(['compaction', String(modRevision)]);
-    assert.match(await config('history', 'orders'), shown);
-    assert.equal(await config('get', 'orders', '4'), '{"limits":{"rate":30}}\n');
-  });
+  const gateway = makeGateway(Number(await freePorts(1)), [etcd.url], []);
+  t.after(() => gateway.stop('SIGKILL'));
+  await gateway.start();
+  const ctl = createCommands([gateway.url]);
+  await ctl.config('set', 'orders', '{"pageSize":10}');
+  await startReaders(t, [gateway.url], { name: 'orders' });
 
-  test('keeps the newest hundred', async () => {
-    const versions = Array.from({ length: 110 }, (_, i) => ({
-      put: { key: `config/many@${i + 1}`, value: `{"text":"${i}"}` },
-    }));
-    const init = { method: 'POST', headers: { 'content-type': 'application/json' } };
-    const body = JSON.stringify({ ops: versions });
-    assert.ok((await fetch(`${servers.endpoints[0]}/v1/batch`, { ...init, body })).ok);
-    assert.equal(await config('set', 'many', '"new"'), 'many is at version 111\n');
-    const kept = JSON.parse(await config('history', 'many', '-w', 'json'));
-    assert.deepEqual([kept.length, kept[0].version, kept.at(-1).version], [100, 111, 12]);
-
-    // And no more of long ones than a client reads at once.
-    for (let i = 0; i < 8; i++) await ctl(['config', 'set', 'long'], JSON.stringify(`${i}`.repeat(600_000)));
-    const long = JSON.parse(await config('history', 'long', '-w', 'json')) as { version: number }[];
-    assert.deepEqual(
-      long.map(({ version }) => version),
-      [8, 7, 6, 5, 4, 3],
-    );
-  });
-
-  test('goes one version further back with each rollback, past what is not JSON', async () => {
-    const rollback = () => config('rollback', 'steps');
-    for (const text of ['1', '2']) await config('set', 'steps', text);
-    await ctl(['put', 'config/steps', '{ broken']);
-    await config('set', 'steps', '4');
-    assert.equal(
-      await rollback(),
-      'steps is at version 5, which is version 2 again; version 3 is not JSON\n',
-    );
-    assert.equal(await config('get', 'steps'), '2\n');
-    assert.equal(await rollback(), 'steps is at version 6, which is version 1 again\n');
-    assert.match(await rollback(), /^1: Error: steps has no version before 1 /);
-    assert.match(await config('rollback', 'steps', '3'), /^3: Error: version 3 of steps is not JSON: /);
-    // What is written after that is one more change, to be taken back alone.
-    await config('set', 'steps', '7');
-    assert.equal(await rollback(), 'steps is at version 8, which is version 6 again\n');
-    assert.equal(await config('rollback', 'steps', '4'), 'steps is at version 9, which is version 4 again\n');
-  });
-
-  test('says what was wrong, and what there is', async () => {
-    assert.match(await config('set', 'orders', '{"a":'), /^3: Error: the value for orders is not JSON: /);
-    assert.match(await config('set', 'a@b', '1'), /^128: Error: config set needs a name such as orders/);
-    assert.equal(
-      await config('get', 'order'),
-      '1: Error: config/order does not exist; found long, many, orders, steps\n',
-    );
-    assert.match(
-      await config('rollback', 'orders', '99'),
-      /orders has no version 99: expected one from 1 to 6\n$/,
-    );
-    await config('set', 'young', '1');
-    assert.match(await config('rollback', 'young'), /young has no version before 1 that can be restored/);
-    await ctl(['del', 'config/young']);
-    assert.equal(await config('rollback', 'young'), 'young is at version 2, which is version 1 again\n');
-  });
-
-  test('rolls back although others have written more than one request can keep', async () => {
-    await config('set', 'wide', '1');
-    const put = (body: string) => fetch(`${servers.endpoints[0]}/v1/kv/config/wide`, { method: 'PUT', body });
-    for (let i = 0; i < 16; i++) await put(String(i).padEnd(100_000, 'x'));
-    await put('\0'.repeat(300_000));
-    assert.match(await config('rollback', 'wide'), /^wide is at version 19, which is version 1 again/);
-    assert.equal(await config('get', 'wide'), '1\n');
-  });
-
-  test('rolls back although a version claims to restore itself', async () => {
-    for (const value of ['1', '2']) await config('set', 'loop', value);
-    const record = JSON.parse(await ctl(['get', 'config/loop@2', '--print-value-only']));
-    await ctl(['put', 'config/loop@2', JSON.stringify({ ...record, restores: 2 })]);
-    assert.match(await config('rollback', 'loop'), /which is version 1 again/);
-  });
+  assert.match(await ctl.fail(6, ['set', 'orders', '{}']), /pageSize/);
+  assert.equal(
+    await ctl.config('set', 'orders', '{"pageSize":20}', '--every=1s'),
+    'orders is at version 3\n',
+  );
 });

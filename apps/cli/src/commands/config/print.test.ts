@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ConfigRollout } from '@muster/contract';
+import { errorText, type Failure } from '../../process/failure.ts';
+import { formatDifferences } from './differences.ts';
+import { requireSuccess } from './outcome.ts';
+
+const READERS = { total: 3, taken: 3, accepted: 0, refused: 0, silent: 0, behind: 0, ahead: 0 };
+const PROMOTED: ConfigRollout = {
+  id: '1',
+  state: 'promoted',
+  done: true,
+  startedAt: '',
+  changedAt: '',
+  layers: [{ name: 'edge', ns: 'prod', version: 4, fields: { added: [], changed: [''], removed: [] } }],
+  readers: READERS,
+  attention: [],
+};
+
+function end(change: Partial<ConfigRollout>, goal?: 'rolled-back'): [status: number, message?: string] {
+  try {
+    requireSuccess({ ...PROMOTED, ...change }, goal);
+    return [0];
+  } catch (error) {
+    return [(error as Failure).exitCode, errorText(error)];
+  }
+}
+
+function compare(before: string, after: string): string {
+  const values = { before: JSON.stringify(before), after: JSON.stringify(after) };
+  return formatDifferences([{ path: '', change: 'changed', ...values }]).join('');
+}
+
+test('the status is 0 only if every reader is known to have the change', () => {
+  assert.deepEqual([end({}), end({ state: 'unchanged' })], [[0], [0]]);
+  for (const state of ['refused', 'silent', 'behind', 'ahead'])
+    assert.equal(end({ readers: { ...READERS, taken: 2, [state]: 1 } })[0], 1, state);
+  assert.equal(end({ unknown: ['m2'] })[0], 1);
+  assert.equal(end({ done: false })[0], 1);
+  for (const state of ['refused', 'rolled-back', 'replaced'] as const) assert.equal(end({ state })[0], 6);
+});
+
+test('a change that the command has rolled back is a success, unless a reader may still have it', () => {
+  assert.deepEqual(end({ state: 'rolled-back' }, 'rolled-back'), [0]);
+  assert.equal(end({ state: 'rolled-back', readers: { ...READERS, silent: 1 } }, 'rolled-back')[0], 1);
+});
+
+test("a program's own message keeps its lines, indented and without control characters", () => {
+  const reason = 'nginx: unknown directive\r\nError: \u001b[2Jtest failed\n';
+  const reader = { id: 'r', ns: 'prod', service: 'edge', instance: 'e1', layers: [], reason };
+
+  assert.deepEqual(end({ state: 'refused', attention: [{ ...reader, state: 'refused' }] }), [
+    6,
+    'version 4 of edge in namespace prod was refused, so nothing has changed\n' +
+      '  instance e1 of edge refuses it: nginx: unknown directive\n' +
+      '    Error: \\u001b[2Jtest failed',
+  ]);
+});
+
+test('a text shows its changed lines, even if only their endings differ', () => {
+  assert.equal(compare('a\nb\nc\nd\ne\n', 'a\nb\nc\nd\nE\n'), '@@ line 3\n  c\n  d\n- e\n+ E\n');
+  assert.equal(compare('a\n', 'a\r\n'), '@@ line 1\n- a\n+ a\\u000d\n');
+  assert.match(compare('a\n', 'a'), /No newline at end of file/);
+});
+
+test('texts that differ in thousands of lines are shown whole', () => {
+  const makeText = (word: string) => Array.from({ length: 1500 }, (_, i) => `${word} ${i}`).join('\n');
+  const lines = compare(makeText('old'), makeText('new')).trimEnd().split('\n');
+
+  assert.deepEqual([lines.length, lines[1], lines.at(-1)], [3001, '- old 0', '+ new 1499']);
+});
