@@ -1,6 +1,7 @@
 /** What the commands that apply a file share. */
 import { readFile } from 'node:fs/promises';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
+import { decodeText } from '@muster/contract';
 import { parse } from 'yaml';
 import { Failure, refuseFile } from './failure.ts';
 import type { Io } from './io.ts';
@@ -10,10 +11,16 @@ export async function readInput(
   path: string,
   io: Io,
 ): Promise<{ readonly text: string; readonly name: string }> {
-  const read = await (path === '-' ? text(io.stdin) : readFile(path, 'utf8')).catch((error) => {
+  const name = path === '-' ? 'standard input' : path;
+  const bytes = await (path === '-' ? buffer(io.stdin) : readFile(path)).catch((error) => {
     throw new Failure(`cannot read ${path}: ${error.message}`);
   });
-  return { text: read, name: path === '-' ? 'standard input' : path };
+
+  try {
+    return { text: decodeText(bytes), name };
+  } catch (error) {
+    throw refuseFile(name, [(error as Error).message]);
+  }
 }
 
 /** Throws what `refuseFile` returns. */

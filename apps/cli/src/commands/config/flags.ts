@@ -6,7 +6,7 @@ import { bool, filePath, string, strings } from '../../flags/flag.ts';
 import { LANE_FIELD } from '../../flags/lane.ts';
 
 export const LAYER_FLAGS = createFieldFlags({
-  namespace: NAME_FIELDS.namespace,
+  namespace: { ...NAME_FIELDS.namespace, help: 'The namespace of the layer. The default is "default".' },
   lane: { ...LANE_FIELD, help: "Uses this lane's layer, which lies over that of the namespace." },
 });
 

@@ -21,7 +21,7 @@ const LITTER = /^[.#]|~$|\.(bak|old|orig|rej|save|swp|tmp)$|^(thumbs\.db|desktop
 const DOCUMENTATION = /^readme(\.|$)|\.md$/i;
 
 /** One layer, as `configs.apply` of the SDK takes it. */
-export type FolderFile = {
+type FolderFile = {
   readonly name: string;
   readonly ns: string;
   readonly format: ConfigFormat;

@@ -1,5 +1,6 @@
 /** `service status` shows the same states as the console. */
 
+import { printable } from '@muster/base';
 import type { Instance, RegistryEvent, ServiceSummary, Traffic, TrafficRow } from '@muster/contract';
 import { getTraffic, listEvents, listInstances, listServices } from '@muster/sdk/admin';
 import {
@@ -12,7 +13,7 @@ import {
   isPlainTcp,
   needsEvents,
 } from '@muster/services';
-import type { RegistryClient } from '../../client/registry.ts';
+import { isOutage, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { errorText } from '../../process/failure.ts';
@@ -21,6 +22,10 @@ import type { SERVICE_FLAGS } from './flags.ts';
 import { openRegistry, readServiceName, requireInstances } from './service.ts';
 
 const CONCURRENCY = 8;
+/** A change of a configuration counts as recent for this long. */
+const RECENT = '1h';
+const CHANGES_READ = 1000;
+const CHANGES_SHOWN = 3;
 
 type StatusRow = { readonly name: string; readonly state: string; readonly why: string };
 
@@ -31,9 +36,15 @@ export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
   const { body: traffic } = await registry.send(getTraffic({ ...selection, by, window: '30s' }));
   for (const text of traffic.unknown) call.io.err(`Warning: this lacks ${text}\n`);
 
+  const changes = await readConfigChanges(call, registry, selection || {});
+  if (selection) {
+    for (const change of changes.slice(0, CHANGES_SHOWN))
+      call.io.err(`${printable(describeChange(change))}\n`);
+  }
+
   const states = selection
     ? await assessService(call, registry, selection, traffic)
-    : await assessServices(call, registry, traffic);
+    : await assessServices(call, registry, traffic, changes);
   return listView([by.toUpperCase(), 'STATE', 'WHY'], states.map(Object.values), () => states);
 };
 
@@ -82,11 +93,17 @@ async function assessServices(
   call: Call,
   registry: RegistryClient,
   { rows, unknown }: Traffic,
+  changes: readonly RegistryEvent[],
 ): Promise<StatusRow[]> {
   const { services } = (await registry.send(listServices())).body;
   const histories = await readEvents(call, registry, services);
   const summaries = new Map(services.map((summary) => [summary.name, summary]));
   const traffics = new Map(rows.map((row) => [row.service, row]));
+  const latestChanges = new Map(
+    changes
+      .toReversed()
+      .flatMap((change) => listReadingServices(change).map((name) => [name, change] as const)),
+  );
   const troubled = rows
     .filter(({ errors, problems }) => errors > 0 || problems)
     .map(({ service }) => service);
@@ -105,8 +122,33 @@ async function assessServices(
     const reasons = traffic?.problems?.map(describeProblem) ?? [];
     if (cause?.reason) reasons.push(`Instance ${cause.instance}: ${cause.reason}`);
     if (traffic && state === 'reachable') reasons.push(describeConnections(traffic));
+
+    const change = latestChanges.get(name);
+    if (change) reasons.push(describeChange(change));
     return { name, state, why: reasons.join('. ') };
   });
+}
+
+/** Returns the recent changes of what a service reads, or of all configurations, newest first. There are none for who may not read them. */
+async function readConfigChanges(
+  call: Call,
+  registry: RegistryClient,
+  selection: { readonly service?: string },
+): Promise<readonly RegistryEvent[]> {
+  const request = listEvents({ ...selection, type: ['config'], since: RECENT, limit: CHANGES_READ });
+  try {
+    return (await registry.send(request)).body.events;
+  } catch (error) {
+    if (isOutage(error))
+      call.io.err(`Warning: this lacks the changes of configurations: ${errorText(error)}\n`);
+    return [];
+  }
+}
+
+const listReadingServices = ({ service }: RegistryEvent): readonly string[] => (service ? [service] : []);
+
+function describeChange({ config, to = 'deleted', user, time, reason }: RegistryEvent): string {
+  return `Configuration ${config} at ${time}: ${to}${user ? ` by ${user}` : ''}${reason ? ` (${reason})` : ''}`;
 }
 
 /** Returns the latest events of the services that need them. A gateway in front of etcd may be unable to read any. */
