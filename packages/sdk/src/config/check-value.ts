@@ -2,7 +2,7 @@
 import { extendPath } from '@muster/contract';
 import type { StandardIssue, StandardSchema } from '../kv/codec.ts';
 
-export type Checked<T> = { readonly value: T } | { readonly reason: string };
+type Checked<T> = { readonly value: T } | { readonly reason: string };
 
 /** Libraries describe the broken rule in these members of an issue, which come from the schema. Their messages come from the value too. */
 type Issue = StandardIssue &

@@ -31,7 +31,7 @@ export type ConfigStep = ConfigValue & {
   readonly reason?: string | undefined;
 };
 
-export type FeedHandlers = {
+type FeedHandlers = {
   /** Returns the value in use, which the server then does not send again. */
   getValue(): ConfigValue | undefined;
   onStep(step: ConfigStep): void;

@@ -2,6 +2,7 @@ import { hostname } from 'node:os';
 import { basename } from 'node:path';
 import { type ConnectOptions as CommonOptions, checkConnectOptions } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
+import type { Logger } from '../core/events.ts';
 import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random-id.ts';
 import type { Instance } from '../services/service-view.ts';
@@ -145,6 +146,18 @@ function createLaneAdopter(calls: CallsByName) {
   };
 }
 
+/** Adds the client's lane, and what the integrations know. */
+function prepareRegistration(
+  given: RegisterOptions,
+  lane: string | undefined,
+  logger: Logger,
+): RegisterOptions {
+  return INTEGRATIONS.reduce(
+    (what, integration) => integration.prepareRegistration?.(what, logger) ?? what,
+    lane === undefined || given?.lane !== undefined ? given : { ...given, lane },
+  );
+}
+
 /** Builds the client for Node on the one that all platforms share. */
 function buildClient(
   core: CoreClient,
@@ -159,15 +172,10 @@ function buildClient(
   const calls = new CallsByName(common, INTEGRATIONS, options);
   calls.lane = lane;
   const { locks, manager } = createProcessLocks({ kv, restClient, prng, logger, randomId, self, watch });
-  const prepare = (given: RegisterOptions) =>
-    INTEGRATIONS.reduce(
-      (what, integration) => integration.prepareRegistration?.(what, logger) ?? what,
-      given,
-    );
   const readers = new ConfigReaders({ client: common, endpoints: restClient.endpoints, lane, logger, cache });
   const adoptLane = createLaneAdopter(calls);
   const register = async (given: RegisterOptions) => {
-    const what = prepare(lane === undefined || given?.lane !== undefined ? given : { ...given, lane });
+    const what = prepareRegistration(given, lane, logger);
     const context = { client: common, restClient, namespace, logger, readTls };
     const registration = await adoptLane(what.lane, registerInstance(what, context));
     // Instances of another lane have other layers.

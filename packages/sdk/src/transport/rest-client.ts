@@ -194,12 +194,8 @@ export class RestClient {
     const { clock, endpoints } = this.#options;
     const { spec, repeat, timeoutMs, deadlineMs, callSignal } = state;
     const { length: members } = endpoints.urls;
-    const inFlightMax =
-      repeat === 'once' || spec.isSingleAttempt || spec.isLongPoll
-        ? 1
-        : members > 1
-          ? members
-          : SINGLE_ENDPOINT_ATTEMPTS_MAX;
+    const mayHedge = repeat !== 'once' && !spec.isSingleAttempt && !spec.isLongPoll;
+    const inFlightMax = mayHedge ? (members > 1 ? members : SINGLE_ENDPOINT_ATTEMPTS_MAX) : 1;
     const hedgeDelayMs = Math.min(spec.hedgeDelayMs ?? HEDGE_DELAY_MS, timeoutMs / 3);
     const inFlight = new Map<PendingAttempt, string>();
     const tried = new Set<string>();

@@ -16,7 +16,7 @@ import { listIgnoredPaths } from './ignored-paths.ts';
 import type { SavedConfig, SavedValue } from './saved-config.ts';
 import { TriedConfig } from './tried-config.ts';
 
-export type ReaderOptions<T> = {
+type ReaderOptions<T> = {
   readonly client: Pick<Client, 'kv'>;
   readonly connection: Connection;
   readonly logger: Logger;
