@@ -361,6 +361,9 @@ export class Balancer {
     if (!hasEjectionChanged) return;
 
     this.#logChange(target);
+    // In a common outage, an instance on trial must not be the only one that is left.
+    if (this.#onTrial.size > 0 && target.ejection.count === 1 && !target.isOnTrial)
+      for (const other of this.#targets.values()) other.spareErrors = 0;
     if (target.isRemote && isConnectFailure(status)) this.#recordBehindSameProxy(target, result, nowMs);
   }
 

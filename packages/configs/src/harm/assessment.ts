@@ -10,7 +10,6 @@ import {
   countSide,
   type Findings,
   findEjection,
-  isSuspicious,
   isWorse,
   type Sample,
   sum,
@@ -24,6 +23,19 @@ const CAUTION = 20;
 const OUTAGE = { rate: 0.3, excess: 0.2 };
 /** Nothing shows whether a difference from the past has another cause. So it must concern `excess` of the calls, and last for `ms`. */
 const FROM_PAST = { excess: 0.15, ms: 2000 };
+/** With this much evidence, a difference prolongs a step. */
+const SUSPICIOUS = 20;
+/** Slow calls and timeouts come in runs, behind a pause or a queue, so they must be this much more of all calls. */
+const SLOW_EXCESS = 0.35;
+/** The other instances have had an outage if they failed `rate` of their calls in some second. Only `excess` more failures count then. */
+const COMMON = { rate: 0.3, excess: 0.2 };
+/** An instance that has others beside it is compared with its past only if they have had no calls for this long. */
+const PEERS_AWAITED_MS = 5000;
+/** An instance on trial may be slow because of its load if it has had this many times the calls of another. */
+const OVERLOAD = 1.2;
+/** Callers stop calling an instance that hangs, so it proves little. A suspicion is enough if `rate` of at least `calls` calls have failed. */
+const STARVED = { calls: 3, rate: 0.7 };
+const RARE_RATE = 0.2;
 /** With fewer calls, the other instances are no standard. */
 const PEER_CALLS_MIN = 5;
 /** With nothing to compare them with, at least `calls` errors in `rate` of all calls are harm. */
@@ -57,33 +69,72 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
     ({ version }) => version,
   );
   const versions = [...byVersion.values()].map((parts) => parts.map(({ findings }) => findings));
-  const withPeers = versions.map((findings) => findings.flatMap(({ samples }) => samples));
   const own = all.flatMap((findings) => findings.own);
-  const before = all.flatMap((findings) => findings.before);
-  const hasPeers = withPeers.some((samples) => countSide(samples, 'baseline') >= PEER_CALLS_MIN);
-  const hasLasted = all.some(({ elapsedMs }) => elapsedMs >= FROM_PAST.ms);
+  const hasPeers = versions.some(
+    (findings) => countSide(listSamples(findings), 'baseline') >= PEER_CALLS_MIN,
+  );
+  const isAlone = all.some((findings) => findings.isAlone);
+  const lastingMs = isAlone ? FROM_PAST.ms : PEERS_AWAITED_MS;
+  const hasLasted = (ms: number) => all.some(({ elapsedMs }) => elapsedMs >= ms);
+  const mayUsePast = !hasPeers && hasLasted(lastingMs);
 
-  const fromPast = findDifferences(own, 'past', isLate).filter(isLarge);
-  const fromPeers = withPeers.flatMap((samples) => findDifferences(samples, 'peers', isLate));
+  const fromPeers = versions.flatMap((findings) => compareWithPeers(findings, isLate));
   const differences = [
-    ...omitOldWeaknesses(fromPeers, before, fromPast),
-    ...(hasPeers ? [] : fromPast.map((found) => ({ ...found, isProven: found.isProven && hasLasted }))),
+    ...fromPeers.filter((difference) => isNew(difference, own)),
+    ...(mayUsePast ? compareWithPast(own, isAlone, isLate) : []),
   ];
 
   const calls = countSide(own, 'canary');
   const errors = countErrors(own);
-  const hasStandard = hasPeers || countSide(own, 'baseline') > 0;
   const failsTotally = errors >= Math.max(TOTAL_FAILURE.calls, TOTAL_FAILURE.rate * calls);
+  const isStarved =
+    hasLasted(PEERS_AWAITED_MS) && calls >= STARVED.calls && computeFailureRate(own, 'canary') >= STARVED.rate;
+  const [first] = differences;
   return {
-    difference: differences.find(({ isProven }) => isProven) ?? differences[0],
+    difference: differences.find(({ isProven }) => isProven) ?? (first && { ...first, isProven: isStarved && isRare(first) }),
     ejection: all.some(({ wasAvoided }) => wasAvoided)
       ? undefined
       : versions.map(findOwnEjection).find(Boolean),
-    failsWithoutStandard: failsTotally && hasLasted && !hasStandard,
+    failsWithoutStandard: failsTotally && mayUsePast && countSide(own, 'baseline') === 0,
     calls,
     errors,
   };
 }
+
+const listSamples = (findings: readonly Findings[]) => findings.flatMap(({ samples }) => samples);
+
+/** Callers share their calls unequally when they avoid some instances, so the totals of the two sides can mislead in two ways. */
+function compareWithPeers(findings: readonly Findings[], isLate: boolean): Difference[] {
+  const samples = listSamples(findings);
+  let differences = findDifferences(samples, 'peers', isLate);
+  if (hasCommonOutage(findings)) differences = differences.filter(({ outcome }) => outcome === undefined);
+  if (isOverloaded(samples)) differences = differences.filter((difference) => !concernsTime(difference));
+  return differences;
+}
+
+/** An instance that has the calls of the others too may be slow because of its load. */
+function compareWithPast(own: readonly Sample[], isAlone: boolean, isLate: boolean): Difference[] {
+  const differences = findDifferences(own, 'past', isLate).filter(isLargerThan(FROM_PAST.excess));
+  return differences.filter((difference) => isAlone || !concernsTime(difference));
+}
+
+/** Whether the other instances have had an outage, and those on trial have not failed far more in the same seconds. */
+function hasCommonOutage(findings: readonly Findings[]): boolean {
+  const intervals = findings.flatMap((part) => part.intervals);
+  const excess = sum(intervals, ({ canary, baseline }) => canary - baseline) / intervals.length;
+  return intervals.some(({ baseline }) => baseline >= COMMON.rate) && excess < COMMON.excess;
+}
+
+/** Whether an instance on trial has had far more calls than another. A slow one gets no more than its share by itself. */
+function isOverloaded(samples: readonly Sample[]): boolean {
+  const share = samples[0]?.share ?? 0;
+  return countSide(samples, 'canary') * (100 - share) > OVERLOAD * countSide(samples, 'baseline') * share;
+}
+
+/** Whether the calls that are the standard seldom have this fault. */
+const isRare = ({ table }: Comparison) => computeRate(table.baseline) < RARE_RATE;
+
+const concernsTime = ({ aspect, outcome }: Comparison) => aspect === 'speed' || outcome === 'timeout';
 
 /** Lists the comparisons that are suspicious at least. */
 function findDifferences(
@@ -92,14 +143,17 @@ function findDifferences(
   isLate: boolean,
 ): Difference[] {
   const comparisons = compareAll(omitOutages(samples), STEP);
-  return comparisons
-    .filter(({ answer }) => answer === undefined || WITHOUT_DATA.test(answer))
-    .map((comparison) => ({
-      ...comparison,
-      standard,
-      isProven: isWorse(comparison, CAUTION * comparisons.length, isLate),
-    }))
-    .filter((difference) => difference.isProven || isSuspicious(difference));
+  return comparisons.filter(mayBeHarm).map((comparison) => {
+    const tests = isLate && comparison.aspect !== 'speed' ? CAUTION : CAUTION * comparisons.length;
+    return { ...comparison, standard, isProven: isWorse(comparison, tests, false) };
+  });
+}
+
+function mayBeHarm(comparison: Comparison): boolean {
+  const { evidence, aspect, answer = '' } = comparison;
+  if (evidence < SUSPICIOUS) return false;
+  if (aspect === 'answer') return WITHOUT_DATA.test(answer);
+  return !concernsTime(comparison) || (isLargerThan(SLOW_EXCESS)(comparison) && isRare(comparison));
 }
 
 /** Leaves out the operations that a change repairs, or that fail with it and without it. Their failures are no standard, not even for speed. */
@@ -113,23 +167,21 @@ function omitOutages(samples: readonly Sample[]): Sample[] {
     .flat();
 }
 
-const isLarge = ({ table }: Comparison) =>
-  computeRate(table.canary) >= computeRate(table.baseline) + FROM_PAST.excess;
+const isLargerThan =
+  (excess: number) =>
+  ({ table }: Comparison) =>
+    computeRate(table.canary) >= computeRate(table.baseline) + excess;
 
-/** Where the trial's instances were worse than the others before the change, they must also have become worse than they were. */
-function omitOldWeaknesses(
-  fromPeers: readonly Difference[],
-  before: readonly Sample[],
-  fromPast: readonly Difference[],
-): Difference[] {
-  if (fromPeers.length === 0 || countSide(before, 'baseline') === 0) return [...fromPeers];
+/**
+ * Instances differ, above all in speed. So those on trial must also have become worse than they were, unless they are known not to have
+ * failed in this way. The past cannot prove every difference, because it does not tell an instance's operations apart.
+ */
+function isNew({ aspect, outcome }: Difference, own: readonly Sample[]): boolean {
+  const pastCalls = countSide(own, 'baseline');
+  if (aspect === 'answer' || pastCalls === 0) return true;
+  if (outcome && pastCalls >= CALLS.step && countSide(own, 'baseline', outcome) === 0) return true;
 
-  const weaknesses = compare(before, STEP).filter(isSuspicious);
-  return fromPeers.flatMap((difference) => {
-    const isAlike = ({ aspect }: Comparison) => aspect === difference.aspect;
-    if (!weaknesses.some(isAlike)) return difference;
-    return fromPast.some((found) => isAlike(found) && found.isProven) ? difference : [];
-  });
+  return compare(own, STEP).some((found) => found.outcome === outcome && found.evidence >= SUSPICIOUS);
 }
 
 /** One refused connection ejects an instance, and it then gets no calls that could prove more. The others must have failed far less. */

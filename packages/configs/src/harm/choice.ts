@@ -4,10 +4,15 @@ import type { Instance, TrafficRow } from '@muster/contract';
 import { computeSlowStart, isServing } from '@muster/services';
 import type { TrialQuestion } from './question.ts';
 
-export type ServiceState = {
+type InstanceTraffic = Pick<
+  TrafficRow,
+  'instance' | 'calls' | 'errors' | 'p50Ms' | 'avoided' | 'failingShare'
+>;
+
+type ServiceState = {
   readonly instances: readonly Instance[];
   /** The recent calls, by instance. */
-  readonly traffic: readonly TrafficRow[];
+  readonly traffic: readonly InstanceTraffic[];
   /** The version of the code that a running canary tries. */
   readonly canary: string | undefined;
   readonly wallMs: number;
@@ -21,17 +26,22 @@ export function rankInstances(
   const byId = new Map(instances.map((instance) => [instance.id, instance]));
   const rows = new Map(traffic.map((row) => [row.instance, row]));
   const versions = groupBy(instances.filter(isServing), getVersion);
+  const called = traffic.filter(({ instance, calls }) => instance && calls > 0);
+  const usualErrorRate = findMedian(called.map(({ errors, calls }) => errors / calls));
+  const usualMs = findMedian(called.map(({ p50Ms }) => p50Ms ?? 0));
 
   /** The first merit that differs decides. */
-  const listMerits = (instance: Instance, row: TrafficRow | undefined) => [
+  const listMerits = (instance: Instance, row: InstanceTraffic | undefined) => [
     instance.status === 'up' && instance.health !== 'critical',
     isServing(instance),
     canary === undefined || instance.version !== canary,
     !row?.avoided,
     Boolean(row?.calls),
     !row?.failingShare,
-    computeSlowStart(instance, wallMs).part === 1,
     versions.get(getVersion(instance))?.length ?? 0,
+    (row?.errors ?? 0) / (row?.calls || 1) <= usualErrorRate,
+    (row?.p50Ms ?? 0) <= usualMs,
+    computeSlowStart(instance, wallMs).part === 1,
   ];
   const candidates = ids.map((id) => {
     const instance = byId.get(id);
@@ -39,6 +49,8 @@ export function rankInstances(
   });
   return candidates.sort((a, b) => findDifference(b.merits, a.merits)).map(({ id }) => id);
 }
+
+const findMedian = (values: number[]) => values.sort((a, b) => a - b)[(values.length - 1) >> 1] ?? 0;
 
 const findDifference = (a: readonly number[], b: readonly number[]) =>
   a.map((merit, at) => merit - (b[at] ?? 0)).find((difference) => difference !== 0) ?? 0;

@@ -116,11 +116,11 @@ export class Observation {
 
   report(): TrialFindings {
     this.#past ??= summarizePast(this.periods, this.question);
-    const { own, before, wasAvoided } = this.#past;
+    const { own, wasAvoided } = this.#past;
     return {
       peers: [...this.#peers].map(([version, analysis]) => ({ version, findings: analysis.report() })),
       own: [...this.#own.report().samples, ...own],
-      before,
+      isAlone: this.question.isAlone,
       wasAvoided,
       outgoing: this.#outgoing.list(),
       elapsedMs: this.#clock.nowMs() - this.#beganAtMs,

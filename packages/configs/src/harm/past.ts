@@ -37,8 +37,6 @@ export function toPeriod(rows: readonly ReportRow[]): Period {
 export type Past = {
   /** The calls to the trial's instances, on the side `baseline`. They are told apart by operation only if the trial has all instances. */
   readonly own: readonly Sample[];
-  /** The calls to the trial's instances, beside those to the other instances. */
-  readonly before: readonly Sample[];
   readonly wasAvoided: boolean;
 };
 
@@ -46,7 +44,6 @@ export type Past = {
 export function summarizePast(periods: readonly Period[], { instances, isAlone }: TrialQuestion): Past {
   const onTrial = new Set<string | null>(instances);
   const own: ReportRow[] = [];
-  const others: ReportRow[] = [];
   for (const period of periods) {
     const cells = [...(isAlone ? period.operation : period.instance)].filter(([label]) => label);
     const rows = cells
@@ -55,21 +52,18 @@ export function summarizePast(periods: readonly Period[], { instances, isAlone }
     if (sum(own, ({ calls }) => calls) >= ENOUGH_CALLS || differ(own, rows)) break;
 
     own.push(...rows);
-    if (!isAlone)
-      others.push(...cells.flatMap(([label, counts]) => (onTrial.has(label) ? [] : toRow(counts))));
   }
 
   const latest = periods.slice(0, 2).flatMap(({ instance }) => [...instance]);
   return {
     own: toSamples({ canary: [], baseline: own }),
-    before: toSamples({ canary: isAlone ? [] : own, baseline: others }),
     wasAvoided: latest.some(([label, { avoidances }]) => onTrial.has(label) && avoidances),
   };
 }
 
 function toRow(
   { calls, errors, statuses = {}, latency }: Counts,
-  operation: string | null = null,
+  operation: string | null,
 ): ReportRow {
   return { service: '', calls, errors, statuses, latency, ...(operation && { operation }) };
 }

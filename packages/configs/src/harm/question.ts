@@ -19,8 +19,8 @@ export type TrialFindings = {
   readonly peers: readonly { readonly version: string; readonly findings: Findings }[];
   /** The calls during the step, beside those to the same instances before the change. */
   readonly own: readonly Sample[];
-  /** The calls before the change, beside those to the other instances at that time. */
-  readonly before: readonly Sample[];
+  /** As in the first question. */
+  readonly isAlone: boolean;
   /** Whether a caller avoided one of the trial's instances before the change. */
   readonly wasAvoided: boolean;
   /** The calls that the service's instances have made. */

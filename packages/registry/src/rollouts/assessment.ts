@@ -1,6 +1,6 @@
 /** Works out the facts about a rollout's present step, on which the rules of `verdict.ts` decide. */
 import { groupBy } from '@muster/base';
-import type { Rollout } from '@muster/contract';
+import type { Outcome, Rollout } from '@muster/contract';
 import type { Findings, Sample } from './analysis.ts';
 import { type BaselineFault, findBaselineFault, omitRepairedOperations } from './baseline.ts';
 import type { Capacity } from './capacity.ts';
@@ -201,7 +201,7 @@ export function compareAll(samples: readonly Sample[], changedAt: string): Group
   });
 }
 
-export const countSide = (samples: readonly Sample[], side: 'canary' | 'baseline', outcome?: 'success') =>
+export const countSide = (samples: readonly Sample[], side: 'canary' | 'baseline', outcome?: Outcome) =>
   sum(samples, (sample) => countCalls(sample[side], outcome));
 
 export function findEjection(findings: readonly Findings[]): string | undefined {

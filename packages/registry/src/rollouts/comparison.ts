@@ -32,6 +32,8 @@ export type Comparison = {
   readonly isClear: boolean;
   /** What differs. A warm-up or too much load could explain `speed`, and all but `errors` may be meant. */
   readonly aspect: 'errors' | 'client errors' | 'answer' | 'speed';
+  /** The class of failure that was counted, if any. */
+  readonly outcome?: Outcome;
   /** If the aspect is `answer`, the one that the new version gives more often, such as `302` or `HTML`. */
   readonly answer?: string;
   /** Names the operation, the status and the caller. */
@@ -167,6 +169,7 @@ function compareFailures(
     evidence: Math.exp(logEvidence),
     isClear,
     aspect: ASPECTS[outcome] ?? 'errors',
+    outcome,
     describe,
   };
 }
