@@ -25,16 +25,19 @@ const OUTAGE = { rate: 0.3, excess: 0.2 };
 const FROM_PAST = { excess: 0.15, ms: 2000 };
 /** With this much evidence, a difference prolongs a step. */
 const SUSPICIOUS = 20;
-/** Slow calls and timeouts come in runs, behind a pause or a queue, so they must be this much more of all calls. */
-const SLOW_EXCESS = 0.35;
+/** Slow calls and timeouts come in runs, behind a pause or a queue, so they must number `calls`, and be `excess` more of all calls. */
+const SLOW = { calls: 12, excess: 0.35 };
 /** The other instances have had an outage if they failed `rate` of their calls in some second. Only `excess` more failures count then. */
-const COMMON = { rate: 0.3, excess: 0.2 };
+const COMMON = { rate: 0.3, excess: 0.35 };
+/** The instances on trial are far worse if they have failed `excess` more of their calls in the average of at least so many seconds. */
+const FAR_WORSE = { excess: 0.5, intervals: 2 };
 /** An instance that has others beside it is compared with its past only if they have had no calls for this long. */
 const PEERS_AWAITED_MS = 5000;
 /** An instance on trial may be slow because of its load if it has had this many times the calls of another. */
 const OVERLOAD = 1.2;
 /** Callers stop calling an instance that hangs, so it proves little. A suspicion is enough if `rate` of at least `calls` calls have failed. */
 const STARVED = { calls: 3, rate: 0.7 };
+/** A fault that is less frequent than this is no habit of the service. */
 const RARE_RATE = 0.2;
 /** With fewer calls, the other instances are no standard. */
 const PEER_CALLS_MIN = 5;
@@ -88,10 +91,14 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
   const errors = countErrors(own);
   const failsTotally = errors >= Math.max(TOTAL_FAILURE.calls, TOTAL_FAILURE.rate * calls);
   const isStarved =
-    hasLasted(PEERS_AWAITED_MS) && calls >= STARVED.calls && computeFailureRate(own, 'canary') >= STARVED.rate;
+    hasLasted(PEERS_AWAITED_MS) &&
+    calls >= STARVED.calls &&
+    computeFailureRate(own, 'canary') >= STARVED.rate;
   const [first] = differences;
   return {
-    difference: differences.find(({ isProven }) => isProven) ?? (first && { ...first, isProven: isStarved && isRare(first) }),
+    difference:
+      differences.find(({ isProven }) => isProven) ??
+      (first && { ...first, isProven: isStarved && isRare(first) }),
     ejection: all.some(({ wasAvoided }) => wasAvoided)
       ? undefined
       : versions.map(findOwnEjection).find(Boolean),
@@ -103,32 +110,32 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
 
 const listSamples = (findings: readonly Findings[]) => findings.flatMap(({ samples }) => samples);
 
-/** Callers share their calls unequally when they avoid some instances, so the totals of the two sides can mislead in two ways. */
+/** Callers share their calls unequally when they avoid some instances, so the totals of the two sides can mislead. */
 function compareWithPeers(findings: readonly Findings[], isLate: boolean): Difference[] {
   const samples = listSamples(findings);
-  let differences = findDifferences(samples, 'peers', isLate);
-  if (hasCommonOutage(findings)) differences = differences.filter(({ outcome }) => outcome === undefined);
-  if (isOverloaded(samples)) differences = differences.filter((difference) => !concernsTime(difference));
-  return differences;
+  const intervals = findings.flatMap((part) => part.intervals);
+  const excess = sum(intervals, ({ canary, baseline }) => canary - baseline) / intervals.length;
+  const isCommonOutage = intervals.some(({ baseline }) => baseline >= COMMON.rate) && excess < COMMON.excess;
+
+  // The calls that an ejected instance has missed count in its favour, unless it has failed far more in the same seconds.
+  const isFarWorse = intervals.length >= FAR_WORSE.intervals && excess >= FAR_WORSE.excess;
+  const counted = isFarWorse ? samples.map((sample) => ({ ...sample, share: 0 })) : samples;
+
+  const share = samples[0]?.share ?? 0;
+  const isOverloaded = (calls: number, peerCalls: number) => calls * (100 - share) > OVERLOAD * peerCalls * share;
+  const isBusier = isOverloaded(countSide(samples, 'canary'), countSide(samples, 'baseline'));
+  const isExcused = (difference: Difference) => {
+    const { canary, baseline } = difference.table;
+    if (isCommonOutage && difference.outcome) return true;
+    return concernsTime(difference) && (isBusier || isOverloaded(canary.all, baseline.all));
+  };
+  return findDifferences(counted, 'peers', isLate).filter((difference) => !isExcused(difference));
 }
 
 /** An instance that has the calls of the others too may be slow because of its load. */
 function compareWithPast(own: readonly Sample[], isAlone: boolean, isLate: boolean): Difference[] {
   const differences = findDifferences(own, 'past', isLate).filter(isLargerThan(FROM_PAST.excess));
   return differences.filter((difference) => isAlone || !concernsTime(difference));
-}
-
-/** Whether the other instances have had an outage, and those on trial have not failed far more in the same seconds. */
-function hasCommonOutage(findings: readonly Findings[]): boolean {
-  const intervals = findings.flatMap((part) => part.intervals);
-  const excess = sum(intervals, ({ canary, baseline }) => canary - baseline) / intervals.length;
-  return intervals.some(({ baseline }) => baseline >= COMMON.rate) && excess < COMMON.excess;
-}
-
-/** Whether an instance on trial has had far more calls than another. A slow one gets no more than its share by itself. */
-function isOverloaded(samples: readonly Sample[]): boolean {
-  const share = samples[0]?.share ?? 0;
-  return countSide(samples, 'canary') * (100 - share) > OVERLOAD * countSide(samples, 'baseline') * share;
 }
 
 /** Whether the calls that are the standard seldom have this fault. */
@@ -145,15 +152,19 @@ function findDifferences(
   const comparisons = compareAll(omitOutages(samples), STEP);
   return comparisons.filter(mayBeHarm).map((comparison) => {
     const tests = isLate && comparison.aspect !== 'speed' ? CAUTION : CAUTION * comparisons.length;
-    return { ...comparison, standard, isProven: isWorse(comparison, tests, false) };
+    return { ...comparison, standard, isProven: !mayBeOneRun(comparison) && isWorse(comparison, tests, false) };
   });
 }
+
+/** Callers send few calls to an instance that leaves them unfinished, so that is not asked of such calls. */
+const mayBeOneRun = (comparison: Comparison) =>
+  concernsTime(comparison) && comparison.outcome !== 'unfinished' && comparison.table.canary.bad < SLOW.calls;
 
 function mayBeHarm(comparison: Comparison): boolean {
   const { evidence, aspect, answer = '' } = comparison;
   if (evidence < SUSPICIOUS) return false;
   if (aspect === 'answer') return WITHOUT_DATA.test(answer);
-  return !concernsTime(comparison) || (isLargerThan(SLOW_EXCESS)(comparison) && isRare(comparison));
+  return !concernsTime(comparison) || (isLargerThan(SLOW.excess)(comparison) && isRare(comparison));
 }
 
 /** Leaves out the operations that a change repairs, or that fail with it and without it. Their failures are no standard, not even for speed. */

@@ -61,10 +61,7 @@ export function summarizePast(periods: readonly Period[], { instances, isAlone }
   };
 }
 
-function toRow(
-  { calls, errors, statuses = {}, latency }: Counts,
-  operation: string | null,
-): ReportRow {
+function toRow({ calls, errors, statuses = {}, latency }: Counts, operation: string | null): ReportRow {
   return { service: '', calls, errors, statuses, latency, ...(operation && { operation }) };
 }
 

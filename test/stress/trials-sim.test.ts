@@ -1,0 +1,5 @@
+import { testBadChanges, testHarmlessChanges, testSpecialCases } from '../tools/sim/trials/suite.ts';
+
+testHarmlessChanges(5000);
+testBadChanges(100);
+testSpecialCases(20);
