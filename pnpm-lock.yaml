@@ -428,6 +428,9 @@ importers:
       '@muster/services':
         specifier: workspace:*
         version: link:../services
+      '@muster/store-access':
+        specifier: workspace:*
+        version: link:../store-access
       dot-properties:
         specifier: ^1.1.2
         version: 1.1.2
@@ -458,6 +461,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+      '@muster/configs':
+        specifier: workspace:*
+        version: link:../configs
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract

@@ -198,8 +198,8 @@ export async function statusOf(
   }
 }
 
-/** A member or a gateway has these watches of its own: two for events, and one for traffic rules. */
-export const OWN_WATCHES = 3;
+/** A member or a gateway has these watches of its own: two for events, one for traffic rules, and two for configurations. */
+export const OWN_WATCHES = 5;
 
 /** Returns the number of watches at a member of Muster or etcd. */
 export async function countWatches(clientUrl: string): Promise<number> {

@@ -66,12 +66,13 @@ export async function startGateway(values: FlagValues, log: Logger) {
     memberUrls: () => upstream.memberUrls,
     requiresLogin: () => upstream.requiresLogin,
   });
-  const { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = assembly;
+  const { registry, configs, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = assembly;
   upstream.onConnection = () => {
     issuers.reconnected();
     accounts.reconnected();
     void loadUsers(values, accounts, log);
     registry.reconnected();
+    configs.reconnected();
   };
   const port = await ClientPort.open({ urls, http, http1Only: true, tls, limits, connectionLimiter, budget });
   const adapters = await serveAdapters(values, tls);

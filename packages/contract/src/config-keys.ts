@@ -16,12 +16,12 @@ export type ConfigVersion = {
   /** The JSON exactly as it was written. */
   readonly text: string;
   /** The author, if one was recorded. */
-  readonly by?: string;
+  readonly by?: string | undefined;
   /** An ISO 8601 timestamp. */
-  readonly at?: string;
-  readonly note?: string;
+  readonly at?: string | undefined;
+  readonly note?: string | undefined;
   /** For a rollback, the number of the version that it restored. */
-  readonly restores?: number;
+  readonly restores?: number | undefined;
 };
 
 export function isConfigName(name: unknown): name is string {

@@ -1,6 +1,7 @@
 /** Assembles a server: the registry, the HTTP API and the adapters, on an `EtcdApi`, which is a local member's or a remote cluster's. */
 
 import { MemoryBudget, Refusals } from '@muster/admission';
+import { Configs } from '@muster/configs';
 import {
   createGateway,
   createRegistrants,
@@ -46,7 +47,15 @@ export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metric
 
 type AssemblyOptions = Omit<
   GatewayOptions & V1Deps & RegistryOptions,
-  keyof Runtime | 'api' | 'concurrency' | 'originPolicy' | 'rate' | 'registry' | 'v1' | 'staticFiles'
+  | keyof Runtime
+  | 'api'
+  | 'concurrency'
+  | 'originPolicy'
+  | 'rate'
+  | 'registry'
+  | 'configs'
+  | 'v1'
+  | 'staticFiles'
 > &
   ServerParts & {
     /** Builds the locks and elections on an API that accepts every kind of login. */
@@ -76,7 +85,15 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
     { send: createGatewayClient(), expectCallers: () => registry.observers.expectCallers() },
   );
 
-  const parts = { ...runtime, ...options, identify, registrants, gateways, getRegistry: () => registry };
+  const parts = {
+    ...runtime,
+    ...options,
+    identify,
+    registrants,
+    gateways,
+    getRegistry: () => registry,
+    getConfigs: () => configs,
+  };
   const enterAt = stackLayers(store, listLayers(parts));
   const apis = {
     grpc: enterAt['observed watches'],
@@ -102,10 +119,13 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
     },
   });
 
+  const configs: Configs = new Configs({ registry, identify });
+
   registry.events.record(isLeader ?? (() => gateways.isElected));
   const left = new AbortController();
   registry.rollouts.drive(isLeader ?? gateways.claim, left.signal);
   registry.routing.follow(left.signal);
+  configs.follow(left.signal);
   registry.revocations.run(registrants, isLeader ?? gateways.claim, left.signal);
   const help = "Callers' reports on their traffic, by what became of them.";
   runtime.metrics.addCounter('muster_traffic_reports_total', help, ['result'], () =>
@@ -116,7 +136,7 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
     identities.close();
     return Promise.all([registry.events.close(), gateways.close()]);
   };
-  return { apis, registry, gateways, leave };
+  return { apis, registry, configs, gateways, leave };
 }
 
 /**
@@ -129,9 +149,9 @@ export async function assembleServer(runtime: Runtime, options: AssemblyOptions)
   const staticFiles = await openStaticFiles(options.dashboardDir, options.proxyPort);
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls, requiresLogin }, refusals);
   const rate = await openRatePolicy({ ...runtime, ...options, ...policy.rate });
-  const { apis, registry, gateways, leave } = openRegistry(runtime, options);
+  const { apis, registry, configs, gateways, leave } = openRegistry(runtime, options);
   const concurrency = options.createConcurrency(apis.locks);
-  const shared = { ...runtime, ...options, api: apis.http, concurrency, registry, rate };
+  const shared = { ...runtime, ...options, api: apis.http, concurrency, registry, configs, rate };
   const v1 = createV1(shared);
   const formatMore = formatExpiries.bind(undefined, options.tlsPorts ?? {}, registry);
   const gateway = createGateway({ ...shared, formatMore, originPolicy, v1, staticFiles });
@@ -148,6 +168,7 @@ export async function assembleServer(runtime: Runtime, options: AssemblyOptions)
     grpcApi: apis.grpc,
     concurrency,
     registry,
+    configs,
     gateways,
     gateway,
     v1,

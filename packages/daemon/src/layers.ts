@@ -1,6 +1,7 @@
 /** The layers around `EtcdApi`, for both servers. docs/internals/architecture.md shows which protocol enters where. */
 
 import type { Clock, Log } from '@muster/base';
+import { type Configs, guardPlainKeys } from '@muster/configs';
 import {
   acceptIdentities,
   createScopedTokens,
@@ -56,6 +57,8 @@ export type LayerParts = ServerParts & {
   readonly gateways: Gateways;
   /** The registry is built on the layers, so they may ask for it only when a call passes. */
   readonly getRegistry: () => Registry;
+  /** The same holds for the configurations. */
+  readonly getConfigs: () => Configs;
 };
 
 /**
@@ -64,7 +67,7 @@ export type LayerParts = ServerParts & {
  */
 export function listLayers(parts: LayerParts) {
   const { role, serverCalls, issuers, identities, ownApi, entry } = parts;
-  const { clock, log, identify, registrants, gateways, getRegistry } = parts;
+  const { clock, log, identify, registrants, gateways, getRegistry, getConfigs } = parts;
   const tokens = createScopedTokens(issuers, identities, clock);
   const noteLogin: Registry['revocations']['noteLogin'] = (...args) =>
     getRegistry().revocations.noteLogin(...args);
@@ -76,10 +79,15 @@ export function listLayers(parts: LayerParts) {
     ),
     // A stand-alone gateway makes itself known to the other servers when it first reads a service.
     layer('gateway entry', (inner) => entry && gateways.serve(entry, inner)),
-    // A compaction waits until the events of the history that it discards are recorded.
+    // A compaction waits until the history that it discards has become versions of configurations, and events.
     layer('compaction guard', (inner) => ({
-      compact: (...args) => getRegistry().events.guardCompaction(() => inner.compact(...args)),
+      async compact(...args) {
+        await getConfigs().directWrites.flush();
+        return getRegistry().events.guardCompaction(() => inner.compact(...args));
+      },
     })),
+    // A direct write of `config/NAME` gets its author, and clients write neither a configuration's history nor a secret's key.
+    layer('plain keys', (inner) => guardPlainKeys(inner, getConfigs)),
     // An operator's change gets its user and address in `changedBy`, and a line in the log.
     layer('audit', (inner) => auditWrites(inner, { clock, log, identify })),
     // An instance gets the `loginId` of the login that writes it, so that revoking the login ends its calls.

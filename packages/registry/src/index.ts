@@ -5,7 +5,9 @@ export { observeWatches } from './callers/grpc-observers.ts';
 export type { SocketClient } from './callers/socket-client.ts';
 export type { Listing } from './catalog/listing.ts';
 export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
+export { Session } from './election/session.ts';
 export { type AuditOptions, auditWrites } from './events/audit.ts';
+export { listKeys, type Position, Reflector } from './reflector/reflector.ts';
 export {
   HISTORY_LIMITS,
   type InstanceQuery,

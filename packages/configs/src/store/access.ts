@@ -1,0 +1,171 @@
+/** Asks the store what a client may do with configurations, by trying keys with the client's credentials. */
+import { toSpan, utf8 } from '@muster/base';
+import {
+  CONFIG_PREFIX,
+  KvError,
+  permitted,
+  toConfigHistoryPrefix,
+  toConfigLayerKey,
+  toConfigSecretKey,
+} from '@muster/contract';
+import type { CallOptions, EtcdApi, RangeRequest, RequestOp, ResponseHeader } from '@muster/kv';
+import type { StoreContext } from '@muster/store-access';
+import {
+  describeLayer,
+  getScope,
+  isDefaultLayer,
+  type LayerId,
+  type Selection,
+  toDefaultLayer,
+} from './layer-id.ts';
+import { cut } from './own-store.ts';
+import { remove, type Version } from './records.ts';
+
+const PROBES_PER_CALL = 100;
+const ALL_LAYERS = toSpan(CONFIG_PREFIX);
+
+/** A read that gets no data, and what to tell a client that may not make it. */
+type Probe = { readonly range: RangeRequest; readonly explain: () => string };
+
+/** What the probe of a selection has seen. */
+export type Sighting = {
+  readonly header: ResponseHeader;
+  /** For each name, the `modRevision` of `config/NAME`, or 0 if that key is absent. */
+  readonly keyRevisions: readonly number[];
+};
+
+const toKey = (id: LayerId) => utf8(toConfigLayerKey(id.name, getScope(id)));
+const count = (span: RangeRequest): RangeRequest => ({ ...span, countOnly: true, uncounted: true });
+
+const suggest = (field: string, id: LayerId) =>
+  id.lane === undefined
+    ? `: the access file permits it with ${field}: { ${id.ns}: [${JSON.stringify(id.name)}] }`
+    : '';
+
+const probeValue = (id: LayerId): Probe => ({
+  range: { key: toKey(id), keysOnly: true },
+  explain: () => `this login may not read the configuration ${describeLayer(id)}${suggest('config', id)}`,
+});
+
+const probeHistory = (id: LayerId): Probe => ({
+  range: count(toSpan(toConfigHistoryPrefix(id.name, getScope(id)))),
+  explain: () => `this login may not read the history of ${describeLayer(id)}${suggest('config', id)}`,
+});
+
+const probeSecret = (id: LayerId): Probe => ({
+  range: count({ key: utf8(toConfigSecretKey(id.name, getScope(id))) }),
+  explain: () => `${describeLayer(id)} is a secret, whose values only its services and an admin may read`,
+});
+
+/** Rejects unless the client may write all these keys. The deletions are in the branch that never runs. */
+export function probeWrites(api: EtcdApi, spans: readonly Parameters<typeof remove>[0][], call: CallOptions) {
+  return api.txn({ compare: [], success: [], failure: spans.map(remove) }, call);
+}
+
+/** Each check rejects as the store does for a bad login, and with PERMISSION_DENIED for a missing permission. */
+export class ConfigAccess {
+  readonly #context: StoreContext;
+
+  constructor(context: StoreContext) {
+    this.#context = context;
+  }
+
+  /** Checks that the client may read the value that is merged from `layers`. The default layers count even if they do not exist. */
+  async checkValue(selection: Selection, layers: readonly Version[], call: CallOptions): Promise<Sighting> {
+    const { names } = selection;
+    const others = layers.filter((layer) => !isDefaultLayer(layer));
+    const secrets = layers.filter(({ secret }) => secret);
+    const probes = [...names.map(toDefaultLayer), ...others].map(probeValue);
+
+    const { header, revisions } = await this.#read([...probes, ...secrets.map(probeSecret)], call);
+    if (secrets.length > 0) await this.#context.refuseScopedToken(call);
+    return { header, keyRevisions: revisions.slice(0, names.length) };
+  }
+
+  /** Checks that the client may read the history, the source, the readers and the rollouts of layers. */
+  async checkHistory(ids: LayerId | readonly LayerId[], call: CallOptions): Promise<void> {
+    for (const some of cut([ids].flat(), PROBES_PER_CALL)) await this.#read(some.map(probeHistory), call);
+  }
+
+  /** Rejects for a client that has to log in, and for a scoped token. */
+  async checkLogin(call: CallOptions): Promise<void> {
+    const { api } = this.#context;
+    await this.#context.refuseScopedToken(call);
+    await api
+      .range({ key: ALL_LAYERS.key, countOnly: true, serializable: true }, call)
+      .catch(ifDenied(undefined));
+  }
+
+  /** Checks that the client may read the values of a secret's layer. */
+  async checkSecret(id: LayerId, call: CallOptions): Promise<void> {
+    await this.#read([probeSecret(id)], call);
+    await this.#context.refuseScopedToken(call);
+  }
+
+  async mayReadSecret(id: LayerId, call: CallOptions): Promise<boolean> {
+    return (await permitted(this.checkSecret(id, call).then(() => true))) ?? false;
+  }
+
+  /** Returns the layers whose values the client may read unless they are secret. It rejects only for a bad login. */
+  async filterReadable<Id extends LayerId>(ids: readonly Id[], call: CallOptions): Promise<Id[]> {
+    const { api } = this.#context;
+    const mayRead = (span: RangeRequest) =>
+      api.range({ ...count(span), serializable: true }, call).then(() => true, ifDenied(false));
+    if (await mayRead(ALL_LAYERS)) return [...ids];
+
+    const readable: Id[] = [];
+    for (const some of cut(ids, PROBES_PER_CALL / 4)) {
+      const answers = await Promise.all(some.map((id) => mayRead({ key: toKey(id) })));
+      readable.push(...some.filter((_, at) => answers[at]));
+      await this.#context.scheduler.yield(call.caller);
+    }
+    return readable;
+  }
+
+  /** Checks that the client may publish all these layers. */
+  async checkPublish(ids: readonly LayerId[], call: CallOptions): Promise<void> {
+    const { api } = this.#context;
+    const mayWrite = (spans: Parameters<typeof probeWrites>[1]) =>
+      probeWrites(api, spans, call).then(() => true, ifDenied(false));
+    if (ids.length > PROBES_PER_CALL && (await mayWrite([ALL_LAYERS]))) return;
+
+    for (const some of cut(ids, PROBES_PER_CALL)) {
+      if (some.length > 1 && (await mayWrite(some.map((id) => ({ key: toKey(id) }))))) continue;
+      for (const id of some) {
+        const detail = `this login may not publish ${describeLayer(id)}${suggest('publish', id)}`;
+        if (!(await mayWrite([{ key: toKey(id) }]))) throw new KvError('PERMISSION_DENIED', { detail });
+      }
+    }
+  }
+
+  /** Makes the reads at one revision. If they are denied, it makes each alone: a token may stand for several users. */
+  async #read(probes: readonly Probe[], call: CallOptions) {
+    const { api } = this.#context;
+    const success = probes.map(({ range }): RequestOp => ({ type: 'range', range }));
+    const together =
+      probes.length > 1 &&
+      (await api.txn({ compare: [], success, failure: [] }, call).catch(ifDenied(undefined)));
+    if (together) {
+      const results = together.responses.map((response) =>
+        response.type === 'range' ? response.range.kvs : [],
+      );
+      return { header: together.header, revisions: results.map((kvs) => kvs[0]?.modRevision ?? 0) };
+    }
+
+    const results = [];
+    for (const { range, explain } of probes) {
+      const result = await api.range(range, call).catch(ifDenied(undefined));
+      if (!result) throw new KvError('PERMISSION_DENIED', { detail: explain() });
+      results.push(result);
+    }
+    const { header } = results.at(-1) as { readonly header: ResponseHeader };
+    return { header, revisions: results.map(({ kvs }) => kvs[0]?.modRevision ?? 0) };
+  }
+}
+
+function ifDenied<T>(result: T): (error: unknown) => T {
+  return (error) => {
+    if (KvError.from(error).code === 'PERMISSION_DENIED') return result;
+    throw error;
+  };
+}

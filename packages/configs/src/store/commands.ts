@@ -1,0 +1,202 @@
+/** Writes the changes that clients ask for. A change begins as an offer, and its rollout decides the rest. */
+import { type ConfigApply, type ConfigEffect, type ConfigFormat, KvError } from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
+import { type PlanOptions, startProgress } from '../rollouts/plan.ts';
+import { Drafter, type Intent } from './drafts.ts';
+import {
+  type Edit,
+  findRollbackTarget,
+  getLayerOfFile,
+  listAppliedEdits,
+  loadContent,
+  parseFiles,
+  refuseEditsByHand,
+} from './edits.ts';
+import { listEffects } from './effects.ts';
+import { noSuchLayer, readHistory } from './history.ts';
+import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
+import type { PlainKeys, StoreParts } from './parts.ts';
+import { type Change, type Proposal, signVersions, type Version } from './records.ts';
+import type { Draft } from './writer.ts';
+
+/** The options of every write. */
+export type WriteOptions = PlanOptions & {
+  readonly note?: string | undefined;
+  /** For whom the login acts. */
+  readonly for?: string | undefined;
+  readonly dryRun?: boolean | undefined;
+  /** The write of one layer fails unless this accepts its current version. That has no hashes if the client may not read its value. */
+  readonly precondition?: ((current: Version | undefined) => boolean) | undefined;
+};
+
+export type LayerText = LayerId & {
+  readonly format: ConfigFormat;
+  readonly text: string;
+  readonly secret?: boolean | undefined;
+};
+
+/** What a write has led to. */
+export type Written =
+  | { readonly kind: 'offered'; readonly change: Change }
+  | { readonly kind: 'planned'; readonly proposal: Proposal; readonly effects: ConfigEffect[] }
+  /** `layers` are the current versions of the layers that were named. */
+  | { readonly kind: 'unchanged'; readonly layers: readonly Version[] };
+
+export type CommandHost = Pick<Intent, 'findAhead'> & {
+  /** Resolves with the login that makes a call, or with `undefined` if there are no users. */
+  readonly identify: (call: CallOptions) => Promise<string | undefined>;
+};
+
+type Request = Pick<Intent, 'listEdits' | 'check'> & {
+  readonly action: string;
+  readonly ids: readonly LayerId[];
+};
+
+/** A line of the log names this many layers. */
+const LOGGED_MAX = 20;
+
+export class ConfigCommands {
+  readonly #parts: StoreParts;
+  readonly #plainKeys: PlainKeys;
+  readonly #host: CommandHost;
+
+  constructor(parts: StoreParts, plainKeys: PlainKeys, host: CommandHost) {
+    this.#parts = parts;
+    this.#plainKeys = plainKeys;
+    this.#host = host;
+  }
+
+  async set(
+    { format, text, secret = false, ...layer }: LayerText,
+    options: WriteOptions,
+    call: CallOptions,
+  ): Promise<Written> {
+    const id = toLayerId(layer);
+    await this.#parts.access.checkPublish([id], call);
+    const edits = await parseFiles([{ ...id, format, text, secret }], this.#parts.store);
+    return this.#write({ action: 'set', ids: [id], listEdits: () => edits }, options, call);
+  }
+
+  async apply(request: ConfigApply, options: WriteOptions, call: CallOptions): Promise<Written> {
+    const { store, table, access } = this.#parts;
+    const ids = request.files.map(getLayerOfFile);
+    await (ids.length === 0 ? access.checkLogin(call) : access.checkPublish(ids, call));
+    const files = await parseFiles(request.files, store);
+
+    const check: Intent['check'] = (edits, isHidden) =>
+      request.overwrite || refuseEditsByHand(table, edits, isHidden);
+    const listEdits = () => listAppliedEdits(table, files, request);
+    return this.#write({ action: 'apply', ids, listEdits, check }, options, call);
+  }
+
+  async delete(id: LayerId, options: WriteOptions, call: CallOptions): Promise<Written> {
+    const { table, access } = this.#parts;
+    await access.checkPublish([id], call);
+
+    const listEdits = () => {
+      if (!table.getCurrent(id) && !table.findOpen(id)) throw noSuchLayer(id);
+      return [toLayerId(id)];
+    };
+    return this.#write({ action: 'delete', ids: [id], listEdits }, options, call);
+  }
+
+  /** Writes an earlier version again: by default the promoted one before the current one. */
+  async rollback(
+    id: LayerId,
+    number: number | undefined,
+    options: WriteOptions,
+    call: CallOptions,
+  ): Promise<Written> {
+    const { store, table, texts, access } = this.#parts;
+    await access.checkPublish([id], call);
+
+    const listEdits = async (): Promise<Edit[]> => {
+      const restores = findRollbackTarget(
+        await readHistory(store, table, id),
+        id,
+        table.getPromoted(id),
+        number,
+      );
+      return [
+        { ...toLayerId(id), content: await loadContent(texts, restores), secret: restores.secret, restores },
+      ];
+    };
+    return this.#write({ action: 'rollback', ids: [id], listEdits }, { ...options, skipsTrial: true }, call);
+  }
+
+  async #write(request: Request, options: WriteOptions, call: CallOptions): Promise<Written> {
+    const { store, table, writer } = this.#parts;
+    const progress = startProgress(options, store.clock.wallMs());
+    const by = await this.#host.identify(call);
+    await this.#plainKeys.catchUp(request.ids);
+
+    const check: Intent['check'] = (edits, isHidden) => {
+      for (const edit of edits) this.#checkPrecondition(edit, options, isHidden(edit));
+      request.check?.(edits, isHidden);
+    };
+    const said = { by, for: options.for || undefined, note: options.note || undefined };
+    const intent = {
+      ...said,
+      call,
+      progress,
+      listEdits: request.listEdits,
+      check,
+      findAhead: this.#host.findAhead,
+    };
+    const drafter = new Drafter(this.#parts, intent, request.ids);
+
+    let draft = options.dryRun ? await drafter.draft() : undefined;
+    if (draft)
+      return {
+        kind: 'planned',
+        proposal: signVersions(draft.proposal),
+        effects: await listEffects(this.#parts, draft, call),
+      };
+    if (!options.dryRun) await writer.propose(async () => (draft = await drafter.draft()));
+    if (!draft)
+      return { kind: 'unchanged', layers: drafter.edits.flatMap((edit) => table.getCurrent(edit) ?? []) };
+
+    const change = table.getChange((draft as Draft).proposal.id);
+    if (!change)
+      throw new KvError('CONFLICT', {
+        detail: 'the store was restored or wiped, and no longer has this change',
+      });
+    this.#log(request.action, change, call);
+    return { kind: 'offered', change };
+  }
+
+  /** A version that the client has seen is also outdated by a change under way, which the write would replace. */
+  #checkPrecondition(id: LayerId, { precondition }: WriteOptions, isHidden: boolean): void {
+    if (!precondition) return;
+
+    const { table } = this.#parts;
+    const current = table.getCurrent(id);
+    const open = table.findOpen(id);
+    const shown = current && isHidden ? { ...current, hash: undefined, sourceHash: undefined } : current;
+    if (!open && precondition(shown)) return;
+
+    const state = current
+      ? `is at version ${current.version}${current.by ? `, by ${current.by}` : ''}`
+      : 'does not exist';
+    const detail = `${describeLayer(id)} ${open ? `has the change ${open.id} under way` : state}`;
+    throw new KvError('PRECONDITION_FAILED', { detail });
+  }
+
+  #log(action: string, { id, by, for: actsFor, note, layers, order }: Change, { source }: CallOptions): void {
+    const named = layers.slice(0, LOGGED_MAX).map((layer) => `${toLayerKey(layer)}@${layer.version}`);
+    const more = layers.length - named.length || undefined;
+    const address = source?.replace(/^::ffff:(?=.*\.)/, '');
+    const fields = {
+      user: by,
+      for: actsFor,
+      address,
+      action,
+      change: id,
+      layers: named,
+      more,
+      reason: note,
+      revision: order,
+    };
+    this.#parts.store.session.context.log.info(fields, 'an operator changed a configuration');
+  }
+}

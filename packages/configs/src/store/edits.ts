@@ -1,0 +1,154 @@
+/** Decides what `set`, `apply`, `delete` and `rollback` do to layers. */
+import {
+  type ConfigApply,
+  type ConfigFile,
+  type ConfigFormat,
+  DEFAULT_NAMESPACE,
+  decodeVerbatim,
+  EncodingError,
+  KvError,
+  type ConfigMistake as Mistake,
+} from '@muster/contract';
+import { ConfigMistake, parseConfig } from '../values/index.ts';
+import { getVersion, noSuchLayer, omitUndefined, requireValid } from './history.ts';
+import { describeLayer, getScope, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
+import type { OwnStore } from './own-store.ts';
+import { hashSource, hashValue, type Version } from './records.ts';
+import { type ConfigTable, findCandidate } from './table.ts';
+import type { Text, Texts } from './texts.ts';
+
+/** A text that has a value. */
+export type Content = Text & {
+  readonly format: ConfigFormat;
+  readonly hash: string;
+  readonly sourceHash: string;
+};
+
+/** What a client wants a layer to be. */
+export type Edit = LayerId & {
+  /** It is absent for a deletion. */
+  readonly content?: Content | undefined;
+  /** Makes the name a secret. */
+  readonly secret?: boolean | undefined;
+  /** The version that a rollback writes again. */
+  readonly restores?: Version | undefined;
+  /** The edit comes from `apply`. */
+  readonly applied?: true | undefined;
+};
+
+/** A message names this many mistakes or layers, and counts the rest. */
+const NAMED_MAX = 10;
+
+export const getLayerOfFile = ({ name, ns = DEFAULT_NAMESPACE, lane }: ConfigFile): LayerId =>
+  toLayerId({ name, ns, lane });
+
+/** Reads all files. Rejects with BAD_REQUEST, which has the `mistakes` of all of them. */
+export async function parseFiles(files: readonly ConfigFile[], store: OwnStore): Promise<Edit[]> {
+  const edits = new Map<string, Edit>();
+  const origins = new Map<string, ConfigFile>();
+  const mistakes: Mistake[] = [];
+  for (const file of files) {
+    const id = getLayerOfFile(file);
+    const place = { ...toLayerId(id), ...omitUndefined({ file: file.file }) };
+    const first = origins.get(toLayerKey(id));
+    origins.set(toLayerKey(id), first ?? file);
+    try {
+      if (first)
+        throw new ConfigMistake(`${first.file ?? 'another file'} is the same layer: keep one of them`);
+      edits.set(toLayerKey(id), { ...id, content: await parseFile(file), secret: file.secret });
+    } catch (error) {
+      if (!(error instanceof ConfigMistake || error instanceof EncodingError)) throw error;
+      const line = error instanceof ConfigMistake ? error.line : undefined;
+      mistakes.push({
+        ...place,
+        ...omitUndefined({ line }),
+        cause: error.message.replace(/^line \d+: /, ''),
+      });
+    }
+    if (files.length > 1) await store.pause();
+  }
+
+  if (mistakes.length === 0) return [...edits.values()];
+  throw new KvError('BAD_REQUEST', {
+    detail: listSome(mistakes.map(describeMistake), '; '),
+    extra: { mistakes },
+  });
+}
+
+async function parseFile({ format, text, textBase64 }: ConfigFile): Promise<Content> {
+  const source = text ?? decodeVerbatim(Buffer.from(textBase64 ?? '', 'base64'));
+  if (!source.isWellFormed())
+    throw new ConfigMistake('the text has half of a surrogate pair, which UTF-8 cannot hold');
+
+  const json = await parseConfig(format, source);
+  return { format, source, json, hash: hashValue(json), sourceHash: hashSource(format, source) };
+}
+
+function describeMistake({ name = '', ns = DEFAULT_NAMESPACE, lane, file, line, cause }: Mistake): string {
+  return `${file ?? describeLayer({ name, ns, lane })}: ${line === undefined ? '' : `line ${line}: `}${cause}`;
+}
+
+function listSome(items: readonly string[], separator: string): string {
+  const more = items.length > NAMED_MAX ? [`and ${items.length - NAMED_MAX} more`] : [];
+  return [...items.slice(0, NAMED_MAX), ...more].join(separator);
+}
+
+/** Returns a version's text, to write it again. */
+export async function loadContent(texts: Texts, version: Version): Promise<Content | undefined> {
+  const { format, hash, sourceHash } = version;
+  return format && hash && sourceHash
+    ? { ...(await texts.load(version)), format, hash, sourceHash }
+    : undefined;
+}
+
+/** Returns the edits of an `apply`, with the deletions of `prune`. */
+export function listAppliedEdits(table: ConfigTable, files: readonly Edit[], { prune }: ConfigApply): Edit[] {
+  const keys = new Set(files.map(toLayerKey));
+  const scopes = new Set(files.map(getScope));
+  const isLeftOver = (id: LayerId) =>
+    scopes.has(getScope(id)) && !keys.has(toLayerKey(id)) && table.getHead(id)?.applied !== undefined;
+  const pruned = prune
+    ? table.listNames().flatMap((name) => table.listVersions(name).filter(isLeftOver))
+    : [];
+  return [...files, ...pruned.map(toLayerId)].map((edit) => ({ ...edit, applied: true }));
+}
+
+/** Throws CONFLICT if an `apply` would undo what somebody has written in another way. `isHidden` layers give no hint of their values. */
+export function refuseEditsByHand(
+  table: ConfigTable,
+  edits: readonly Edit[],
+  isHidden: (id: LayerId) => boolean,
+): void {
+  const layers = edits.flatMap((edit) => {
+    const open = table.findOpen(edit);
+    const candidate = open && findCandidate(open, edit);
+    const latest = candidate ?? table.getPromoted(edit);
+    const isByHand = !latest?.applied && latest?.sourceHash !== table.getHead(edit)?.applied;
+    const isEqual = !isHidden(edit) && latest?.hash === edit.content?.hash;
+    return latest && isByHand && !isEqual
+      ? [{ ...toLayerId(edit), version: latest.version, by: latest.by }]
+      : [];
+  });
+  if (layers.length === 0) return;
+
+  const describe = (layer: (typeof layers)[number]) =>
+    `${describeLayer(layer)}, version ${layer.version}${layer.by === undefined ? '' : ` by ${layer.by}`}`;
+  const detail = `these were not written by the last apply: ${listSome(layers.map(describe), '; ')}. Copy them into your files, or apply with overwrite`;
+  throw new KvError('CONFLICT', { detail, extra: { layers: layers.map(({ by: _, ...layer }) => layer) } });
+}
+
+/** Chooses the version that a rollback returns to. Throws NOT_FOUND. */
+export function findRollbackTarget(
+  history: readonly Version[],
+  id: LayerId,
+  current: Version | undefined,
+  number?: number,
+): Version {
+  if (number !== undefined) return requireValid(getVersion(history, id, number));
+  if (!current) throw noSuchLayer(id);
+
+  const target = history.find(({ version }) => version === current.fallback);
+  if (target) return target;
+  const detail = `${describeLayer(id)} has no earlier version to return to from version ${current.version}`;
+  throw new KvError('NOT_FOUND', { detail });
+}

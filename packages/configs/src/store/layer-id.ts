@@ -1,0 +1,45 @@
+import { type ConfigLayer, DEFAULT_NAMESPACE } from '@muster/contract';
+import { toLaneNamespace } from '@muster/services';
+
+/** Names what one namespace, or one of its lanes, lays over a configuration. */
+export type LayerId = { readonly name: string; readonly ns: string; readonly lane?: string | undefined };
+
+/** Names what a reader follows. A later name wins. */
+export type Selection = {
+  readonly names: readonly string[];
+  readonly ns: string;
+  readonly lane?: string | undefined;
+};
+
+/** Returns the namespace under which a layer is stored and permitted. */
+export const getScope = ({ ns, lane }: Omit<LayerId, 'name'>): string => toLaneNamespace(ns, lane);
+
+export const toLayerKey = (id: LayerId): string => `${getScope(id)}/${id.name}`;
+
+export const isDefaultLayer = ({ ns, lane }: Omit<LayerId, 'name'>): boolean =>
+  ns === DEFAULT_NAMESPACE && lane === undefined;
+
+export const toDefaultLayer = (name: string): LayerId => ({ name, ns: DEFAULT_NAMESPACE });
+
+/** Leaves out all other fields. */
+export const toLayerId = ({ name, ns, lane }: LayerId) => ({ name, ns, ...(lane !== undefined && { lane }) });
+
+export const toConfigLayer = (layer: LayerId & { readonly version: number }): ConfigLayer => ({
+  ...toLayerId(layer),
+  version: layer.version,
+});
+
+/** Lists the layers that a reader's value is merged from if they exist, the lowest first. */
+export function listLayers({ names, ns, lane }: Selection): LayerId[] {
+  return names.flatMap((name) => [
+    toDefaultLayer(name),
+    ...(ns === DEFAULT_NAMESPACE ? [] : [{ name, ns }]),
+    ...(lane === undefined ? [] : [{ name, ns, lane }]),
+  ]);
+}
+
+/** Names a layer in a message. */
+export function describeLayer({ name, ns, lane }: LayerId): string {
+  const inLane = lane === undefined ? '' : `, lane ${lane}`;
+  return isDefaultLayer({ ns, lane }) ? name : `${name} (namespace ${ns}${inLane})`;
+}

@@ -1,0 +1,205 @@
+/** The decoded keys under `LIVE_PREFIX`, and what follows from them. It knows no store and no clock. */
+import { utf8Text } from '@muster/base';
+import type { KeyValue } from '@muster/kv';
+import { isOpen, type Progress } from '../rollouts/progress.ts';
+import { getScope, type LayerId, toLayerKey } from './layer-id.ts';
+import {
+  type Change,
+  decodeRecord,
+  endVersions,
+  type Head,
+  isPromoted,
+  LIVE_PREFIX,
+  type Marker,
+  OWN_REVISION,
+  type Proposal,
+  signVersions,
+  type Version,
+} from './records.ts';
+
+/** What some revisions have moved. */
+export type News = {
+  /** The keys of the layers that have another promoted version, or whose change has moved. */
+  readonly layers: ReadonlySet<string>;
+  /** The changes that began or moved. */
+  readonly changes: readonly Change[];
+};
+
+type Stored<T> = { readonly record: T; readonly revision: number; readonly bytes: number };
+
+/** One layer as of the latest revision. */
+type Layer = {
+  head?: Head | undefined;
+  /** The version of a change that is promoted and not yet settled. It goes before the head's. */
+  promoted?: Version | undefined;
+  /** Its latest change, with the version that this change has for it. */
+  latest?: { readonly id: string; readonly order: number; readonly version: Version } | undefined;
+};
+
+export class LiveRecords {
+  marker: Marker | undefined;
+  /** The marker's `modRevision`, or 0 if there is none. */
+  markerRevision = 0;
+  headCount = 0;
+  /** The layers by name and then by `getScope`. */
+  readonly names = new Map<string, Map<string, Layer>>();
+  readonly proposals = new Map<string, Stored<Proposal>>();
+  readonly changes = new Map<string, Change>();
+  /** The changes that are not done. */
+  readonly pending = new Map<string, Change>();
+  /** The ids of changes whose texts are being written. */
+  readonly staging = new Set<string>();
+  readonly #progress = new Map<string, Stored<Progress>>();
+  #promoted: readonly Version[] = [];
+  #unsettledIds = '';
+  /** What has been touched since the last `conclude`. */
+  #touched = { layers: new Map<string, Version | undefined>(), changes: new Set<string>() };
+
+  getLayer(id: LayerId): Layer | undefined {
+    return this.names.get(id.name)?.get(getScope(id));
+  }
+
+  /** Takes a key's new state. A deleted key has the version 0. */
+  take({ key, value, version, modRevision: revision }: KeyValue): void {
+    const [, kind, id = ''] = /^(\w+)\/?(.*)$/s.exec(utf8Text(key).slice(LIVE_PREFIX.length)) ?? [];
+    const record = version === 0 ? undefined : decodeRecord<never>(value);
+    const stored = record && { record, revision, bytes: value.length };
+
+    if (kind === 'marker') this.#takeMarker(record, version === 0 ? 0 : revision);
+    else if (kind === 'heads') this.#takeHead(id, stored);
+    else if (kind === 'changes') this.#takeProposal(id, stored);
+    else if (kind === 'progress') this.#takeProgress(id, stored);
+    else if (kind === 'staging' && record) this.staging.add(id);
+    else if (kind === 'staging') this.staging.delete(id);
+  }
+
+  /** Call this after the last key of a revision. */
+  conclude(): News {
+    this.#layOverUnsettled();
+    const changes = [...this.#touched.changes].flatMap((id) => this.#joinChange(id) ?? []);
+
+    const layers = new Set(changes.flatMap((change) => change.layers.map(toLayerKey)));
+    for (const [key, before] of this.#touched.layers) {
+      const layer = this.#findByKey(key);
+      if (getPromoted(layer)?.version !== before?.version) layers.add(key);
+      if (layer && !layer.head && !layer.promoted && !layer.latest) this.#forget(key);
+    }
+
+    this.#touched = { layers: new Map(), changes: new Set() };
+    return { layers, changes };
+  }
+
+  findOpen(id: LayerId): Change | undefined {
+    const change = this.pending.get(this.getLayer(id)?.latest?.id ?? '');
+    return change && isOpen(change.progress) ? change : undefined;
+  }
+
+  #takeMarker(marker: Marker | undefined, revision: number): void {
+    this.marker = Array.isArray(marker?.unsettled) ? marker : undefined;
+    this.markerRevision = revision;
+  }
+
+  #takeHead(key: string, stored: Stored<Head> | undefined): void {
+    const layer = this.#touch(key);
+    const head = stored?.record.kept && toLayerKey(stored.record) === key ? placeHead(stored) : undefined;
+    this.headCount += Number(head !== undefined) - Number(layer.head !== undefined);
+    layer.head = head;
+  }
+
+  #takeProposal(id: string, stored: Stored<Proposal> | undefined): void {
+    for (const version of this.proposals.get(id)?.record.layers ?? []) {
+      const layer = this.#touch(toLayerKey(version));
+      if (layer.latest?.id === id) layer.latest = undefined;
+    }
+
+    this.#touched.changes.add(id);
+    if (stored && Array.isArray(stored.record.layers))
+      this.proposals.set(id, { ...stored, record: signVersions(stored.record) });
+    else this.proposals.delete(id);
+  }
+
+  #takeProgress(id: string, stored: Stored<Progress> | undefined): void {
+    this.#touched.changes.add(id);
+    if (stored?.record.plan) this.#progress.set(id, stored);
+    else this.#progress.delete(id);
+  }
+
+  /** Direct writes have no progress, and make no `Change`. */
+  #joinChange(id: string): Change | undefined {
+    const proposal = this.proposals.get(id);
+    const progress = this.#progress.get(id);
+    if (!proposal || !progress) {
+      const dropped = this.pending.get(id);
+      this.changes.delete(id);
+      this.pending.delete(id);
+      return dropped;
+    }
+
+    const order = proposal.revision;
+    const change = { ...proposal.record, progress: progress.record, modRevision: progress.revision, order };
+    for (const version of change.layers) {
+      const layer = this.#touch(toLayerKey(version));
+      if (order >= (layer.latest?.order ?? 0)) layer.latest = { id, order, version };
+    }
+
+    this.changes.set(id, change);
+    if (change.progress.done) this.pending.delete(id);
+    else this.pending.set(id, change);
+    return change;
+  }
+
+  #layOverUnsettled(): void {
+    const unsettled = this.marker?.unsettled ?? [];
+    const ids = unsettled.map(({ id }) => id).join();
+    if (ids === this.#unsettledIds) return;
+    this.#unsettledIds = ids;
+
+    for (const version of this.#promoted) this.#touch(toLayerKey(version)).promoted = undefined;
+    this.#promoted = this.listUnsettled().filter(isPromoted);
+    for (const version of this.#promoted) this.#touch(toLayerKey(version)).promoted = version;
+  }
+
+  /** Lists the versions of the changes that have ended and are not yet settled. */
+  listUnsettled(): Version[] {
+    return (this.marker?.unsettled ?? []).flatMap((outcome) => {
+      const proposal = this.proposals.get(outcome.id)?.record;
+      return proposal ? endVersions(proposal, outcome) : [];
+    });
+  }
+
+  /** Returns a layer that is about to be changed. */
+  #touch(key: string): Layer {
+    const [scope, name] = splitLayerKey(key);
+    const scopes = this.names.get(name) ?? new Map<string, Layer>();
+    const layer = scopes.get(scope) ?? {};
+    this.names.set(name, scopes.set(scope, layer));
+    if (!this.#touched.layers.has(key)) this.#touched.layers.set(key, getPromoted(layer));
+    return layer;
+  }
+
+  #findByKey(key: string): Layer | undefined {
+    const [scope, name] = splitLayerKey(key);
+    return this.names.get(name)?.get(scope);
+  }
+
+  #forget(key: string): void {
+    const [scope, name] = splitLayerKey(key);
+    const scopes = this.names.get(name);
+    scopes?.delete(scope);
+    if (scopes?.size === 0) this.names.delete(name);
+  }
+}
+
+/** Returns the version that was promoted last, which may be a deletion. */
+export const getPromoted = (layer: Layer | undefined) => layer?.promoted ?? layer?.head?.current;
+
+function splitLayerKey(key: string): [scope: string, name: string] {
+  const at = key.indexOf('/');
+  return [key.slice(0, at), key.slice(at + 1)];
+}
+
+/** A head that was copied from another store names revisions that this store has not reached. */
+function placeHead({ record: head, revision }: Stored<Head>): Head {
+  const place = (named: number) => (named === OWN_REVISION ? revision : Math.min(named, revision));
+  return { ...head, keyRevision: place(head.keyRevision), seenRevision: place(head.seenRevision) };
+}

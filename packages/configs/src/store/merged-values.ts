@@ -1,0 +1,67 @@
+import { unless } from '@muster/contract';
+import { mergeLayers } from '../values/index.ts';
+import type { Selection } from './layer-id.ts';
+import { type Change, hashValue, type Version } from './records.ts';
+import { SizedCache } from './sized-cache.ts';
+import type { ConfigTable } from './table.ts';
+import { ENTRY_CHARS, type Texts } from './texts.ts';
+
+/** What a reader gets. The same versions give the same object while it is in use, so that its encodings can be kept in a `WeakMap`. */
+export type Value = {
+  /** It is absent if no layer exists. */
+  readonly json: string | undefined;
+  /** Equal values have equal hashes, whichever versions they come from. */
+  readonly hash: string;
+  /** The versions that were merged, the lowest first. */
+  readonly layers: readonly Version[];
+  readonly secret: boolean;
+};
+
+const NO_VALUE: Value = { json: undefined, hash: '', layers: [], secret: false };
+const CACHE_CHARS = 32 * 1024 * 1024;
+
+/** Merges layers, and keeps the results. It checks no permissions. */
+export class MergedValues {
+  readonly #table: ConfigTable;
+  readonly #texts: Texts;
+  readonly #cache = new SizedCache<Value>(CACHE_CHARS);
+  readonly #merging = new Map<string, Promise<Value>>();
+
+  constructor(table: ConfigTable, texts: Texts) {
+    this.#table = table;
+    this.#texts = texts;
+  }
+
+  /** Resolves with a reader's value in the table's revision, or with what it would be after the promotion of `change`. */
+  async resolve(selection: Selection, change?: Change): Promise<Value> {
+    const merge = async () => this.merge(this.#table.select(selection, change));
+    const value = await unless('READ_OVERTAKEN', merge());
+    if (value) return value;
+
+    await this.#table.sync();
+    return merge();
+  }
+
+  /** Rejects with READ_OVERTAKEN if one of the versions has been dropped from its history. */
+  merge(layers: readonly Version[]): Value | Promise<Value> {
+    if (layers.length === 0) return NO_VALUE;
+
+    const key = layers.map(({ textId }) => textId).join();
+    const known = this.#cache.get(key) ?? this.#merging.get(key);
+    if (known) return known;
+
+    const merging = this.#loadAndMerge(key, layers).finally(() => this.#merging.delete(key));
+    this.#merging.set(key, merging);
+    return merging;
+  }
+
+  async #loadAndMerge(key: string, layers: readonly Version[]): Promise<Value> {
+    const texts = await Promise.all(layers.map((version) => this.#texts.load(version)));
+    const json = mergeLayers(texts.map((text) => text.json));
+    const hash = (layers.length === 1 && layers[0]?.hash) || hashValue(json);
+
+    const value = { json, hash, layers, secret: layers.some(({ secret }) => secret) };
+    this.#cache.set(key, value, ENTRY_CHARS + json.length);
+    return value;
+  }
+}

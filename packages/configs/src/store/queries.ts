@@ -1,0 +1,249 @@
+/** Answers a client's questions about configurations. Each answer includes every write that was acknowledged before the call. */
+import { groupBy } from '@muster/base';
+import {
+  type ConfigDiff,
+  type ConfigHistory,
+  type ConfigLayer,
+  type ConfigLayerSummary,
+  type ConfigOrigins,
+  type ConfigSummary,
+  DEFAULT_NAMESPACE,
+  KvError,
+} from '@muster/contract';
+import type { CallOptions, ResponseHeader } from '@muster/kv';
+import { hideValues, listDifferences, listOrigins } from '../values/index.ts';
+import {
+  findPromoted,
+  getVersion,
+  listEarlierSelections,
+  noSuchLayer,
+  omitUndefined,
+  readHistory,
+  requireValid,
+  toConfigVersion,
+} from './history.ts';
+import {
+  describeLayer,
+  getScope,
+  isDefaultLayer,
+  type LayerId,
+  listLayers,
+  type Selection,
+  toConfigLayer,
+  toDefaultLayer,
+} from './layer-id.ts';
+import type { Value } from './merged-values.ts';
+import { cut } from './own-store.ts';
+import type { PlainKeys, StoreParts } from './parts.ts';
+import type { Version } from './records.ts';
+
+/** The fields are those of `GET /v1/configs`. */
+export type ListQuery = Omit<LayerId, 'name'> & {
+  readonly all?: boolean | undefined;
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+};
+
+const PAGE_NAMES = 1000;
+
+export class ConfigQueries {
+  readonly #parts: StoreParts;
+  readonly #plainKeys: PlainKeys;
+
+  constructor(parts: StoreParts, plainKeys: PlainKeys) {
+    this.#parts = parts;
+    this.#plainKeys = plainKeys;
+  }
+
+  /** Resolves with a reader's value. Its `json` is absent if no layer exists. */
+  async read(selection: Selection, call: CallOptions): Promise<{ header: ResponseHeader; value: Value }> {
+    const { table, access, values } = this.#parts;
+    const guessed = table.select(selection);
+    // The guess may name a layer that is gone.
+    const { header, keyRevisions } = await access
+      .checkValue(selection, guessed, call)
+      .catch((error) => this.#ifLayersMoved(selection, guessed, error, call));
+
+    await table.sync(header);
+    await this.#plainKeys.reach(selection.names, keyRevisions, header.revision ?? 0);
+    const value = await values.resolve(selection);
+
+    // The permission may have been revoked before a change that came after the check.
+    if (!areSame(value.layers, guessed)) await access.checkValue(selection, value.layers, call);
+    return { header, value };
+  }
+
+  /** Resolves with the last value that differs from that of `layers`, and that readers had before it. Rejects with NOT_FOUND. */
+  async readBefore(selection: Selection, layers: readonly ConfigLayer[], call: CallOptions): Promise<Value> {
+    const { store, table, access, values } = this.#parts;
+    await this.#begin(selection.names.map(toDefaultLayer), call);
+    const ids = listLayers(selection).filter((id) => table.getPromoted(id));
+    await access.checkHistory(
+      ids.filter((id) => !isDefaultLayer(id)),
+      call,
+    );
+
+    const histories = await Promise.all(ids.map((id) => readHistory(store, table, id)));
+    const [given, ...earlier] = listEarlierSelections(selection, histories, layers);
+    const hash = given && (await values.merge(given)).hash;
+    for (const versions of earlier) {
+      const value = await values.merge(versions);
+      if (value.json === undefined || value.hash === hash) continue;
+
+      await access.checkValue(selection, [...(given ?? []), ...versions], call);
+      return value;
+    }
+    throw new KvError('NOT_FOUND', { detail: `no earlier value of ${selection.names.join(', ')} is kept` });
+  }
+
+  /** Resolves with one version of one layer, by default the current one, with its text as written and its value. */
+  async readVersion(id: LayerId, number: number | undefined, call: CallOptions) {
+    const { store, table, access, texts } = this.#parts;
+    await this.#begin([id], call);
+    const version =
+      number === undefined
+        ? table.getCurrent(id)
+        : getVersion(await readHistory(store, table, id), id, number);
+    if (!version) throw noSuchLayer(id);
+    if (version.deleted)
+      throw new KvError('NOT_FOUND', { detail: `version ${number} has deleted ${describeLayer(id)}` });
+
+    if (this.#isSecret(version)) await access.checkSecret(id, call);
+    return { version, ...(await texts.load(version)) };
+  }
+
+  async listVersions(id: LayerId, call: CallOptions): Promise<ConfigHistory> {
+    const history = await this.#readHistory(id, call);
+    const current = findPromoted(history);
+    return { versions: history.map((version) => toConfigVersion(version, version === current)).reverse() };
+  }
+
+  /** Compares two versions of a layer: by default the current one, and the one that it followed. `from` is 0 if there was none. */
+  async diff(
+    id: LayerId,
+    asked: { from?: number | undefined; to?: number | undefined },
+    call: CallOptions,
+  ): Promise<ConfigDiff> {
+    const { access, texts } = this.#parts;
+    const history = await this.#readHistory(id, call);
+    const newer = asked.to === undefined ? findPromoted(history) : getVersion(history, id, asked.to);
+    if (!newer) throw noSuchLayer(id);
+
+    const from = asked.from ?? newer.before ?? 0;
+    const versions = [from === 0 ? undefined : getVersion(history, id, from), newer];
+    const [before, after] = await Promise.all(
+      versions.map((version) => texts.loadJson(version && requireValid(version))),
+    );
+    const differences = listDifferences(before, after);
+
+    const isSecret = versions.some((version) => version && this.#isSecret(version));
+    if (!isSecret || (await access.mayReadSecret(id, call))) return { from, to: newer.version, differences };
+    return { from, to: newer.version, hidden: true, differences: hideValues(differences) };
+  }
+
+  /** Tells which layer each value comes from. */
+  async listOrigins(selection: Selection, call: CallOptions): Promise<ConfigOrigins> {
+    const { table, access, texts } = this.#parts;
+    await this.#begin(selection.names.map(toDefaultLayer), call);
+    const layers = table.select(selection);
+    if (layers.length === 0) throw noSuchLayer({ ...selection, name: selection.names.at(-1) ?? '' });
+    await access.checkHistory(
+      layers.filter((id) => !isDefaultLayer(id)),
+      call,
+    );
+
+    const loaded = await Promise.all(layers.map((version) => texts.load(version)));
+    const values = listOrigins(loaded.map(({ json }) => json));
+    const secrets = layers.filter(({ secret }) => secret);
+    const shown = { layers: layers.map(summarizeLayer), ...(secrets.length > 0 && { secret: true }) };
+    const permissions = await Promise.all(secrets.map((id) => access.mayReadSecret(id, call)));
+    return permissions.includes(false)
+      ? { ...shown, hidden: true, values: hideValues(values) }
+      : { ...shown, values };
+  }
+
+  /** Lists the names in their order, each with the layers that the client may read. Without `all`, these are the layers that a reader in `ns` gets. */
+  async list(
+    query: ListQuery,
+    call: CallOptions,
+  ): Promise<{ configs: Omit<ConfigSummary, 'readers'>[]; next?: string }> {
+    const { table, access } = this.#parts;
+    const { all, after = '', limit = PAGE_NAMES } = query;
+    await access.checkLogin(call);
+    await table.sync();
+    await this.#plainKeys.flush();
+
+    const scopes = new Set(listLayers({ ...query, names: [''] }).map(getScope));
+    const isListed = (id: LayerId) => all || scopes.has(getScope(id));
+    const configs: Omit<ConfigSummary, 'readers'>[] = [];
+    for (const names of cut(
+      table
+        .listNames()
+        .filter((name) => name > after)
+        .sort(),
+      PAGE_NAMES,
+    )) {
+      const layers = names.flatMap((name) => [...table.listVersions(name), ...table.listCandidates(name)]);
+      const readable = await access.filterReadable(layers.filter(isListed), call);
+      for (const [name, versions] of groupBy(readable, (layer) => layer.name)) {
+        if (configs.length === limit) return { configs, next: configs.at(-1)?.name ?? '' };
+        configs.push(this.#summarize(name, versions));
+      }
+    }
+    return { configs };
+  }
+
+  /** `versions` are promoted or offered. */
+  #summarize(name: string, versions: readonly Version[]): Omit<ConfigSummary, 'readers'> {
+    const { table } = this.#parts;
+    const layers = versions.filter(({ state }) => state === 'promoted').sort(byPlace);
+    const changes = versions.flatMap((id) => table.findLatest(id) ?? []).sort((a, b) => a.order - b.order);
+    const change = changes.findLast(({ progress }) => !progress.done) ?? changes.at(-1);
+    return {
+      name,
+      ...(table.isSecret(name) && { secret: true }),
+      layers: layers.map(summarizeLayer),
+      ...(change && { rollout: { id: change.id, state: change.progress.state } }),
+    };
+  }
+
+  async #ifLayersMoved(selection: Selection, guessed: readonly Version[], error: unknown, call: CallOptions) {
+    const { table, access } = this.#parts;
+    if (KvError.from(error).code !== 'PERMISSION_DENIED' || guessed.length === 0) throw error;
+
+    await table.sync();
+    const layers = table.select(selection);
+    if (areSame(layers, guessed)) throw error;
+    return access.checkValue(selection, layers, call);
+  }
+
+  async #begin(ids: readonly LayerId[], call: CallOptions): Promise<void> {
+    await this.#parts.access.checkHistory(ids, call);
+    await this.#plainKeys.catchUp(ids);
+  }
+
+  async #readHistory(id: LayerId, call: CallOptions): Promise<Version[]> {
+    await this.#begin([id], call);
+    const history = await readHistory(this.#parts.store, this.#parts.table, id);
+    if (history.length === 0) throw noSuchLayer(id);
+    return history;
+  }
+
+  #isSecret({ name, secret }: Version): boolean {
+    return secret === true || this.#parts.table.isSecret(name);
+  }
+}
+
+const areSame = (a: readonly Version[], b: readonly Version[]) =>
+  a.length === b.length && a.every(({ textId }, at) => textId === b[at]?.textId);
+
+/** The default layer comes first, and a namespace before its lanes. */
+function byPlace(a: LayerId, b: LayerId): number {
+  const toRank = (id: LayerId) => `${id.ns === DEFAULT_NAMESPACE ? '' : id.ns} ${id.lane ?? ''}`;
+  return toRank(a) < toRank(b) ? -1 : 1;
+}
+
+function summarizeLayer(version: Version): ConfigLayerSummary {
+  const { format = 'json', at, by } = version;
+  return { ...toConfigLayer(version), format, ...omitUndefined({ at, by }) };
+}

@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { CallOptions, PermissionType } from '@muster/kv';
+import { codeOf, login, withUsers } from '../../member/test/auth-harness.ts';
+import { OWN, startAlone, toId } from './servers.ts';
+
+const OPERATOR = ['readwrite', 'config/', 'config0'] as const;
+
+async function startWithAnn(...granted: readonly (readonly [PermissionType, string, string?])[]) {
+  const server = await startAlone((cluster) => withUsers(cluster, granted));
+  const [ann, root] = [
+    await login(server.cluster, server.member, 'ann'),
+    await login(server.cluster, server.member, 'root'),
+  ];
+  return { ...server, ann, root };
+}
+
+test('a layer that exists and may not be read is an error, and one that does not exist needs no permission', async () => {
+  const { configs, set, get, versions, ann, wait } = await startWithAnn(['read', 'config/orders']);
+  await set('orders', '{"a":1}');
+  await set('other', '1');
+  assert.equal(await get('orders@prod', ann), '{"a":1}');
+
+  await set('orders@prod', '{"b":1}');
+  await assert.rejects(get('orders@prod', ann), {
+    code: 'PERMISSION_DENIED',
+    detail: /orders \(namespace prod\)/,
+  });
+  const codes = await Promise.all(
+    [get('other', ann), get('absent', ann), versions('orders', ann)].map(codeOf),
+  );
+  assert.deepEqual(new Set(codes), new Set(['PERMISSION_DENIED']));
+  assert.equal(await codeOf(get('orders', {})), 'USER_EMPTY');
+  assert.equal(await codeOf(wait(configs.list({ ns: 'default' }, {}))), 'USER_EMPTY');
+
+  const { configs: listed } = await wait(configs.list({ ns: 'default', all: true }, ann));
+  assert.deepEqual(
+    listed.map(({ name, layers }) => [name, layers.length]),
+    [['orders', 1]],
+  );
+});
+
+test('a pipeline publishes only to its namespace, as its login', async () => {
+  const { configs, set, versions, lines, ann, wait } = await startWithAnn([
+    'readwrite',
+    'config/@staging/',
+    'config/@staging0',
+  ]);
+  await set('orders@staging', '1', { call: ann, for: 'alice', note: 'why' });
+
+  const [{ by, for: actsFor, note } = assert.fail()] = await versions('orders@staging', ann);
+  assert.deepEqual([by, actsFor, note], ['ann', 'alice', 'why']);
+  assert.partialDeepStrictEqual(lines, [{ user: 'ann', action: 'set', layers: ['staging/orders@1'] }]);
+
+  const files = ['staging', 'prod'].map((ns) => ({ name: 'orders', ns, format: 'json', text: '2' }) as const);
+  await assert.rejects(wait(configs.apply({ files }, {}, ann)), {
+    code: 'PERMISSION_DENIED',
+    detail: /namespace prod/,
+  });
+  await assert.rejects(set('orders', '1', { call: ann }), { code: 'PERMISSION_DENIED' });
+  assert.equal((await versions('orders@staging')).length, 1);
+});
+
+test('an operator can neither write nor delete a version', async () => {
+  const { set, put, ann, root } = await startWithAnn(OPERATOR);
+  await set('orders', '1');
+
+  for (const value of ['{"text":"2"}', undefined])
+    await assert.rejects(put('config/orders@1', value, ann), {
+      code: 'PERMISSION_DENIED',
+      detail: /only the servers/,
+    });
+  assert.equal(await codeOf(put('config/orders@1', undefined, root)), 'ok');
+});
+
+test('an operator sees the names and versions of a secret, and no value, hash or hint of one', async () => {
+  const { configs, set, get, put, versions, keys, ann, wait } = await startWithAnn(OPERATOR);
+  const id = toId('db');
+  for (const password of ['hunter1', 'hunter2', 'hunter3'])
+    await set('db', `{"user":"u","password":"${password}"}`, { secret: password === 'hunter1' });
+  const guess = (password: string, dryRun: boolean) =>
+    set('db', `{"user":"u","password":"${password}"}`, { call: ann, dryRun });
+
+  assert.deepEqual(await keys('config/'), {});
+  assert.deepEqual(
+    (await versions('db', ann)).map(({ version }) => version),
+    [3, 2],
+  );
+  assert.doesNotMatch(JSON.stringify(await keys('/muster-configs/')), /hunter1/);
+  const codes = await Promise.all(
+    [get('db', ann), wait(configs.readSource(id, 2, ann)), wait(configs.readVersion(id, undefined, ann))].map(
+      codeOf,
+    ),
+  );
+  assert.deepEqual(new Set(codes), new Set(['PERMISSION_DENIED']));
+
+  assert.deepEqual(await wait(configs.diff(id, {}, ann)), {
+    from: 2,
+    to: 3,
+    hidden: true,
+    differences: [{ path: 'password', change: 'changed' }],
+  });
+  assert.doesNotMatch(
+    JSON.stringify(await wait(configs.listOrigins({ names: ['db'], ns: 'default' }, ann))),
+    /hunter/,
+  );
+  await assert.rejects(put('config/db', '{}', ann), { code: 'CONFLICT' });
+
+  const [right, wrong] = [await guess('hunter3', true), await guess('other', true)];
+  assert.deepEqual([right.state, right.layers, right.effects], [wrong.state, wrong.layers, wrong.effects]);
+  assert.deepEqual((await guess('hunter3', false)).layers[0]?.fields.changed, ['user', 'password']);
+});
+
+test('marking a name takes the right to publish all its layers, and removes its copies and older versions', async () => {
+  const { configs, set, get, versions, keys, ann, wait } = await startWithAnn([
+    'readwrite',
+    'config/@staging/',
+    'config/@staging0',
+  ]);
+  for (const text of ['{"a":1}', '{"a":2}']) await set('db', text);
+  const mark = (call: CallOptions) => set('db@staging', '{"b":1}', { secret: true, call });
+  await assert.rejects(mark(ann), { code: 'PERMISSION_DENIED' });
+
+  await mark(OWN);
+  assert.deepEqual(
+    [await keys('config/'), await get('db'), (await versions('db')).length],
+    [{}, '{"a":2}', 1],
+  );
+  assert.equal((await set('db@prod', '{}')).layers[0]?.secret, true);
+
+  for (const path of ['db', 'db@staging', 'db@prod']) await wait(configs.delete(toId(path), {}, OWN));
+  await set('db', '{"a":3}');
+  assert.deepEqual([(await keys('config/'))['config/db'], (await versions('db')).length], ['{"a":3}', 1]);
+});
+
+test('a value that reaches the key of a secret past the servers takes effect, and is removed from there', async () => {
+  const { member, set, get, keys, wait } = await startAlone();
+  await set('db', '1', { secret: true });
+
+  await wait(member.api.put({ key: Buffer.from('config/db'), value: Buffer.from('2') }));
+
+  assert.deepEqual([await get('db'), await keys('config/'), await get('db')], ['2', {}, '2']);
+});
