@@ -1,3 +1,4 @@
+export { LoneService } from './application/lone-service.ts';
 export type { Replica, ReplicaStatus } from './application/replica.ts';
 export { checkPortFree } from './application/replica-set.ts';
 export { describeRollback, type RestartOptions } from './application/restart-plan.ts';
@@ -9,5 +10,4 @@ export { describeEnding } from './core/host.ts';
 export { MainLoop } from './core/main-loop.ts';
 export type * from './core/service-spec.ts';
 export { speaksHttp, takesCalls } from './core/service-spec.ts';
-export { Instance } from './instance/instance.ts';
 export { describeCut, type Stop } from './instance/stop.ts';

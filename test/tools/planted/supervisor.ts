@@ -62,7 +62,13 @@ export const SUPERVISOR_BUGS = [
   ),
   bug('download-counts-as-idle', 'drain', 'instance/stop.ts', 'quietMs < DEADLINES.stop.idleMs', 'false'),
   bug('cut-goes-unreported', 'success', INSTANCE, 'this.wasCut = true;', ''),
-  bug('server-error-counts-as-an-answer', 'success', RESTART, 'start(this.#replacesWorking)', 'start()'),
+  bug(
+    'server-error-counts-as-an-answer',
+    'success',
+    RESTART,
+    'start(this.#replacesWorking, ',
+    'start(false, ',
+  ),
   bug(
     'failed-restart-restores-nothing',
     'capacity',

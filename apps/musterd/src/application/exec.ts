@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { Failure } from '@muster/cli/command-line';
 import { WatchedProgram } from '@muster/cli/watchdog';
 import { foregroundClock } from '@muster/sdk/node-clock';
-import { DEADLINES, type Ending, type Environment, Instance, MainLoop } from '@muster/supervisor';
+import { DEADLINES, type Ending, type Environment, LoneService, MainLoop } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import type { CommandBody } from '../process/command.ts';
 import { Agent } from '../supervisor/agent.ts';
@@ -63,7 +63,8 @@ function runCommand(context: ServiceContext, [file = '', ...args]: readonly stri
 }
 
 async function runService(context: ServiceContext, path: string): Promise<Ending> {
-  const { spec, mayRegister } = context;
+  const { mayRegister } = context;
+  const spec = { ...context.spec, replicas: 1, restart: 'no' } as const;
   setVariables({});
   const registry = await openRegistry(
     {},
@@ -78,8 +79,8 @@ async function runService(context: ServiceContext, path: string): Promise<Ending
 
   // The instance is listed before `up` stops its own, so that calls wait for it. A fixed id is free only afterwards.
   const loop = new MainLoop(foregroundClock);
-  const announced = spec.id === undefined ? new Instance(loop, host, spec) : undefined;
-  await loop.waitUntil(() => announced?.isAnnounced !== false);
+  const announced = spec.id === undefined ? new LoneService(loop, host, spec) : undefined;
+  await loop.waitUntil(() => announced?.instance.isAnnounced !== false);
 
   const connection = connect(path).on('error', () => {});
   const { resumes } = await askOn(connection, 'handOver', { key: spec.key }).catch(async (error) => {
@@ -88,12 +89,12 @@ async function runService(context: ServiceContext, path: string): Promise<Ending
     throw error;
   });
 
-  const instance = announced ?? new Instance(loop, host, spec);
-  passSignals(instance, agent, { hasSuccessor: resumes });
-  connection.resume().once('close', () => instance.stop({ cause: 'signal' }));
-  instance.start();
+  const service = announced ?? new LoneService(loop, host, spec);
+  passSignals(service, agent, { hasSuccessor: resumes });
+  connection.resume().once('close', () => service.stop({ cause: 'signal' }));
+  service.start();
 
-  const ending = await awaitEnding(loop, instance, agent);
+  const ending = await awaitEnding(loop, service, agent);
   await new Promise((resolve) => connection.write('ended\n', resolve));
   return ending;
 }

@@ -1,9 +1,9 @@
-/** Runs one instance in the user's terminal, with its signals and its exit status. */
+/** Runs one service in the user's terminal, with its signals and its exit status. */
 import { constants } from 'node:os';
 import {
   DEADLINES,
   type Ending,
-  type Instance,
+  type LoneService,
   type MainLoop,
   type Signal,
   type Stop,
@@ -13,63 +13,72 @@ import type { Agent } from './agent.ts';
 
 export const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
-/** Resolves with the program's ending once the instance is gone, and the agent is closed. A stop that has cut a connection is no success. */
-export async function awaitEnding(loop: MainLoop, instance: Instance, agent: Agent): Promise<Ending> {
-  await loop.waitUntil(() => instance.hasEnded);
-  instance.stop({ cause: 'command' });
-  await loop.waitUntil(() => instance.state === 'gone');
-  const isWhole = (await agent.close()) && !instance.wasCut;
+/** Resolves with the program's ending once the service is gone, and the agent is closed. A stop that has cut a connection is no success. */
+export async function awaitEnding(loop: MainLoop, service: LoneService, agent: Agent): Promise<Ending> {
+  await loop.waitUntil(() => service.hasEnded);
+  service.stop({ cause: 'command' });
+  await loop.waitUntil(() => service.isGone);
+  const isWhole = (await agent.close()) && !service.instances.some(({ wasCut }) => wasCut);
 
+  const { instance } = service;
   const ending = instance.ending ?? { status: instance.program ? 1 : 0 };
   return ending.status === 0 && !isWhole ? { status: 1 } : ending;
 }
 
-/** Stops the instance at a stop signal, and passes all other signals on to its program. */
-export function passSignals(instance: Instance, agent: Agent, how: Pick<Stop, 'hasSuccessor'> = {}): void {
+/** Stops the service at a stop signal, and passes all other signals on to its program. During a replacement, both programs get them. */
+export function passSignals(service: LoneService, agent: Agent, how: Pick<Stop, 'hasSuccessor'> = {}): void {
   // A closed terminal must not crash this process.
   process.stderr.on('error', () => {});
+
+  const listPrograms = () => service.instances.flatMap(({ program }) => program ?? []);
+  const signalPrograms = (signal: Signal) => {
+    for (const program of listPrograms()) program.signal(signal);
+  };
+  const signalGroups = (signal: Signal) => {
+    for (const program of listPrograms()) program.signalGroup(signal);
+  };
 
   // SIGHUP is a stop signal only if the terminal has closed, because many programs take it as a request to reload.
   const isHungUp = watchTerminal();
   process.on('SIGHUP', () => {
-    if (!isHungUp()) instance.program?.signal('SIGHUP');
+    if (!isHungUp()) signalPrograms('SIGHUP');
   });
   onStop(
     (signal) =>
-      stop(instance, { ...how, signal, cause: signal === 'SIGINT' ? 'interrupt' : 'forwardedSignal' }),
-    (signal) => hurry(instance, agent, signal),
+      stop(service, { ...how, signal, cause: signal === 'SIGINT' ? 'interrupt' : 'forwardedSignal' }),
+    (signal) => hurry(service, agent, signal),
     (signal) => signal !== 'SIGHUP' || isHungUp(),
   );
 
   for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const)
-    process.on(signal, () => instance.program?.signal(signal));
+    process.on(signal, () => signalPrograms(signal));
   for (const signal of ['SIGQUIT', 'SIGWINCH', 'SIGCONT'] as const)
-    process.on(signal, () => instance.program?.signalGroup(signal));
+    process.on(signal, () => signalGroups(signal));
 
   // Ctrl-Z. `fg` sends SIGCONT.
   process.on('SIGTSTP', () => {
-    instance.program?.signalGroup('SIGSTOP');
+    signalGroups('SIGSTOP');
     process.kill(process.pid, 'SIGSTOP');
   });
 }
 
-function stop(instance: Instance, how: Stop): void {
-  instance.stop({ ...how, stopsContainer: process.pid === 1 });
+function stop(service: LoneService, how: Stop): void {
+  service.stop({ ...how, stopsContainer: process.pid === 1 });
   if (how.cause !== 'interrupt') return;
 
   const { noticeMs, hurriedGraceMs } = DEADLINES.stop;
   setTimeout(() => {
-    if (!instance.hasEnded)
-      say(`${instance.spec.name} still runs. Ctrl-C again ends it within ${hurriedGraceMs / 1000} s`);
+    if (!service.hasEnded)
+      say(`${service.spec.name} still runs. Ctrl-C again ends it within ${hurriedGraceMs / 1000} s`);
   }, noticeMs);
 }
 
-function hurry(instance: Instance, agent: Agent, signal: Signal): void {
-  instance.hurry(signal);
+function hurry(service: LoneService, agent: Agent, signal: Signal): void {
+  service.hurry(signal);
   if (signal !== 'SIGINT') return;
 
   agent.hurry();
-  say(`${instance.spec.name} is killed if it does not end within ${DEADLINES.stop.hurriedGraceMs / 1000} s`);
+  say(`${service.spec.name} is killed if it does not end within ${DEADLINES.stop.hurriedGraceMs / 1000} s`);
 }
 
 /** Exits with the program's status, or by the signal that ended it. */

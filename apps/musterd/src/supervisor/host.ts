@@ -5,7 +5,10 @@ import { send } from '@muster/sdk/admin';
 import { instanceIdentity } from '@muster/services';
 import {
   type Call,
+  type ConfigSpec,
+  type ConfigSubscription,
   DEADLINES,
+  type Following,
   type Host,
   type Launch,
   type Listing,
@@ -14,14 +17,17 @@ import {
   type RolloutProgress,
   type Say,
   type ServiceSpec,
+  type Turn,
 } from '@muster/supervisor';
 import type { Access, Agent } from './agent.ts';
+import { SdkConfigSubscription } from './config-subscription.ts';
 import { type LaunchPlan, planLaunch } from './launch.ts';
 import { createListing } from './listing.ts';
 import { ProgramProbe } from './probe.ts';
 import { ProcessGroup, type Streams } from './program.ts';
 import { readProgress, rollBack } from './rollouts.ts';
 import { MachinePorts } from './sockets.ts';
+import { LockTurn } from './turn.ts';
 
 /** An id has at most 128 characters, of which its random part takes nine. */
 const NAME_CHARS_IN_ID = 119;
@@ -121,6 +127,14 @@ class SdkRegistry implements Registry {
 
   rollBack(spec: ServiceSpec, reason: string): Promise<void> {
     return rollBack(this.#getClient(spec), spec.name, spec.fields.version, reason);
+  }
+
+  followConfig(spec: ServiceSpec, entry: ConfigSpec, following: Following): ConfigSubscription {
+    return new SdkConfigSubscription(this.getAccess(spec).agent, spec, entry, following);
+  }
+
+  takeTurn(spec: ServiceSpec): Turn {
+    return new LockTurn(this.getAccess(spec).agent, spec);
   }
 
   #getClient(spec: ServiceSpec) {

@@ -2,7 +2,7 @@
 
 import { Exit, Failure } from '@muster/cli/command-line';
 import { foregroundClock } from '@muster/sdk/node-clock';
-import { checkPortFree, describeRollback, Instance, MainLoop, type ServiceSpec } from '@muster/supervisor';
+import { checkPortFree, describeRollback, LoneService, MainLoop, type ServiceSpec } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { takeOverNotification } from '../process/systemd.ts';
@@ -41,14 +41,14 @@ async function run(invocation: Invocation): Promise<void> {
   }
 
   const loop = new MainLoop(foregroundClock);
-  const instance = new Instance(loop, host, spec);
-  passSignals(instance, agent);
-  instance.start();
-  systemd?.extendStartWhile(() => instance.awaitsRegistry);
+  const service = new LoneService(loop, host, spec);
+  passSignals(service, agent);
+  service.start();
+  systemd?.extendStartWhile(() => service.instance.awaitsRegistry);
   void loop
-    .waitUntil(() => instance.isReady)
-    .then(() => systemd?.reportReady(`${instance.id} serves at ${instance.url}`));
-  exitLike(await awaitEnding(loop, instance, agent));
+    .waitUntil(() => service.instance.isReady)
+    .then(() => systemd?.reportReady(`${service.instance.id} serves at ${service.instance.url}`));
+  exitLike(await awaitEnding(loop, service, agent));
 }
 
 function checkHasProxy({ name, upstreams, setsProxy }: ServiceSpec): void {

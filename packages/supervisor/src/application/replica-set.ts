@@ -1,18 +1,30 @@
-import type { Host } from '../core/host.ts';
+import { Failures } from '../configs/failures.ts';
+import { History } from '../configs/history.ts';
+import { Reader } from '../configs/reader.ts';
+import type { Host, Say } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
-import { Replica } from './replica.ts';
+import { Replica, type ReplicaStatus } from './replica.ts';
 import { SupervisorError } from './supervisor-error.ts';
+
+/** A replica with one of these statuses starts no further program. */
+const FINAL_STATUSES: readonly ReplicaStatus[] = ['completed', 'failed', 'stopping', 'stopped'];
 
 /** The replicas of all services of an application. */
 export class ReplicaSet {
   all: readonly Replica[] = [];
+  /** The replicas with the same spec and the same number share a reader. */
+  readers: readonly Reader[] = [];
   readonly #loop: MainLoop;
   readonly #host: Host;
   /** A service keeps its place in `all` across restarts. */
   readonly #ranks = new Map<string, number>();
+  readonly #sayEnd: Say;
+  readonly #failures = new Map<string, Failures>();
 
-  constructor(loop: MainLoop, host: Host) {
+  /** `sayEnd` gets the news that a program has ended, and is not started again. */
+  constructor(loop: MainLoop, host: Host, sayEnd: Say) {
+    this.#sayEnd = sayEnd;
     this.#loop = loop;
     this.#host = host;
   }
@@ -22,7 +34,8 @@ export class ReplicaSet {
   }
 
   add(spec: ServiceSpec, index: number): Replica {
-    const replica = new Replica(this.#loop, this.#host, spec, index);
+    const reader = spec.configs.length > 0 ? this.#findReader(spec, index) : undefined;
+    const replica = new Replica(this.#loop, this.#host, spec, { index, reader, sayEnd: this.#sayEnd });
     if (!this.#ranks.has(spec.key)) this.#ranks.set(spec.key, this.#ranks.size);
     const getRank = ({ spec }: Replica) => this.#ranks.get(spec.key) ?? 0;
     this.all = [...this.all, replica].sort((a, b) => getRank(a) - getRank(b));
@@ -32,6 +45,38 @@ export class ReplicaSet {
   /** Forgets replicas that have stopped. */
   remove(replicas: readonly Replica[]): void {
     this.all = this.all.filter((replica) => !replicas.includes(replica));
+  }
+
+  /** Returns the newest replica that a reader answers for. */
+  findCurrent(reader: Reader): Replica | undefined {
+    return this.all.findLast(
+      (replica) => replica.reader === reader && !FINAL_STATUSES.includes(replica.status),
+    );
+  }
+
+  dismiss(reader: Reader): void {
+    reader.close();
+    this.readers = this.readers.filter((other) => other !== reader);
+    if (!this.readers.some(({ history }) => history === reader.history)) reader.history.cancelChecks();
+  }
+
+  /** Returns the values that a service could not use. */
+  getFailures(key: string): Failures {
+    const failures = this.#failures.get(key) ?? new Failures();
+    this.#failures.set(key, failures);
+    return failures;
+  }
+
+  #findReader(spec: ServiceSpec, index: number): Reader {
+    const siblings = this.readers.filter(({ history }) => history.spec === spec);
+    const known = siblings.find((reader) => reader.index === index);
+    if (known) return known;
+
+    const history =
+      siblings[0]?.history ?? new History(this.#loop, this.#host, spec, this.getFailures(spec.key));
+    const reader = new Reader(this.#loop, this.#host, history, index);
+    this.readers = [...this.readers, reader];
+    return reader;
   }
 }
 

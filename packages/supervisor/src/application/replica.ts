@@ -1,10 +1,11 @@
 import { assert } from '@muster/base';
+import type { Reader } from '../configs/reader.ts';
 import { DEADLINES } from '../core/deadlines.ts';
-import { describeEnding, type Ending, type Host } from '../core/host.ts';
+import { describeEnding, type Ending, type Host, type Say } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import { type ServiceSpec, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
-import { Instance } from '../instance/instance.ts';
+import { type Delivery, Instance } from '../instance/instance.ts';
 import type { Stop } from '../instance/stop.ts';
 
 type ReplicaState =
@@ -21,7 +22,7 @@ type ReplicaState =
 
 /** A replica's state in one word, as `musterd ps` shows it. */
 export type ReplicaStatus =
-  /** The program waits for a dependency, or for its predecessor to end. */
+  /** The program waits for a dependency, for a configuration, or for its predecessor to end. */
   | 'waiting'
   /** The program cannot start, because a dependency has failed or its login is refused. */
   | 'blocked'
@@ -48,6 +49,14 @@ export type Obstacle = {
   readonly isFailure: boolean;
 };
 
+/** A replica's place in its service. */
+type Place = {
+  readonly index: number;
+  readonly reader: Reader | undefined;
+  /** Gets the news that the program has ended, and is not started again. */
+  readonly sayEnd: Say;
+};
+
 /** Keeps one instance of a service running, by starting its program again after a crash. */
 export class Replica {
   readonly spec: ServiceSpec;
@@ -55,6 +64,8 @@ export class Replica {
   readonly index: number;
   /** The name before each line of the program's output. */
   readonly label: string;
+  /** Follows the service's `configs`, if it has any. */
+  readonly reader: Reader | undefined;
   /** The latest instance. */
   instance: Instance;
   /** How often the program has been started again. */
@@ -63,18 +74,23 @@ export class Replica {
   readonly #loop: MainLoop;
   readonly #host: Host;
   readonly #machine: StateMachine<ReplicaState>;
+  readonly #sayEnd: Say;
   #obstacle: Obstacle | undefined;
+  /** The start that waits for its values. */
+  #start: { readonly replacesWorking: boolean } | undefined;
   #isStopRequested = false;
   #delayMs = 0;
 
   /** Lists the first instance as `starting`. Its program waits for `start`. */
-  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, index: number) {
+  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, { index, reader, sayEnd }: Place) {
     this.spec = spec;
     this.index = index;
     this.label = spec.replicas > 1 ? `${spec.key}-${index + 1}` : spec.key;
     this.instance = new Instance(loop, host, spec, this.label);
     this.#loop = loop;
     this.#host = host;
+    this.reader = reader;
+    this.#sayEnd = sayEnd;
     this.#machine = new StateMachine<ReplicaState>(loop, 'active', {
       active: { enter: () => this.#startAgain(), next: () => this.#awaitEnd() },
       backingOff: { enter: () => this.#chooseDelay(), next: () => this.#awaitDelay() },
@@ -127,10 +143,18 @@ export class Replica {
     this.#loop.wake();
   }
 
-  /** `Instance.start` explains `replacesWorking`. It holds only for the first instance. */
-  start(replacesWorking = false): void {
+  /** `Instance.start` explains `replacesWorking`. It holds only for the first instance, as does the `delivery` of a change. */
+  start(replacesWorking = false, delivery?: Delivery): void {
+    if (this.#isStopRequested) return;
     this.#obstacle = undefined;
-    this.instance.start(replacesWorking);
+    if (!this.reader || delivery) {
+      this.instance.start(replacesWorking, delivery);
+      return;
+    }
+
+    this.reader.open(this.instance.id);
+    this.#start = { replacesWorking };
+    this.#loop.wake();
   }
 
   /** Stops the replica for good. Only the first call counts. */
@@ -143,6 +167,8 @@ export class Replica {
 
   #classifyEnding({ status }: Ending): ReplicaStatus {
     const { restart } = this.spec;
+    // A bad value must not end a service for good.
+    if (this.instance.hasCrashed && this.instance.delivery.isOnProbation) return 'restarting';
     if (restart === 'always' || (restart === 'on-failure' && status !== 0)) return 'restarting';
     if (status !== 0 || takesCalls(this.spec)) return 'failed';
     return this.instance.hasEnded ? 'completed' : 'running';
@@ -150,8 +176,19 @@ export class Replica {
 
   #awaitEnd(): ReplicaState | undefined {
     if (this.#isStopRequested) return 'stopping';
+    this.#awaitValues();
     if (!this.instance.hasEnded) return undefined;
     return this.status === 'restarting' ? 'backingOff' : 'done';
+  }
+
+  #awaitValues(): void {
+    if (!this.#start) return;
+    const choice = this.reader?.chooseStart();
+    if (typeof choice === 'string') this.hold({ reason: choice, isFailure: false });
+    if (typeof choice !== 'object') return;
+
+    this.start(this.#start.replacesWorking, choice);
+    this.#start = undefined;
   }
 
   #chooseDelay(): void {
@@ -164,7 +201,8 @@ export class Replica {
 
   #awaitDelay(): ReplicaState | undefined {
     if (this.#isStopRequested) return 'stopping';
-    return this.#machine.hasLasted(this.#delayMs) ? 'renewing' : undefined;
+    const mayBeRepaired = this.reader !== undefined && this.reader.promotedAtMs > this.#machine.sinceMs;
+    return mayBeRepaired || this.#machine.hasLasted(this.#delayMs) ? 'renewing' : undefined;
   }
 
   #awaitRemoval(): ReplicaState | undefined {
@@ -175,7 +213,7 @@ export class Replica {
   #startAgain(): void {
     this.restarts++;
     this.instance = new Instance(this.#loop, this.#host, this.spec, this.label);
-    this.instance.start();
+    this.start();
   }
 
   #reportEnd(): void {
@@ -183,7 +221,7 @@ export class Replica {
     const hint = hasLeftForeground
       ? '. A server must stay in the foreground, and a job needs register: false'
       : '';
-    this.#host.say(`${this.label}: ${this.#describeEnd()}${hint}`);
+    this.#sayEnd(`${this.label}: ${this.#describeEnd()}${hint}`);
   }
 
   #describeEnd(): string {

@@ -35,7 +35,12 @@ export function planRestart(spec: ServiceSpec, old: readonly Replica[], joinsRol
   });
 }
 
-function mustStopFirst(spec: ServiceSpec, old: readonly Replica[]): boolean {
+/** A change of the `configs` replaces one replica, and leaves the others. */
+export function planChange(old: Replica): Batch[] {
+  return [{ indexes: [old.index], old: [old], stopsFirst: mustStopFirst(old.spec, [old]) }];
+}
+
+export function mustStopFirst(spec: ServiceSpec, old: readonly Replica[]): boolean {
   const sharesPort = spec.port !== undefined && old.some((replica) => replica.spec.port === spec.port);
   if (sharesPort || sharesId(spec, old) || spec.kind === 'job') return true;
   if (spec.updateOrder) return spec.updateOrder === 'stop-first';

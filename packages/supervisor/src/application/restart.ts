@@ -5,7 +5,7 @@ import { Notices } from '../core/notices.ts';
 import { Poll } from '../core/poll.ts';
 import { type ServiceSpec, speaksHttp, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
-import type { Instance } from '../instance/instance.ts';
+import type { Delivery, Instance } from '../instance/instance.ts';
 import { findObstacle } from './order.ts';
 import type { Obstacle, Replica } from './replica.ts';
 import { checkPortFree, haveStopped, listCut, type ReplicaSet } from './replica-set.ts';
@@ -13,6 +13,7 @@ import {
   type Batch,
   changesVersion,
   decideJoining,
+  planChange,
   planRestart,
   type RestartOptions,
   sharesId,
@@ -40,18 +41,29 @@ type RestartState =
   | 'restoring'
   | 'done';
 
+/** What the supervisor adds to the user's options. */
+type Order = RestartOptions & {
+  /** The restart is a change of the `configs`, and replaces only `old`. Without a `delivery`, the successor gets the values of any other start. */
+  readonly change?: { readonly old: Replica; readonly delivery: Delivery | undefined };
+  /** Tells whether such a change of the service is under way, for which this restart waits. */
+  isChanging?(): boolean;
+};
+
 /** Replaces the replicas of one service, batch by batch. At a failure the batch is undone, and the replicas of earlier batches stay if they still work. */
 export class Restart {
   /** Why the restart has failed. It is complete once `isDone`. */
   error: Error | undefined;
   /** The labels of the old replicas whose connections were still in use at their stop. */
   readonly cut = new Set<string>();
+  /** The instance whose last lines explain the failure. */
+  culprit: Instance | undefined;
+  isCancelled = false;
 
   readonly #loop: MainLoop;
   readonly #host: Host;
   readonly #replicas: ReplicaSet;
   readonly #spec: ServiceSpec;
-  readonly #options: RestartOptions;
+  readonly #options: Order;
   readonly #say: Say;
   readonly #notices: Notices;
   readonly #machine: StateMachine<RestartState>;
@@ -69,24 +81,17 @@ export class Restart {
   /** The old replicas that were active when they were stopped. */
   readonly #interrupted: Replica[] = [];
   readonly #restored: Replica[] = [];
-  /** The instance whose last lines explain the failure. */
-  #culprit: Instance | undefined;
   /** Whether the new version has a running rollout, whose verdict decides between the old and the new replicas. */
   #joinsRollout = false;
   #rollback: Task | undefined;
   #rolloutReadAtMs = 0;
-  #hasVerdict = false;
-  #isCancelled = false;
+  /** When a new instance of a change has last waited for the registry. */
+  #excusedAtMs = 0;
+  /** The rollout as it has ended. */
+  #verdict: RolloutProgress | undefined;
 
   /** `say` gets the progress, for the user who has asked for the restart. */
-  constructor(
-    loop: MainLoop,
-    host: Host,
-    replicas: ReplicaSet,
-    spec: ServiceSpec,
-    options: RestartOptions,
-    say: Say,
-  ) {
+  constructor(loop: MainLoop, host: Host, replicas: ReplicaSet, spec: ServiceSpec, options: Order, say: Say) {
     this.#loop = loop;
     this.#host = host;
     this.#replicas = replicas;
@@ -94,7 +99,7 @@ export class Restart {
     this.#options = options;
     this.#say = say;
     this.#notices = new Notices(say);
-    this.#preparation = loop.track(this.#prepare());
+    this.#preparation = loop.track(options.change ? Promise.resolve() : this.#prepare());
     this.#rollout = new Poll(loop, () => host.registry.readRollout(spec));
     this.#machine = new StateMachine<RestartState>(loop, 'preparing', {
       preparing: { next: () => this.#awaitPreparation() },
@@ -114,10 +119,22 @@ export class Restart {
     return this.#machine.state === 'done';
   }
 
+  /** Whether a change of the `configs` may replace replicas now. A rollout may take hours. */
+  get allowsChanges(): boolean {
+    return this.isDone || (this.#machine.state === 'rollingOut' && !this.#verdict && !this.error);
+  }
+
+  /** Makes the restart fail and undo its batch, unless the old instance is being retired already. */
+  abandon(): void {
+    if (this.error || this.isDone || this.#machine.state === 'retiring') return;
+    this.#refuse('the change was withdrawn');
+    this.#loop.wake();
+  }
+
   /** Makes the restart fail without starting or stopping another program. The caller stops the service's replicas. */
   cancel(reason: string): void {
     if (this.isDone) return;
-    this.#isCancelled = true;
+    this.isCancelled = true;
     this.#refuse(reason);
     this.#loop.wake();
   }
@@ -130,11 +147,11 @@ export class Restart {
 
   async #prepare(): Promise<void> {
     const spec = this.#spec;
-    const old = this.#replicas.list(spec.key);
     await this.#host.registry.prepare(spec);
     if (!(await this.#host.registry.isReachable(spec)))
       throw new SupervisorError(`${spec.key} was not replaced, because no registry answers`);
 
+    const old = this.#replicas.list(spec.key);
     const ownsPort = old.some((replica) => replica.spec.port === spec.port && replica.status !== 'stopped');
     if (!ownsPort) await checkPortFree(this.#host, spec);
 
@@ -161,6 +178,10 @@ export class Restart {
 
   #findObstacle(): Obstacle | undefined {
     if (!this.#preparation.isDone) return { reason: 'the registry has not answered', isFailure: false };
+    if (this.#options.isChanging?.())
+      return { reason: 'it is taking a changed configuration', isFailure: false };
+    // A program that runs is changed whatever has become of its dependencies.
+    if (this.#options.change) return undefined;
     return this.#spec.replicas > 0 ? findObstacle(this.#spec, this.#replicas.all) : undefined;
   }
 
@@ -185,7 +206,10 @@ export class Restart {
     const isKnown = this.#replacesWorking || this.#oldAnswers.every(({ isDone }) => isDone);
     if (!isKnown && !this.#machine.hasLasted(DEADLINES.restart.baselineMs)) return undefined;
 
-    this.#remaining = planRestart(this.#spec, this.#replicas.list(this.#spec.key), this.#joinsRollout);
+    const { change } = this.#options;
+    this.#remaining = change
+      ? planChange(change.old)
+      : planRestart(this.#spec, this.#replicas.list(this.#spec.key), this.#joinsRollout);
     return 'announcing';
   }
 
@@ -204,7 +228,7 @@ export class Restart {
   }
 
   #awaitAnnouncement(): RestartState | undefined {
-    if (this.#isCancelled) return 'reverting';
+    if (this.error) return 'reverting';
     if (!this.#batch.stopsFirst) return 'starting';
     return this.#candidates.every(({ isAnnounced }) => isAnnounced) ? 'stoppingFirst' : undefined;
   }
@@ -212,18 +236,18 @@ export class Restart {
   #stopOld(): void {
     const { old, stopsFirst, indexes } = this.#batch;
     for (const replica of old) {
-      if (replica.isActive) this.#interrupted.push(replica);
+      if (replica.isActive || this.#options.change) this.#interrupted.push(replica);
       if (replica.instance.isRunning) this.#say(`${replica.instance.id} is draining`);
       replica.stop({ cause: 'command', hasSuccessor: stopsFirst && indexes.length > 0 });
     }
   }
 
   #awaitVacancy(): RestartState | undefined {
-    if (this.#isCancelled) return 'reverting';
+    if (this.isCancelled) return 'reverting';
     if (!haveStopped(this.#batch.old)) return undefined;
 
     this.#forgetOld();
-    return 'starting';
+    return this.error ? 'reverting' : 'starting';
   }
 
   #forgetOld(): void {
@@ -240,27 +264,34 @@ export class Restart {
     for (const replica of this.#added) {
       const outlook = this.#spec.kind === 'job' ? ', and this command waits for its end' : '';
       this.#say(`${replica.instance.id} is starting${outlook}`);
-      replica.start(this.#replacesWorking);
+      replica.start(this.#replacesWorking, this.#options.change?.delivery);
     }
   }
 
   #awaitProof(): RestartState | undefined {
-    if (this.#isCancelled || this.#detectFault()) return 'reverting';
+    if (this.isCancelled || this.#detectFault() || this.error) return 'reverting';
 
     const unproven = this.#candidates.find((instance) => !this.#isProven(instance));
     if (!unproven) {
       for (const instance of this.#candidates) this.#say(describeSuccess(instance));
       return this.#joinsRollout ? 'rollingOut' : 'retiring';
     }
-    if (!this.#machine.hasLasted(this.#timeoutMs)) return undefined;
+    if (!this.#isOverdue(unproven)) return undefined;
 
     const goal = this.#spec.kind === 'job' ? 'end' : 'serve';
-    const cause = unproven.problem ? `: ${unproven.problem}` : '';
+    const problem = unproven.problem ?? this.#added.find(({ instance }) => instance === unproven)?.problem;
+    const cause = problem ? `: ${problem}` : '';
     this.#blame(
       unproven,
       `it did not ${goal} within ${this.#timeoutMs / 1000} s (--timeout allows more)${cause}`,
     );
     return 'reverting';
+  }
+
+  /** A value must not be blamed for an outage of the registry. */
+  #isOverdue({ awaitsRegistry }: Instance): boolean {
+    if (this.#options.change && awaitsRegistry) this.#excusedAtMs = this.#loop.nowMs;
+    return this.#loop.hasReached(Math.max(this.#machine.sinceMs, this.#excusedAtMs) + this.#timeoutMs);
   }
 
   /** `#detectFault` has ruled out the endings that are failures. */
@@ -297,11 +328,28 @@ export class Restart {
   }
 
   #awaitVerdict(): RestartState | undefined {
-    if (this.#isCancelled) return 'reverting';
+    if (this.isCancelled) return 'reverting';
+    if (!this.#verdict && !this.error) this.#followRollout();
+    if (!(this.#verdict || this.error) || this.#options.isChanging?.()) return undefined;
+
+    // Changes of the `configs` may have replaced any of the replicas.
+    const replicas = this.#replicas.list(this.#spec.key);
+    this.#added = replicas.filter(({ spec }) => spec === this.#spec);
+    this.#batch = { ...this.#batch, old: replicas.filter(({ spec }) => spec !== this.#spec) };
+    if (!this.#verdict) return 'reverting';
+
+    const { version } = this.#spec.fields;
+    if (this.#verdict.state === 'promoted' && this.#verdict.version === version) return 'retiring';
+
+    this.error = new SupervisorError(`${version} was rolled back: ${this.#verdict.reason}`, 'rollback');
+    this.culprit = this.#added[0]?.instance;
+    return 'reverting';
+  }
+
+  #followRollout(): void {
     const rollout = this.#rollout.takeNew(DEADLINES.slowPollMs);
     if (rollout) this.#rolloutReadAtMs = this.#loop.nowMs;
-    if (this.#hasLostRollout()) return 'reverting';
-    if (!rollout) return undefined;
+    if (this.#hasLostRollout() || !rollout) return;
 
     // The figures in a reason change all the time.
     const topic = `${rollout.changedAt} ${rollout.reason?.replace(/[\d.]+/g, '')}`;
@@ -309,15 +357,7 @@ export class Restart {
       `${rollout.version}, ${rollout.state}, ${rollout.share} %, ${rollout.reason}`,
       topic,
     );
-    const { version } = this.#spec.fields;
-    if (rollout.state === 'running' && rollout.version === version) return undefined;
-
-    this.#hasVerdict = true;
-    if (rollout.state === 'promoted' && rollout.version === version) return 'retiring';
-
-    this.error = new SupervisorError(`${version} was rolled back: ${rollout.reason}`, 'rollback');
-    this.#culprit = this.#added[0]?.instance;
-    return 'reverting';
+    if (rollout.state !== 'running' || rollout.version !== this.#spec.fields.version) this.#verdict = rollout;
   }
 
   /** Records the failure and returns true if the registry has been away for too long, or has been wiped. */
@@ -333,21 +373,21 @@ export class Restart {
   }
 
   #awaitRetirement(): RestartState | undefined {
-    if (this.#isCancelled) return 'reverting';
+    if (this.isCancelled) return 'reverting';
     if (!haveStopped(this.#batch.old)) return undefined;
 
     this.#forgetOld();
     // A new program may have failed while the old one drained. A promoted version stays, because the calls are routed to it.
-    if (!this.#hasVerdict && this.#detectFault()) return 'reverting';
+    if (!this.#verdict && this.#detectFault()) return 'reverting';
     return this.#remaining.length > 0 ? 'announcing' : 'done';
   }
 
   #revert(): void {
-    if (this.#joinsRollout && !this.#hasVerdict) {
-      const reason = this.#culprit ? 'an instance did not start' : 'its instances were stopped';
+    if (this.#joinsRollout && !this.#verdict) {
+      const reason = this.culprit ? 'an instance did not start' : 'its instances were stopped';
       this.#rollback = this.#loop.track(this.#host.registry.rollBack(this.#spec, reason));
     }
-    if (this.#isCancelled) return;
+    if (this.isCancelled) return;
     if (this.#joinsRollout) this.#keepLastWorking();
 
     this.#discardFailedEarlier();
@@ -386,7 +426,7 @@ export class Restart {
     const isRollingBack =
       this.#rollback?.isDone === false && !this.#machine.hasLasted(DEADLINES.stop.registryMs);
     if (isRollingBack) return undefined;
-    if (this.#isCancelled) return 'done';
+    if (this.isCancelled) return 'done';
 
     this.#discardFailedEarlier();
     if (this.#added.some(({ status, instance }) => status === 'stopping' || !instance.hasEnded))
@@ -400,18 +440,23 @@ export class Restart {
 
   #restoreOld(): void {
     this.#added = [];
-    for (const { spec, index } of this.#interrupted.splice(this.#accepted.size)) {
+    for (const { spec, index, instance } of this.#interrupted.splice(this.#accepted.size)) {
       const replica = this.#replicas.add(spec, index);
       this.#restored.push(replica);
       this.#say(`${replica.instance.id} is starting with the earlier settings`);
-      replica.start();
+      // Newer values wait for a change of their own, which has a turn and a proof.
+      const isSound = instance.hasServed && !instance.delivery.isOnProbation;
+      replica.start(false, this.#options.change && isSound ? instance.delivery : undefined);
     }
   }
 
   #awaitRestoration(): RestartState | undefined {
-    if (this.#isCancelled) return 'done';
+    if (this.isCancelled) return 'done';
     if ([...this.#accepted.values()].some((instance) => this.#findFault(instance))) return 'reverting';
-    if (this.#restored.every(({ isUp }) => isUp)) return 'done';
+    // A replica that waited for its first value before a change does so again.
+    const isBack = ({ isUp, status, problem }: Replica) =>
+      isUp || (status === 'waiting' && problem !== undefined);
+    if (this.#restored.every(isBack)) return 'done';
 
     const hasCrashed = this.#restored.some(({ instance, isUp }) => instance.ending && !isUp);
     const limitMs = Math.max(this.#timeoutMs, DEADLINES.restart.timeoutMs);
@@ -429,7 +474,9 @@ export class Restart {
 
   #blame(instance: Instance, problem: string): void {
     const { key, kind } = this.#spec;
-    this.#culprit = instance;
+    this.culprit = instance;
+    if (!this.#options.change)
+      this.#replicas.all.find((replica) => replica.instance === instance)?.reader?.noteHarm(instance);
     if (kind === 'job')
       this.error = new SupervisorError(`${key} has failed: ${problem}`, 'failure', instance.ending?.status);
     else this.#refuse(`its new instance failed: ${problem}`);
@@ -439,7 +486,7 @@ export class Restart {
   }
 
   #addLastLines(): void {
-    const tail = this.#culprit?.program?.readTail();
+    const tail = this.culprit?.program?.readTail();
     if (this.error && tail) this.error.message += `. Its last lines:\n${tail}`;
   }
 }

@@ -4,6 +4,7 @@ import type { MainLoop, Task } from '../core/main-loop.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
 import type { Stop } from '../instance/stop.ts';
+import { Changes } from './changes.ts';
 import { findObstacle, planStopOrder, type StopOrder } from './order.ts';
 import type { Replica } from './replica.ts';
 import { checkPortFree, haveStopped, listCut, ReplicaSet } from './replica-set.ts';
@@ -28,6 +29,7 @@ export class Supervisor {
   readonly #loop: MainLoop;
   readonly #host: Host;
   readonly #replicas: ReplicaSet;
+  readonly #changes: Changes;
   readonly #machine: StateMachine<SupervisorState>;
   /** The replicas of `start` whose programs have not been started yet. */
   readonly #waiting = new Set<Replica>();
@@ -41,7 +43,13 @@ export class Supervisor {
   constructor(loop: MainLoop, host: Host) {
     this.#loop = loop;
     this.#host = host;
-    this.#replicas = new ReplicaSet(loop, host);
+    this.#replicas = new ReplicaSet(loop, host, host.say);
+    this.#changes = new Changes(
+      loop,
+      host,
+      this.#replicas,
+      (key) => this.#restarts.get(key)?.allowsChanges === false,
+    );
     this.#machine = new StateMachine<SupervisorState>(loop, 'running', {
       running: { next: () => this.#run() },
       orderingStop: { enter: () => this.#askForCalls(), next: () => this.#awaitCalls() },
@@ -100,9 +108,18 @@ export class Supervisor {
   /** Replaces the replicas of a service, or starts it if it has none. It resolves when the new ones work and the old ones are gone. */
   async restart(spec: ServiceSpec, options: RestartOptions, say: Say): Promise<string[]> {
     this.checkRestart(spec, options);
-    const restart = new Restart(this.#loop, this.#host, this.#replicas, spec, options, say);
-    this.#restarts.set(spec.key, restart);
-    await this.#loop.waitUntil(() => restart.isDone);
+    let restart = await this.#replace(spec, options, say);
+    const { isCancelled, culprit } = restart;
+    const isRetried = !isCancelled && !options.isCanary && culprit?.delivery.isOnProbation && !this.#shutdown;
+    if (isRetried) {
+      say(`${spec.key} is tried again, with the last configuration that has worked`);
+      restart = await this.#replace(spec, options, say);
+    }
+
+    // New code may work with values that the old code has failed with. And if both attempts have failed, the values were not the cause.
+    const isFresh = isRetried ? restart.error : !restart.error;
+    if (isFresh) this.#replicas.getFailures(spec.key).clear();
+    this.#loop.wake();
     if (restart.error) throw restart.error;
     return [...restart.cut];
   }
@@ -112,10 +129,13 @@ export class Supervisor {
     this.#refuseDuringShutdown();
     const restart = this.#restarts.get(key);
     restart?.cancel('it was stopped');
+    this.#changes.cancel(key);
 
     const replicas = this.#listUnstopped().filter(({ spec }) => spec.key === key);
     for (const replica of replicas) replica.stop({ cause: 'command', hasSuccessor });
-    await this.#loop.waitUntil(() => haveStopped(replicas) && restart?.isDone !== false);
+    await this.#loop.waitUntil(
+      () => haveStopped(replicas) && restart?.isDone !== false && !this.#changes.isChanging(key),
+    );
     return listCut(replicas);
   }
 
@@ -124,6 +144,7 @@ export class Supervisor {
     const replicas = this.#listUnstopped();
     this.#shutdown ??= stop;
     for (const restart of this.#restarts.values()) restart.cancel('musterd up is stopping');
+    this.#changes.close();
     this.#stopIdleReplicas();
     await this.#loop.waitUntil(() => this.#machine.state === 'stopped');
     return listCut(replicas);
@@ -136,6 +157,21 @@ export class Supervisor {
       replica.stop(this.#shutdown as Stop);
       replica.instance.hurry('SIGINT');
     }
+  }
+
+  async #replace(spec: ServiceSpec, options: RestartOptions, say: Say): Promise<Restart> {
+    const isChanging = () => this.#changes.isChanging(spec.key);
+    const restart = new Restart(
+      this.#loop,
+      this.#host,
+      this.#replicas,
+      spec,
+      { ...options, isChanging },
+      say,
+    );
+    this.#restarts.set(spec.key, restart);
+    await this.#loop.waitUntil(() => restart.isDone);
+    return restart;
   }
 
   #run(): SupervisorState | undefined {
@@ -210,7 +246,7 @@ export class Supervisor {
   }
 
   #isAnyRestarting(): boolean {
-    return [...this.#restarts.values()].some(({ isDone }) => !isDone);
+    return this.#changes.isAnyChanging || [...this.#restarts.values()].some(({ isDone }) => !isDone);
   }
 
   #refuseDuringShutdown(): void {

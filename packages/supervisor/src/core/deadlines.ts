@@ -5,7 +5,7 @@ export const DEADLINES = {
   pollMs: 100,
   /** A rollout's state is read this often, and a program that answers with 503 is asked again this often. */
   slowPollMs: 500,
-  /** A registration that the registry has refused is tried again this often. */
+  /** A registration that the registry has refused is tried again this often, and so is a check that keeps a program from starting. */
   refusedMs: 5_000,
 
   start: {
@@ -47,6 +47,17 @@ export const DEADLINES = {
     errorMs: 5_000,
     /** A canary is given up if its rollout cannot be read for this long. */
     unreadRolloutMs: 120_000,
+  },
+
+  config: {
+    /** A program with cached values waits this long for the registry's, and of any other the user is then told what it waits for. */
+    firstValueMs: 2_000,
+    /** The entries of `configs` that hear of changes within this time are changed together. */
+    gatherMs: 200,
+    /** A `check` or a `reload` command may run this long. */
+    commandMs: 30_000,
+    /** A change waits for a starting program to become ready until it has run this long. */
+    startingMs: 10_000,
   },
 
   /** The limits of a stop that depend on what has caused it. `StopLimits` explains the columns. */

@@ -1,6 +1,6 @@
 /** The interfaces through which the supervisor reaches the world. `musterd` implements them for a machine, and the simulator on virtual time. */
 import type { InstanceHealth, Rollout } from '@muster/contract';
-import type { ConfigSpec, ServiceSpec, Signal } from './service-spec.ts';
+import type { CommandLine, ConfigSpec, ServiceSpec, Signal } from './service-spec.ts';
 
 /** Prints a line for the user. */
 export type Say = (text: string) => void;
@@ -176,6 +176,62 @@ export interface Registry {
   readRollout(spec: ServiceSpec): Promise<RolloutProgress | undefined>;
   /** Ends the running rollout of the spec's version, if the service's login may. */
   rollBack(spec: ServiceSpec, reason: string): Promise<void>;
+  /** Follows an entry of `configs` through outages, until the subscription is closed. */
+  followConfig(spec: ServiceSpec, entry: ConfigSpec, following: Following): ConfigSubscription;
+  /** Asks for the right to interrupt an instance of the service, which one host has at a time. */
+  takeTurn(spec: ServiceSpec): Turn;
+}
+
+export type ReaderName = {
+  /** The reader's id, which all of its entries share. */
+  readonly id: string;
+  /** The instance by which the servers judge a trial. */
+  readonly instanceId: string;
+};
+
+/** The registry says what it wants now, and says it again after each new connection. */
+export type Following = {
+  /** Without a reader, only promoted values come. */
+  readonly reader: ReaderName | undefined;
+  /** The cached value. If the registry has lost it, as after a restore, it comes as the value to take. */
+  readonly saved: ConfigValue | undefined;
+  /** The value is to be checked. */
+  onOffer(value: ConfigValue): void;
+  /** The value is to be used, and any offer is withdrawn. */
+  onTake(value: ConfigValue): void;
+  /** The registry refuses the subscription, which is tried again, or has only an older value. */
+  onRefusal(reason: string): void;
+};
+
+export type ConfigAnswer = {
+  readonly state: 'checking' | 'accepted' | 'taking' | 'taken' | 'refused' | 'failed';
+  /** Why the value is refused, or has failed. */
+  readonly reason?: string;
+};
+
+export interface ConfigSubscription {
+  /** Answers for a value that `onOffer` or `onTake` has got. */
+  answer(value: ConfigValue, answer: ConfigAnswer): void;
+  /** Names the instance that has the reader's value from now on. */
+  nameInstance(id: string): void;
+  /** Leaves in order, so that no rollout waits for the reader. */
+  close(): void;
+}
+
+/** A change that has interrupted an instance, and has failed. */
+export type FailedAttempt = {
+  /** The version of the service. Other code may work with the same values. */
+  readonly code: string | undefined;
+  /** The `versions` of each value that was new. */
+  readonly suspects: readonly string[];
+};
+
+/** A turn also ends some seconds after its process has died or has come to a halt. */
+export interface Turn {
+  /** Resolves when the turn has come, with the `failedAttempt` of recent turns. Rejects if the login may not take turns. */
+  readonly granted: Promise<readonly FailedAttempt[]>;
+  /** Passes the turn on, or stops waiting for it. */
+  end(failedAttempt: FailedAttempt | undefined): Promise<void>;
 }
 
 /** The merged value of one entry of `configs`. It is plain data, and the host may add members of its own. */
@@ -186,7 +242,7 @@ export type ConfigValue = {
   readonly versions: string;
   /** Whether the value may still be rolled back. */
   readonly isTrial: boolean;
-  /** Whether the output of a command that has seen the value must stay on this host. */
+  /** Whether the output of a command that has seen the value must not be shown. */
   readonly isSecret: boolean;
 };
 
@@ -195,10 +251,10 @@ export type ConfigValues = readonly ConfigValue[];
 
 /** The private folder with one instance's files. */
 export interface ConfigFolder {
-  /** Replaces each file whose content differs, atomically. Throws if one cannot be written. */
-  write(values: ConfigValues): void;
-  /** Runs the `reload` command of an entry, with the instance's variables. */
-  runReload(entry: ConfigSpec): Command;
+  /** Replaces each file whose content differs, atomically. Returns a fault if one cannot be written. */
+  write(values: ConfigValues): Fault | undefined;
+  /** Runs a `reload` command, with the instance's variables. */
+  run(command: CommandLine): Command;
   remove(): void;
 }
 
@@ -206,24 +262,24 @@ export interface ConfigFolder {
 export interface Command {
   /** Resolves with `undefined` at a success. Nothing of the command is left by then. */
   readonly fault: Promise<Fault | undefined>;
-  /** Kills the command, and removes its files. */
+  /** Kills the command, and removes its files, before it returns. */
   cancel(): void;
 }
 
 export type Fault = {
   /** A clause that quotes no value, such as `its check ended with exit status 1`. */
   readonly reason: string;
-  /** The command's last lines. They are not sent to the registry if a value is a secret. */
+  /** The command's last lines. They are shown nowhere if a value is a secret. */
   readonly output?: string | undefined;
 };
 
 /** The configurations on this machine. */
 export interface Configs {
   /**
-   * Turns the values into files and variables in a folder of their own, and runs the `check` of each of `entries` that has one.
+   * Turns the values into files and variables in a folder of their own, and runs the `check` of each entry that has one.
    * A value without a text is left out.
    */
-  check(spec: ServiceSpec, values: ConfigValues, entries: readonly ConfigSpec[]): Command;
+  check(spec: ServiceSpec, values: ConfigValues): Command;
   /** Returns what `save` has last got for the same service, registry, namespace, lane and source, also in an earlier process. */
   readSaved(spec: ServiceSpec, entry: ConfigSpec): ConfigValue | undefined;
   /** Keeps a promoted value that works. It never throws. */

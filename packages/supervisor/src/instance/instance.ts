@@ -2,6 +2,8 @@ import { assert } from '@muster/base';
 import { parseUrlPort } from '@muster/contract';
 import { DEADLINES } from '../core/deadlines.ts';
 import {
+  type ConfigFolder,
+  type ConfigValues,
   describeEnding,
   type Ending,
   type GroupState,
@@ -32,6 +34,13 @@ import {
 } from './stop.ts';
 
 const UNKNOWN_USAGE: PortUsage = { isKnown: false, isListening: false, connections: [] };
+
+/** The values of its `configs` that a program has. */
+export type Delivery = {
+  readonly values: ConfigValues;
+  /** Whether the values are on trial, or have yet to show that they work. A crash is then put down to them. */
+  readonly isOnProbation: boolean;
+};
 
 /** An instance passes these states in this order, and skips those that do not apply. */
 type InstanceState =
@@ -69,6 +78,12 @@ export class Instance {
   readonly id: string;
   /** The program, once it has been started. */
   program: Program | undefined;
+  /** What the program was started with, or was last reloaded with. */
+  delivery: Delivery = { values: [], isOnProbation: false };
+  /** The program's files, from its start until its last process has ended. */
+  folder: ConfigFolder | undefined;
+  /** Whether the program has ever been ready. */
+  hasServed = false;
   /** When the program was started. */
   startedAtMs: number | undefined;
   /** Whether the supervisor has sent SIGKILL. */
@@ -89,6 +104,7 @@ export class Instance {
   #exit: Task<Ending> | undefined;
   #group: Poll<GroupState> | undefined;
   #stop: Stop | undefined;
+  #wasStoppedAlive = false;
   #replacesWorking = false;
   #drainBeganAtMs = 0;
   /** When a server that has had a signal was last seen finishing its requests. */
@@ -124,7 +140,7 @@ export class Instance {
       },
       interrupting: { enter: () => this.#interrupt(), next: () => this.#awaitInterruption() },
       killing: { enter: () => this.#kill(), next: () => this.#awaitDeath() },
-      ended: { enter: () => this.#releasePort(), next: () => this.#awaitRelease() },
+      ended: { enter: () => this.#release(), next: () => this.#awaitRelease() },
       leaving: { enter: () => this.#registration.remove(), next: () => this.#awaitRemoval() },
       gone: { enter: () => this.#warnIfStillListed() },
     });
@@ -153,6 +169,15 @@ export class Instance {
   /** Whether the program runs, and is not being stopped. */
   get isRunning(): boolean {
     return (this.state === 'starting' || this.state === 'serving') && !this.ending && !this.#stop;
+  }
+
+  /** Whether the program has ended by itself, and not as a worker or a job that has completed. */
+  get hasCrashed(): boolean {
+    return (
+      this.ending !== undefined &&
+      !this.#wasStoppedAlive &&
+      (this.ending.status !== 0 || takesCalls(this.spec))
+    );
   }
 
   get isUnhealthy(): boolean {
@@ -201,8 +226,9 @@ export class Instance {
   }
 
   /** Starts the program, unless it has been started or stopped. With `replacesWorking`, it is not ready while it answers with a server error. */
-  start(replacesWorking = false): void {
+  start(replacesWorking = false, delivery = this.delivery): void {
     if (this.#port || this.#stop) return;
+    this.delivery = delivery;
     this.#replacesWorking = replacesWorking;
     const { port } = this.spec;
     this.#port = this.#loop.track(port === undefined ? this.#host.ports.reserve() : Promise.resolve(port));
@@ -214,10 +240,20 @@ export class Instance {
     return answer?.health === 'passing' && !answer.isServerError;
   }
 
+  /** Checks the program now, and resolves with what is wrong with it. That quotes none of its output. */
+  async examine(mustAnswerWell: boolean): Promise<string | undefined> {
+    const result = this.spec.health.readiness === 'uptime' ? undefined : await this.#probe?.check();
+    if (result?.health === 'critical') return `it is unhealthy: ${result.reason}`;
+
+    const hasRegressed = mustAnswerWell && !(await this.answersWell());
+    return hasRegressed ? 'it answers with an error, or not at all' : undefined;
+  }
+
   /** Drains the instance, ends its program and deregisters it. Only the first call counts. */
   stop(stop: Stop): void {
     if (this.#stop) return;
     this.#stop = stop;
+    this.#wasStoppedAlive = !this.ending;
     this.#loop.wake();
   }
 
@@ -237,8 +273,10 @@ export class Instance {
 
   #startProgram(): void {
     this.announce();
-    const launch = { id: this.id, label: this.#label, port: this.#port?.value ?? 0, values: [] };
-    const { program, probe } = this.#host.processes.start(this.spec, launch);
+    const { values } = this.delivery;
+    const launch = { id: this.id, label: this.#label, port: this.#port?.value ?? 0, values };
+    const { program, probe, folder } = this.#host.processes.start(this.spec, launch);
+    this.folder = folder;
     this.program = program;
     this.#probe = probe;
     this.startedAtMs = this.#loop.nowMs;
@@ -261,6 +299,7 @@ export class Instance {
   }
 
   #reportServing(): void {
+    this.hasServed = true;
     if (!this.url) return;
     const { lane } = this.spec.fields;
     const inLane = lane ? ` in the lane ${lane}` : '';
@@ -477,7 +516,9 @@ export class Instance {
     return 'ended';
   }
 
-  #releasePort(): void {
+  #release(): void {
+    this.folder?.remove();
+    this.folder = undefined;
     if (this.#port?.value) this.#host.ports.release(this.#port.value);
   }
 

@@ -131,6 +131,13 @@ export class SimulatedProgram implements Program, Probe {
 
   close(): void {}
 
+  /** Ends the program at once, as a fault of its own does. */
+  crash(): void {
+    if (!this.isAlive) return;
+    this.failedAtMs = this.#world.nowMs;
+    this.#end({ status: 3 });
+  }
+
   #finishLoading(): void {
     const { flaw, flawMs } = this.version.behaviour;
     if (flaw === 'hangsLoading' || this.signalledAtMs !== undefined) return;

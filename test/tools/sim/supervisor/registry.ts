@@ -11,7 +11,9 @@ import type { Version } from './scenario.ts';
 import type { World } from './world.ts';
 
 /** A registry that answers late, and not at all while it is away. */
-export class SimulatedRegistry implements Registry {
+export class SimulatedRegistry implements Omit<Registry, 'followConfig' | 'takeTurn'> {
+  /** Runs when the registry is back. */
+  onReturn = () => {};
   /** The latest listing with each id. */
   readonly listings = new Map<string, SimulatedListing>();
   readonly #world: World;
@@ -28,6 +30,11 @@ export class SimulatedRegistry implements Registry {
     this.#state = state;
     if (state === 'up') for (const resume of this.#held.splice(0)) resume();
     this.#awayUntilMs = state === 'up' ? this.#world.nowMs : Number.POSITIVE_INFINITY;
+    if (state === 'up') this.onReturn();
+  }
+
+  get isUp(): boolean {
+    return this.#state === 'up';
   }
 
   /** Tells whether the registry has been away at or after a time, or has refused a request. */

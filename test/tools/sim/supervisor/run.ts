@@ -1,21 +1,23 @@
 /** Runs the real supervisor on virtual time, against simulated programs, ports and a registry. */
+import assert from 'node:assert/strict';
 import { type Host, MainLoop, Supervisor } from '../../../../packages/supervisor/src/index.ts';
+import { runChanges } from './changes/run.ts';
 import { Oracle } from './oracle.ts';
 import { SimulatedProgram } from './program.ts';
 import { type SimulatedListing, SimulatedRegistry } from './registry.ts';
 import { drawScenario, type Event, type Version } from './scenario.ts';
-import { type Violation, World } from './world.ts';
+import { type Result, World } from './world.ts';
 
-type Result = {
-  /** The first promise that was broken. */
-  readonly violation: Violation | undefined;
-  /** What happened until then. */
-  readonly timeline: readonly string[];
-  /** How many programs were started. */
-  readonly programs: number;
-};
-
+/** A seed stands for two runs: an application on one host, and changes of one service's `configs` on several. */
 export async function runSupervisorSeed(seed: number): Promise<Result> {
+  const application = await runApplication(seed);
+  if (application.violation) return application;
+
+  const changes = await runChanges(seed);
+  return { ...changes, programs: application.programs + changes.programs };
+}
+
+export async function runApplication(seed: number): Promise<Result> {
   const world = new World(seed);
   const { services, events } = drawScenario(world.prng);
   const registry = new SimulatedRegistry(world);
@@ -68,8 +70,10 @@ function createHost(world: World, registry: SimulatedRegistry, oracle: Oracle): 
   let lastNumber = 1000;
   const findOwner = (port: number) =>
     oracle.programs.find(({ isAlive, launch }) => isAlive && launch.port === port);
+  const refuse = () => assert.fail('these applications have no configs');
   return {
-    registry,
+    registry: Object.assign(registry, { followConfig: refuse, takeTurn: refuse }),
+    configs: { check: refuse, readSaved: refuse, save: refuse },
     say: world.log,
     createId: ({ key }) => `${key}-${++lastNumber}`,
     processes: {

@@ -70,7 +70,7 @@ export function drawScenario(prng: Prng): Scenario {
   return { services, events };
 }
 
-function drawService(prng: Prng, earlier: readonly Version[]): Version {
+export function drawService(prng: Prng, earlier: readonly Version[]): Version {
   const role = prng.pick([...Object.keys(ROLES), 'web', 'web']) as Role;
   const { kind, isExclusive } = ROLES[role];
   const name = `s${earlier.length}`;
@@ -180,7 +180,7 @@ function drawCommands(prng: Prng, services: readonly Version[], lengthMs: number
   });
 }
 
-function drawOutage(prng: Prng, lengthMs: number): Event[] {
+export function drawOutage(prng: Prng, lengthMs: number): Event[] {
   if (!prng.chance(0.3)) return [];
   const atMs = prng.chance(0.2) ? 0 : prng.int(0, lengthMs);
   return [

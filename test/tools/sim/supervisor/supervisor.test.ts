@@ -1,13 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { IS_STRESS, SEED } from '../../../support/stress.ts';
-import { runSupervisorSeed } from './run.ts';
+import { runChanges } from './changes/run.ts';
+import { runApplication, runSupervisorSeed } from './run.ts';
 
 const SEEDS = IS_STRESS ? 20_000 : 400;
+const CHANGE_SEEDS = IS_STRESS ? 20_000 : 150;
 
 test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, async () => {
   for (let seed = SEED; seed < SEED + SEEDS; seed++) {
-    const { violation } = await runSupervisorSeed(seed);
+    const { violation } = await runApplication(seed);
+    assert.equal(violation, undefined, `replay with: npm run sim:supervisor -- --from ${seed} --seeds 1`);
+  }
+});
+
+test(`it keeps them in ${CHANGE_SEEDS} services whose configurations change`, async () => {
+  for (let seed = SEED; seed < SEED + CHANGE_SEEDS; seed++) {
+    const { violation } = await runChanges(seed);
     assert.equal(violation, undefined, `replay with: npm run sim:supervisor -- --from ${seed} --seeds 1`);
   }
 });

@@ -16,9 +16,29 @@ export const PROMISES = {
   ready: 'A server is offered to callers as healthy only after it has loaded.',
   order: 'A service starts after its dependencies, and ends before they get their signal.',
   progress: 'An application of sound programs comes up.',
+  available: 'A change never stops all instances of a service, on however many hosts they run.',
+  contained: 'Values that have broken one instance by a stop or a reload break no other.',
+  taken:
+    'A reader says `taken` only when the instance that it names serves with the value, and its predecessor has ended.',
+  refused: 'A value that fails its check reaches no program and no file of one.',
+  promoted: 'Only a trial gets a value that is not promoted. No other start does, and no cache.',
+  together: 'A program never has half of a change.',
+  folders: 'No folder and no command outlives its instance or its supervisor.',
+  fallback:
+    'A program that has had good values serves, whatever was written since, and `musterd restart` replaces it.',
+  agreement: 'After a good change, all programs, answers and caches have it.',
 } as const;
 export type Invariant = keyof typeof PROMISES;
 export type Violation = { readonly invariant: Invariant; readonly text: string };
+
+export type Result = {
+  /** The first promise that was broken. */
+  readonly violation: Violation | undefined;
+  /** What happened until then. */
+  readonly timeline: readonly string[];
+  /** How many programs were started. */
+  readonly programs: number;
+};
 
 /** The time, the chance and the record of one run. */
 export class World {
@@ -27,8 +47,8 @@ export class World {
   readonly timeline: string[] = [];
   violation: Violation | undefined;
 
-  constructor(seed: number) {
-    this.prng = new Prng(`supervisor ${seed}`);
+  constructor(seed: number, name = 'supervisor') {
+    this.prng = new Prng(`${name} ${seed}`);
   }
 
   get nowMs(): number {

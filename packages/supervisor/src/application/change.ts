@@ -1,0 +1,220 @@
+import { describeHarm, type Reader } from '../configs/reader.ts';
+import { canReload, Reload } from '../configs/reload.ts';
+import { describeVersions, haveSameTexts, listChanged } from '../configs/values.ts';
+import { DEADLINES } from '../core/deadlines.ts';
+import type { ConfigValues, FailedAttempt, Host, Turn } from '../core/host.ts';
+import type { MainLoop, Task } from '../core/main-loop.ts';
+import { Notices } from '../core/notices.ts';
+import { StateMachine } from '../core/state-machine.ts';
+import type { Instance } from '../instance/instance.ts';
+import type { Replica } from './replica.ts';
+import type { ReplicaSet } from './replica-set.ts';
+import { Restart } from './restart.ts';
+import { mustStopFirst } from './restart-plan.ts';
+
+type ChangeState =
+  /** The change may interrupt the program, so it waits until no other host changes the service. Nothing has changed yet. */
+  | 'queueing'
+  /** The program gets new files. */
+  | 'reloading'
+  /** The instance is replaced by one with the new values. */
+  | 'replacing'
+  /** A reload has broken the program, which is replaced as after a crash. */
+  | 'repairing'
+  /** The change has failed, and the other hosts wait until this replica serves again. */
+  | 'recovering'
+  /** The turn is passed on. */
+  | 'leaving'
+  | 'done';
+
+/** Gives one replica new values of its `configs`. */
+export class Change {
+  readonly reader: Reader;
+
+  readonly #loop: MainLoop;
+  readonly #host: Host;
+  readonly #replicas: ReplicaSet;
+  readonly #replica: Replica;
+  readonly #notices: Notices;
+  readonly #machine: StateMachine<ChangeState>;
+  readonly #turn: Turn | undefined;
+  /** The attempts that have failed on any host. */
+  readonly #failedAttempts: Task<readonly FailedAttempt[]> | undefined;
+  #values: ConfigValues;
+  #instance: Instance;
+  #before: ConfigValues = [];
+  #reload: Reload | undefined;
+  #restart: Restart | undefined;
+  #farewell: Task | undefined;
+  #hasFailed = false;
+  #isCancelled = false;
+
+  /** `values` are those that `reader.findDue` has returned. */
+  constructor(loop: MainLoop, host: Host, replicas: ReplicaSet, replica: Replica, values: ConfigValues) {
+    this.reader = replica.reader as Reader;
+    this.#loop = loop;
+    this.#host = host;
+    this.#replicas = replicas;
+    this.#replica = replica;
+    this.#instance = replica.instance;
+    this.#values = values;
+    this.#notices = new Notices(host.say);
+
+    const mayInterrupt = canReload(replica.instance, values) || mustStopFirst(replica.spec, [replica]);
+    this.#turn = mayInterrupt ? host.registry.takeTurn(replica.spec) : undefined;
+    this.#failedAttempts = this.#turn && loop.track(this.#turn.granted);
+    this.#machine = new StateMachine<ChangeState>(loop, 'queueing', {
+      queueing: { next: () => this.#awaitTurn() },
+      reloading: { enter: () => this.#startReload(), next: () => this.#awaitReload() },
+      replacing: { enter: () => this.#startReplacement(), next: () => this.#awaitReplacement() },
+      repairing: { enter: () => this.#replace(undefined), next: () => this.#awaitRepair() },
+      recovering: { next: () => this.#awaitRecovery() },
+      leaving: { enter: () => this.#passTurn(), next: () => this.#awaitFarewell() },
+      done: {},
+    });
+  }
+
+  get isDone(): boolean {
+    return this.#machine.state === 'done';
+  }
+
+  /** Whether the replica is between its old and its new values. */
+  get isUnderWay(): boolean {
+    const { state } = this.#machine;
+    return state === 'reloading' || state === 'replacing' || state === 'repairing';
+  }
+
+  /** Ends the change if it still waits for its turn. */
+  yield(): void {
+    if (this.#machine.state === 'queueing' && !this.#isCancelled) this.cancel();
+  }
+
+  /** Ends the change without starting or stopping another program. The caller stops the service's replicas. */
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#reload?.cancel();
+    this.#restart?.cancel('it was stopped');
+    this.#loop.wake();
+  }
+
+  get #changed(): ConfigValues {
+    return listChanged(this.#values, this.#before);
+  }
+
+  #awaitTurn(): ChangeState | undefined {
+    const { instance, label } = this.#replica;
+    const isCurrent = this.#replicas.findCurrent(this.reader) === this.#replica;
+    const values = isCurrent && !this.#isCancelled ? this.reader.findDue(instance) : undefined;
+    if (!values) return 'leaving';
+
+    if (this.#failedAttempts?.isDone === false) {
+      if (this.#machine.hasLasted(DEADLINES.start.noticeMs.registry))
+        this.#notices.sayOnce(`${label} waits with a change, until no other host changes its instance`);
+      return undefined;
+    }
+
+    this.#values = values;
+    this.#instance = instance;
+    this.#before = instance.delivery.values;
+    if (this.#failedAttempts?.error)
+      this.#host.say(`${label} cannot take turns with other hosts: ${this.#failedAttempts.error.message}`);
+
+    if (this.#heedFailures()) return 'leaving';
+    return this.#turn && canReload(instance, values) ? 'reloading' : 'replacing';
+  }
+
+  /** Refuses the values and returns true if they have failed with the same code on any host, have not worked here, and this instance has something to lose. */
+  #heedFailures(): boolean {
+    const instance = this.#instance;
+    if (!instance.isReady || haveSameTexts(this.#values, this.reader.history.working)) return false;
+
+    const versions = this.#changed.map((value) => value.versions);
+    const isRepeated = ({ code, suspects }: FailedAttempt) =>
+      code === instance.spec.fields.version && suspects.every((suspect) => versions.includes(suspect));
+    const attempt = this.#failedAttempts?.value?.find(isRepeated);
+    if (!attempt) return false;
+
+    const suspects = this.#changed.filter((value) => attempt.suspects.includes(value.versions));
+    const reason = 'an instance has failed with it before';
+    this.reader.giveUp(instance, this.#values, suspects, { state: 'refused', reason });
+    return true;
+  }
+
+  #startReload(): void {
+    this.#host.say(`${this.#replica.label} is reloaded with ${describeVersions(this.#changed)}`);
+    this.#reload = new Reload(this.#loop, this.#instance, this.#values);
+  }
+
+  #awaitReload(): ChangeState | undefined {
+    const { fault, isDone, isBroken } = this.#reload as Reload;
+    if (fault !== undefined) this.#fail(fault);
+    if (!isDone) return undefined;
+
+    if (!this.#hasFailed || this.#isCancelled) return 'leaving';
+    return isBroken ? 'repairing' : 'recovering';
+  }
+
+  #startReplacement(): void {
+    this.#host.say(`${this.#replica.label} is replaced, to take ${describeVersions(this.#changed)}`);
+    this.#replace(this.#values);
+  }
+
+  /** Without `values`, the successor gets those of any other start. */
+  #replace(values: ConfigValues | undefined): void {
+    const { spec } = this.#replica;
+    const timeoutMs = Math.max(DEADLINES.restart.timeoutMs, spec.health.startLimitMs);
+    const change = { old: this.#replica, delivery: values && { values, isOnProbation: true } };
+    this.#restart = new Restart(
+      this.#loop,
+      this.#host,
+      this.#replicas,
+      spec,
+      { timeoutMs, change },
+      this.#host.say,
+    );
+  }
+
+  #awaitReplacement(): ChangeState | undefined {
+    const restart = this.#restart as Restart;
+    if (restart.culprit) this.#fail(describeHarm(restart.culprit));
+    else if (this.reader.isWithdrawn(this.#values, this.#before)) restart.abandon();
+
+    if (!restart.isDone) return undefined;
+    return restart.error ? 'recovering' : 'leaving';
+  }
+
+  #awaitRepair(): ChangeState | undefined {
+    return this.#restart?.isDone ? 'recovering' : undefined;
+  }
+
+  #awaitRecovery(): ChangeState | undefined {
+    const replica = this.#replicas.findCurrent(this.reader);
+    const isOver = !replica || replica.isUp || replica.status === 'waiting';
+    if (isOver || this.#isCancelled || !this.#turn) return 'leaving';
+
+    // A repair must not wait for the end of this change.
+    const hasRepair = this.reader.findDue(replica.instance) !== undefined;
+    return hasRepair || this.#machine.hasLasted(DEADLINES.restart.timeoutMs) ? 'leaving' : undefined;
+  }
+
+  #fail(reason: string): void {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    this.reader.giveUp(this.#instance, this.#values, this.#changed, { state: 'failed', reason });
+  }
+
+  #passTurn(): void {
+    const suspects = this.#changed.map(({ versions }) => versions);
+    const attempt = { code: this.#replica.spec.fields.version, suspects };
+    this.#farewell = this.#turn && this.#loop.track(this.#turn.end(this.#hasFailed ? attempt : undefined));
+  }
+
+  /** The process may be about to exit, and the other hosts must hear of a failure. */
+  #awaitFarewell(): ChangeState | undefined {
+    const { registryMs, hurriedRegistryMs } = DEADLINES.stop;
+    if (this.#farewell?.isDone !== false) return 'done';
+    return this.#machine.hasLasted(this.#hasFailed && !this.#isCancelled ? registryMs : hurriedRegistryMs)
+      ? 'done'
+      : undefined;
+  }
+}

@@ -1,0 +1,70 @@
+import type { Reader } from '../configs/reader.ts';
+import type { Host } from '../core/host.ts';
+import type { MainLoop } from '../core/main-loop.ts';
+import { Change } from './change.ts';
+import type { ReplicaSet } from './replica-set.ts';
+
+/** Keeps the replicas up to date with their `configs`, one replica of a service at a time. */
+export class Changes {
+  readonly #loop: MainLoop;
+  readonly #host: Host;
+  readonly #replicas: ReplicaSet;
+  readonly #isReserved: (key: string) => boolean;
+  /** The latest change of each service, by its key. */
+  readonly #latest = new Map<string, Change>();
+
+  /** No change of a service begins while `isReserved`. */
+  constructor(loop: MainLoop, host: Host, replicas: ReplicaSet, isReserved: (key: string) => boolean) {
+    this.#loop = loop;
+    this.#host = host;
+    this.#replicas = replicas;
+    this.#isReserved = isReserved;
+    loop.add(this);
+  }
+
+  get isAnyChanging(): boolean {
+    return [...this.#latest.values()].some(({ isDone }) => !isDone);
+  }
+
+  isChanging(key: string): boolean {
+    return this.#latest.get(key)?.isDone === false;
+  }
+
+  /** `Change.cancel` explains it. */
+  cancel(key: string): void {
+    this.#latest.get(key)?.cancel();
+  }
+
+  /** Cancels all changes. The readers leave at once, so that no rollout takes the stop of their instances for harm. */
+  close(): void {
+    this.#loop.remove(this);
+    for (const change of this.#latest.values()) change.cancel();
+    for (const reader of this.#replicas.readers) this.#replicas.dismiss(reader);
+  }
+
+  advance(): boolean {
+    let hasBegun = false;
+    for (const reader of this.#replicas.readers) if (this.#serve(reader)) hasBegun = true;
+    return hasBegun;
+  }
+
+  /** Returns whether a change has begun. */
+  #serve(reader: Reader): boolean {
+    const { key } = reader.history.spec;
+    const change = this.#latest.get(key);
+    const isUnderWay = change?.reader === reader && change.isUnderWay;
+    const replica = this.#replicas.findCurrent(reader);
+    if (!replica) {
+      if (!isUnderWay) this.#replicas.dismiss(reader);
+      return false;
+    }
+
+    reader.watch(replica.instance, isUnderWay);
+    if (this.#isReserved(key)) change?.yield();
+    if (this.#isReserved(key) || this.isChanging(key)) return false;
+
+    const values = reader.findDue(replica.instance);
+    if (values) this.#latest.set(key, new Change(this.#loop, this.#host, this.#replicas, replica, values));
+    return values !== undefined;
+  }
+}

@@ -1,0 +1,91 @@
+import { DEADLINES } from '../core/deadlines.ts';
+import type { ConfigAnswer, ConfigSubscription, ConfigValue, Host, ReaderName } from '../core/host.ts';
+import type { MainLoop } from '../core/main-loop.ts';
+import type { ConfigSpec, ServiceSpec } from '../core/service-spec.ts';
+
+/** What the registry wants of one reader for one entry of `configs`. */
+export class Entry {
+  readonly spec: ConfigSpec;
+  /** The value to use now, which is the promoted one unless the reader takes part in a trial. */
+  wanted: ConfigValue | undefined;
+  promoted: ConfigValue | undefined;
+  /** The value to check, until that is answered or withdrawn. */
+  offer: ConfigValue | undefined;
+  /** Why the registry refuses to tell the value. */
+  refusal: string | undefined;
+  /** When the promoted text has last changed. */
+  promotedAtMs = Number.NEGATIVE_INFINITY;
+
+  readonly #loop: MainLoop;
+  #subscription: ConfigSubscription | undefined;
+  readonly #answers = new WeakMap<ConfigValue, ConfigAnswer['state']>();
+  #newsAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(loop: MainLoop, spec: ConfigSpec) {
+    this.spec = spec;
+    this.#loop = loop;
+  }
+
+  /** When the other entries have had time to hear of the same revision. */
+  get gatheredAtMs(): number {
+    return this.#newsAtMs + DEADLINES.config.gatherMs;
+  }
+
+  open(
+    host: Host,
+    service: ServiceSpec,
+    reader: ReaderName | undefined,
+    saved: ConfigValue | undefined,
+  ): void {
+    this.#subscription = host.registry.followConfig(service, this.spec, {
+      reader,
+      saved,
+      onOffer: (value) => {
+        this.#hear(value);
+        this.offer = value;
+      },
+      onTake: (value) => this.#take(value),
+      onRefusal: (reason) => {
+        if (reason !== this.refusal)
+          host.say(`${service.key} does not get the registry's ${this.spec.source.join(', ')}: ${reason}`);
+        this.refusal = reason;
+        this.#loop.wake();
+      },
+    });
+  }
+
+  /** Sends an answer if it is news. A value that was taken stays so while the program restarts. */
+  answer(value: ConfigValue, answer: ConfigAnswer): void {
+    const last = this.#answers.get(value);
+    if (last === answer.state || (last === 'taken' && answer.state === 'taking')) return;
+    this.#answers.set(value, answer.state);
+    this.#subscription?.answer(value, answer);
+  }
+
+  nameInstance(id: string): void {
+    this.#subscription?.nameInstance(id);
+  }
+
+  close(): void {
+    this.#subscription?.close();
+    this.#subscription = undefined;
+  }
+
+  #take(value: ConfigValue): void {
+    this.#hear(value);
+    this.wanted = value;
+    this.offer = undefined;
+    if (value.isTrial) return;
+
+    if (value.text !== this.promoted?.text) this.promotedAtMs = this.#loop.nowMs;
+    this.promoted = value;
+  }
+
+  /** News that keeps coming does not prolong the wait for the other entries. */
+  #hear({ text }: ConfigValue): void {
+    const { nowMs } = this.#loop;
+    if (text !== this.wanted?.text && nowMs > this.gatheredAtMs) this.#newsAtMs = nowMs;
+    if (text !== this.wanted?.text) this.refusal = undefined;
+    this.#loop.wake();
+  }
+}
