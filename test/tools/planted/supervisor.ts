@@ -9,6 +9,8 @@ const bug = (id: string, invariant: Invariant, file: string, find: string, repla
 
 const INSTANCE = 'instance/instance.ts';
 const RESTART = 'application/restart.ts';
+const CHANGE = 'application/change.ts';
+const READER = 'configs/reader.ts';
 
 export const SUPERVISOR_BUGS = [
   bug(
@@ -113,5 +115,60 @@ export const SUPERVISOR_BUGS = [
     'application/restart-plan.ts',
     "rollout?.state === 'rolled-back'",
     'false',
+  ),
+  bug('hosts-take-no-turns', 'available', CHANGE, 'this.#failedAttempts?.isDone === false', 'false'),
+  bug(
+    'turn-ends-before-the-recovery',
+    'available',
+    CHANGE,
+    'if (isOver || this.#isCancelled',
+    'if (true || this.#isCancelled',
+  ),
+  bug('failure-stays-on-its-host', 'contained', CHANGE, 'this.#hasFailed ? attempt : undefined', 'undefined'),
+  bug('value-is-taken-during-its-change', 'taken', READER, '!isChanging && values[index]', 'values[index]'),
+  bug(
+    'reload-needs-no-proof',
+    'taken',
+    'configs/reload.ts',
+    'result && result.problem === undefined',
+    'result',
+  ),
+  bug(
+    'direct-write-skips-its-check',
+    'refused',
+    READER,
+    'if (verdict?.refusal === undefined) return verdict && values;',
+    'if (verdict) return values;',
+  ),
+  bug(
+    'trial-is-cached',
+    'promoted',
+    READER,
+    'if (!isOnProbation) this.history.noteWorking(values);',
+    'this.history.noteWorking(values);',
+  ),
+  bug('start-takes-a-trial-value', 'promoted', 'configs/entry.ts', 'if (value.isTrial) return;', ''),
+  bug('entries-change-one-by-one', 'together', 'core/deadlines.ts', 'gatherMs: 200', 'gatherMs: 0'),
+  bug('folder-is-left', 'folders', INSTANCE, 'this.folder?.remove();', ''),
+  bug(
+    'check-outlives-its-supervisor',
+    'folders',
+    'application/replica-set.ts',
+    'reader.history.cancelChecks();',
+    ';',
+  ),
+  bug(
+    'bad-value-ends-a-service',
+    'fallback',
+    'application/replica.ts',
+    'this.instance.hasCrashed && this.instance.delivery.isOnProbation',
+    'false',
+  ),
+  bug(
+    'failure-outlasts-its-repair',
+    'agreement',
+    READER,
+    'givenUp && areSameVersions(values, givenUp)',
+    'givenUp',
   ),
 ];

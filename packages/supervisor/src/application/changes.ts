@@ -63,6 +63,7 @@ export class Changes {
     if (this.#isReserved(key)) change?.yield();
     if (this.#isReserved(key) || this.isChanging(key)) return false;
 
+    if (reader.hasLostValue(replica.instance)) replica.renew();
     const values = reader.findDue(replica.instance);
     if (values) this.#latest.set(key, new Change(this.#loop, this.#host, this.#replicas, replica, values));
     return values !== undefined;

@@ -79,6 +79,7 @@ export class Replica {
   /** The start that waits for its values. */
   #start: { readonly replacesWorking: boolean } | undefined;
   #isStopRequested = false;
+  #renews = false;
   #delayMs = 0;
 
   /** Lists the first instance as `starting`. Its program waits for `start`. */
@@ -105,6 +106,7 @@ export class Replica {
     const { instance, spec } = this;
     if (this.#machine.state === 'stopped') return 'stopped';
     if (this.#isStopRequested) return 'stopping';
+    if (this.#renews) return 'restarting';
     if (instance.ending) return this.#classifyEnding(instance.ending);
 
     if (this.#obstacle?.isFailure) return 'blocked';
@@ -157,6 +159,12 @@ export class Replica {
     this.#loop.wake();
   }
 
+  /** Stops the instance in order, and puts another in its place. */
+  renew(): void {
+    this.#renews = true;
+    this.instance.stop({ cause: 'command' });
+  }
+
   /** Stops the replica for good. Only the first call counts. */
   stop(stop: Stop): void {
     if (this.#isStopRequested) return;
@@ -176,6 +184,7 @@ export class Replica {
 
   #awaitEnd(): ReplicaState | undefined {
     if (this.#isStopRequested) return 'stopping';
+    if (this.#renews) return 'renewing';
     this.#awaitValues();
     if (!this.instance.hasEnded) return undefined;
     return this.status === 'restarting' ? 'backingOff' : 'done';
@@ -211,6 +220,7 @@ export class Replica {
   }
 
   #startAgain(): void {
+    this.#renews = false;
     this.restarts++;
     this.instance = new Instance(this.#loop, this.#host, this.spec, this.label);
     this.start();

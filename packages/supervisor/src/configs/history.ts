@@ -5,7 +5,7 @@ import type { ServiceSpec } from '../core/service-spec.ts';
 import type { Delivery } from '../instance/instance.ts';
 import { Checks, type Verdict } from './checks.ts';
 import type { Failures } from './failures.ts';
-import { areSameVersions, hasTrial, haveSameTexts, isComplete, NO_VALUE } from './values.ts';
+import { areSameVersions, haveSameTexts, isComplete, NO_VALUE } from './values.ts';
 
 /** What the replicas of one `ServiceSpec` know together: which values have worked, have passed their checks, or have failed. */
 export class History {
@@ -42,8 +42,9 @@ export class History {
     return { values, isOnProbation: !haveSameTexts(values, this.working) };
   }
 
+  /** Takes only promoted values. */
   noteWorking(values: ConfigValues): void {
-    if (hasTrial(values) || areSameVersions(values, this.working)) return;
+    if (areSameVersions(values, this.working)) return;
     this.working = values;
     for (const [index, entry] of this.spec.configs.entries())
       this.#configs.save(this.spec, entry, values[index] ?? NO_VALUE);

@@ -108,6 +108,11 @@ export class Reader {
     return undefined;
   }
 
+  /** Tells whether the instance runs with the first value that its service has had, and that value's trial has ended badly. */
+  hasLostValue(instance: Instance): boolean {
+    return instance.isRunning && this.#hasGathered() && !isComplete(this.#findTarget(instance));
+  }
+
   /** Tells whether a change from the values `before` has lost its purpose, as after a rollback. A change that is only outdated is finished first. */
   isWithdrawn(values: ConfigValues, before: ConfigValues): boolean {
     if (!this.#hasGathered()) return false;
@@ -156,10 +161,9 @@ export class Reader {
 
   /** Returns the values that the instance should have. In place of one that has failed, it keeps its own if that is sound. */
   #findTarget({ delivery, isRunning }: Instance): ConfigValues {
-    const own = isRunning ? delivery.values : [];
-    const sound = isRunning && !delivery.isOnProbation ? own : this.history.working;
+    const sound = isRunning && !delivery.isOnProbation ? delivery.values : this.history.working;
     return this.#entries.map(({ wanted, promoted }, index) =>
-      this.#chooseUsable([wanted, promoted], [sound[index], own[index]]),
+      this.#chooseUsable([wanted, promoted], [sound[index]]),
     );
   }
 
@@ -258,10 +262,10 @@ export class Reader {
   #chooseAnswer(instance: Instance, wanted: ConfigValue, index: number, isChanging: boolean): ConfigAnswer {
     const { values, isOnProbation } = instance.delivery;
     const target = this.#findTarget(instance);
-    if (wanted.text === undefined)
-      return target[index]?.text === undefined
-        ? { state: 'taken' }
-        : { state: 'refused', reason: NEEDS_VALUE };
+    if (wanted.text === undefined) {
+      if (target[index]?.text !== undefined) return { state: 'refused', reason: NEEDS_VALUE };
+      return { state: values[index]?.text === undefined ? 'taken' : 'taking' };
+    }
 
     const isServed = !isChanging && values[index]?.text === wanted.text && this.#proven.has(instance);
     if (isServed && !isOnProbation) return { state: 'taken' };
@@ -270,7 +274,8 @@ export class Reader {
     if (failure) return { state: failure.state, reason: failure.reason };
 
     // A program that waits for another entry has nothing to show, and the change of that entry may wait for this answer.
-    const waitsForOther = !isComplete(target) && this.#entries.every((entry) => entry.wanted);
+    const isWaiting = !isChanging && instance.state === 'pending';
+    const waitsForOther = isWaiting && !isComplete(target) && this.#entries.every((entry) => entry.wanted);
     return (isServed && instance.isReady) || waitsForOther ? { state: 'taken' } : { state: 'taking' };
   }
 }

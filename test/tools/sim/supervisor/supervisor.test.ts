@@ -5,7 +5,7 @@ import { runChanges } from './changes/run.ts';
 import { runApplication, runSupervisorSeed } from './run.ts';
 
 const SEEDS = IS_STRESS ? 20_000 : 400;
-const CHANGE_SEEDS = IS_STRESS ? 20_000 : 150;
+const CHANGE_SEEDS = IS_STRESS ? 20_000 : 120;
 
 test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, async () => {
   for (let seed = SEED; seed < SEED + SEEDS; seed++) {

@@ -4,7 +4,7 @@ import type { ConfigSpec } from '../../../../../packages/supervisor/src/index.ts
 import { drawOutage, drawService, type Version } from '../scenario.ts';
 
 /** What a value does to a check or to a program. */
-export type Flaw =
+type Flaw =
   | 'none'
   | 'failsCheck'
   | 'hangsCheck'
