@@ -35,8 +35,10 @@ const FAR_WORSE = { excess: 0.5, intervals: 2 };
 const PEERS_AWAITED_MS = 5000;
 /** An instance on trial may be slow because of its load if it has had this many times the calls of another. */
 const OVERLOAD = 1.2;
-/** Callers stop calling an instance that hangs, so it proves little. A suspicion is enough if `rate` of at least `calls` calls have failed. */
-const STARVED = { calls: 3, rate: 0.7 };
+/** It may have a backlog if it had this many times that load before the change. */
+const FAR_BUSIER = 2;
+/** Callers stop calling an instance that hangs, so it proves little. A suspicion is enough if at least `calls` calls have had at most `successes`. */
+const STARVED = { calls: 3, successes: 1 };
 /** A fault that is less frequent than this is no habit of the service. */
 const RARE_RATE = 0.2;
 /** With fewer calls, the other instances are no standard. */
@@ -81,7 +83,8 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
   const hasLasted = (ms: number) => all.some(({ elapsedMs }) => elapsedMs >= ms);
   const mayUsePast = !hasPeers && hasLasted(lastingMs);
 
-  const fromPeers = versions.flatMap((findings) => compareWithPeers(findings, isLate));
+  const pastLoad = countSide(own, 'baseline') / sum(all, ({ pastPeerCalls }) => pastPeerCalls);
+  const fromPeers = versions.flatMap((findings) => compareWithPeers(findings, pastLoad, isLate));
   const differences = [
     ...fromPeers.filter((difference) => isNew(difference, own)),
     ...(mayUsePast ? compareWithPast(own, isAlone, isLate) : []),
@@ -93,12 +96,13 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
   const isStarved =
     hasLasted(PEERS_AWAITED_MS) &&
     calls >= STARVED.calls &&
-    computeFailureRate(own, 'canary') >= STARVED.rate;
+    countSide(own, 'canary', 'success') <= STARVED.successes;
+  const arePeersFailing = computeFailureRate(listSamples(versions.flat()), 'baseline') >= RARE_RATE;
   const [first] = differences;
   return {
     difference:
       differences.find(({ isProven }) => isProven) ??
-      (first && { ...first, isProven: isStarved && isRare(first) }),
+      (first && { ...first, isProven: isStarved && isRare(first) && !arePeersFailing }),
     ejection: all.some(({ wasAvoided }) => wasAvoided)
       ? undefined
       : versions.map(findOwnEjection).find(Boolean),
@@ -110,8 +114,8 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
 
 const listSamples = (findings: readonly Findings[]) => findings.flatMap(({ samples }) => samples);
 
-/** Callers share their calls unequally when they avoid some instances, so the totals of the two sides can mislead. */
-function compareWithPeers(findings: readonly Findings[], isLate: boolean): Difference[] {
+/** Callers share their calls unequally when they avoid some instances, so the totals of the two sides can mislead. `pastLoad` is the ratio of their calls before the change. */
+function compareWithPeers(findings: readonly Findings[], pastLoad: number, isLate: boolean): Difference[] {
   const samples = listSamples(findings);
   const intervals = findings.flatMap((part) => part.intervals);
   const excess = sum(intervals, ({ canary, baseline }) => canary - baseline) / intervals.length;
@@ -122,12 +126,14 @@ function compareWithPeers(findings: readonly Findings[], isLate: boolean): Diffe
   const counted = isFarWorse ? samples.map((sample) => ({ ...sample, share: 0 })) : samples;
 
   const share = samples[0]?.share ?? 0;
-  const isOverloaded = (calls: number, peerCalls: number) => calls * (100 - share) > OVERLOAD * peerCalls * share;
+  const isOverloaded = (calls: number, peerCalls: number) =>
+    calls * (100 - share) > OVERLOAD * peerCalls * share;
   const isBusier = isOverloaded(countSide(samples, 'canary'), countSide(samples, 'baseline'));
+  const wasFarBusier = isOverloaded(pastLoad, FAR_BUSIER);
   const isExcused = (difference: Difference) => {
     const { canary, baseline } = difference.table;
     if (isCommonOutage && difference.outcome) return true;
-    return concernsTime(difference) && (isBusier || isOverloaded(canary.all, baseline.all));
+    return concernsTime(difference) && (isBusier || wasFarBusier || isOverloaded(canary.all, baseline.all));
   };
   return findDifferences(counted, 'peers', isLate).filter((difference) => !isExcused(difference));
 }
@@ -152,7 +158,11 @@ function findDifferences(
   const comparisons = compareAll(omitOutages(samples), STEP);
   return comparisons.filter(mayBeHarm).map((comparison) => {
     const tests = isLate && comparison.aspect !== 'speed' ? CAUTION : CAUTION * comparisons.length;
-    return { ...comparison, standard, isProven: !mayBeOneRun(comparison) && isWorse(comparison, tests, false) };
+    return {
+      ...comparison,
+      standard,
+      isProven: !mayBeOneRun(comparison) && isWorse(comparison, tests, false),
+    };
   });
 }
 

@@ -116,10 +116,11 @@ export class Observation {
 
   report(): TrialFindings {
     this.#past ??= summarizePast(this.periods, this.question);
-    const { own, wasAvoided } = this.#past;
+    const { own, peerCalls, wasAvoided } = this.#past;
     return {
       peers: [...this.#peers].map(([version, analysis]) => ({ version, findings: analysis.report() })),
       own: [...this.#own.report().samples, ...own],
+      pastPeerCalls: peerCalls,
       isAlone: this.question.isAlone,
       wasAvoided,
       outgoing: this.#outgoing.list(),

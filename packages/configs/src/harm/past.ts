@@ -37,6 +37,9 @@ export function toPeriod(rows: readonly ReportRow[]): Period {
 export type Past = {
   /** The calls to the trial's instances, on the side `baseline`. They are told apart by operation only if the trial has all instances. */
   readonly own: readonly Sample[];
+  /** The number of calls to the other instances in the same time. */
+  readonly peerCalls: number;
+  /** Whether a caller avoided one of the trial's instances. */
   readonly wasAvoided: boolean;
 };
 
@@ -44,22 +47,27 @@ export type Past = {
 export function summarizePast(periods: readonly Period[], { instances, isAlone }: TrialQuestion): Past {
   const onTrial = new Set<string | null>(instances);
   const own: ReportRow[] = [];
+  let calls = 0;
   for (const period of periods) {
     const cells = [...(isAlone ? period.operation : period.instance)].filter(([label]) => label);
     const rows = cells
       .filter(([label]) => isAlone || onTrial.has(label))
       .map(([label, counts]) => toRow(counts, isAlone ? label : null));
-    if (sum(own, ({ calls }) => calls) >= ENOUGH_CALLS || differ(own, rows)) break;
+    if (countCalls(own) >= ENOUGH_CALLS || differ(own, rows)) break;
 
     own.push(...rows);
+    calls += sum(cells, ([, counts]) => counts.calls);
   }
 
   const latest = periods.slice(0, 2).flatMap(({ instance }) => [...instance]);
   return {
     own: toSamples({ canary: [], baseline: own }),
+    peerCalls: calls - countCalls(own),
     wasAvoided: latest.some(([label, { avoidances }]) => onTrial.has(label) && avoidances),
   };
 }
+
+const countCalls = (rows: readonly ReportRow[]) => sum(rows, ({ calls }) => calls);
 
 function toRow({ calls, errors, statuses = {}, latency }: Counts, operation: string | null): ReportRow {
   return { service: '', calls, errors, statuses, latency, ...(operation && { operation }) };

@@ -19,6 +19,8 @@ export type TrialFindings = {
   readonly peers: readonly { readonly version: string; readonly findings: Findings }[];
   /** The calls during the step, beside those to the same instances before the change. */
   readonly own: readonly Sample[];
+  /** The number of calls to the other instances before the change. */
+  readonly pastPeerCalls: number;
   /** As in the first question. */
   readonly isAlone: boolean;
   /** Whether a caller avoided one of the trial's instances before the change. */

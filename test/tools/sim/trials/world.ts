@@ -106,7 +106,11 @@ export const BAD_CHANGES: Readonly<Record<string, (world: TrialWorld) => Defect>
   'all calls get 403': () => ({ fault: 403 as Fault, part: 1 }),
   'all calls are redirected': () => ({ fault: 302, part: 1 }),
   'connections are refused': () => ({ fault: 'refuse', part: 1 }),
-  'one operation hangs': ({ callers }) => ({ fault: 'hang', part: 1, operation: callers[0]?.operations[0] as Operation }),
+  'one operation hangs': ({ callers }) => ({
+    fault: 'hang',
+    part: 1,
+    operation: callers[0]?.operations[0] as Operation,
+  }),
   'all calls hang': () => ({ fault: 'hang', part: 1 }),
   'calls take five times as long': () => ({ times: 5, part: 1 }),
 };
