@@ -4158,6 +4158,11 @@ components:
         instance: { type: string }
         version: { type: string, description: The instance's version }
         config: { type: string, description: The name of the configuration }
+        layer: { $ref: "#/components/schemas/ConfigLayer" }
+        state:
+          type: string
+          description: How the version of a configuration has ended
+          enum: [promoted, refused, rolled-back, replaced, invalid]
         origin: { type: string, description: The origin whose state has changed }
         from: { type: string, description: "What has changed, as it was, such as `passing` or `weight=5`" }
         to:

@@ -141,3 +141,30 @@ test('a value that reaches the key of a secret past the servers takes effect, an
 
   assert.deepEqual([await get('db'), await keys('config/'), await get('db')], ['2', {}, '2']);
 });
+
+test('events name the layer, the version, the author and the outcome, for those who may read the layer', async () => {
+  const { registry, set, put, get, ann, root, wait } = await startWithAnn(['read', 'config/orders']);
+  await set('orders', '{"rate":1}', { call: root, note: 'why' });
+  await set('orders@prod', '{"rate":2}', { call: root });
+  await set('db', '{"password":"hunter2"}', { call: root, secret: true });
+  await put('config/orders', '{"password":hunter2}', root);
+  await get('orders');
+  const list = async (ns: string, call: CallOptions) =>
+    (await wait(registry.listEvents({ ns }, call))).result.events;
+  const listLines = async (ns: string, call: CallOptions) =>
+    (await list(ns, call)).map(({ layer, to, user }) => `${layer?.ns}/${layer?.name}: ${to} by ${user}`);
+
+  const ofDefault = ['default/orders: version 2, invalid by root', 'default/orders: version 1 by root'];
+  assert.deepEqual(await listLines('prod', ann), ofDefault);
+  assert.deepEqual((await listLines('prod', root)).slice(1, 3), [
+    'default/db: version 1 by root',
+    'prod/orders: version 1 by root',
+  ]);
+  assert.equal((await list('default', root)).length, 3);
+  assert.partialDeepStrictEqual((await list('default', ann)).at(-1), {
+    state: 'promoted',
+    reason: 'why',
+    service: 'orders',
+  });
+  assert.doesNotMatch(JSON.stringify(await list('prod', root)), /hunter/);
+});

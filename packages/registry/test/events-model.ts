@@ -8,7 +8,7 @@ import { KvError, type RegistryEvent } from '@muster/contract';
 import type { CallOptions, EtcdApi, Event } from '@muster/kv';
 import { login, withUsers } from '../../member/test/auth-harness.ts';
 import { SimCluster, type SimMember } from '../../member/test/sim-cluster.ts';
-import { type RecordingServer, startRecording } from './recording-server.ts';
+import { putConfigRecord, type RecordingServer, startRecording } from './recording-server.ts';
 
 const ROUNDS = 12;
 const USERS = ['root', 'ann'] as const;
@@ -35,7 +35,7 @@ export async function runEventsModel(seed: number): Promise<readonly RegistryEve
  */
 function predict({ type, kv, prevKv }: Event): Line[] {
   const [key, revision] = [utf8Text(kv.key), kv.modRevision];
-  if (key.startsWith('config/')) return [[revision, 'config', key.slice('config/'.length)]];
+  if (key.startsWith('/muster-configs/')) return [[revision, 'config', 's0']];
   const [, subject, owner] = /\/(s\d\/(\w+)-\d+)$/.exec(key) ?? [];
   if (!subject) return [];
   if (type === 'delete')
@@ -58,6 +58,7 @@ const toLine = ({ revision, type, service, instance, config, user, reason }: Reg
 const format = (lines: readonly Line[]) => lines.map((line) => line.join(' ').trim());
 
 class Model {
+  #configVersion = 0;
   readonly #prng: Prng;
   readonly #cluster: SimCluster;
   readonly #servers = new Map<SimMember, RecordingServer>();
@@ -194,7 +195,12 @@ class Model {
       () => registry.patchOverride(name, { weight: prng.int(1, 99), reason }, call),
       () => remover && registry.deregister(name, undefined, remover),
       () =>
-        api.put({ key: utf8(prng.pick(['config/s0', 'elsewhere'])), value: utf8('{}') }, this.#calls.root),
+        prng.pick([true, false])
+          ? api.txn(
+              { compare: [], success: [putConfigRecord('s0', ++this.#configVersion)], failure: [] },
+              this.#calls.root,
+            )
+          : api.put({ key: utf8('elsewhere'), value: utf8('{}') }, this.#calls.root),
     ];
     await prng
       .pick(writes)()

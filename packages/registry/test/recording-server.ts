@@ -1,5 +1,6 @@
-import type { Prng } from '@muster/base';
-import type { EtcdApi } from '@muster/kv';
+import { type Prng, utf8 } from '@muster/base';
+import { CONFIG_RECORDS_PREFIX } from '@muster/contract';
+import type { EtcdApi, RequestOp } from '@muster/kv';
 import type { LocalApi } from '../../member/src/index.ts';
 import type { SimMember } from '../../member/test/sim-cluster.ts';
 import { auditWrites, Registry, type RegistryOptions } from '../src/index.ts';
@@ -22,4 +23,11 @@ export function startRecording(m: SimMember, prng: Prng, options: Partial<Regist
   const registry = new Registry({ api, clock, prng, log, ...options });
   registry.events.record(() => member?.isLeader ?? false);
   return { api, registry, lines };
+}
+
+/** Returns the put with which a server records that a version of a configuration was promoted. */
+export function putConfigRecord(name: string, version = 1): RequestOp {
+  const record = { name, ns: 'default', version, state: 'promoted' };
+  const key = utf8(`${CONFIG_RECORDS_PREFIX}default/${name}@${version}`);
+  return { type: 'put', put: { key, value: utf8(JSON.stringify(record)) } };
 }

@@ -1967,6 +1967,12 @@ export interface components {
             version?: string;
             /** @description The name of the configuration */
             config?: string;
+            layer?: components["schemas"]["ConfigLayer"];
+            /**
+             * @description How the version of a configuration has ended
+             * @enum {string}
+             */
+            state?: "promoted" | "refused" | "rolled-back" | "replaced" | "invalid";
             /** @description The origin whose state has changed */
             origin?: string;
             /** @description What has changed, as it was, such as `passing` or `weight=5` */

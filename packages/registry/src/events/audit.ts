@@ -1,4 +1,4 @@
-/** Names and logs the authors of changes. It is a layer around `EtcdApi`, because stand-alone gateways, `ctl config` and the console write keys. */
+/** Names and logs the authors of changes. It is a layer around `EtcdApi`, because stand-alone gateways and other clients write keys. */
 import { type Clock, equalBytes, type Log, LogThrottle, utf8, utf8Text } from '@muster/base';
 import { CONFIG_PREFIX } from '@muster/contract';
 import type { CallOptions, Compare, EtcdApi, RequestOp, TxnRequest, WithHeader } from '@muster/kv';

@@ -1,8 +1,9 @@
 /** Derives the events of services and configurations from the changes of their keys. */
-import { abridged, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
+import { abridged, orElse, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import {
-  CONFIG_PREFIX,
-  decodeConfigVersion,
+  CONFIG_RECORDS_PREFIX,
+  type ConfigLayer,
+  type ConfigVersion,
   type InstanceOverride,
   isConfigName,
   isNamespace,
@@ -58,7 +59,7 @@ export function* deriveEvents(changes: readonly Event[]): Steps<Finding[]> {
     const isOverride = key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key);
     const name = instanceOfKey(isOverride ? key.slice(0, -OVERRIDE_SUFFIX.length) : key);
     const { modRevision: revision } = change.kv;
-    if (key.startsWith(CONFIG_PREFIX)) addConfigEvent(found, key, change);
+    if (key.startsWith(CONFIG_RECORDS_PREFIX)) found.push(...describeConfigRecord(change));
     else if (key.startsWith(ROUTING_PREFIX))
       found.push(...describeRoutingKey(key, change), ...describeOriginKey(key, change));
     else if (name && isNamespace(name.namespace)) {
@@ -194,25 +195,29 @@ function formatOverride({ reason: _, ...fields }: InstanceOverride = {}): string
 const formatFields = (fields: readonly (readonly [string, unknown])[]): string | undefined =>
   abridge(fields.map(([name, value]) => `${name}=${value}`).join(', ')) || undefined;
 
-/** Adds the event of a configuration. In its revision, the key of the value comes first, and the last version key after it names the author. */
-function addConfigEvent(found: Finding[], key: string, { type, kv }: Event): void {
-  const [config = '', number] = key.slice(CONFIG_PREFIX.length).split('@');
-  if (!isConfigName(config) || config.length > TEXT_MAX) return;
-  const [service = ''] = config.split('/');
-  const event = { type: 'config', ...(isServiceName(service) && { service }), config } as const;
-  const revision = kv.modRevision;
-  if (number === undefined)
-    return void found.push({
-      ns: EVERYWHERE,
-      event: { ...event, ...(type === 'put' && { to: 'a new value' }), revision },
-    });
-  const last = found.at(-1)?.event;
-  const version = type === 'put' && decodeConfigVersion(key, utf8Text(kv.value));
-  if (!version || last?.revision !== revision || last.config !== config) return;
-  const said = { to: `version ${version.number}`, user: abridge(version.by), reason: abridge(version.note) };
-  found[found.length - 1] = {
-    ns: EVERYWHERE,
-    event: { ...event, ...said, revision },
-    writtenAt: version.at ?? '',
-  };
+/** The fields of a version's record that its event is made from. `revision` is that of a direct write. */
+type ConfigRecord = ConfigLayer &
+  Omit<ConfigVersion, 'state'> &
+  Required<Pick<RegistryEvent, 'state'>> & { readonly imported?: boolean; readonly revision?: number };
+
+/** A version's record is created when the version has ended. It holds no value. */
+function describeConfigRecord({ kv }: Event): Finding[] {
+  const record = kv.version === 1 && orElse((): ConfigRecord => JSON.parse(utf8Text(kv.value)), undefined);
+  if (!record || record.imported || !isConfigName(record.name)) return [];
+
+  const { name, ns, lane, version, state, deleted } = record;
+  const [service = ''] = name.split('/');
+  const outcome = state === 'promoted' ? '' : `, ${state}`;
+  const event = {
+    type: 'config',
+    service: isServiceName(service) ? service : undefined,
+    config: name,
+    layer: { name, ns, ...(lane !== undefined && { lane }), version },
+    state,
+    to: deleted && state === 'promoted' ? undefined : `version ${version}${outcome}`,
+    user: abridge(record.by ?? record.for),
+    reason: abridge(state === 'promoted' ? record.note : record.reason),
+    revision: kv.modRevision,
+  } as const;
+  return [{ ns: EVERYWHERE, event, writtenAt: record.revision === undefined ? record.at : undefined }];
 }

@@ -5,7 +5,7 @@ import { type InstancePut, ifModRevision, type RegistryEvent } from '@muster/con
 import type { CallOptions } from '@muster/kv';
 import { login, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
-import { startRecording } from '../../test/recording-server.ts';
+import { putConfigRecord, startRecording } from '../../test/recording-server.ts';
 import type { RegistryOptions } from '../registry.ts';
 import type { EventQuery } from './events.ts';
 
@@ -32,6 +32,8 @@ async function setup(options: Partial<RegistryOptions> = {}) {
     ...{ ...server, cluster, member, wait, read },
     list: async (...args: Parameters<typeof read>) => (await read(...args)).events.map(format),
     put: (key: string) => wait(api.put({ key: utf8(key), value: utf8('{}') }, OWN)),
+    publish: (name: string) =>
+      wait(api.txn({ compare: [], success: [putConfigRecord(name)], failure: [] }, OWN)),
     register: (path: string, fields: InstancePut = {}) =>
       wait(registry.register(toName(path), { url: 'http://10.0.0.1', ttl: 3600, ...fields }, OWN)),
   };
@@ -72,12 +74,12 @@ test('a waiting reader is woken only by an event that passes its filter, or by i
 });
 
 test('events are filtered by namespace, service, instance, type and time', async () => {
-  const { cluster, registry, register, put, list, wait } = await setup();
+  const { cluster, registry, register, publish, list, wait } = await setup();
   for (const path of ['orders/a', 'orders/b', 'stock/s', 'staging/orders/x']) await register(path);
   await cluster.run(1000);
   const sinceMs = cluster.clock.wallMs();
   await wait(registry.deregister(toName('orders/a'), undefined, OWN));
-  await put('config/orders');
+  await publish('orders');
   assert.deepEqual(await list({ sinceMs }), ['config orders', 'deregistered a']);
   assert.deepEqual(await list({ service: 'stock' }), ['registered s']);
   assert.deepEqual(await list({ service: 'orders', instance: 'a' }), ['deregistered a', 'registered a']);
@@ -114,12 +116,10 @@ test('neither a flapping instance nor a crash loop pushes out the other events',
     assert.ok(events.includes(kept), `${kept} is not among ${events}`);
 });
 
-test('many keys under config/ do not push out the events of services', async () => {
-  const { registry, register, list, wait } = await setup({ eventLimit: 20 });
+test('many configurations do not push out the events of services', async () => {
+  const { register, publish, list } = await setup({ eventLimit: 20 });
   await register('orders/a');
-  const bytes = (text: string) => new TextEncoder().encode(text);
-  for (let at = 0; at < 40; at++)
-    await wait(registry.context.api.put({ key: bytes(`config/c${at}`), value: bytes('1') }, OWN));
+  for (let at = 0; at < 40; at++) await publish(`c${at}`);
   assert.ok((await list({ limit: 1000 })).includes('registered a'));
 });
 
@@ -150,7 +150,7 @@ test('an override and a heartbeat give their reasons, and a reason ends with its
 });
 
 test('a reader sees only the services and configurations that it may read', async () => {
-  const { cluster, member, register, put, list } = await setup();
+  const { cluster, member, register, publish, list } = await setup();
   const orders = '/muster/default/services/orders';
   await withUsers(cluster, [
     ['read', `${orders}/`, `${orders}0`],
@@ -158,7 +158,7 @@ test('a reader sees only the services and configurations that it may read', asyn
   ]);
   const ann = await login(cluster, member, 'ann');
   for (const path of ['orders/a', 'vault/v', 'staging/orders/x']) await register(path);
-  for (const name of ['orders', 'orders/keys', 'vault']) await put(`config/${name}`);
+  for (const name of ['orders', 'orders/keys', 'vault']) await publish(name);
   assert.equal((await list()).length, 5);
   for (const query of [{}, { service: 'orders' }, { limit: 2 }])
     assert.deepEqual(await list(query, ann), ['config orders', 'registered a']);
@@ -171,8 +171,7 @@ test('a reader of all configurations sees their events, however many there are',
   const { api, register, list, wait } = await setup();
   await register('orders/a');
   for (let batch = 0; batch < 11; batch++) {
-    const keys = Array.from({ length: 100 }, (_, at) => utf8(`config/flags/${batch * 100 + at}`));
-    const success = keys.map((key) => ({ type: 'put', put: { key, value: utf8('{}') } }) as const);
+    const success = Array.from({ length: 100 }, (_, at) => putConfigRecord(`flags/${batch * 100 + at}`));
     await wait(api.txn({ compare: [], success, failure: [] }, OWN));
   }
   assert.deepEqual(await list({ limit: 1 }), ['config flags/1099']);

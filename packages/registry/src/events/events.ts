@@ -1,8 +1,16 @@
 /** Answers queries for events, and has them recorded. */
 import { deferred, onAbort, type Steps, sortInSteps, waitAtMost } from '@muster/base';
-import { type EventList, type EventType, formatEpoch, isRefusal, KvError } from '@muster/contract';
+import {
+  DEFAULT_NAMESPACE,
+  type EventList,
+  type EventType,
+  formatEpoch,
+  isRefusal,
+  KvError,
+  toConfigLayerKey,
+} from '@muster/contract';
 import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
-import { EVENTS_PREFIX } from '@muster/services';
+import { EVENTS_PREFIX, toLaneNamespace } from '@muster/services';
 import type { StoreContext } from '@muster/store-access';
 import { Session } from '../election/session.ts';
 import { ReadAccess } from '../store/read-access.ts';
@@ -37,7 +45,7 @@ export type EventQuery = {
 const PAGE_EVENTS = 100;
 /** Neither a reader nor a compaction waits longer for pending events to be written. */
 const FLUSH_MS = 3000;
-const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may read /muster/ and config/, and write ${EVENTS_PREFIX}`;
+const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may read /muster/, and write ${EVENTS_PREFIX}`;
 
 const getPosition = ({ revision, index }: StoredEvent): string => formatPosition(revision, index);
 
@@ -138,13 +146,16 @@ export class Events {
     );
     const hidden = new Set<string>();
     for (const chunk of chunks.filter((candidate) => candidate.ns === EVERYWHERE))
-      for (const { config } of decodeChunk(chunk))
-        if (config && !(await access.mayReadConfig(config))) hidden.add(config);
+      for (const event of decodeChunk(chunk)) {
+        const key = findLayerKey(event);
+        const isElsewhere = event.layer && event.layer.ns !== ns && event.layer.ns !== DEFAULT_NAMESPACE;
+        if (key && (isElsewhere || !(await access.mayReadConfig(key)))) hidden.add(key);
+      }
     const accepts = (event: StoredEvent) =>
       (event.type === 'gap' ||
         ((service ?? event.service) === event.service && (instance ?? event.instance) === event.instance)) &&
       (type?.includes(event.type) ?? true) &&
-      !hidden.has(event.config ?? '') &&
+      !hidden.has(findLayerKey(event) ?? '') &&
       Date.parse(event.time) >= sinceMs &&
       getPosition(event) > (after ?? '') &&
       (before === undefined || getPosition(event) < before);
@@ -160,6 +171,11 @@ export class Events {
       ...(isCut && after === undefined && { next: formatCursor(getPosition(page.at(-1) as StoredEvent)) }),
     };
   }
+}
+
+/** Returns the key that a client must be permitted to read, to see the event of a configuration. */
+function findLayerKey({ config, layer }: StoredEvent): string | undefined {
+  return config && toConfigLayerKey(config, toLaneNamespace(layer?.ns ?? DEFAULT_NAMESPACE, layer?.lane));
 }
 
 /** Lists the accepted events, newest first. Beyond the first `enough` events, the list may have gaps. */

@@ -14,7 +14,14 @@ import {
   Waiters,
   waitAtMost,
 } from '@muster/base';
-import { CONFIG_PREFIX, formatEpoch, ifModRevision, KvError, unless } from '@muster/contract';
+import {
+  CONFIG_RECORDS_PREFIX,
+  formatEpoch,
+  ifModRevision,
+  KvError,
+  permitted,
+  unless,
+} from '@muster/contract';
 import type { Compare, KeyValue, RequestOp } from '@muster/kv';
 import { REGISTRY_PREFIX } from '@muster/services';
 import type { Session } from '../election/session.ts';
@@ -131,9 +138,12 @@ export class Recorder {
     const from = cursor
       ? getCompleteRevision(decodeCursor(cursor).position)
       : Math.max(0, startRevision - BACKLOG.revisions);
+    // A gateway whose login may not read the configurations still records the events of services.
+    const configs = toSpan(CONFIG_RECORDS_PREFIX);
+    const hasConfigs = await permitted(session.range({ ...configs, countOnly: true, uncounted: true }));
     const ended = new AbortController();
     const off = onAbort(this.#closed.signal, () => ended.abort());
-    const requests = [{ ...toSpan(REGISTRY_PREFIX), prevKv: true }, toSpan(CONFIG_PREFIX)];
+    const requests = [{ ...toSpan(REGISTRY_PREFIX), prevKv: true }, ...(hasConfigs ? [configs] : [])];
     const queues = requests.map(
       (request) => new ChangeQueue(session, request, { epoch, revision: from }, this.#onNews),
     );
@@ -327,7 +337,7 @@ function* deriveAll(batches: readonly Batch[], revision: number): Steps<Timed[]>
 }
 
 /**
- * Finds where the first events begin. The times of older changes are unknown, and keys under `config/` alone do not show that
+ * Finds where the first events begin. The times of older changes are unknown, and direct writes under `config/` alone do not show that
  * anybody uses the store as a registry.
  */
 function skipBacklog(findings: readonly Timed[], startRevision: number, nowMs: number): readonly Timed[] {

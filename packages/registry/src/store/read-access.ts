@@ -1,5 +1,5 @@
 import { toSpan, utf8 } from '@muster/base';
-import { CONFIG_PREFIX, configKey, permitted } from '@muster/contract';
+import { CONFIG_PREFIX, permitted } from '@muster/contract';
 import type { CallOptions, RangeRequest, ResponseHeader } from '@muster/kv';
 import type { StoreContext } from '@muster/store-access';
 import { type CatalogQuery, checkAccess } from './instances.ts';
@@ -50,7 +50,8 @@ export class ReadAccess {
     return this.#known.get('*') || (await ask('*')) || ask(service);
   }
 
-  async mayReadConfig(name: string): Promise<boolean> {
+  /** `key` is the result of `toConfigLayerKey`. */
+  async mayReadConfig(key: string): Promise<boolean> {
     const ask = (known: string, span: RangeRequest) =>
       this.#ask(known, () =>
         this.#context.api.range(
@@ -58,7 +59,6 @@ export class ReadAccess {
           this.#call,
         ),
       );
-    const key = configKey(name);
     return (await ask(CONFIG_PREFIX, CONFIG_SPAN)) || ask(key, { key: utf8(key) });
   }
 
