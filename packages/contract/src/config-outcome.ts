@@ -11,8 +11,6 @@ export function judgeConfigRollout(
   if (state === 'planned') return 0;
   if (state !== goal && (state === 'refused' || state === 'rolled-back' || state === 'replaced')) return 6;
 
-  // A reader that refused what has been taken back has what it should.
-  const refusing = state === goal ? 0 : readers.refused;
-  const lacking = refusing + readers.silent + readers.behind + readers.ahead + unknown.length;
+  const lacking = readers.refused + readers.silent + readers.behind + readers.ahead + unknown.length;
   return done && lacking === 0 ? 0 : 1;
 }
