@@ -2,6 +2,10 @@ import type { ConfigApply, ConfigLayer, ConfigRollout } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type Registry, Session } from '@muster/registry';
 import { DirectWrites } from './plain-keys/direct-writes.ts';
+import { Following } from './readers/following.ts';
+import { Readers } from './readers/readers.ts';
+import { RegisteredInstances } from './readers/registered.ts';
+import { TableSource } from './readers/table-source.ts';
 import { endProgress } from './rollouts/plan.ts';
 import { ConfigAccess } from './store/access.ts';
 import {
@@ -25,6 +29,8 @@ import { ConfigWriter } from './store/writer.ts';
 
 export type ConfigsOptions = Pick<CommandHost, 'identify'> & {
   readonly registry: Registry;
+  /** Makes a stand-alone gateway known to the other servers, so that they ask it about its readers. */
+  readonly announce?: () => Promise<unknown> | undefined;
 };
 
 /**
@@ -44,11 +50,15 @@ export class Configs {
   readonly access: ConfigAccess;
   /** Makes versions of the writes of `config/NAME`. A server runs compactions after its `flush`. */
   readonly directWrites: DirectWrites;
+  /** This server's readers with their answers, and the census of all servers' readers. It checks no permissions. */
+  readonly readers: Readers;
+  /** Follows, polls and lists readers, with a client's permissions. */
+  readonly following: Following;
   readonly #parts: StoreParts;
   readonly #queries: ConfigQueries;
   readonly #commands: ConfigCommands;
 
-  constructor({ registry, identify }: ConfigsOptions) {
+  constructor({ registry, identify, announce }: ConfigsOptions) {
     const store = new OwnStore(new Session(registry.session.context, undefined, REMEDY));
     const texts = new Texts(store);
     this.table = new ConfigTable(store);
@@ -60,9 +70,28 @@ export class Configs {
     this.#parts = { store, texts, table, values, writer, access };
     this.directWrites = new DirectWrites(this.#parts, identify);
     this.#queries = new ConfigQueries(this.#parts, this.directWrites);
+
+    const source = new TableSource(this.#parts);
+    this.readers = new Readers({
+      clock: store.clock,
+      source,
+      peerQueries: registry.peerQueries,
+      isRegistered: new RegisteredInstances(store.session).has,
+      isReconnecting: () => false,
+    });
+    this.following = new Following({
+      registry,
+      announce,
+      table,
+      access,
+      source,
+      queries: this.#queries,
+      readers: this.readers,
+    });
+
     this.#commands = new ConfigCommands(this.#parts, this.directWrites, {
       identify,
-      findAhead: async () => [],
+      findAhead: (ids) => this.following.findAhead(ids),
     });
   }
 

@@ -119,7 +119,7 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
     },
   });
 
-  const configs: Configs = new Configs({ registry, identify });
+  const configs: Configs = new Configs({ registry, identify, announce: gateways.announce });
 
   registry.events.record(isLeader ?? (() => gateways.isElected));
   const left = new AbortController();

@@ -1,13 +1,13 @@
 /** The reports in which servers tell each other about their readers, and their sum. */
 import type { Census, ReaderFacts } from '../rollouts/facts.ts';
-import type { LayerName } from './source.ts';
+import type { LayerId } from '../store/layer-id.ts';
 
 /** Stands for the reason of a reader whose value has a secret, which the reason may quote. */
 export const HIDDEN_REASON = 'its reason is shown only to those who may read its secret';
 
 export type CensusQuestion = {
   /** The census covers the readers of any of these layers. */
-  readonly layers: readonly LayerName[];
+  readonly layers: readonly LayerId[];
   /** The id of the change about which the readers' answers are wanted. */
   readonly rollout?: string | undefined;
   /** Each server answers as of this revision or a later one. */
@@ -17,20 +17,22 @@ export type CensusQuestion = {
 export type ReaderRow = ReaderFacts & {
   /** Its user, while logins are on. */
   readonly login?: string;
-  /** The last reason of a reader of a secret, with the keys that one must be permitted to read to see it. */
-  readonly hidden?: { readonly reason: string; readonly guardedBy: readonly string[] };
+  /** The last reason of a reader of a secret, with the secrets that one must be permitted to read to see it. */
+  readonly hidden?: { readonly reason: string; readonly secrets: readonly LayerId[] };
+  /** The layers in which its value is newer than the store's, each as `toLayerKey` names it. */
+  readonly aheadIn?: readonly string[];
   /** It is an HTTP reader between two polls, whose next poll may be at another server. */
   readonly isResting?: true;
 };
 
 export type ReaderCensus = Omit<Census, 'readers'> & { readonly readers: readonly ReaderRow[] };
 
-/** What tells readers apart that otherwise stand alike. */
+/** What tells readers apart that otherwise stand alike. An unknown address or login is empty. */
 export type Identity = readonly [
   id: string,
   instances: ReaderFacts['instances'],
-  address?: string | null,
-  login?: string | null,
+  address: string,
+  login: string,
 ];
 export type Standing = Omit<ReaderRow, 'id' | 'instances' | 'address' | 'login'>;
 
@@ -44,7 +46,7 @@ export function listRows({ groups }: Report): ReaderRow[] {
   const rows: ReaderRow[] = [];
   for (const [standing, identities] of groups)
     for (const [id, instances, address, login] of identities)
-      rows.push({ id, instances, address: address ?? undefined, login: login ?? undefined, ...standing });
+      rows.push({ id, instances, ...(address && { address }), ...(login && { login }), ...standing });
   return rows;
 }
 

@@ -4,6 +4,7 @@ import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, KvError } from '@muster/contract';
 import { describeUnknown, type PeerQueries } from '@muster/registry';
 import type { ReaderFacts } from '../rollouts/facts.ts';
+import { listLayers, type Selection, toLayerId, toLayerKey } from '../store/layer-id.ts';
 import {
   type CensusQuestion,
   HIDDEN_REASON,
@@ -16,7 +17,7 @@ import {
   type Standing,
 } from './census.ts';
 import { assessReader, type View } from './duty.ts';
-import type { ConfigSource, Selection } from './source.ts';
+import type { ConfigSource, Stamp } from './source.ts';
 import {
   type Departure,
   type Reader,
@@ -24,8 +25,8 @@ import {
   type SubscriptionListener,
   type SubscriptionOptions,
 } from './subscription.ts';
-import { identifySelection } from './tag.ts';
-import { identifyLayer, Topic } from './topic.ts';
+import { identifySelection, isNewer } from './tag.ts';
+import { Topic } from './topic.ts';
 
 export const READER_LIMITS = {
   /** The open subscriptions of one server. */
@@ -78,7 +79,6 @@ export class Readers {
     this.#options = options;
     const report = (questions: readonly CensusQuestion[]) => this.#answerPeer(questions);
     this.#query = options.peerQueries.add({ name: 'configReaders', questionsMax: 8, report });
-    options.source.onChange((names) => this.#refresh(names));
   }
 
   /** The caller must have checked that the client may read the value. Throws RATE_LIMITED if the table is full. */
@@ -105,7 +105,7 @@ export class Readers {
 
   /** Lists the readers of some layers at all servers. */
   async gather(question: CensusQuestion, client: ClientId = { connection: this }): Promise<ReaderCensus> {
-    const layers = question.layers.map(({ name, ns, lane }) => ({ name, ns, lane }));
+    const layers = question.layers.map(toLayerId);
     const [own, others] = await Promise.all([
       this.#report(question),
       this.#query.ask({ ...question, layers }, client) ?? [],
@@ -145,14 +145,6 @@ export class Readers {
     throw new KvError('RATE_LIMITED', { detail });
   }
 
-  #refresh(names: Iterable<string> | undefined): void {
-    this.#forgetAbsent();
-    const topics = names
-      ? [...names].flatMap((name) => [...(this.#topicsByName.get(name) ?? [])])
-      : this.#topics.values();
-    for (const topic of new Set(topics)) topic.refresh();
-  }
-
   /** A reader's new subscription takes the place of those that have ended, and of those on an earlier connection. */
   #enter(subscription: Subscription): void {
     const key = identifyReader(subscription);
@@ -186,6 +178,7 @@ export class Readers {
     }
 
     if (!topic.subscriptions.delete(subscription) || topic.subscriptions.size > 0) return;
+    topic.close();
     this.#topics.delete(identifySelection(topic.selection));
     for (const name of topic.selection.names) {
       const topics = this.#topicsByName.get(name);
@@ -225,7 +218,7 @@ export class Readers {
     const topics = new Set<Topic>();
     for (const layer of layers)
       for (const topic of this.#topicsByName.get(layer.name) ?? [])
-        if (topic.layers.has(identifyLayer(layer))) topics.add(topic);
+        if (topic.layers.has(toLayerKey(layer))) topics.add(topic);
 
     this.#forgetAbsent();
     const absent = [...this.#absent].filter(([{ topic }]) => topics.has(topic));
@@ -268,7 +261,7 @@ export class Readers {
 
       const group = groups.get(key) ?? [describeStanding(subscription, assessment, presence), []];
       groups.set(key, group);
-      group[1].push([reader.id, reader.instances, reader.address, reader.login]);
+      group[1].push([reader.id, reader.instances, reader.address ?? '', reader.login ?? '']);
     }
     return [...groups.values()];
   }
@@ -293,8 +286,8 @@ function describeStanding(
 ): Standing {
   const { names, ns, lane } = topic.selection;
   const { promoted, proposals } = topic.view as View;
-  const secrets = [promoted, ...proposals].map(({ value }) => value).filter(({ isSecret }) => isSecret);
-  const guardedBy = [...new Set(secrets.flatMap((value) => value.guardedBy))];
+  const versions = [promoted, ...proposals].flatMap(({ value }) => value.versions);
+  const secrets = versions.filter(({ secret }) => secret).map(toLayerId);
   const isSecret = secrets.length > 0;
 
   return {
@@ -306,6 +299,14 @@ function describeStanding(
     ...assessment,
     ...(ignored && { ignored }),
     ...(isSecret && assessment.reason !== undefined && { reason: HIDDEN_REASON }),
-    ...(isSecret && lastReason !== undefined && { hidden: { reason: lastReason, guardedBy } }),
+    ...(isSecret && lastReason !== undefined && { hidden: { reason: lastReason, secrets } }),
+    ...(assessment.current === 'ahead' && { aheadIn: listNewerLayers(topic, state.used?.stamps ?? []) }),
   };
+}
+
+function listNewerLayers({ selection, view }: Topic, own: readonly Stamp[]): string[] {
+  const stored = (view as View).promoted.value.stamps;
+  return listLayers(selection)
+    .filter((_, i) => isNewer(own[i] as Stamp, stored[i] as Stamp))
+    .map(toLayerKey);
 }

@@ -1,15 +1,9 @@
 /** What the readers' table needs from the store. */
-import { type ConfigLayer, DEFAULT_NAMESPACE } from '@muster/contract';
+import type { ConfigLayer } from '@muster/contract';
 import type { Progress } from '../rollouts/progress.ts';
 
-export type LayerName = Omit<ConfigLayer, 'version'>;
-
-/** The configurations that a reader names, lowest first, and where it runs. */
-export type Selection = {
-  readonly names: readonly string[];
-  readonly ns: string;
-  readonly lane?: string | undefined;
-};
+import type { Selection } from '../store/layer-id.ts';
+import type { Version } from '../store/records.ts';
 
 /** Dates the promoted version of a layer, also if that is a deletion. Both numbers are 0 if the store knows none. */
 export type Stamp = {
@@ -26,6 +20,8 @@ export type MergedValue = {
   readonly hash: string;
   /** The layers that exist, lowest first. */
   readonly layers: readonly ConfigLayer[];
+  /** The same layers, as the store has them. */
+  readonly versions: readonly Version[];
   /** One for each layer of `listLayers`, whether or not it exists. */
   readonly stamps: readonly Stamp[];
   /** One of the layers is a secret. */
@@ -42,7 +38,6 @@ export type OpenChange = {
   /** It rises with each change. */
   readonly order: number;
   readonly progress: Progress;
-  readonly layers: readonly LayerName[];
 };
 
 /** A server's copy of the configurations. It moves from one whole revision of the store to the next. */
@@ -50,19 +45,11 @@ export interface ConfigSource {
   /** The revision that the copy reflects. */
   readonly revision: number;
   /** Resolves once the copy reflects at least this revision. Rejects if that takes too long, or the server may not read it. */
-  reach(revision: number): Promise<void> | undefined;
+  reach(revision: number): Promise<void>;
   /** Merges the layers as they are at the time of the call, or as they would be if the change were promoted. */
-  merge(selection: Selection, changeId?: string): MergedValue | Promise<MergedValue>;
-  listOpenChanges(): readonly OpenChange[];
-  /** Calls the listener after each revision, with the names whose layers or changes it has touched. `undefined` stands for all. */
-  onChange(listener: (names: Iterable<string> | undefined) => void): void;
-}
-
-/** Lists the layers that a selection reads if they exist, lowest first. */
-export function listLayers({ names, ns, lane }: Selection): LayerName[] {
-  return names.flatMap((name) => [
-    { name, ns: DEFAULT_NAMESPACE },
-    ...(ns === DEFAULT_NAMESPACE ? [] : [{ name, ns }]),
-    ...(lane === undefined ? [] : [{ name, ns, lane }]),
-  ]);
+  merge(selection: Selection, changeId?: string): Promise<MergedValue>;
+  /** Lists the open changes of a selection's layers. */
+  listOpenChanges(selection: Selection): OpenChange[];
+  /** Calls the listener after revisions that have moved a layer of the selection, or a change of one. Returns the function that stops it. */
+  subscribe(selection: Selection, listener: () => void): () => void;
 }

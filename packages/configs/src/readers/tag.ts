@@ -1,7 +1,8 @@
 /** The tags by which readers name their values. A tag holds all that a server needs to know about a reader that is new to it. */
 import { crc32c, utf8 } from '@muster/base';
 import type { ConfigLayer } from '@muster/contract';
-import { listLayers, type MergedValue, type Selection, type Stamp } from './source.ts';
+import { listLayers, type Selection, toLayerId } from '../store/layer-id.ts';
+import type { MergedValue, Stamp } from './source.ts';
 
 /** Names a value that a reader is to take. */
 export type Tag = {
@@ -37,7 +38,11 @@ const formatNumber = (number: number) => (number === 0 ? '' : number.toString(36
 const parseNumber = (text = '') => Number.parseInt(text, 36) || 0;
 
 /** Makes the tag of a promoted value, or of one that is on trial in its place. */
-export function createTag(selection: Selection, promoted: MergedValue, trial?: MergedValue): Tag {
+export function createTag(
+  selection: Selection,
+  promoted: Pick<MergedValue, 'hash' | 'layers' | 'stamps'>,
+  trial?: MergedValue,
+): Tag {
   const { hash, layers } = trial ?? promoted;
   const { stamps } = promoted;
   const versions = listLayers(selection).map(
@@ -64,7 +69,7 @@ export function parseTag(selection: Selection, text: string): Tag | undefined {
   const names = listLayers(selection);
   const versions = versionsText.split('~');
   const layers = names
-    .map((layer, i) => ({ ...layer, version: parseNumber(versions[i]) }))
+    .map((layer, i) => ({ ...toLayerId(layer), version: parseNumber(versions[i]) }))
     .filter(({ version }) => version > 0);
 
   const stampTexts = stampsText.split('~');
@@ -99,9 +104,7 @@ export function parseOfferTag(selection: Selection, text: string): OfferTag | un
  */
 export function isAhead(used: Tag | undefined, value: MergedValue): boolean {
   if (used === undefined || used.hash === value.hash) return false;
-
-  return value.stamps.some((stored, i) => {
-    const own = used.stamps[i] as Stamp;
-    return own.version > stored.version && own.atMs > stored.atMs;
-  });
+  return value.stamps.some((stored, i) => isNewer(used.stamps[i] as Stamp, stored));
 }
+
+export const isNewer = (own: Stamp, stored: Stamp) => own.version > stored.version && own.atMs > stored.atMs;

@@ -2,26 +2,18 @@
 import { setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { compareTurns } from '../rollouts/progress.ts';
+import { listLayers, type Selection, toLayerKey } from '../store/layer-id.ts';
 import type { View } from './duty.ts';
-import {
-  type ConfigSource,
-  type LayerName,
-  listLayers,
-  type MergedValue,
-  type OpenChange,
-  type Selection,
-} from './source.ts';
+import type { ConfigSource, MergedValue, OpenChange } from './source.ts';
 import type { Instruction, Subscription } from './subscription.ts';
 import { createTag, identifyOffer } from './tag.ts';
 
 /** Nearly all readers get one of a few instructions. */
 const SHARED_INSTRUCTIONS_MAX = 16;
 
-export const identifyLayer = ({ name, ns, lane }: LayerName) => `${ns} ${lane ?? ''} ${name}`;
-
 export class Topic {
   readonly selection: Selection;
-  /** The layers that the selection reads if they exist, each as `identifyLayer` names it. */
+  /** The layers that the selection reads if they exist, each as `toLayerKey` names it. */
   readonly layers: ReadonlySet<string>;
   readonly subscriptions = new Set<Subscription>();
   /** It is absent until the values have been merged for the first time. */
@@ -32,13 +24,16 @@ export class Topic {
   reflectedChanges = -1;
   /** Resolves when `view` has moved on. It is absent while that is current. */
   loading: Promise<void> | undefined;
+  /** Stops following the store. */
+  readonly close: () => void;
   readonly #source: ConfigSource;
   readonly #instructions = new Map<string, Instruction>();
 
   constructor(source: ConfigSource, selection: Selection) {
     this.#source = source;
     this.selection = selection;
-    this.layers = new Set(listLayers(selection).map(identifyLayer));
+    this.layers = new Set(listLayers(selection).map(toLayerKey));
+    this.close = source.subscribe(selection, () => this.refresh());
   }
 
   /** The length of the values that the topic keeps in memory. */
@@ -75,10 +70,7 @@ export class Topic {
     const { selection } = this;
     const source = this.#source;
     const { revision } = source;
-    const changes = source
-      .listOpenChanges()
-      .filter((change) => change.layers.some((layer) => this.layers.has(identifyLayer(layer))))
-      .sort(compareTurns);
+    const changes = source.listOpenChanges(selection).sort(compareTurns);
     const merges = [source.merge(selection), ...changes.map(({ id }) => source.merge(selection, id))];
     const [promoted, ...proposed] = (await Promise.all(merges)) as [MergedValue, ...MergedValue[]];
 

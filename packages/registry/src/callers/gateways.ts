@@ -60,6 +60,9 @@ export class Gateways {
     return this.isElected;
   };
 
+  /** Makes this gateway known to the other servers, and resolves after the first attempt. At a member it does nothing. */
+  readonly announce = (): Promise<unknown> | undefined => this.#enter();
+
   /** Asks the other gateways. A gateway asks Muster's members too. */
   readonly ask: QueryPeers = async (question) => {
     await this.#enter();

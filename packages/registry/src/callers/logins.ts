@@ -5,10 +5,11 @@ import {
   isRefusal,
   isTokenRole,
   isUserRole,
+  KvError,
   ROOT,
   toClientUser,
 } from '@muster/contract';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import { type CallOptions, type EtcdApi, GrantedPermissions } from '@muster/kv';
 import type { Credentials } from '../store/login.ts';
 
 const TIMEOUT_MS = 3000;
@@ -26,6 +27,15 @@ export type Users = {
   identify(call: CallOptions): Promise<{ readonly user?: string }>;
 };
 
+/** What a login is, and what it may change. */
+export type LoginRights = {
+  /** It belongs to a person or a tool, and not to a service. */
+  readonly isPerson: boolean;
+  mayWrite(key: Uint8Array): boolean;
+};
+
+const UNLIMITED: LoginRights = { isPerson: false, mayWrite: () => true };
+
 export class CallerLogin {
   /** It is empty for an anonymous client, and `undefined` while it is unknown or users are off. */
   user: string | undefined;
@@ -35,6 +45,9 @@ export class CallerLogin {
   readonly #credentials: { readonly token?: string; readonly user?: string };
   #hasOnlyLimitedRoles = false;
   #loading: Promise<unknown> | undefined;
+  /** The user's name in the store, which a gateway's may differ from. */
+  #storeUser = '';
+  #rights: Promise<LoginRights> | undefined;
 
   /** It begins at once to find the user, because a subscription outlives its token. */
   constructor(users: Users | undefined, credentials: Credentials | undefined) {
@@ -71,6 +84,39 @@ export class CallerLogin {
     return called.includes(`${ns}/${service}`) || called.includes(`${ns}/*`);
   }
 
+  /** Reads the login's roles once. Trying a write instead would cost an entry in the log. It rejects if the store cannot be asked. */
+  findRights(): Promise<LoginRights> {
+    this.#rights ??= this.#readRights().catch((error) => {
+      this.#rights = undefined;
+      throw error;
+    });
+    return this.#rights;
+  }
+
+  async #readRights(): Promise<LoginRights> {
+    await this.load();
+    const users = this.#users;
+    const access = users ? users.accounts.access : 'off';
+    if (!users || access === 'off') return UNLIMITED;
+
+    const { user } = this;
+    if (user === undefined && !this.isRefused) throw new KvError('UNAVAILABLE');
+    // A gateway that cannot name the user cannot check its claims either.
+    if (!user) return { isPerson: this.#hasOnlyLimitedRoles, mayWrite: () => false };
+
+    const { token } = this.#credentials;
+    const call = { ...(token && { token }), timeoutMs: TIMEOUT_MS };
+    const { roles } = await users.api.userGet({ name: this.#storeUser }, call);
+    if (roles.includes(ROOT)) return UNLIMITED;
+
+    const found = await Promise.all(roles.map((role) => users.api.roleGet({ role }, call)));
+    const granted = new GrantedPermissions(found.map(({ permissions }) => permissions));
+    return {
+      isPerson: roles.every(isLimitedRole) || (access !== undefined && isPerson(user, access)),
+      mayWrite: (key) => granted.mayWrite(key),
+    };
+  }
+
   async #identify({ api, accounts, identify }: Users): Promise<void> {
     const { token, user: given } = this.#credentials;
     const call = { ...(token && { token }), timeoutMs: TIMEOUT_MS };
@@ -86,6 +132,7 @@ export class CallerLogin {
       if (!given && !accounts.access?.calls)
         this.#hasOnlyLimitedRoles = await hasOnlyLimitedRoles(api, name, call);
     }
+    this.#storeUser = name;
     this.user = toClientUser(name);
   }
 }

@@ -1,0 +1,107 @@
+/** Shows the store's table to the readers. */
+import { sleep } from '@muster/base';
+import { toConfigLayerKey, toConfigSecretKey } from '@muster/contract';
+import { isOpen } from '../rollouts/progress.ts';
+import {
+  describeLayer,
+  getScope,
+  isDefaultLayer,
+  type LayerId,
+  listLayers,
+  type Selection,
+  toConfigLayer,
+  toDefaultLayer,
+  toLayerKey,
+} from '../store/layer-id.ts';
+import type { Value } from '../store/merged-values.ts';
+import type { StoreParts } from '../store/parts.ts';
+import type { Version } from '../store/records.ts';
+import { findCandidate } from '../store/table.ts';
+import type { ConfigSource, MergedValue, OpenChange, Stamp } from './source.ts';
+
+/** A write of another server usually arrives within this time, so asking the store for it would be wasted. */
+const ARRIVAL_MS = 2;
+
+export class TableSource implements ConfigSource {
+  readonly #parts: StoreParts;
+
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
+  }
+
+  get revision(): number {
+    return this.#parts.table.revision;
+  }
+
+  /** The revision of the last write of a layer or a change. Unlike `revision`, every server reaches it without asking. */
+  get changedAt(): number {
+    return this.#parts.table.records.markerRevision;
+  }
+
+  async reach(revision: number): Promise<void> {
+    const { table, store } = this.#parts;
+    if (table.revision < revision) await sleep(store.clock, ARRIVAL_MS);
+    if (table.revision < revision) await table.sync();
+
+    // The table tells its subscribers a moment after it has moved.
+    await new Promise<void>((resolve) => store.clock.defer(resolve));
+  }
+
+  async merge(selection: Selection, changeId?: string): Promise<MergedValue> {
+    const { table, values } = this.#parts;
+    const change = changeId === undefined ? undefined : table.getChange(changeId);
+    const stamps = listLayers(selection).map((id) =>
+      toStamp((change && findCandidate(change, id)) ?? table.getPromoted(id)),
+    );
+    const reason = this.#explainInvalid(selection);
+
+    return {
+      ...describeValue(selection, await values.merge(table.select(selection, change)), stamps),
+      reason,
+    };
+  }
+
+  /** Describes a value that was merged a moment ago. */
+  describe(selection: Selection, value: Value): MergedValue {
+    const { table } = this.#parts;
+    const findVersion = (id: LayerId) => {
+      const promoted = table.getPromoted(id);
+      const merged = value.layers.find(
+        ({ name, ns, lane }) => name === id.name && ns === id.ns && lane === id.lane,
+      );
+      return merged ?? (promoted?.deleted && promoted);
+    };
+    return describeValue(selection, value, listLayers(selection).map(findVersion).map(toStamp));
+  }
+
+  listOpenChanges(selection: Selection): OpenChange[] {
+    const changes = listLayers(selection).flatMap((id) => this.#parts.table.findOpen(id) ?? []);
+    return [...new Set(changes)].filter(({ progress }) => isOpen(progress));
+  }
+
+  subscribe(selection: Selection, listener: () => void): () => void {
+    return this.#parts.table.subscribe(listLayers(selection).map(toLayerKey), listener);
+  }
+
+  #explainInvalid({ names }: Selection): string | undefined {
+    for (const id of names.map(toDefaultLayer)) {
+      const invalid = this.#parts.table.getHead(id)?.invalid;
+      if (invalid) return `version ${invalid.version} of ${describeLayer(id)} is not used: ${invalid.reason}`;
+    }
+    return undefined;
+  }
+}
+
+export function toStamp(version: Version | undefined): Stamp {
+  return { version: version?.version ?? 0, atMs: Date.parse(version?.at ?? '') || 0 };
+}
+
+function describeValue({ names }: Selection, value: Value, stamps: readonly Stamp[]): MergedValue {
+  const { json, hash, layers: versions, secret: isSecret } = value;
+  const probed = [...names.map(toDefaultLayer), ...versions.filter((id) => !isDefaultLayer(id))];
+  const guardedBy = [
+    ...probed.map((id) => toConfigLayerKey(id.name, getScope(id))),
+    ...versions.filter(({ secret }) => secret).map((id) => toConfigSecretKey(id.name, getScope(id))),
+  ];
+  return { json, hash, versions, layers: versions.map(toConfigLayer), stamps, isSecret, guardedBy };
+}
