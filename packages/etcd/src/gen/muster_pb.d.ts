@@ -122,6 +122,11 @@ export declare type CreateTokenRequest = Message<"muster.CreateTokenRequest"> & 
    * @generated from field: repeated string login = 4;
    */
   login: string[];
+
+  /**
+   * @generated from field: repeated string keys = 5;
+   */
+  keys: string[];
 };
 
 /**

@@ -50,7 +50,7 @@ export function described(key: string): string {
 export function outsideScope(key: Uint8Array): KvError {
   const what = described(utf8Text(key.subarray(0, SHOWN_CHARS + 100)));
   return denied(
-    `the scoped token does not cover ${what}: create one with that among its services or prefixes`,
+    `the scoped token does not cover ${what}: create one with that among its services or prefixes, or among its configs for the current value`,
   );
 }
 

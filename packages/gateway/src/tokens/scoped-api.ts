@@ -1,5 +1,5 @@
 /** Scoped tokens, as a layer around `EtcdApi` that every protocol passes (docs/internals/decisions/0043-scoped-tokens.md). */
-import { type Clock, toSpan } from '@muster/base';
+import { type Clock, toSpan, utf8, utf8Text } from '@muster/base';
 import { isScopedToken, KvError } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnRequest } from '@muster/kv';
@@ -132,8 +132,9 @@ function collectSpans({ compare, success, failure }: TxnRequest, spans: Span[]):
 
 function makeCreateToken({ api, issuers, checker }: Layer, clock: Clock): EtcdApi['createToken'] {
   return async (request, options = {}) => {
-    const { prefixes, ttlSeconds } = checkTokenRequest(request);
-    const header = await requireReadable(api, prefixes, options);
+    const { prefixes, keys, ttlSeconds } = checkTokenRequest(request);
+    const spans = [...prefixes.map(toSpan), ...keys.map((key) => ({ key: utf8(key) }))];
+    const header = await requireReadable(api, spans, options);
     // Only Muster's members send an epoch. They make their tokens themselves, so that those are valid everywhere.
     if (issuers.kind === 'gateway' && header.epoch !== undefined)
       return api.createToken(request, options).catch(explainMissingSecret);
@@ -144,6 +145,7 @@ function makeCreateToken({ api, issuers, checker }: Layer, clock: Clock): EtcdAp
       iss: issuers.kind,
       ...(issuer && { sub: issuer.name }),
       prefixes,
+      ...(keys.length > 0 && { keys, rev: header.revision ?? 0 }),
       ...(request.login?.length && { login: request.login }),
       iat: Math.min(nowSeconds, exp - 1),
       exp,
@@ -153,30 +155,34 @@ function makeCreateToken({ api, issuers, checker }: Layer, clock: Clock): EtcdAp
   };
 }
 
-function checkTokenRequest({ prefixes, ttlSeconds }: CreateTokenRequest): CreateTokenRequest {
+function checkTokenRequest({ prefixes, keys = [], ttlSeconds }: CreateTokenRequest) {
   const { prefixes: most, ttlMaxSeconds } = TOKEN_LIMITS;
   const distinct = [...new Set(prefixes)];
-  if (distinct.length === 0 || distinct.includes(''))
+  if (distinct.length + keys.length === 0 || distinct.includes('') || keys.includes(''))
     throw badRequest(
-      'the token would allow nothing, or everything: name at least one service or prefix, and no empty one',
+      'the token would allow nothing, or everything: name at least one service, configuration or prefix, and no empty one',
     );
   if (distinct.length > most)
     throw badRequest(
       `${distinct.length} services and prefixes given, at most ${most} fit into a token: use wider prefixes`,
     );
+  if (keys.length > TOKEN_LIMITS.keys)
+    throw badRequest(
+      `${keys.length} keys given, at most ${TOKEN_LIMITS.keys} fit into a token: use prefixes`,
+    );
   if (ttlSeconds < 1 || ttlSeconds > ttlMaxSeconds)
     throw badRequest(
       `ttl: ${ttlSeconds} s given, expected 1 s to ${ttlMaxSeconds / 3600} h: renew the token before it ends`,
     );
-  return { prefixes: distinct, ttlSeconds };
+  return { prefixes: distinct, keys: [...new Set(keys)], ttlSeconds };
 }
 
-/** Reads each prefix as the caller, without getting any keys. Resolves with the header of a response. */
-async function requireReadable(api: EtcdApi, prefixes: readonly string[], options: CallOptions) {
+/** Reads each span as the caller, without getting any keys. Resolves with the header of a response. */
+async function requireReadable(api: EtcdApi, spans: readonly Span[], options: CallOptions) {
   const reads = await Promise.allSettled(
-    prefixes.map((prefix) => api.range({ ...toSpan(prefix), countOnly: true, uncounted: true }, options)),
+    spans.map((span) => api.range({ ...span, countOnly: true, uncounted: true }, options)),
   );
-  const denied = prefixes.filter((_, i) => {
+  const denied = spans.filter((_, i) => {
     const read = reads[i];
     if (read?.status !== 'rejected') return false;
     if (KvError.from(read.reason).code !== 'PERMISSION_DENIED') throw read.reason;
@@ -185,7 +191,7 @@ async function requireReadable(api: EtcdApi, prefixes: readonly string[], option
   const [first] = reads;
   if (first?.status === 'fulfilled' && denied.length === 0) return first.value.header;
   const detail =
-    `this user may not read all of ${denied.map(described).join(', ')}, and a token allows no more than its issuer ` +
+    `this user may not read all of ${denied.map(({ key }) => described(utf8Text(key))).join(', ')}, and a token allows no more than its issuer ` +
     'may: ask for less, or ask root to grant a role with that permission';
   throw new KvError('PERMISSION_DENIED', { detail });
 }

@@ -1,5 +1,5 @@
 import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admission';
-import { type Clock, toSpan } from '@muster/base';
+import { type Clock, toSpan, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, GrantedPermissions, type KeyPermissions } from '@muster/kv';
 import type { Issuer, Issuers, Logins } from './issuers.ts';
@@ -17,7 +17,13 @@ import { type Claims, readClaims, verifyToken } from './token-format.ts';
 const REMEMBERED_CHARS_MAX = 8 * 1024 * 1024;
 const CHECK_TIMEOUT_MS = 10_000;
 
-export type Span = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
+/** What a range, a comparison or a watch reads. Without a revision, or with 0, it begins at the newest. */
+export type Span = {
+  readonly key: Uint8Array;
+  readonly rangeEnd?: Uint8Array;
+  readonly revision?: number;
+  readonly startRevision?: number;
+};
 
 /** A token whose signature matches `secret`. */
 export type Verified = {
@@ -78,8 +84,9 @@ export class TokenChecker {
     if (issuer === 'off') return undefined;
     if (issuer?.secret !== token.secret) return token === IGNORED ? WITHOUT_ISSUER : REVOKED;
     if (this.hasLoginEnded(token.claims)) return LOGIN_ENDED;
-    for (const { key, rangeEnd } of spans) {
-      if (!token.scope.mayRead(key, rangeEnd)) return outsideScope(key);
+    for (const span of spans) {
+      const { key, rangeEnd } = span;
+      if (!token.scope.mayRead(key, rangeEnd) && !isAmongKeys(token.claims, span)) return outsideScope(key);
       if (!issuer.permissions.mayRead(key, rangeEnd)) return NO_LONGER_PERMITTED;
     }
     return undefined;
@@ -168,6 +175,15 @@ export class TokenChecker {
       this.#chars -= oldest.length;
     }
   }
+}
+
+/** Whether a span is one of a token's single keys, and reveals no value that was replaced before the token was made. */
+function isAmongKeys({ keys, rev = 0 }: Claims, { key, rangeEnd, revision, startRevision }: Span): boolean {
+  if (keys === undefined || rangeEnd?.length) return false;
+
+  // A watch may ask for the previous value of its first event.
+  const earliest = startRevision ? startRevision - 1 : revision || rev;
+  return earliest >= rev && keys.includes(utf8TextOrUndefined(key) ?? '');
 }
 
 /** Runs the making or checking of a signature with a permit. They share their threads with the log's writes. */

@@ -1,4 +1,4 @@
-/** A scoped token is a JWT (RFC 7519) that lists the key prefixes which it may read. */
+/** A scoped token is a JWT (RFC 7519) that lists the keys and prefixes which it may read. */
 import { randomBytes } from 'node:crypto';
 import { orElse, utf8 } from '@muster/base';
 import { KvError, SCOPED_TOKEN_HEADER } from '@muster/contract';
@@ -9,6 +9,8 @@ export const TOKEN_LIMITS = {
   ttlMaxSeconds: 86_400,
   /** The services and prefixes of one token together. */
   prefixes: 64,
+  /** Each of 64 configurations may have three layers. */
+  keys: 192,
   /** Proxies commonly allow 8 KiB for a line of the request's head, and Consul's API takes this much. */
   chars: 4096,
 } as const;
@@ -22,6 +24,9 @@ export type Claims = {
   /** The issuing user. A token that was made while authentication was off has none. */
   readonly sub?: string;
   readonly prefixes: readonly string[];
+  /** Single keys, which may be read at the revision `rev` and later. */
+  readonly keys?: readonly string[];
+  readonly rev?: number;
   /** See `CreateTokenRequest.login`. */
   readonly login?: readonly string[];
   /** Seconds since 1970. */
@@ -48,11 +53,12 @@ export async function signToken(claims: Claims, secret: string | undefined): Pro
 export function readClaims(token: string): Claims | undefined {
   if (token.length > TOKEN_LIMITS.chars || !COMPACT_FORM.test(token)) return undefined;
   const claims = orElse<JWTPayload>(() => decodeJwt(token), {});
-  const { iss, sub = '', prefixes, login = [], iat, exp } = claims;
+  const { iss, sub = '', prefixes, keys = [], login = [], iat, exp } = claims;
   const hasTexts =
     Array.isArray(prefixes) &&
+    Array.isArray(keys) &&
     Array.isArray(login) &&
-    [iss, sub, ...prefixes, ...login].every((field) => typeof field === 'string');
+    [iss, sub, ...prefixes, ...keys, ...login].every((field) => typeof field === 'string');
   return hasTexts && Number.isSafeInteger(iat) && Number.isSafeInteger(exp) ? (claims as Claims) : undefined;
 }
 

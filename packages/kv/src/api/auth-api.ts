@@ -40,7 +40,7 @@ export interface AuthApi {
    */
   logout: ParameterlessCall;
   /**
-   * Issues a token that can only read and watch the keys under `prefixes`, and only while the caller may. This is Muster's
+   * Issues a token that can only read and watch `keys` and the keys under `prefixes`, and only while the caller may. This is Muster's
    * extension, which `createScopedTokens` of the gateway package adds to a store: etcd answers UNIMPLEMENTED.
    */
   createToken: UnaryCall<CreateTokenRequest, { readonly token: string; readonly expiresAtSeconds: number }>;
@@ -70,6 +70,8 @@ export interface AuthApi {
 
 export type CreateTokenRequest = {
   readonly prefixes: readonly string[];
+  /** Single keys, which the token may read from now on, but not at earlier revisions. */
+  readonly keys?: readonly string[];
   readonly ttlSeconds: number;
   /** When the caller's login expires, in seconds since 1970. The token does not outlast it. 0 is no limit. */
   readonly notAfterSeconds?: number;
