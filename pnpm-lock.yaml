@@ -602,6 +602,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+      '@muster/configs':
+        specifier: workspace:*
+        version: link:../configs
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract

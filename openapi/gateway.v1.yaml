@@ -1946,7 +1946,7 @@ paths:
       summary: Write a layer of a configuration
       description: |
         The body is the text, which is kept as it is written. Its format is `format`, or else that of `Content-Type`. With
-        any other content type, such as curl's default, the layer keeps its format, and a new layer is JSON.
+        any other content type, such as curl's default, it is JSON.
 
         A mistake in the text gets 400 with `mistakes`. A change that is refused or rolled back gets 422 `CONFIG_REFUSED`
         with `rollout`. `If-Match` takes the `ETag` of the value or of the source.
@@ -2668,6 +2668,10 @@ paths:
         authentication is off, all tokens are ignored, and one that is made then is invalid once it is on.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - name: lane
+          in: query
+          description: The token also reads the layers that this lane lays over its `configs`.
+          schema: { $ref: "#/components/schemas/LaneName" }
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/attemptId"
@@ -3102,7 +3106,7 @@ components:
         token: { type: string, pattern: "^[A-Za-z0-9._~+/=-]+$" }
     TokenRequest:
       type: object
-      description: At least one service, configuration or prefix, and at most 64 together. The token may have up to 4,096 characters.
+      description: At least one service, configuration or prefix, and at most 64 services and prefixes together. The token may have up to 4,096 characters.
       additionalProperties: false
       properties:
         services:
@@ -3112,6 +3116,7 @@ components:
         configs:
           type: array
           description: Configurations, of which the token reads only the current value in the request's namespace. A secret is never readable.
+          maxItems: 64
           items: { $ref: "#/components/schemas/ConfigName" }
         prefixes:
           type: array

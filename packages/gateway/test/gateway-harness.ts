@@ -12,6 +12,7 @@ import { createGateway, type Gateway, type GatewayOptions } from '../src/gateway
 import { gatewayLimits } from '../src/limits/gateway-limits.ts';
 import { Metrics } from '../src/ops/metrics.ts';
 import { createV1 } from '../src/v1/index.ts';
+import { toResources } from './resources.ts';
 
 const PORTS = { low: 21_630, high: 21_699 };
 let nextPort = PORTS.low + (process.pid % 40);
@@ -49,7 +50,16 @@ export function testGateway(options: Partial<GatewayOptions> = {}): {
     version: () => ({ server: '3.6.1', cluster: '3.6.0', storage: '3.6.0' }),
     log,
     registry,
-    v1: createV1({ api, registry, clock, prng, limits, log, budget, memberHealth: () => true }),
+    v1: createV1({
+      api,
+      ...toResources(registry),
+      clock,
+      prng,
+      limits,
+      log,
+      budget,
+      memberHealth: () => true,
+    }),
     ...options,
   });
   return { gateway, api, errors };

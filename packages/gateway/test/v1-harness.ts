@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { getRequestListener } from '@hono/node-server';
 import { MemoryBudget } from '@muster/admission';
 import { type Clock, Prng } from '@muster/base';
+import type { Configs } from '@muster/configs';
 import type { ServerFrame } from '@muster/contract';
 import type { EtcdApi, WatchLimits } from '@muster/kv';
 import { Registry, type RegistryOptions } from '@muster/registry';
@@ -14,10 +15,13 @@ import { StoreApi } from '../../kv/test/store-api.ts';
 import { type GatewayLimits, gatewayLimits } from '../src/limits/gateway-limits.ts';
 import { createV1, type V1, type V1Deps } from '../src/v1/index.ts';
 import { AnswerCheck } from './answer-check.ts';
+import { toResources } from './resources.ts';
 
 export type TestV1 = {
   readonly v1: V1;
   readonly registry: Registry;
+  /** It answers only after its `follow`. */
+  readonly configs: Configs;
   readonly api: StoreApi;
   /** One request; a relative path. */
   ask(path: string, init?: RequestInit): Promise<Response>;
@@ -49,14 +53,15 @@ export function testV1(options: TestOptions = {}): TestV1 {
     ...options.deps,
   };
   const registry = new Registry(deps);
-  const v1 = createV1({ ...deps, registry });
+  const resources = toResources(registry);
+  const v1 = createV1({ ...deps, ...resources });
   const ask = async (path: string, init?: RequestInit): Promise<Response> => {
     const response = await v1.app.request(`http://test${path}`, init);
     answers ??= new AnswerCheck(v1.document);
     await answers.check(init?.method ?? 'GET', path, response);
     return response;
   };
-  return { v1, registry, api, ask };
+  return { v1, ...resources, api, ask };
 }
 
 export async function json<T = Record<string, unknown>>(response: Response | Promise<Response>): Promise<T> {

@@ -80,7 +80,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: ['registry'],
   },
   'packages/gateway': {
-    values: ['base', 'admission', 'contract', 'etcd', 'adapters', 'services', 'store-access'],
+    values: ['base', 'admission', 'contract', 'etcd', 'adapters', 'configs', 'services', 'store-access'],
     types: ['kv', 'registry'],
   },
   'packages/calls': { values: ['base', 'contract', 'http2', 'services'], types: [] },

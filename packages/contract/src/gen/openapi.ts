@@ -760,7 +760,7 @@ export interface paths {
         /**
          * Write a layer of a configuration
          * @description The body is the text, which is kept as it is written. Its format is `format`, or else that of `Content-Type`. With
-         *     any other content type, such as curl's default, the layer keeps its format, and a new layer is JSON.
+         *     any other content type, such as curl's default, it is JSON.
          *
          *     A mistake in the text gets 400 with `mistakes`. A change that is refused or rolled back gets 422 `CONFIG_REFUSED`
          *     with `rollout`. `If-Match` takes the `ETag` of the value or of the source.
@@ -1194,7 +1194,7 @@ export interface components {
         LoggedIn: {
             token: string;
         };
-        /** @description At least one service, configuration or prefix, and at most 64 together. The token may have up to 4,096 characters. */
+        /** @description At least one service, configuration or prefix, and at most 64 services and prefixes together. The token may have up to 4,096 characters. */
         TokenRequest: {
             /** @description Services of the request's namespace. `*` stands for all of them, and allows listing them. */
             services?: string[];
@@ -6383,6 +6383,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description The token also reads the layers that this lane lays over its `configs`. */
+                lane?: components["schemas"]["LaneName"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */

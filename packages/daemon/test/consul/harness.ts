@@ -12,6 +12,7 @@ import { until } from '../../../../test/support/until.ts';
 import { openConsul } from '../../../adapters/src/consul/port.ts';
 import { createV1, type GatewayOptions, gatewayLimits } from '../../../gateway/src/index.ts';
 import { testGateway } from '../../../gateway/test/gateway-harness.ts';
+import { toResources } from '../../../gateway/test/resources.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 
 type Options = Partial<Pick<GatewayOptions, 'budget' | 'clock' | 'rate' | 'originPolicy' | 'limits'>> & {
@@ -41,7 +42,7 @@ export async function startConsul(
   const log = { debug() {}, info() {}, warn: keep, error: keep };
   const context = { api: wrap?.(store) ?? store, clock, prng: new Prng(1), limits, log, budget };
   const registry = new Registry(context);
-  const shared = { ...context, registry };
+  const shared = { ...context, ...toResources(registry) };
   const v1 = createV1(shared);
   const { gateway } = testGateway({ ...options, ...shared, v1 });
   const refusals = new Refusals(clock, log);

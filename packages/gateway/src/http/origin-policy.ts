@@ -252,7 +252,7 @@ function isTyped(headers: IncomingHttpHeaders): boolean {
 }
 
 /** A page can remove neither header. Programs that borrow a browser's name, such as PowerShell, ask for no language. */
-function isBrowser(headers: IncomingHttpHeaders): boolean {
+export function isBrowser(headers: IncomingHttpHeaders): boolean {
   return headers['accept-language'] !== undefined && headers['user-agent']?.startsWith('Mozilla/') === true;
 }
 

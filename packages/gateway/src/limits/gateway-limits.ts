@@ -27,6 +27,8 @@ export type GatewayLimits = RegistryLimits & {
   readonly outFrameBytes: number;
   /** Subscriptions on one `/v1` WebSocket, or watches on one `/v3` WebSocket. */
   readonly subscriptionsPerSocket: number;
+  /** Subscriptions to configurations on one `/v1` WebSocket. They are counted apart from the others. */
+  readonly configsPerSocket: number;
   /** Unacknowledged revisions per subscription. */
   readonly credit: number;
   readonly creditDefault: number;
@@ -72,6 +74,7 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   frameBytes: 64 * KIB,
   outFrameBytes: 256 * KIB,
   subscriptionsPerSocket: 256,
+  configsPerSocket: 20_000,
   credit: 4096,
   creditDefault: 256,
   bufferedBytes: 1 * MIB,

@@ -10,6 +10,7 @@ import { servicesPrefix } from '@muster/services';
 import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster, type SimMember } from '../../../member/test/sim-cluster.ts';
 import { testGateway } from '../../test/gateway-harness.ts';
+import { toResources } from '../../test/resources.ts';
 import { gatewayLimits } from '../limits/gateway-limits.ts';
 import { createV1 } from '../v1/index.ts';
 import type { Metrics } from './metrics.ts';
@@ -34,7 +35,7 @@ async function setup(apiOf = (member: SimMember): EtcdApi => member.api, budget 
   const log = { debug() {}, info() {}, warn() {} };
   const deps = { api, clock, prng: new Prng(1), limits: gatewayLimits(), log, budget };
   const registry = new Registry(deps);
-  const v1 = createV1({ ...deps, registry });
+  const v1 = createV1({ ...deps, ...toResources(registry) });
   const { gateway } = testGateway({ api, clock, registry, v1, metrics });
   const ask = (path: string, headers: Headers = {}) =>
     cluster.wait(

@@ -113,6 +113,15 @@ export function textFrame(text: string): Buffer {
   return frame;
 }
 
+/** Works like `textFrame` for a text whose end is shared with other frames, and is not copied. */
+export function sharedTextFrame(beginning: string, end: Buffer): Piece {
+  const ownBytes = Buffer.byteLength(beginning);
+  const length = ownBytes + end.length;
+  const own = Buffer.allocUnsafe(headBytes(length) + ownBytes);
+  own.write(beginning, writeHead(own, 0, length));
+  return [own, end];
+}
+
 /** `text` has at most 125 bytes. */
 export const pingFrame = (text: string): Buffer => textFrame(text).fill(PING_FRAME, 0, 1);
 

@@ -12,6 +12,7 @@ import { until } from '../../../../test/support/until.ts';
 import { ClientPort, ConnectionLimiter } from '../../../http-server/src/index.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { testGateway } from '../../test/gateway-harness.ts';
+import { toResources } from '../../test/resources.ts';
 import { OriginPolicy } from '../http/origin-policy.ts';
 import { gatewayLimits } from '../limits/gateway-limits.ts';
 import { RatePolicy } from '../rate/rate-policy.ts';
@@ -29,7 +30,7 @@ async function open(t: TestContext, isFast: boolean, max = 1_000_000) {
     limits: gatewayLimits({ keyBytes: 100, valueBytes: 100 }),
   };
   const deps = { ...shared, clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } };
-  const v1 = createV1({ ...deps, registry: new Registry(deps) });
+  const v1 = createV1({ ...deps, ...toResources(new Registry(deps)) });
   const ledger = new RateLimiterMemory({ points: max, duration: 600 });
   const rate = new RatePolicy({ clock: new ManualClock(), ledger, max, windowMs: 600_000 });
   const { gateway, errors } = testGateway({

@@ -10,6 +10,7 @@ import { loadDocument, type OpenApiDocument } from './openapi/document.ts';
 import { requireQueryKey } from './params/keys.ts';
 import { createToken, getUser, listIssuers, login, logout } from './routes/auth.ts';
 import { getClusterStatus, getStatus, listMembers } from './routes/cluster.ts';
+import { CONFIG_HANDLERS } from './routes/configs.ts';
 import { deleteKey, getEntry, getKey, putEntry, putKey } from './routes/kv.ts';
 import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
 import { LEASE_HANDLERS } from './routes/leases.ts';
@@ -92,6 +93,7 @@ const STATELESS_HANDLERS = {
   createToken,
   getStatus,
   listPrometheusTargets,
+  ...CONFIG_HANDLERS,
   ...REPORT_HANDLERS,
   ...ROUTING_HANDLERS,
   ...LEASE_HANDLERS,

@@ -1,10 +1,12 @@
 /** A real member with its registry and its `/v1`, on a thread of limited speed. */
+
 import { getScheduler, MemoryBudget } from '@muster/admission';
 import type { Prng } from '@muster/base';
 import { createV1, gatewayLimits, type V1 } from '@muster/gateway';
 import { type LocalApi, localApi, Member } from '@muster/member';
 import { Registry } from '@muster/registry';
 import { isInstanceKey } from '@muster/services';
+import { toResources } from '../../../../packages/gateway/test/resources.ts';
 import { DEFAULT_LIMITS } from '../../../../packages/member/src/host/limits.ts';
 import { simAuth } from '../../../../packages/member/test/sim-auth.ts';
 import {
@@ -83,7 +85,7 @@ export function startServer(id: bigint, speed: number, cluster: Cluster): Server
     budget: new MemoryBudget(),
     memberHealth: () => true,
   };
-  const v1 = createV1({ ...deps, registry: new Registry(deps) });
+  const v1 = createV1({ ...deps, ...toResources(new Registry(deps)) });
   const kill = () => {
     peers.detach(id);
     thread.kill();

@@ -1,4 +1,5 @@
 import { getClientAddress, LIMITS, Limiter, type Release } from '@muster/admission';
+import type { Configs } from '@muster/configs';
 import { formatEpoch, KvError, type MemberMetrics, permitted } from '@muster/contract';
 import type { Caller, CallOptions, ResponseHeader, StatusResult, WithHeader } from '@muster/kv';
 import type { QueryPeers, Registry } from '@muster/registry';
@@ -10,6 +11,8 @@ import type { RatePolicy } from '../../rate/rate-policy.ts';
 export type V1Deps = StoreOptions & {
   /** It must be built on the same `api`. */
   readonly registry: Registry;
+  /** It must be built on that registry. */
+  readonly configs: Configs;
   readonly limits: GatewayLimits;
   /** Absent where neither certificates nor OIDC tokens log in. */
   readonly identities?: Identities;
@@ -37,6 +40,7 @@ const UNKNOWN: ResponseHeader = { clusterId: -1n, memberId: 0n, raftTerm: 0 };
 /** State and helpers that all `/v1` handlers share. */
 export class V1Context extends StoreContext {
   readonly registry: Registry;
+  readonly configs: Configs;
   readonly limits: GatewayLimits;
   readonly renewalBatches: Limiter;
   readonly #held = new Set<() => void>();
@@ -48,6 +52,7 @@ export class V1Context extends StoreContext {
   constructor(deps: V1Deps) {
     super(deps);
     this.registry = deps.registry;
+    this.configs = deps.configs;
     this.limits = deps.limits;
     this.#streams = new Limiter({ ...LIMITS.streams, capacity: deps.limits.streams }, deps.clock);
     this.renewalBatches = new Limiter(LIMITS.renewalBatches, deps.clock);

@@ -75,6 +75,11 @@ export function matchesNone(list: EtagList, etag: string | undefined): boolean {
   );
 }
 
+/** Lists the tags as the server sent them, before a proxy marked them as compressed. */
+export function listTags(list: EtagList | undefined): string[] {
+  return list === undefined || list === '*' ? [] : list.map(({ tag }) => tag.replace(CODING, ''));
+}
+
 /** Whether any tag includes an epoch. */
 export function namesStore(list: EtagList | undefined): boolean {
   return list !== undefined && list !== '*' && list.some(({ tag }) => KEY_TAG.exec(tag)?.[2] !== undefined);
@@ -100,16 +105,27 @@ export function matchRevisions(
 export function parsePrefer(header: string | undefined): {
   readonly waitSeconds?: number;
   readonly minimal: boolean;
+  /** The client prefers `wait`, and names no duration. */
+  readonly hasWait?: true;
+  /** The client prefers `respond-async`. */
+  readonly isAsync?: true;
 } {
   if (header === undefined) return { minimal: false };
   let waitSeconds: number | undefined;
   let minimal = false;
+  const names = new Set<string | undefined>();
   for (const part of header.split(/[,;]/)) {
     const [name, value] = part.split('=', 2).map((s) => s.trim().toLowerCase());
+    names.add(name);
     if (name === 'wait' && value !== undefined && /^"?[0-9]{1,9}"?$/.test(value)) {
       waitSeconds = Number(value.replaceAll('"', ''));
     }
     if (name === 'return' && value === 'minimal') minimal = true;
   }
-  return waitSeconds === undefined ? { minimal } : { waitSeconds, minimal };
+  if (waitSeconds !== undefined) return { waitSeconds, minimal };
+  return {
+    minimal,
+    ...(names.has('wait') && { hasWait: true }),
+    ...(names.has('respond-async') && { isAsync: true }),
+  };
 }

@@ -1,3 +1,4 @@
+import { listLayers } from '@muster/configs';
 import {
   type CurrentUser,
   type IssuerList,
@@ -8,9 +9,11 @@ import {
   ROOT,
   type ScopedToken,
   toClientUser,
+  toConfigLayerKey,
   unless,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
+import { toLaneNamespace } from '@muster/services';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
 import { withoutCredentials } from '../../tokens/token-checker.ts';
 import { type Claims, readClaims, TOKEN_LIMITS } from '../../tokens/token-format.ts';
@@ -51,11 +54,13 @@ export async function logout(
 
 export async function createToken(context: V1Context, request: V1Request<'createToken'>): Promise<Reply> {
   const asked = await request.json(Math.min(ANONYMOUS_BYTES, context.limits.bodyBytes));
-  const { services = [], prefixes = [], ttl = TOKEN_LIMITS.ttlDefaultSeconds } = asked;
+  const { services = [], configs = [], prefixes = [], ttl = TOKEN_LIMITS.ttlDefaultSeconds } = asked;
   const ofServices = services.map((name) => context.registry.getPrefix(request.ns, name));
+  const layers = listLayers({ names: configs, ns: request.ns, lane: request.query.lane });
+  const keys = layers.map(({ name, ns, lane }) => toConfigLayerKey(name, toLaneNamespace(ns, lane)));
   const ttlSeconds = parseSeconds(ttl) as number;
   const { token, expiresAtSeconds } = await context.api.createToken(
-    { prefixes: [...ofServices, ...prefixes], ttlSeconds },
+    { prefixes: [...ofServices, ...prefixes], keys, ttlSeconds },
     request.call,
   );
   const { iat, exp } = readClaims(token) as Claims;

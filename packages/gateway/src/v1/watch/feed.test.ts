@@ -8,6 +8,7 @@ import { ERRORS } from '@muster/contract';
 import { Registry } from '@muster/registry';
 import { StoreApi } from '../../../../kv/test/store-api.ts';
 import { countParses } from '../../../test/parses.ts';
+import { toResources } from '../../../test/resources.ts';
 import { gatewayLimits } from '../../limits/gateway-limits.ts';
 import { V1Context } from '../context/context.ts';
 import { Feed, type FeedOptions, type FeedSink } from './feed.ts';
@@ -46,7 +47,7 @@ function setup(budget = new MemoryBudget()) {
   const api = new StoreApi(clock);
   const log = { debug() {}, info() {}, warn() {} };
   const deps = { api, clock, prng: new Prng(1), limits: gatewayLimits(), log, budget };
-  const context = new V1Context({ ...deps, registry: new Registry(deps) });
+  const context = new V1Context({ ...deps, ...toResources(new Registry(deps)) });
   const counted = (selection: Selection): Selection => {
     const look = <T>(result: T): T => {
       clock.looks++;

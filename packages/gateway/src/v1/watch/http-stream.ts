@@ -2,6 +2,7 @@
 
 import type { BudgetShare } from '@muster/admission';
 import { repeat } from '@muster/base';
+import type { Selection as ConfigSelection, Instruction } from '@muster/configs';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
 import { toProblem } from '../../http/problem-details.ts';
 import { headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
@@ -9,6 +10,8 @@ import type { ClusterWatch } from '../context/cluster-state.ts';
 import type { V1Context } from '../context/context.ts';
 import { formatCursor } from '../params/cursors.ts';
 import { ClusterFeed } from './cluster-feed.ts';
+import { encodeOnce, toOneLine } from './config-encoding.ts';
+import { ConfigFeed } from './config-feed.ts';
 import type { EncodedRevision } from './event-encoding.ts';
 import { Feed, type FeedOptions, type FeedSink } from './feed.ts';
 import { RoutingFeed } from './routing-feed.ts';
@@ -16,9 +19,11 @@ import type { Selection } from './selection.ts';
 
 export type StreamFormat = 'sse' | 'ndjson';
 
+export type StreamSelection = Selection | ConfigSelection | 'cluster';
+
 type StreamRequest = FeedOptions & {
   readonly format: StreamFormat;
-  readonly selection: Selection | 'cluster';
+  readonly selection: StreamSelection;
   readonly epoch: string;
   /** The services that the client calls, whose rules and lanes it gets too. */
   readonly called?: { readonly ns: string; readonly name: string } | undefined;
@@ -62,7 +67,7 @@ export class HttpWatch implements FeedSink {
   readonly #request: StreamRequest;
   readonly #release: () => void;
   readonly #routing: RoutingFeed | undefined;
-  readonly feed: Feed | ClusterFeed;
+  readonly feed: Feed | ClusterFeed | ConfigFeed;
   #sink: ReadableStreamDefaultController<Uint8Array> | undefined;
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;
@@ -76,16 +81,23 @@ export class HttpWatch implements FeedSink {
       request.cut();
     });
     this.#release = context.takeStream(request.call);
-    const { selection, called } = request;
+    const { called } = request;
     this.#routing = called && new RoutingFeed(context.registry.routing, { ...called, calls: true }, this);
-    this.feed =
-      selection !== 'cluster'
-        ? new Feed(context, selection, this, request)
-        : new ClusterFeed(cluster, this, {
-            call: () => request.call,
-            onState: (state) => this.#frame({ t: 'cluster', ...state }),
-            onRefused: (error) => this.end(error),
-          });
+    this.feed = this.#openFeed(cluster);
+  }
+
+  #openFeed(cluster: ClusterWatch): HttpWatch['feed'] {
+    const request = this.#request;
+    const { selection } = request;
+    if (selection === 'cluster') {
+      return new ClusterFeed(cluster, this, {
+        call: () => request.call,
+        onState: (state) => this.#frame({ t: 'cluster', ...state }),
+        onRefused: (error) => this.end(error),
+      });
+    }
+    if ('names' in selection) return new ConfigFeed(this.#context, selection, request.call, this);
+    return new Feed(this.#context, selection, this, request);
   }
 
   response(): Reply {
@@ -146,6 +158,11 @@ export class HttpWatch implements FeedSink {
       Buffer.from(this.#text('ev', members, isLast ? encoded.rev : undefined)),
     );
     for (const frame of frames) this.#write(frame);
+  }
+
+  config(instruction: Instruction): void {
+    const encode = (members: string) => Buffer.from(this.#text('config', toOneLine(members)));
+    this.#write(encodeOnce(instruction, this.#request.format, encode));
   }
 
   gap(reason: GapReason, from: string, to: number): void {

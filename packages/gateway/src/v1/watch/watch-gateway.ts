@@ -14,13 +14,14 @@ import type { ClusterWatch } from '../context/cluster-state.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { FILTER_PARAMETERS } from '../openapi/validate.ts';
 import { requireAllowedParams } from '../params/allowed-params.ts';
+import { requireConfigNames } from '../params/config-names.ts';
 import { parseCursor } from '../params/cursors.ts';
 import { parseQueryKey, parseQuerySpan, SPAN_PARAMETERS } from '../params/keys.ts';
 import { parseFilter } from '../routes/services.ts';
 import type { V1Request } from '../routing/router.ts';
-import { HttpWatch, type StreamFormat, streamHeaders } from './http-stream.ts';
+import { HttpWatch, type StreamFormat, type StreamSelection, streamHeaders } from './http-stream.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
-import { kvSelection, type Selection, serviceSelection } from './selection.ts';
+import { kvSelection, serviceSelection } from './selection.ts';
 import { SubscriptionAdmission } from './subscription-admission.ts';
 import { type SessionDeps, WsSession } from './ws-session.ts';
 
@@ -152,20 +153,24 @@ function chooseFormat(accept: string | undefined): StreamFormat {
 const SERVICE_PARAMETERS = ['service', 'ns', ...FILTER_PARAMETERS, 'calls'];
 const STREAM_PARAMETERS = ['since', 'snapshot', 'coalesce'];
 
-function streamSelection({ registry }: V1Context, request: WatchRequest): Selection | 'cluster' {
+function streamSelection({ registry }: V1Context, request: WatchRequest): StreamSelection {
   const { query } = request;
   const span = parseQuerySpan(query);
   const key = parseQueryKey(query);
   const isCluster = query.cluster === 'true' || query.cluster === '1';
-  const kinds = [span ?? key, query.service, isCluster || undefined];
+  const kinds = [span ?? key, query.service, query.config, isCluster || undefined];
   if (kinds.filter((kind) => kind !== undefined).length !== 1) {
-    throw badRequest('query: exactly one of prefix, key, start, service, cluster expected', [
+    throw badRequest('query: exactly one of prefix, key, start, service, config, cluster expected', [
       { in: 'query', pointer: '', expected: 'one selection' },
     ]);
   }
   if (isCluster) {
     requireAllowedParams(query, 'the cluster’s state', ['cluster']);
     return 'cluster';
+  }
+  if (query.config !== undefined) {
+    requireAllowedParams(query, 'a watch of configurations', ['config', 'ns', 'lane']);
+    return { names: requireConfigNames('config', query.config), ns: request.ns, lane: query.lane };
   }
   if (query.service !== undefined) {
     requireAllowedParams(query, 'a watch of services', [...SERVICE_PARAMETERS, ...STREAM_PARAMETERS]);

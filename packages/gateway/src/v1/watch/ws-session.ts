@@ -18,6 +18,7 @@ import type { CallOptions } from '@muster/kv';
 import type { SocketClient } from '@muster/registry';
 import type { RawData, WebSocket } from 'ws';
 import { socketToken } from '../../http/credentials.ts';
+import { isBrowser } from '../../http/origin-policy.ts';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
 import { getClientId } from '../../http/request-body.ts';
 import { pingFrame, textFrame } from '../../outbox/framing.ts';
@@ -26,6 +27,7 @@ import type { ClusterWatch } from '../context/cluster-state.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { parseClientFrame } from './client-frames.ts';
 import { ClusterFeed } from './cluster-feed.ts';
+import { ConfigSubscriptions } from './config-subscriptions.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
 import type { SubscriptionAdmission } from './subscription-admission.ts';
 import { type SessionHooks, SocketSubscription } from './ws-subscription.ts';
@@ -71,6 +73,7 @@ export class WsSession {
   readonly #ws: WebSocket;
   readonly #outbox: Outbox;
   readonly #subscriptions = new Map<string, SocketSubscription>();
+  readonly #configs: ConfigSubscriptions;
   readonly #hooks: SessionHooks;
   readonly #self: SocketClient;
   /** Frames that arrived before `welcome` was sent. */
@@ -133,6 +136,7 @@ export class WsSession {
       onRefused: () => this.#close(CloseCode.UNAUTHENTICATED, 'not logged in any more'),
       onReplaced: () => this.#close(CloseCode.LATER, 'the store was replaced'),
     };
+    this.#configs = new ConfigSubscriptions(this.#hooks, deps.admission, isBrowser(request.headers));
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
     ws.on('pong', (data) => {
       this.#heard();
@@ -174,7 +178,7 @@ export class WsSession {
     if (!parsed.ok) {
       const { sub: id, pointer, expected } = parsed;
       // A bad `sub` frame fails only that subscription, not the whole socket.
-      if (this.#state === 'open' && id !== undefined && !this.#subscriptions.has(id))
+      if (this.#state === 'open' && id !== undefined && !this.#isInUse(id))
         this.#control({ t: 'end', id, problem: toProblem(badFrame(pointer, expected)) });
       else this.#refuse(pointer, expected);
       return;
@@ -249,7 +253,13 @@ export class WsSession {
       else this.#close(CloseCode.LATER, 'not ready');
       return;
     }
-    const { subscriptionsPerSocket: subs, frameBytes, credit, heartbeatMs } = context.limits;
+    const {
+      subscriptionsPerSocket: subs,
+      configsPerSocket: configs,
+      frameBytes,
+      credit,
+      heartbeatMs,
+    } = context.limits;
     const reportMs = context.registry.traffic.intervalMs;
     this.#reportMs = reportMs;
     this.#control({
@@ -259,7 +269,7 @@ export class WsSession {
       epoch: this.#epoch,
       rev: this.#newest,
       heartbeatMs,
-      limits: { subs, frameBytes, credit, leases: RENEW_IDS_MAX, ...(reportMs && { reportMs }) },
+      limits: { subs, configs, frameBytes, credit, leases: RENEW_IDS_MAX, ...(reportMs && { reportMs }) },
     });
     this.#state = 'open';
     const early = this.#early;
@@ -289,6 +299,9 @@ export class WsSession {
         return;
       case 'ack':
         this.#subscriptions.get(frame.id)?.ack(frame.rev, frame.credit);
+        return;
+      case 'answer':
+        this.#configs.answer(frame);
         return;
       case 'renew':
         if (this.#isRenewing) this.#refuse('/t', 'one renew at a time');
@@ -334,12 +347,18 @@ export class WsSession {
     }
   }
 
+  #isInUse(id: string): boolean {
+    return this.#subscriptions.has(id) || this.#configs.has(id);
+  }
+
   #subscribe(frame: ClientFrame & { t: 'sub' }): void {
-    const { id } = frame;
-    if (this.#subscriptions.has(id)) {
+    const { id, sel } = frame;
+    if (this.#isInUse(id)) {
       this.#refuse('/id', 'an id that is not in use');
       return;
     }
+    if ('config' in sel) return this.#configs.subscribe(id, sel.config);
+
     const { subscriptionsPerSocket } = this.#context.limits;
     try {
       if (this.#subscriptions.size >= subscriptionsPerSocket) {
@@ -354,7 +373,7 @@ export class WsSession {
         const detail = `the socket has ${CLUSTER_SUBSCRIPTIONS_MAX} subscriptions to the cluster's state, which is the limit: share one`;
         throw new KvError('RATE_LIMITED', { detail });
       }
-      const subscription = new SocketSubscription(frame, this.#hooks);
+      const subscription = new SocketSubscription({ ...frame, sel }, this.#hooks);
       this.#subscriptions.set(id, subscription);
       this.#self.add(id, frame.sel, this.#token, () => subscription.seen, subscription.feed);
       if (isCluster(subscription)) return subscription.feed.start(this.#epoch);
@@ -369,6 +388,8 @@ export class WsSession {
   }
 
   #unsubscribe(id: string): void {
+    if (this.#configs.has(id)) return this.#configs.unsubscribe(id);
+
     const subscription = this.#subscriptions.get(id);
     if (!subscription) return;
     subscription.close();
@@ -392,6 +413,7 @@ export class WsSession {
     for (let i = 0; i < subscriptions.length; i++) {
       subscriptions[(first + i) % subscriptions.length]?.pump();
     }
+    this.#configs.pump();
   }
 
   #scheduleHeartbeat(): void {
@@ -515,6 +537,7 @@ export class WsSession {
     this.#early = [];
     this.#earlyShare.hold(0);
     this.#self.close(isLost);
+    this.#configs.close(isLost ? 'lost' : 'left');
     for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();
     for (const timer of [this.#heartbeat, this.#bookmarkTimer, this.#closeTimer]) {

@@ -36,6 +36,9 @@ export type SessionHooks = {
   onReplaced(): void;
 };
 
+/** `ConfigSubscriptions` serves the selections of configurations. */
+type StoreSubFrame = Omit<SubFrame, 'sel'> & { readonly sel: Exclude<SubFrame['sel'], { config: unknown }> };
+
 export class SocketSubscription implements FeedSink {
   readonly id: string;
   readonly feed: Feed | ClusterFeed;
@@ -57,7 +60,7 @@ export class SocketSubscription implements FeedSink {
   #acked = 0;
   #snapshotAt = 0;
 
-  constructor(frame: SubFrame, hooks: SessionHooks) {
+  constructor(frame: StoreSubFrame, hooks: SessionHooks) {
     this.id = frame.id;
     this.#hooks = hooks;
     const { credit, creditDefault } = hooks.context.limits;

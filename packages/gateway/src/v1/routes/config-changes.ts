@@ -1,0 +1,158 @@
+/** Writes of configurations, and the rollouts that they begin. */
+import { createHash } from 'node:crypto';
+import { type LayerId, namesVersion, type WriteOptions } from '@muster/configs';
+import {
+  type ConfigFile,
+  type ConfigRollout,
+  decodeVerbatim,
+  EncodingError,
+  findFormatOfMediaType,
+  KvError,
+} from '@muster/contract';
+import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
+import type { V1Context } from '../context/context.ts';
+import { parseLayer } from '../params/config-names.ts';
+import { listTags, matchesNone, parseEtags, parsePrefer } from '../params/etags.ts';
+import { holdRequest } from '../responses/held-request.ts';
+import { json } from '../responses/json-response.ts';
+import type { Handlers, V1Request } from '../routing/router.ts';
+import { parseWait } from './wait-params.ts';
+
+type WriteRequest = Pick<V1Request<'deleteConfig'>, 'query' | 'call' | 'header' | 'signal'>;
+
+type Options = Parameters<V1Context['configs']['delete']>[1];
+
+const APPLY_BYTES_MAX = 32 * 1024 * 1024;
+const PRIVATE = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
+const FAILED_STATES: ReadonlySet<ConfigRollout['state']> = new Set(['refused', 'rolled-back', 'replaced']);
+
+export const CONFIG_CHANGE_HANDLERS = {
+  async putConfig(context, request) {
+    const id = parseLayer(request);
+    const precondition = parsePrecondition(request, id);
+    const { secret, format = findFormatOfMediaType(request.header('content-type') ?? '') ?? 'json' } =
+      request.query;
+    const text = decodeBody(await request.bytes());
+
+    return write(context, request, (options) =>
+      context.configs.set({ ...id, format, text, secret }, { ...options, precondition }, request.call),
+    );
+  },
+  async applyConfigs(context, request) {
+    const body = await request.json(APPLY_BYTES_MAX);
+    const { lane } = request.query;
+    const place = (file: ConfigFile) => (file.ns ? file : { ns: request.ns, ...(lane && { lane }), ...file });
+
+    const files = body.files.map(place);
+    return write(context, request, (options) =>
+      context.configs.apply({ ...body, files }, options, request.call),
+    );
+  },
+  deleteConfig(context, request) {
+    const id = parseLayer(request);
+    const precondition = parsePrecondition(request, id);
+    return write(context, request, (options) =>
+      context.configs.delete(id, { ...options, precondition }, request.call),
+    );
+  },
+  rollBackConfig(context, request) {
+    const run = (options: Options) =>
+      context.configs.rollback(parseLayer(request), request.query.version, options, request.call);
+    // A rollback that ends a change under way answers with that change. Only one that asks for a trial can be rolled back itself.
+    const hasTrial = (request.query.steps ?? request.query.every) !== undefined;
+    const hasEndedChange = ({ state, layers }: ConfigRollout) =>
+      state === 'rolled-back' && !(hasTrial && layers[0]?.restores);
+    return write(context, request, run, (rollout) => hasFailed(rollout) && !hasEndedChange(rollout));
+  },
+  getConfigRollout,
+  async patchConfigRollout({ configs }, request) {
+    const { query, call } = request;
+    const rollout = await configs.endRollout(
+      parseLayer(request),
+      { id: query.id, ...(await request.json()) },
+      {},
+      call,
+    );
+    return json(await configs.following.revealReasons(rollout, call), 200, headerMap(PRIVATE));
+  },
+} satisfies Partial<Handlers>;
+
+/** Runs a write, waits as long as the client prefers, and answers with the change. */
+async function write(
+  context: V1Context,
+  request: WriteRequest,
+  run: (options: Options) => Promise<ConfigRollout>,
+  isFailure = hasFailed,
+): Promise<Reply> {
+  const { note, by, now, force, steps, every, dryRun } = request.query;
+  const { until, ms } = parsePatience(request.header('prefer'));
+  const written = await holdRequest(context, request, ms, (patience) =>
+    run({ note, for: by, now, force, steps, every, dryRun, wait: { until, ...patience } }),
+  );
+
+  const rollout = await context.configs.following.revealReasons(written, request.call);
+  if (isFailure(rollout)) {
+    const detail = `the change was ${rollout.state.replace('-', ' ')}${rollout.reason ? `: ${rollout.reason}` : ''}`;
+    throw new KvError('CONFIG_REFUSED', { detail, extra: { rollout } });
+  }
+  if (rollout.done) return json(rollout, 200, headerMap(PRIVATE));
+  return json(rollout, 202, headerMap({ ...PRIVATE, location: locate(rollout) }));
+}
+
+const hasFailed = ({ state }: ConfigRollout) => FAILED_STATES.has(state);
+
+function parsePatience(header: string | undefined): { until: 'offered' | 'decided' | 'done'; ms: number } {
+  const { waitSeconds, hasWait, isAsync } = parsePrefer(header);
+  if (waitSeconds !== undefined) return { until: 'done', ms: waitSeconds * 1000 };
+  if (isAsync) return { until: 'offered', ms: 0 };
+  return { until: hasWait ? 'done' : 'decided', ms: Number.POSITIVE_INFINITY };
+}
+
+function locate({ id, layers }: ConfigRollout): string {
+  const { name, ns, lane } = layers[0] as ConfigRollout['layers'][number];
+  return `/v1/configs/${encodeURIComponent(name)}/rollout?${new URLSearchParams({ ns, ...(lane && { lane }), id })}`;
+}
+
+async function getConfigRollout(context: V1Context, request: V1Request<'getConfigRollout'>): Promise<Reply> {
+  const { configs } = context;
+  const { query, call } = request;
+  const known = parseEtags(request.header('if-none-match'), 'If-None-Match');
+  const isUnchanged = (rollout: ConfigRollout) => known !== undefined && !matchesNone(known, toEtag(rollout));
+  const knows = (rollout: ConfigRollout) => known === undefined || isUnchanged(rollout);
+
+  const rollout = await holdRequest(context, request, parseWait(request).waitMs ?? 0, (patience) =>
+    configs.getRollout(parseLayer(request), { id: query.id, wait: { knows, ...patience } }, call),
+  );
+  const headers = headerMap({ ...PRIVATE, etag: toEtag(rollout) });
+  if (isUnchanged(rollout)) return emptyReply(304, headers);
+  return json(await configs.following.revealReasons(rollout, call), 200, headers);
+}
+
+const toEtag = (rollout: ConfigRollout) =>
+  `"${createHash('sha1').update(JSON.stringify(rollout)).digest('base64url').slice(0, 20)}"`;
+
+function parsePrecondition(request: Pick<WriteRequest, 'header'>, id: LayerId): WriteOptions['precondition'] {
+  const ifMatch = parseEtags(request.header('if-match'), 'If-Match');
+  const ifNoneMatch = parseEtags(request.header('if-none-match'), 'If-None-Match');
+  if (ifMatch === undefined && ifNoneMatch === undefined) return undefined;
+
+  return (current) => {
+    const matches = (list: NonNullable<typeof ifMatch>) =>
+      list === '*' ? current !== undefined : listTags(list).some((tag) => namesVersion(tag, id, current));
+    return (
+      (ifMatch === undefined || matches(ifMatch)) && (ifNoneMatch === undefined || !matches(ifNoneMatch))
+    );
+  };
+}
+
+function decodeBody(bytes: Uint8Array): string {
+  try {
+    return decodeVerbatim(bytes);
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error;
+    throw new KvError('BAD_REQUEST', {
+      detail: error.message,
+      extra: { mistakes: [{ cause: error.message }] },
+    });
+  }
+}

@@ -1,0 +1,7 @@
+import { Configs } from '@muster/configs';
+import type { Registry } from '@muster/registry';
+
+/** Returns what `/v1` serves, for a store without users. The configurations do not follow the store yet. */
+export function toResources(registry: Registry) {
+  return { registry, configs: new Configs({ registry, identify: async () => undefined }) };
+}
