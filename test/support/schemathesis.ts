@@ -21,7 +21,7 @@ const CHECKS = [
   'response_schema_conformance',
   'no_unprovoked_server_error',
 ];
-/** Half of the requests name a service, instance or key that exists, which random names would hardly ever do. */
+/** Half of the requests name a service, configuration, instance or key that exists, which random names would hardly ever do. */
 const CONFIG = `
 [dictionaries]
 services = { values = ["orders"] }
@@ -47,6 +47,10 @@ async function fill(url: string): Promise<void> {
     'services/orders/instances/a': instance,
     'services/orders/instances/b': instance,
   };
+  for (const rate of [10, 20])
+    assert.ok(
+      (await fetch(`${url}/v1/configs/orders?format=json`, { method: 'PUT', body: `{"rate":${rate}}` })).ok,
+    );
   for (const [path, body] of Object.entries(bodies)) {
     const headers = { 'content-type': path.startsWith('kv') ? 'text/plain' : 'application/json' };
     assert.equal((await fetch(`${url}/v1/${path}`, { method: 'PUT', body, headers })).status, 201);

@@ -21,6 +21,9 @@ def before_call(context, case, kwargs):
         wait = case.query.get("wait")
         if any(DURATION.fullmatch(str(one)) for one in (wait if isinstance(wait, list) else [wait])):
             case.query["wait"] = "5ms"
+        # A reader that never polls again would make each later change wait for it.
+        if "reader" in case.query and case.path_parameters.get("name") == "orders":
+            case.path_parameters["name"] = "unwritten"
     if "wait" in str((case.headers or {}).get("Prefer", "")).lower():
         case.headers["Prefer"] = "wait=0"
 

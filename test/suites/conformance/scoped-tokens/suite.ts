@@ -84,6 +84,12 @@ export async function prepare(store: string): Promise<void> {
     '/muster/staging/services/orders/a': instance(SECRET),
   }))
     await post(store, '/v3/kv/put', { key: base64(key), value: base64(value), lease: 7 });
+  for (const [key, value] of [
+    ['config/page', SECRET],
+    ['config/page', 'shown'],
+    ['config/page-x', SECRET],
+  ] as const)
+    await post(store, '/v3/kv/put', { key: base64(key), value: base64(JSON.stringify({ value })) });
   await post(store, '/v3/auth/user/add', { name: 'root', password: 'pw' });
   await post(store, '/v3/auth/role/add', { name: 'root' });
   await post(store, '/v3/auth/user/grant', { user: 'root', role: 'root' });

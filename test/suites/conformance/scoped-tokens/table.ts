@@ -1,6 +1,6 @@
 /**
- * Every endpoint of every protocol, with what a scoped token may do there. The token covers the service `orders` and the
- * prefix `flags/`. Its issuer has the role root, so every refusal is owed to the scope.
+ * Every endpoint of every protocol, with what a scoped token may do there. The token covers the service `orders`, the
+ * configuration `page` and the prefix `flags/`. Its issuer has the role root, so every refusal is owed to the scope.
  */
 import { utf8 } from '@muster/base';
 import type { OpenApiOperations } from '@muster/contract';
@@ -16,13 +16,17 @@ export type Row<Request> = {
 
 export type EtcdRequest = Readonly<Record<string, unknown>>;
 
-export const SCOPE = { services: ['orders'], prefixes: ['flags/'] };
+export const SCOPE = { services: ['orders'], configs: ['page'], prefixes: ['flags/'] };
 /** All data outside the scope has this in it, and no response may. */
 export const SECRET = 'classified';
 
 const key = utf8('flags/a');
 const all = { key: utf8('flags/'), rangeEnd: utf8('flags0') };
+const page = { key: utf8('config/page') };
 const NOT_COVERED = [
+  { key: utf8('config/page@1') },
+  { key: utf8('config/page-x') },
+  { ...page, rangeEnd: utf8('config/pagf') },
   { key: utf8('flags') },
   { key: utf8('flags0') },
   { key: utf8('flags/'), rangeEnd: utf8('flags1') },
@@ -34,7 +38,10 @@ const op = (name: string, value: object) => ({ request: { case: name, value } })
 const nested = (one: object) => op('requestTxn', { failure: [one] });
 const create = (value: object) => ({ requestUnion: { case: 'createRequest', value } });
 const write = (...requests: EtcdRequest[]) => ({ write: requests.length > 0 ? requests : [{}] });
-const ranges = { within: [{ key }, all, { ...all, revision: 1n }], outside: NOT_COVERED };
+const ranges = {
+  within: [{ key }, all, { ...all, revision: 1n }, page],
+  outside: [...NOT_COVERED, { ...page, revision: 2n }],
+};
 const election = { within: [{ name: utf8('flags/e') }], outside: [{ name: utf8('e') }] };
 const leader = { name: utf8('flags/e'), key: utf8('flags/e/7'), rev: 1n, lease: 7n };
 const peerURLs = ['http://127.0.0.1:9'];
@@ -59,7 +66,10 @@ export const ETCD_ROWS: Readonly<Record<keyof typeof METHODS, Row<EtcdRequest>>>
     ],
   },
   compact: write({ revision: 1n }),
-  watch: { within: [create({ key }), create(all)], outside: NOT_COVERED.map(create) },
+  watch: {
+    within: [{ key }, all, page].map(create),
+    outside: [...NOT_COVERED, { ...page, startRevision: 2n }].map(create),
+  },
   leaseGrant: write({ TTL: 60n }),
   leaseRevoke: write({ ID: 7n }, { ID: 8n }),
   leaseKeepAlive: write({ ID: 7n }, { ID: 8n }),
@@ -114,6 +124,7 @@ export const ETCD_ROWS: Readonly<Record<keyof typeof METHODS, Row<EtcdRequest>>>
 export type HttpRequest = string | readonly [request: string, body: object];
 
 const OWN = '/v1/services/orders/instances/a';
+const PAGE = '/v1/configs/page';
 const instance = { address: '10.0.0.1', port: 80 };
 
 /** `%` stands for a service. Another namespace and a longer name are both outside. */
@@ -198,13 +209,31 @@ export const V1_ROWS: Readonly<Record<keyof OpenApiOperations, Row<HttpRequest>>
   getTraffic: { write: ['GET /v1/services/orders/traffic'] },
   listTraffic: { write: ['GET /v1/traffic'] },
   listEvents: { write: ['GET /v1/events', 'GET /v1/events?service=orders'] },
+  listConfigs: { write: ['GET /v1/configs'] },
+  applyConfigs: { write: [['POST /v1/configs', { files: [{ name: 'page', format: 'json', text: '{}' }] }]] },
+  getConfig: {
+    within: ['', '?wait=5s', '?reader=a', '?ns=default&over=page'].map((query) => `GET ${PAGE}${query}`),
+    outside: ['-x', '?over=page-x', '?source=true', '?version=1'].map((rest) => `GET ${PAGE}${rest}`),
+  },
+  putConfig: { write: [[`PUT ${PAGE}`, {}]] },
+  deleteConfig: { write: [`DELETE ${PAGE}`] },
+  listConfigVersions: { write: [`GET ${PAGE}/versions`] },
+  diffConfig: { write: [`GET ${PAGE}/diff`] },
+  getConfigLayers: { write: [`GET ${PAGE}/layers`] },
+  listConfigReaders: { write: [`GET ${PAGE}/readers`] },
+  getConfigRollout: { write: [`GET ${PAGE}/rollout`] },
+  patchConfigRollout: { write: [[`PATCH ${PAGE}/rollout`, { state: 'promoted' }]] },
+  rollBackConfig: { write: [`POST ${PAGE}/rollback`] },
   getClusterStatus: { write: ['GET /v1/members/status'] },
   listNamespaces: { outside: ['GET /v1/namespaces'] },
   listMembers: { write: ['GET /v1/members'] },
   watch: {
-    within: ['service=orders', 'prefix=flags/', 'key=flags/a'].flatMap(watches),
+    within: [
+      ...['service=orders', 'prefix=flags/', 'key=flags/a'].flatMap(watches),
+      'GET /v1/watch?config=page',
+    ],
     outside: ['service=orders-x', 'service=*', 'service=orders&ns=staging', 'prefix=flags'].flatMap(watches),
-    write: ['GET /v1/watch?cluster=true'],
+    write: ['GET /v1/watch?cluster=true', 'GET /v1/watch?config=page,page-x'],
   },
   getStatus: { within: ['GET /v1/status'] },
   getDocument: { open: ['GET /openapi.json'] },
@@ -223,10 +252,14 @@ const subs = (...selections: object[]) =>
   selections.flatMap((sel) => [false, true].map((snapshot) => ({ t: 'sub', id: 'a', sel, snapshot })));
 
 export const SOCKET_ROW: Row<object> = {
-  within: subs({ service: { name: 'orders', calls: true } }, { kv: { prefix: 'flags/' } }),
+  within: [
+    ...subs({ service: { name: 'orders', calls: true } }, { kv: { prefix: 'flags/' } }),
+    { t: 'sub', id: 'a', sel: { config: { names: ['page'] } } },
+  ],
   outside: subs({ service: { name: 'orders-x' } }, { service: { name: '*' } }, { kv: { prefix: 'flags' } }),
   write: [
     { t: 'sub', id: 'a', sel: { cluster: {} } },
+    { t: 'sub', id: 'a', sel: { config: { names: ['page-x'] } } },
     { t: 'renew', ids: ['0000000000000008'] },
   ],
 };
