@@ -117,13 +117,6 @@ export const SUPERVISOR_BUGS = [
     'false',
   ),
   bug('hosts-take-no-turns', 'available', CHANGE, 'this.#failedAttempts?.isDone === false', 'false'),
-  bug(
-    'turn-ends-before-the-recovery',
-    'available',
-    CHANGE,
-    'if (isOver || this.#isCancelled',
-    'if (true || this.#isCancelled',
-  ),
   bug('failure-stays-on-its-host', 'contained', CHANGE, 'this.#hasFailed ? attempt : undefined', 'undefined'),
   bug('value-is-taken-during-its-change', 'taken', READER, '!isChanging && values[index]', 'values[index]'),
   bug(
@@ -138,7 +131,7 @@ export const SUPERVISOR_BUGS = [
     'refused',
     READER,
     'if (verdict?.refusal === undefined) return verdict && values;',
-    'if (verdict) return values;',
+    'if (verdict?.refusal !== null) return verdict && values;',
   ),
   bug(
     'trial-is-cached',

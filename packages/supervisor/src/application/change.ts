@@ -192,9 +192,7 @@ export class Change {
     const isOver = !replica || replica.isUp || replica.status === 'waiting';
     if (isOver || this.#isCancelled || !this.#turn) return 'leaving';
 
-    // A repair must not wait for the end of this change.
-    const hasRepair = this.reader.findDue(replica.instance) !== undefined;
-    return hasRepair || this.#machine.hasLasted(DEADLINES.restart.timeoutMs) ? 'leaving' : undefined;
+    return this.#machine.hasLasted(DEADLINES.restart.timeoutMs) ? 'leaving' : undefined;
   }
 
   #fail(reason: string): void {

@@ -145,14 +145,17 @@ export class Reader {
     if (!isChanging) this.#confirm(instance);
     this.#detectHarm(instance);
 
+    this.#name(instance);
     this.#answerOffers(instance);
     for (const [index, entry] of this.#entries.entries())
       if (entry.wanted)
         entry.answer(entry.wanted, this.#chooseAnswer(instance, entry.wanted, index, isChanging));
+  }
 
-    if (instance.id === this.#namedId) return;
-    this.#namedId = instance.id;
-    for (const entry of this.#entries) entry.nameInstance(instance.id);
+  #name({ id }: Instance): void {
+    if (id === this.#namedId) return;
+    this.#namedId = id;
+    for (const entry of this.#entries) entry.nameInstance(id);
   }
 
   #hasGathered(): boolean {
