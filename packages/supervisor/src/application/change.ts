@@ -128,13 +128,15 @@ export class Change {
     const instance = this.#instance;
     if (!instance.isReady || haveSameTexts(this.#values, this.reader.history.working)) return false;
 
-    const versions = this.#changed.map((value) => value.versions);
+    const versions = this.#values.map((value) => value.versions);
     const isRepeated = ({ code, suspects }: FailedAttempt) =>
       code === instance.spec.fields.version && suspects.every((suspect) => versions.includes(suspect));
     const attempt = this.#failedAttempts?.value?.find(isRepeated);
     if (!attempt) return false;
 
     const suspects = this.#changed.filter((value) => attempt.suspects.includes(value.versions));
+    if (suspects.length === 0) return false;
+
     const reason = 'an instance has failed with it before';
     this.reader.giveUp(instance, this.#values, suspects, { state: 'refused', reason });
     return true;

@@ -65,7 +65,10 @@ export class Changes {
 
     if (reader.hasLostValue(replica.instance)) replica.renew();
     const values = reader.findDue(replica.instance);
-    if (values) this.#latest.set(key, new Change(this.#loop, this.#host, this.#replicas, replica, values));
-    return values !== undefined;
+    if (!values) return false;
+
+    this.#latest.set(key, new Change(this.#loop, this.#host, this.#replicas, replica, values));
+    this.#replicas.putLast(reader);
+    return true;
   }
 }

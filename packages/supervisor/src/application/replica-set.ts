@@ -54,6 +54,11 @@ export class ReplicaSet {
     );
   }
 
+  /** Lets the other readers go first, so that values that keep changing reach all replicas. */
+  putLast(reader: Reader): void {
+    this.readers = [...this.readers.filter((other) => other !== reader), reader];
+  }
+
   dismiss(reader: Reader): void {
     reader.close();
     this.readers = this.readers.filter((other) => other !== reader);

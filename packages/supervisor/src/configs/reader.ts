@@ -163,8 +163,9 @@ export class Reader {
   }
 
   /** Returns the values that the instance should have. In place of one that has failed, it keeps its own if that is sound. */
-  #findTarget({ delivery, isRunning }: Instance): ConfigValues {
-    const sound = isRunning && !delivery.isOnProbation ? delivery.values : this.history.working;
+  #findTarget({ delivery, isRunning, hasServed }: Instance): ConfigValues {
+    const isSound = isRunning && hasServed && !delivery.isOnProbation;
+    const sound = isSound ? delivery.values : this.history.working;
     return this.#entries.map(({ wanted, promoted }, index) =>
       this.#chooseUsable([wanted, promoted], [sound[index]]),
     );

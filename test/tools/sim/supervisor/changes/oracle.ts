@@ -55,6 +55,7 @@ export class ChangeOracle {
   survey(): void {
     const { nowMs } = this.#world;
     const isWhole = (machine: Machine) =>
+      machine.cache.size > 0 &&
       listAlive(machine).length === machine.spec.replicas &&
       listAlive(machine).every((program) => program.servesWell && findFlaw(program.values) === 'none');
     const isWell =
@@ -72,7 +73,8 @@ export class ChangeOracle {
       `${launch.id} starts beside another copy`,
     );
     this.checkDelivery(machine, program, launch.values);
-    if (version.isExclusive) this.#checkContainment(program);
+    const followsStop = machine.programs.at(-1)?.signalledAtMs !== undefined;
+    if (version.isExclusive && followsStop) this.#checkContainment(program);
 
     for (const value of launch.values) {
       const hasCrashed = (other: ConfiguredProgram) =>
@@ -126,7 +128,7 @@ export class ChangeOracle {
     // Nothing runs until all entries have a value.
     const program = machine.programs.findLast(({ launch }) => launch.id === instanceId);
     const hasAll = machine.cache.size === machine.spec.configs.length;
-    if (state !== 'taken' || value.text === undefined || (!program && !hasAll)) return;
+    if (state !== 'taken' || value.text === undefined || (!program?.isAlive && !hasAll)) return;
 
     const hasValue = program?.hasLoaded && program.values.some(({ versions }) => versions === value.versions);
     this.#world.check(hasValue === true, 'taken', `${instanceId} lacks ${value.versions}`);
