@@ -4168,6 +4168,10 @@ components:
           type: string
           description: How the version of a configuration has ended
           enum: [promoted, refused, rolled-back, replaced, invalid]
+        services:
+          type: array
+          description: The services of this namespace that read the configuration, as far as the client may read them
+          items: { type: string }
         origin: { type: string, description: The origin whose state has changed }
         from: { type: string, description: "What has changed, as it was, such as `passing` or `weight=5`" }
         to:

@@ -34,6 +34,8 @@ export const configVersionsPrefix = (name: string): string => `${configKey(name)
 
 /** Only the servers and root read and write under this prefix, which has all layers, versions and secrets. */
 export const CONFIG_STORE_PREFIX = '/muster-configs/';
+/** The present state of each layer. */
+export const CONFIG_HEADS_PREFIX = `${CONFIG_STORE_PREFIX}live/heads/`;
 /** The records of versions, from which the registry derives its events. */
 export const CONFIG_RECORDS_PREFIX = `${CONFIG_STORE_PREFIX}versions/`;
 export const CONFIG_SECRETS_PREFIX = '/muster-secrets/configs/';

@@ -81,6 +81,7 @@ export {
   isConfigFormat,
 } from './config-formats.ts';
 export {
+  CONFIG_HEADS_PREFIX,
   CONFIG_PREFIX,
   CONFIG_RECORDS_PREFIX,
   CONFIG_SECRETS_PREFIX,

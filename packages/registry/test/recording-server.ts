@@ -26,8 +26,8 @@ export function startRecording(m: SimMember, prng: Prng, options: Partial<Regist
 }
 
 /** Returns the put with which a server records that a version of a configuration was promoted. */
-export function putConfigRecord(name: string, version = 1): RequestOp {
-  const record = { name, ns: 'default', version, state: 'promoted' };
+export function putConfigRecord(name: string, version = 1, services?: readonly string[]): RequestOp {
+  const record = { name, ns: 'default', version, state: 'promoted', services };
   const key = utf8(`${CONFIG_RECORDS_PREFIX}default/${name}@${version}`);
   return { type: 'put', put: { key, value: utf8(JSON.stringify(record)) } };
 }

@@ -58,7 +58,17 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/probes': { values: ['base', 'admission', 'contract', 'services', 'http2'], types: [] },
   'packages/http-server': { values: ['base', 'admission', 'http2', 'process'], types: [] },
   'packages/daemon': {
-    values: ['base', 'admission', 'http-server', 'registry', 'gateway', 'adapters', 'probes', 'process'],
+    values: [
+      'base',
+      'admission',
+      'http-server',
+      'registry',
+      'configs',
+      'gateway',
+      'adapters',
+      'probes',
+      'process',
+    ],
     types: [],
   },
   'packages/etcd-client': {

@@ -25,7 +25,7 @@ const FIELDS_CHARS = 100;
 const SAID_CHARS_MAX = 1000;
 
 /** Resolves with the login that has made the write at a revision, if this server knows it. */
-export type FindAuthor = (revision: number) => Promise<string | undefined>;
+type FindAuthor = (revision: number) => Promise<string | undefined>;
 
 /** Adopts writes, which are in the order in which they were made. Those that some server has adopted already are left out. */
 export async function adopt(

@@ -18,7 +18,7 @@ import { measureWrite, type PlainWrite, parsePlainKey } from './plain-write.ts';
 import { findUnaccounted, readKeptWrites, readWrites } from './scan.ts';
 
 /** With this many layers, a new key becomes a configuration only when somebody asks for it. */
-export const UNASKED_LAYERS_MAX = 10_000;
+const UNASKED_LAYERS_MAX = 10_000;
 /** Beyond this the queue is dropped, and the keys are scanned instead. */
 const QUEUE_BYTES_MAX = 16 * 1024 * 1024;
 /** One round takes the writes of about this many names, and keeps about this many of their values in between. */

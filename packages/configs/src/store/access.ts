@@ -28,7 +28,7 @@ const ALL_LAYERS = toSpan(CONFIG_PREFIX);
 type Probe = { readonly range: RangeRequest; readonly explain: () => string };
 
 /** What the probe of a selection has seen. */
-export type Sighting = {
+type Sighting = {
   readonly header: ResponseHeader;
   /** For each name, the `modRevision` of `config/NAME`, or 0 if that key is absent. */
   readonly keyRevisions: readonly number[];

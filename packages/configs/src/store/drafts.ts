@@ -16,7 +16,7 @@ import type { Draft } from './writer.ts';
 /** The names of fields may take this much of a change's record. */
 const FIELDS_CHARS_MAX = 200_000;
 /** Clients cannot add layers beyond this number. Each takes about a kilobyte of every server's memory. */
-export const LAYERS_MAX = 50_000;
+const LAYERS_MAX = 50_000;
 const LOADED_AT_ONCE = 50;
 
 /** What a client asks for. */

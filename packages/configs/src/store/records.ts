@@ -62,6 +62,8 @@ export type Version = LayerId &
     readonly copied?: true | undefined;
     /** A direct write has left the text as it was. This is noted in the head, and is no version. */
     readonly repeats?: true | undefined;
+    /** The services that read it, each as `NS/SERVICE`, for its event. */
+    readonly services?: readonly string[] | undefined;
     /** Orders the versions of all layers by their ends. Those of one change have the same. */
     readonly sequence?: number | undefined;
   };
@@ -117,6 +119,8 @@ export type Outcome = {
   readonly id: string;
   readonly state: Progress['state'];
   readonly reason?: string | undefined;
+  /** The `services` of its versions. */
+  readonly services?: readonly string[] | undefined;
   /** The `sequence` of its versions. */
   readonly sequence: number;
 };
@@ -137,7 +141,7 @@ export type Marker = {
 export const LIVE_PREFIX = `${CONFIG_STORE_PREFIX}live/`;
 export const MARKER_KEY = utf8(`${LIVE_PREFIX}marker`);
 
-export type LiveKind = 'heads' | 'changes' | 'progress' | 'staging';
+type LiveKind = 'heads' | 'changes' | 'progress' | 'staging';
 
 export const toLiveKey = (kind: LiveKind, id: string): Uint8Array => utf8(`${LIVE_PREFIX}${kind}/${id}`);
 
@@ -174,8 +178,13 @@ export function signVersions(proposal: Proposal): Proposal {
 }
 
 /** Returns the versions of a change as its end leaves them. */
-export function endVersions({ layers }: Proposal, { state, reason, sequence }: Outcome): Version[] {
-  return layers.map((version) => ({ ...version, ...(!version.state && { state, reason }), sequence }));
+export function endVersions({ layers }: Proposal, { state, reason, services, sequence }: Outcome): Version[] {
+  return layers.map((version) => ({
+    ...version,
+    ...(!version.state && { state, reason }),
+    services,
+    sequence,
+  }));
 }
 
 export const isPromoted = ({ state, repeats }: Version) => state === 'promoted' && !repeats;

@@ -141,7 +141,7 @@ function settleLayer(facts: Facts): Unit[] {
 }
 
 function advanceHead(head: Head, ended: Version): Head {
-  const { fields: _, ...current } = ended;
+  const { fields: _fields, services: _services, ...current } = ended;
   const { version, revision, sequence, sourceHash, reason } = ended;
   const isDirect = revision !== undefined;
   const seen = isDirect && { keyRevision: ended.deleted ? 0 : revision, seenRevision: revision };

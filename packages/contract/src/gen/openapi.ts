@@ -1973,6 +1973,8 @@ export interface components {
              * @enum {string}
              */
             state?: "promoted" | "refused" | "rolled-back" | "replaced" | "invalid";
+            /** @description The services of this namespace that read the configuration, as far as the client may read them */
+            services?: string[];
             /** @description The origin whose state has changed */
             origin?: string;
             /** @description What has changed, as it was, such as `passing` or `weight=5` */

@@ -198,7 +198,8 @@ const formatFields = (fields: readonly (readonly [string, unknown])[]): string |
 /** The fields of a version's record that its event is made from. `revision` is that of a direct write. */
 type ConfigRecord = ConfigLayer &
   Omit<ConfigVersion, 'state'> &
-  Required<Pick<RegistryEvent, 'state'>> & { readonly imported?: boolean; readonly revision?: number };
+  Required<Pick<RegistryEvent, 'state'>> &
+  Pick<RegistryEvent, 'services'> & { readonly imported?: boolean; readonly revision?: number };
 
 /** A version's record is created when the version has ended. It holds no value. */
 function describeConfigRecord({ kv }: Event): Finding[] {
@@ -214,6 +215,7 @@ function describeConfigRecord({ kv }: Event): Finding[] {
     config: name,
     layer: { name, ns, ...(lane !== undefined && { lane }), version },
     state,
+    services: record.services,
     to: deleted && state === 'promoted' ? undefined : `version ${version}${outcome}`,
     user: abridge(record.by ?? record.for),
     reason: abridge(state === 'promoted' ? record.note : record.reason),

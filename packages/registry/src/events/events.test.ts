@@ -167,6 +167,25 @@ test('a reader sees only the services and configurations that it may read', asyn
   for (const call of [{}, { token: 'forged' }]) await assert.rejects(list({}, call), { code: /USER|TOKEN/ });
 });
 
+test("a configuration's event is among those of the services that read it, and names only those that the client may read", async () => {
+  const { cluster, member, api, register, read, wait } = await setup();
+  const orders = '/muster/default/services/orders';
+  await withUsers(cluster, [
+    ['read', `${orders}/`, `${orders}0`],
+    ['read', 'config/shared'],
+  ]);
+  const ann = await login(cluster, member, 'ann');
+  await register('other/a');
+  const success = [putConfigRecord('shared', 1, ['default/orders', 'default/vault', 'staging/stock'])];
+  await wait(api.txn({ compare: [], success, failure: [] }, OWN));
+
+  const listServices = async (service: string, call: CallOptions) =>
+    (await read({ service }, call)).events.map(({ services }) => services);
+  assert.deepEqual(await listServices('orders', OWN), [['orders', 'vault']]);
+  assert.deepEqual(await listServices('orders', ann), [['orders']]);
+  assert.deepEqual(await listServices('stock', OWN), []);
+});
+
 test('a reader of all configurations sees their events, however many there are', async () => {
   const { api, register, list, wait } = await setup();
   await register('orders/a');

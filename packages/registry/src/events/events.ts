@@ -7,6 +7,7 @@ import {
   formatEpoch,
   isRefusal,
   KvError,
+  type RegistryEvent,
   toConfigLayerKey,
 } from '@muster/contract';
 import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
@@ -137,23 +138,21 @@ export class Events {
     const chunks = [...all.values()].filter(
       (chunk) =>
         (chunk.ns === ns || chunk.ns === EVERYWHERE) &&
-        (service === undefined || chunk.service === service || chunk.service === '') &&
+        (service === undefined ||
+          chunk.service === service ||
+          chunk.service === '' ||
+          chunk.ns === EVERYWHERE) &&
         chunk.timeMs >= sinceMs &&
         chunk.position > (after ?? ''),
     );
     const readable = await access.filter(
       chunks.flatMap((chunk) => (chunk.ns === ns ? chunk.service || '*' : [])),
     );
-    const hidden = new Set<string>();
-    for (const chunk of chunks.filter((candidate) => candidate.ns === EVERYWHERE))
-      for (const event of decodeChunk(chunk)) {
-        const key = findLayerKey(event);
-        const isElsewhere = event.layer && event.layer.ns !== ns && event.layer.ns !== DEFAULT_NAMESPACE;
-        if (key && (isElsewhere || !(await access.mayReadConfig(key)))) hidden.add(key);
-      }
+    const hidden = await findHiddenLayers(chunks, ns, access);
+    const isOfService = (event: StoredEvent) =>
+      (service ?? event.service) === event.service || event.services?.includes(`${ns}/${service}`) === true;
     const accepts = (event: StoredEvent) =>
-      (event.type === 'gap' ||
-        ((service ?? event.service) === event.service && (instance ?? event.instance) === event.instance)) &&
+      (event.type === 'gap' || (isOfService(event) && (instance ?? event.instance) === event.instance)) &&
       (type?.includes(event.type) ?? true) &&
       !hidden.has(findLayerKey(event) ?? '') &&
       Date.parse(event.time) >= sinceMs &&
@@ -165,12 +164,33 @@ export class Events {
     const page = after === undefined ? found.slice(0, limit) : found.slice(-limit);
     const formatCursor = (position: string) => `${formatEpoch(header)}.${position}`;
     const isCut = found.length > limit;
+    const events: RegistryEvent[] = [];
+    for (const event of page) events.push(await showEvent(event, ns, access));
     return {
-      events: page.map(({ index: _, ...event }) => event),
+      events,
       cursor: formatCursor(isCut && after !== undefined ? getPosition(page[0] as StoredEvent) : end),
       ...(isCut && after === undefined && { next: formatCursor(getPosition(page.at(-1) as StoredEvent)) }),
     };
   }
+}
+
+/** Finds the layers whose events are not shown: those that the client may not read, and those of other namespaces than `ns` and the default one. */
+async function findHiddenLayers(chunks: readonly Chunk[], ns: string, access: ReadAccess) {
+  const hidden = new Set<string>();
+  for (const chunk of chunks.filter((candidate) => candidate.ns === EVERYWHERE))
+    for (const event of decodeChunk(chunk)) {
+      const key = findLayerKey(event);
+      const isElsewhere = event.layer && event.layer.ns !== ns && event.layer.ns !== DEFAULT_NAMESPACE;
+      if (key && (isElsewhere || !(await access.mayReadConfig(key)))) hidden.add(key);
+    }
+  return hidden;
+}
+
+/** A stored event names the services of all namespaces, each as `NS/SERVICE`. */
+async function showEvent({ index: _, services: all, ...event }: StoredEvent, ns: string, access: ReadAccess) {
+  const names = all?.flatMap((name) => (name.startsWith(`${ns}/`) ? name.slice(ns.length + 1) : []));
+  const services = names ? [...(await access.filter(names))] : [];
+  return services.length > 0 ? { ...event, services } : event;
 }
 
 /** Returns the key that a client must be permitted to read, to see the event of a configuration. */

@@ -1,5 +1,6 @@
-import { groupBy, rawBytes } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { groupBy, printable, rawBytes, toSpan } from '@muster/base';
+import { CONFIG_HEADS_PREFIX, KvError } from '@muster/contract';
+import type { KeyValue } from '@muster/kv';
 import { SCAN_LIMITS, scan } from '@muster/store-access';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
@@ -11,7 +12,7 @@ import { connectDestination } from './destination.ts';
 import type { MIRROR_FLAGS } from './flags.ts';
 import { keepLastPerKey, toOperation } from './replay.ts';
 import { withRetries } from './retries.ts';
-import { isCopied } from './server-keys.ts';
+import { findLostLayer, isCopied } from './server-keys.ts';
 
 const REPORT_MS = 30_000;
 /** etcd counts the whole range for each page, so pages are larger than a server's own. */
@@ -24,6 +25,7 @@ type Mirror = {
   readonly signal: AbortSignal;
   readonly opsMax: number;
   rename(key: Uint8Array): Uint8Array;
+  warn(text: string): void;
   count: number;
 };
 
@@ -41,8 +43,11 @@ export const makeMirror: Run<typeof MIRROR_FLAGS> = async (call) => {
     signal: call.signal,
     opsMax: flags['max-txn-ops'],
     rename: renamer(flags),
+    warn: call.io.err,
     count: 0,
   };
+  if (!flags['skip-config-layers']) await refuseLostLayers(mirror, flags.prefix);
+
   const reports = setInterval(() => call.io.out(`${mirror.count}\n`), REPORT_MS);
   try {
     const from = flags.rev > 0 ? flags.rev - 1 : await copyAll(mirror, call);
@@ -67,6 +72,32 @@ function renamer(flags: MirrorCall['flags']): (key: Uint8Array) => Uint8Array {
   return (key) => Buffer.concat([to, key.subarray(from)]);
 }
 
+function listLostLayers(mirror: Mirror, kvs: readonly KeyValue[]): string[] {
+  return kvs
+    .flatMap((kv) => (isCopied(mirror.rename(kv.key)) ? [] : (findLostLayer(kv) ?? [])))
+    .map((layer) => printable(layer));
+}
+
+/** Fails if the prefix covers configurations that would not arrive. */
+async function refuseLostLayers(mirror: Mirror, prefix: string): Promise<void> {
+  if (!CONFIG_HEADS_PREFIX.startsWith(prefix)) return;
+
+  const { source, signal } = mirror;
+  for await (const { kvs } of scan(
+    source.api,
+    { span: toSpan(CONFIG_HEADS_PREFIX) },
+    PAGE_LIMITS,
+    source.options(signal),
+  )) {
+    const [layer] = listLostLayers(mirror, kvs);
+    if (layer === undefined) continue;
+    throw new Failure(
+      `a mirror copies no secrets and no layers of other namespaces, such as the configuration ${layer}: restore a snapshot ` +
+        'instead, or add --skip-config-layers and write them at the destination with config apply',
+    );
+  }
+}
+
 /** Copies all keys page by page at one revision, and returns that revision. */
 async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
   const { source, target, signal } = mirror;
@@ -89,6 +120,12 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
   for await (const message of watchMessages(source.api, { ...prefixRange(prefix), startRevision }, signal)) {
     if (message.type === 'canceled') throw new Failure(`watch was canceled (${canceledWatchText(message)})`);
     if (message.type !== 'events') continue;
+    for (const layer of listLostLayers(
+      mirror,
+      message.batch.events.map(({ kv }) => kv),
+    ))
+      mirror.warn(`Warning: the configuration ${layer} has changed, and is not copied\n`);
+
     for (const committed of groupBy(message.batch.events, ({ kv }) => kv.modRevision).values()) {
       const events = keepLastPerKey(committed).filter(({ kv }) => isCopied(mirror.rename(kv.key)));
       for (let i = 0; i < events.length; i += mirror.opsMax) {

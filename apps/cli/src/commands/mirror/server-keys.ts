@@ -1,10 +1,24 @@
 /**
- * The keys that a cluster's servers keep for themselves, which no copy reads or writes. Events are ordered by the revisions of
- * their own store, and the destination records its own. The source's gateways do not serve the destination.
+ * The keys that a cluster's servers keep for themselves, which no copy reads or writes. Events and the versions of configurations name
+ * revisions of their own store, and the destination's servers write their own. The source's gateways do not serve the destination.
  */
+import { orElse, toSpan, utf8Text } from '@muster/base';
+import { CONFIG_HEADS_PREFIX, CONFIG_STORE_PREFIX, DEFAULT_NAMESPACE } from '@muster/contract';
+import type { KeyValue } from '@muster/kv';
 import { EVENTS_SPAN, GATEWAYS_SPAN } from '@muster/services';
 
-const SPANS = [EVENTS_SPAN, GATEWAYS_SPAN];
+const SPANS = [EVENTS_SPAN, GATEWAYS_SPAN, toSpan(CONFIG_STORE_PREFIX)];
 
 export const isCopied = (key: Uint8Array): boolean =>
   !SPANS.some((span) => Buffer.compare(span.key, key) <= 0 && Buffer.compare(key, span.rangeEnd) < 0);
+
+/** Returns `NAMESPACE/NAME` if the key is the head of a layer that a copy lacks. Only a default layer that is no secret has a key under `config/`. */
+export function findLostLayer({ key, value }: KeyValue): string | undefined {
+  const text = utf8Text(key);
+  if (!text.startsWith(CONFIG_HEADS_PREFIX)) return undefined;
+
+  const layer = text.slice(CONFIG_HEADS_PREFIX.length);
+  const current = orElse(() => JSON.parse(utf8Text(value)).current, undefined);
+  const hasKey = layer.startsWith(`${DEFAULT_NAMESPACE}/`) && !current?.secret;
+  return current && !current.deleted && !hasKey ? layer : undefined;
+}
