@@ -267,8 +267,8 @@ export function testIdentities(
       ],
       [certificates.nobody, 'GET /v1/watch?service=orders', 'services: { nobody: { calls: [orders] } }'],
       [certificates.nobody, 'GET /v1/watch?key=config/shop', 'services: { nobody: { config: [shop] } }'],
-      [certificates.nobody, ['PUT /v1/configs/shop', {}], 'services: { nobody: { publish: [shop] } }'],
-      [viewer, ['PUT /v1/configs/shop?ns=staging', {}], 'publish: { staging: [shop] }, in a rule'],
+      [certificates.nobody, ['PUT /v1/kv/config/shop', {}], 'services: { nobody: { publish: [shop] } }'],
+      [viewer, ['PUT /v1/configs/shop?ns=staging', {}], 'publish: { staging: ["shop"] }'],
       [certificates.nobody, 'GET /v1/services', 'services: { nobody: { calls: ["*"] } }'],
       [certificates.nobody, ['PUT /v1/services/orders/instances/b', instance], 'log in as orders'],
       [

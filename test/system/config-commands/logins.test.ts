@@ -1,7 +1,7 @@
 /** `ctl config` while users are on. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { asRoot } from '../../suites/conformance/scoped-tokens/suite.ts';
+import { asRoot, call, logIn } from '../../suites/conformance/scoped-tokens/suite.ts';
 import { applyAccess } from '../../support/access.ts';
 import { createCommands, writeFiles } from '../../support/config-commands.ts';
 import { runDoctor } from '../../support/doctor.ts';
@@ -54,10 +54,10 @@ describe('ctl config with logins', () => {
       size: 1,
     });
 
-    assert.match(await as('ci').fail(1, ['set', 'orders', '{}']), /publish: \[orders\]/);
+    assert.match(await as('ci').fail(1, ['set', 'orders', '{}']), /publish: \{ default: \["orders"\] \}/);
     assert.match(
       await as('ci').fail(1, ['apply', folder, '--namespace=prod']),
-      /publish: \{ prod: \[orders\] \}/,
+      /publish: \{ prod: \["orders"\] \}/,
     );
 
     const { stdout } = await apply({ ...FILE, users: { ...FILE.users, ci: { config: { staging: ['*'] } } } });
@@ -74,7 +74,7 @@ describe('ctl config with logins', () => {
       return passed.includes('configs') ? 'passed' : JSON.stringify(findings);
     };
     const role = 'service:prod/shop';
-    const { perm } = await asRoot(url, 'auth/role/get', { role });
+    const { perm } = await call(url, await logIn(url, 'root'), ['POST /v3/auth/role/get', { role }]);
     for (const { key, range_end } of perm as unknown as { key: string; range_end?: string }[])
       if (/^config\/@|^\/muster-secrets/.test(atob(key)))
         await asRoot(url, 'auth/role/revoke', { role, key, range_end });

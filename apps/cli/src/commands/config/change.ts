@@ -13,7 +13,7 @@ import type { View } from '../../print/printer.ts';
 import { Exit } from '../../process/failure.ts';
 import { requireSuccess } from './outcome.ts';
 import { followChange } from './progress.ts';
-import { count, describeScope } from './words.ts';
+import { compareLayers, count, describeScope } from './words.ts';
 
 const LAYERS_SHOWN = 20;
 
@@ -50,7 +50,7 @@ export async function finishChange(
 function listWrites({ layers }: ConfigRollout): string[] {
   if (layers.length > LAYERS_SHOWN) return [`Writing ${layers.length} layers`];
 
-  return layers.map((layer) => {
+  return layers.toSorted(compareLayers).map((layer) => {
     const action = layer.deleted ? 'Deleting' : `Writing version ${layer.version} of`;
     return `${action} ${layer.secret ? 'the secret ' : ''}${layer.name} in ${describeScope(layer)}`;
   });
@@ -80,7 +80,7 @@ async function printPlan({ printer }: Call, { effects = [] }: ConfigRollout, vie
     `${printable(effect.name)} in ${describeScope(effect)}:\n`,
     ...formatDifferences(effect.differences),
   ];
-  const changing = effects.filter(({ differences }) => differences.length > 0);
+  const changing = effects.filter(({ differences }) => differences.length > 0).sort(compareLayers);
   await printer.print({
     simple: () => (changing.length > 0 ? changing.flatMap(format) : ['No reader would get another value\n']),
   });

@@ -6,11 +6,9 @@ import { findProblem, type RegistryClient } from '../../client/registry.ts';
 import type { Call } from '../../parser/command.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import { readLane, readNamespace } from '../service/service.ts';
+import type { Layer, Scope } from './words.ts';
 
 const NAMES_SHOWN = 20;
-
-export type Scope = { readonly ns: string; readonly lane?: string | undefined };
-export type Layer = Scope & { readonly name: string };
 
 export const readScope = (call: Call): Scope => ({ ns: readNamespace(call), lane: readLane(call) });
 

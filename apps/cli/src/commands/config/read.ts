@@ -9,8 +9,8 @@ import { listView, rowText, type View } from '../../print/printer.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { openRegistry } from '../service/service.ts';
 import type { GET_FLAGS, LAYER_FLAGS } from './flags.ts';
-import { findBody, type Layer, parseVersion, readLayer, sendAbout } from './layer.ts';
-import { describeAuthor, formatScope, summarizeFields } from './words.ts';
+import { findBody, parseVersion, readLayer, sendAbout } from './layer.ts';
+import { describeAuthor, formatScope, type Layer, summarizeFields } from './words.ts';
 
 const CONCURRENCY = 8;
 

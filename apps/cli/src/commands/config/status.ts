@@ -8,10 +8,10 @@ import { listView } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
 import { openRegistry } from '../service/service.ts';
 import type { LIST_FLAGS, STATUS_FLAGS } from './flags.ts';
-import { findBody, type Layer, listConfigs, parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
+import { findBody, listConfigs, parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
 import { requireSuccess } from './outcome.ts';
 import { followChange } from './progress.ts';
-import { describeAuthor, describeCounts, describeScope, formatScope } from './words.ts';
+import { describeAuthor, describeCounts, describeScope, formatScope, type Layer } from './words.ts';
 
 const READERS_MAX = 1000;
 

@@ -1,15 +1,29 @@
 /** How the commands name layers, authors and readers. The results are not yet printable. */
 
-import type { ConfigFields, ConfigReader, ReaderCounts } from '@muster/contract';
-import type { Scope } from './layer.ts';
+import { type ConfigFields, type ConfigReader, DEFAULT_NAMESPACE, type ReaderCounts } from '@muster/contract';
 
 const FIELDS_SHOWN = 3;
 const TROUBLES = ['refused', 'silent', 'behind', 'ahead'] as const;
+
+export type Scope = { readonly ns: string; readonly lane?: string | undefined };
+export type Layer = Scope & { readonly name: string };
 
 export const count = (n: number, noun: string): string => `${n} ${noun}${n === 1 ? '' : 's'}`;
 
 export const describeScope = ({ ns, lane }: Scope): string =>
   `${lane ? `lane ${lane} of ` : ''}namespace ${ns}`;
+
+/** A default layer has only its name. */
+export function nameLayer(layer: Layer): string {
+  const isDefault = layer.ns === DEFAULT_NAMESPACE && layer.lane === undefined;
+  return isDefault ? layer.name : `${layer.name} in ${describeScope(layer)}`;
+}
+
+/** Orders layers by name, and those of one name with the default first. */
+export function compareLayers(a: Layer, b: Layer): number {
+  const toKey = ({ name, ns, lane = '' }: Layer) => `${name} ${ns === DEFAULT_NAMESPACE ? '' : ns} ${lane}`;
+  return toKey(a) < toKey(b) ? -1 : 1;
+}
 
 /** Returns a scope as the access file writes it, for a column. */
 export const formatScope = ({ ns, lane }: Scope): string => (lane ? `${ns}/${lane}` : ns);

@@ -1,12 +1,7 @@
 /** `config set`, `apply`, `rollback` and `delete`. Each starts a change, follows it, and prints its result. */
 
 import { printable } from '@muster/base';
-import {
-  type ConfigChangedLayer,
-  type ConfigMistake,
-  type ConfigRollout,
-  DEFAULT_NAMESPACE,
-} from '@muster/contract';
+import type { ConfigChangedLayer, ConfigMistake, ConfigRollout } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { findProblem } from '../../client/registry.ts';
 import { nameUser } from '../../flags/globals.ts';
@@ -18,8 +13,15 @@ import { finishChange } from './change.ts';
 import type { APPLY_FLAGS, CHANGE_FLAGS, SET_FLAGS, TRIAL_FLAGS } from './flags.ts';
 import { readConfigFolder } from './folder.ts';
 import { readConfigInput } from './input.ts';
-import { type Layer, parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
-import { describeScope, formatScope, summarizeFields } from './words.ts';
+import { parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
+import {
+  compareLayers,
+  describeScope,
+  formatScope,
+  type Layer,
+  nameLayer,
+  summarizeFields,
+} from './words.ts';
 
 export const setConfig: Run<typeof SET_FLAGS> = async (call) => {
   const layer = readLayer(call, 'set', 2);
@@ -125,11 +127,9 @@ const isSameLayer = (a: Layer, b: Layer): boolean => a.name === b.name && a.ns =
 function toLayerView(layer: Layer, rollout: ConfigRollout): View {
   const own = rollout.layers.find((changed) => isSameLayer(changed, layer));
   const made = rollout.state === 'promoted' ? own : undefined;
-  const isDefault = layer.ns === DEFAULT_NAMESPACE && layer.lane === undefined;
-  const subject = isDefault ? layer.name : `${layer.name} in ${describeScope(layer)}`;
 
   return {
-    simple: () => [`${printable(subject)} ${describeResult(rollout, own)}\n`],
+    simple: () => [`${printable(nameLayer(layer))} ${describeResult(rollout, own)}\n`],
     json: () => ({
       ...layer,
       changed: made !== undefined,
@@ -151,7 +151,7 @@ function describeResult({ state }: ConfigRollout, layer: ConfigChangedLayer | un
 
 function toFolderView(files: readonly Layer[], rollout: ConfigRollout): View {
   const identify = (layer: Layer) => `${layer.name} ${formatScope(layer)}`;
-  const changed = rollout.state === 'unchanged' ? [] : rollout.layers;
+  const changed = rollout.state === 'unchanged' ? [] : rollout.layers.toSorted(compareLayers);
   const written = new Set(changed.map(identify));
 
   const rows = [

@@ -20,8 +20,8 @@ import { prefixRange } from '../../client/key-range.ts';
 import type { RegistryClient } from '../../client/registry.ts';
 import { errorText } from '../../process/failure.ts';
 import { readState } from '../access/apply.ts';
-import { type Layer, listConfigs } from '../config/layer.ts';
-import { describeReader, toScopeFlags } from '../config/words.ts';
+import { listConfigs } from '../config/layer.ts';
+import { describeReader, type Layer, toScopeFlags } from '../config/words.ts';
 import { ask, type Check, findClient, type Remark, type Survey } from './survey.ts';
 
 /** Each kind of finding names at most this many configurations or services. */

@@ -7,6 +7,7 @@ import type { Run } from '../../parser/command.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
+import { nameLayer } from '../config/words.ts';
 import type { EVENTS_FLAGS, TRAFFIC_FLAGS } from './flags.ts';
 import { openRegistry, readServiceName } from './service.ts';
 
@@ -32,7 +33,7 @@ function toCells({
   return [
     time,
     type,
-    config ?? said.origin ?? service,
+    said.layer ? nameLayer(said.layer) : (config ?? said.origin ?? service),
     instance,
     change,
     said.user ?? said.address ?? '',

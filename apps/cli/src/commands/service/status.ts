@@ -18,6 +18,7 @@ import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { errorText } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
+import { nameLayer } from '../config/words.ts';
 import type { SERVICE_FLAGS } from './flags.ts';
 import { openRegistry, readServiceName, requireInstances } from './service.ts';
 
@@ -147,8 +148,8 @@ async function readConfigChanges(
 
 const listReadingServices = ({ service }: RegistryEvent): readonly string[] => (service ? [service] : []);
 
-function describeChange({ config, to = 'deleted', user, time, reason }: RegistryEvent): string {
-  return `Configuration ${config} at ${time}: ${to}${user ? ` by ${user}` : ''}${reason ? ` (${reason})` : ''}`;
+function describeChange({ config, layer, to = 'deleted', user, time, reason }: RegistryEvent): string {
+  return `Configuration ${layer ? nameLayer(layer) : config} at ${time}: ${to}${user ? ` by ${user}` : ''}${reason ? ` (${reason})` : ''}`;
 }
 
 /** Returns the latest events of the services that need them. A gateway in front of etcd may be unable to read any. */
