@@ -29,7 +29,7 @@ test('every error code of the server and the SDK has one cause and one remedy, a
 });
 
 /** Flags of other programs that the documents name. */
-const FOREIGN = ['allow-net', 'scale'];
+const FOREIGN = ['allow-net', 'data-binary', 'scale'];
 
 test('every flag that a document names in its prose exists', () => {
   const names = new Set([

@@ -194,6 +194,7 @@ const EXCEPTIONS = new Set([
   'packages/gateway kv:watchReason', // a scoped token's watch ends with the same texts as a user's
   'packages/gateway kv:listAccesses', // a refusal names the permission that the store has missed
   'packages/gateway kv:pendingWatch', // a watch waits for its token's check as it does for the store's
+  'packages/registry kv:GrantedPermissions', // a reader's claim is checked against its roles, which costs no write
   'packages/registry kv:watchReason', // so does a subscriber that may not join a feed
   'apps/musterd @muster/configs/values', // reads .env files, and writes values as files and variables
   'apps/cli @muster/calls/balancer', // says which instances the SDK would call, and why

@@ -17,11 +17,11 @@ export async function admitReader(
   const login = observers.findLogin({ token });
   if (request.reader === undefined || login === undefined) return undefined;
 
-  const { isPerson, mayWrite } = await login.findRights();
+  const { isPerson, mayWrite } = await login.findPermissions();
   const ns = getScope(request);
   const instances = request.reader.instances.filter((instance) => mayWrite(instanceKey({ ns, ...instance })));
 
-  // Whoever may publish a layer could undo a change anyway.
+  // A person who may publish a layer could undo a change anyway.
   const mayPublish = () =>
     listLayers(request).some((id) => mayWrite(utf8(toConfigLayerKey(id.name, getScope(id)))));
   if (isPerson && instances.length === 0 && !mayPublish()) return undefined;

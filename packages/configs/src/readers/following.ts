@@ -44,7 +44,7 @@ type FollowingParts = Pick<StoreParts, 'table' | 'access'> & {
   readonly readers: Readers;
 };
 
-export type PollResult = {
+type PollResult = {
   /** What the client should have now. It is absent if that is exactly what its tag names. */
   readonly instruction: Instruction | undefined;
   /** The client has to check or to take a value. */

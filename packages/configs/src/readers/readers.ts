@@ -28,7 +28,7 @@ import {
 import { identifySelection, isNewer } from './tag.ts';
 import { Topic } from './topic.ts';
 
-export const READER_LIMITS = {
+const READER_LIMITS = {
   /** The open subscriptions of one server. */
   subscriptions: 200_000,
   /** The readers that are remembered after their subscription has ended. The oldest are forgotten first. */

@@ -18,7 +18,7 @@ export type Tag = {
 };
 
 /** Names an offer. An HTTP reader sends only its last tag, so this also says where the reader stood before. */
-export type OfferTag = {
+type OfferTag = {
   /** Identifies the change and the value. */
   readonly offer: string;
   /** The last value that the reader was to take. */

@@ -28,13 +28,13 @@ export type Users = {
 };
 
 /** What a login is, and what it may change. */
-export type LoginRights = {
+type LoginPermissions = {
   /** It belongs to a person or a tool, and not to a service. */
   readonly isPerson: boolean;
   mayWrite(key: Uint8Array): boolean;
 };
 
-const UNLIMITED: LoginRights = { isPerson: false, mayWrite: () => true };
+const UNLIMITED: LoginPermissions = { isPerson: false, mayWrite: () => true };
 
 export class CallerLogin {
   /** It is empty for an anonymous client, and `undefined` while it is unknown or users are off. */
@@ -47,7 +47,7 @@ export class CallerLogin {
   #loading: Promise<unknown> | undefined;
   /** The user's name in the store, which a gateway's may differ from. */
   #storeUser = '';
-  #rights: Promise<LoginRights> | undefined;
+  #permissions: Promise<LoginPermissions> | undefined;
 
   /** It begins at once to find the user, because a subscription outlives its token. */
   constructor(users: Users | undefined, credentials: Credentials | undefined) {
@@ -85,15 +85,15 @@ export class CallerLogin {
   }
 
   /** Reads the login's roles once. Trying a write instead would cost an entry in the log. It rejects if the store cannot be asked. */
-  findRights(): Promise<LoginRights> {
-    this.#rights ??= this.#readRights().catch((error) => {
-      this.#rights = undefined;
+  findPermissions(): Promise<LoginPermissions> {
+    this.#permissions ??= this.#readPermissions().catch((error) => {
+      this.#permissions = undefined;
       throw error;
     });
-    return this.#rights;
+    return this.#permissions;
   }
 
-  async #readRights(): Promise<LoginRights> {
+  async #readPermissions(): Promise<LoginPermissions> {
     await this.load();
     const users = this.#users;
     const access = users ? users.accounts.access : 'off';

@@ -20,6 +20,7 @@ import {
   SECRET,
   SOCKET_ROW,
   V1_ROWS,
+  WHOLE_SCOPE,
   XDS_ROW,
 } from './table.ts';
 
@@ -221,7 +222,7 @@ export function tableTests(serverOf: () => Server, suffix = ''): void {
     const { url } = serverOf();
     const { epoch, revision } = await call(url, await logIn(url, 'root'), 'GET /v1/status');
     all = listProbes(serverOf(), epoch);
-    expiring = await mint(url, 'root', { ...SCOPE, ttl: '3s' });
+    expiring = await mint(url, 'root', { ...WHOLE_SCOPE, ttl: '3s' });
     const { token } = expiring;
     const sub = { t: 'sub', id: 'a', sel: { service: { name: 'orders' } } };
     waiting = Promise.all([
@@ -241,7 +242,7 @@ export function tableTests(serverOf: () => Server, suffix = ''): void {
   test('on every endpoint a token reads its scope and does nothing else, until its issuer is deleted', async () => {
     const [server, name] = [serverOf(), `deleted${suffix}`];
     await addUser(server.store, name);
-    const { token } = await mint(server.url, name);
+    const { token } = await mint(server.url, name, WHOLE_SCOPE);
     await tryAll(all, token, byScope);
     await asRoot(server.store, 'auth/user/delete', { name });
     // The adapters answer from a cache, which follows the store a moment later.
@@ -329,7 +330,7 @@ export function requestTests(serverOf: () => Server, suffix = ''): void {
         /all of service billing of namespace default, "flags",/,
       ],
       [limited, { services: ['*'] }, 403, /all services of namespace default/],
-      [root, {}, 400, /at least one service or prefix/],
+      [root, {}, 400, /at least one service, configuration or prefix/],
       [root, { prefixes: [''] }, 400, /prefixes/],
       [root, { ...SCOPE, ttl: '25h' }, 400, /expected 1 s to 24 h/],
       [root, { ...SCOPE, ttl: '0s' }, 400, /expected 1 s to 24 h/],

@@ -16,7 +16,9 @@ export type Row<Request> = {
 
 export type EtcdRequest = Readonly<Record<string, unknown>>;
 
-export const SCOPE = { services: ['orders'], configs: ['page'], prefixes: ['flags/'] };
+export const SCOPE = { services: ['orders'], prefixes: ['flags/'] };
+/** The rows expect this scope. */
+export const WHOLE_SCOPE = { ...SCOPE, configs: ['page'] };
 /** All data outside the scope has this in it, and no response may. */
 export const SECRET = 'classified';
 

@@ -1,7 +1,6 @@
 import type { LayerId, Selection } from '@muster/configs';
 import { isConfigName } from '@muster/contract';
 import { badRequest } from '../../http/problem-details.ts';
-import type { OperationId, V1Request } from '../routing/router.ts';
 
 /** Throws BAD_REQUEST unless each item of a query parameter is the name of a configuration. */
 export function requireConfigNames(parameter: string, names: readonly string[]): readonly string[] {
@@ -13,7 +12,9 @@ export function requireConfigNames(parameter: string, names: readonly string[]):
   ]);
 }
 
-type ConfigRequest = Pick<V1Request<OperationId>, 'ns' | 'path'> & {
+type ConfigRequest = {
+  readonly ns: string;
+  path(name: string): string;
   readonly query: { readonly lane?: string; readonly over?: readonly string[] };
 };
 

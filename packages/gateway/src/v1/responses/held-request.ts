@@ -3,7 +3,7 @@ import type { V1Context } from '../context/context.ts';
 import type { OperationId, V1Request } from '../routing/router.ts';
 
 /** How long a request may wait. The signal ends the wait sooner. */
-export type Patience = { readonly ms: number; readonly signal: AbortSignal };
+type Patience = { readonly ms: number; readonly signal: AbortSignal };
 
 /** Counts a request among the long polls while `wait` runs. Its signal fires when the client leaves or the server stops. */
 export async function holdRequest<T>(
