@@ -118,12 +118,12 @@ export function configSuite(startCluster: StartCluster): void {
   test('keeps the last value through a deletion and through what is not JSON', async () => {
     await write('kept', '7');
     const config = await muster.config('kept', z.number());
+    const torn = refused(config);
+    await write('kept', '{ "a": ');
+    assert.match((await torn).message, /line 1/);
     const gone = refused(config);
     await muster.kv.delete('config/kept');
     assert.match((await gone).message, /expected number/);
-    const torn = refused(config);
-    await write('kept', '{ "a": ');
-    assert.match((await torn).message, /JSON|line 1/);
     assert.equal(config.value, 7);
   });
 
@@ -213,7 +213,7 @@ export function configSuite(startCluster: StartCluster): void {
         said.push(error.message);
         return error.code === 'CONFIG_REFUSED';
       });
-      for (const text of ['{ "password": "hunter2" }', '{ "password": hunter2 }']) {
+      for (const text of ['{ "password": hunter2 }', '{ "password": "hunter2" }']) {
         const bad = refused(config);
         await write(name, text);
         said.push(await bad);
