@@ -1,11 +1,15 @@
 /** Real instances that read a configuration, and a caller that reports on them. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@muster/sdk';
 import { Child } from './child.ts';
+import { createCommands } from './config-commands.ts';
 import { until } from './until.ts';
 
 const INSTANCE = fileURLToPath(new URL('config-trial.child.ts', import.meta.url));
+
+const PASSWORD = 'pw';
 
 /** The values of `pageSize` that are valid and do harm, by what an instance then does. */
 export const PAGE_SIZES = { fails: -1, crashes: -2, sickens: -3, misdials: -4 } as const;
@@ -65,4 +69,39 @@ export async function startCaller(
   };
   await until(() => assert.ok(counts.all >= perSecond));
   return { counts, close, [Symbol.asyncDispose]: close };
+}
+
+type ServiceOptions = Omit<InstanceOptions, 'env'> & {
+  /** Default: 100. */
+  readonly perSecond?: number;
+  /** The users, whose password is `pw`. */
+  readonly users?: { readonly instance: string; readonly caller: string };
+};
+
+/** `flags` are given to every command. What is started ends with the test. */
+export function createTrials(t: TestContext, endpoints: readonly string[], ...flags: readonly string[]) {
+  const ctl = createCommands(endpoints, ...flags);
+  const set = (name: string, pageSize: number, ...more: string[]) =>
+    ctl.config('set', name, JSON.stringify({ pageSize }), ...more);
+
+  return {
+    run: ctl.run,
+    set,
+    /** Resolves with the output. The trial is so long that only harm ends it. */
+    expectRollback: (name: string, pageSize: number) =>
+      ctl.fail(6, ['set', name, JSON.stringify({ pageSize }), '--every=2m']),
+
+    /** Starts a service whose configuration has the page size 10, and a caller. */
+    async start({ perSecond = 100, users, ...options }: ServiceOptions) {
+      await set(options.config ?? options.service, 10);
+      const env = users ? { MUSTER_USER: users.instance, MUSTER_PASSWORD: PASSWORD } : {};
+      const instances = await startInstances(endpoints, { ...options, env });
+      t.after(instances.close);
+
+      const login = users ? { auth: { user: users.caller, password: PASSWORD } } : {};
+      const caller = await startCaller(endpoints, options.service, perSecond, login);
+      t.after(caller.close);
+      return { children: instances.children, counts: caller.counts };
+    },
+  };
 }

@@ -83,6 +83,14 @@ groups:
         annotations:
           summary: "The instances from {{ $labels.origin }} in the namespace {{ $labels.ns }} have not been updated since {{ $value | humanizeTimestamp }}. `musterd sync status` says why."
 
+      # Each server counts its own readers. A program that restarts for a value is behind meanwhile, and so is one that has just connected.
+      - alert: MusterConfigReadersAreOutOfStep
+        expr: sum by (job, state) (muster_config_readers{state=~"behind|refused|ahead"}) > 0
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} readers do not use the current value of a configuration: they are {{ $labels.state }}. `musterd ctl config list` says of which, and `musterd ctl config status` why."
+
       - alert: MusterServicesAreNotCounted
         expr: |
           max by (job) (muster_catalog_complete) == 0 unless on (job) muster_catalog_current == 1
