@@ -1,6 +1,7 @@
 /** Valid values that do harm, with real members, instances and callers. `test/stress/config-harm.test.ts` has the slower cases. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import type { EventList } from '@muster/contract';
 import { listPageSizes } from '../../support/config-commands.ts';
 import { createTrials, PAGE_SIZES } from '../../support/config-trials.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
@@ -56,11 +57,20 @@ describe('the trial of a configuration', { concurrency: true }, () => {
       /calls to frail-\d fail more often/,
     );
     assert.equal(robust.counts.failed, 0);
+    assert.match((await trials.run(['service', 'status', 'robust'])).stdout, /shared .*rolled-back/);
     await until(() =>
       assert.deepEqual(
         robust.children.map((child) => listPageSizes(child).at(-1)),
         [10, 10],
       ),
+    );
+
+    await trials.set('shared', 20, '--now');
+    const response = await fetch(`${muster.endpoints[0]}/v1/events?service=frail&limit=1&type=config`);
+    const [event] = ((await response.json()) as EventList).events;
+    assert.deepEqual(
+      [event?.config, event?.state, event?.services?.sort()],
+      ['shared', 'promoted', ['frail', 'robust']],
     );
   });
 

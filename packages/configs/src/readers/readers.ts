@@ -16,7 +16,7 @@ import {
   type Report,
   type Standing,
 } from './census.ts';
-import { assessReader, type View } from './duty.ts';
+import { assessReader, isRejection, type View } from './duty.ts';
 import type { ConfigSource, Stamp } from './source.ts';
 import {
   type Departure,
@@ -118,6 +118,30 @@ export class Readers {
       unknown: [...(own ? [] : ['the clients of this server, which lags']), ...describeUnknown([], answers)],
       isReconnecting: reports.some((report) => report.isReconnecting),
     };
+  }
+
+  /** Counts the subscriptions of this server's connected readers, by how they stand with the value that they are to use. */
+  countOwn(): Record<'taken' | 'behind' | 'refused' | 'ahead', number> {
+    const counts = { taken: 0, behind: 0, refused: 0, ahead: 0 };
+    const nowMs = this.#options.clock.nowMs();
+    for (const { view, subscriptions } of this.#topics.values())
+      for (const subscription of subscriptions) {
+        const { reader, state } = subscription;
+        const presence = findPresence(this.#absent.get(subscription), nowMs);
+        if (
+          !view ||
+          !reader ||
+          presence === 'lost' ||
+          presence === 'left' ||
+          this.#superseded.has(subscription)
+        )
+          continue;
+
+        const { current } = assessReader(view, state, reader.id, undefined);
+        if (current === 'taken' || current === 'ahead') counts[current]++;
+        else counts[isRejection(current) ? 'refused' : 'behind']++;
+      }
+    return counts;
   }
 
   #addTopic(selection: Selection): Topic {

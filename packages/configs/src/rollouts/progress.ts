@@ -44,6 +44,8 @@ export type Progress = {
   readonly step: number;
   /** The readers that have, or had, the value before its promotion. */
   readonly trial: readonly TrialGroup[];
+  /** The services that were offered the change, each with a configuration of it that they read. */
+  readonly affected?: readonly { readonly name: string; readonly ns: string; readonly service: string }[];
   /** The new fields that no reader has kept. */
   readonly ignored?: readonly string[];
   /** Why the change was refused, rolled back or replaced, or promoted in spite of something. */

@@ -1,5 +1,6 @@
 /** Computes the progress that a change has after each decision. */
 import type { ConfigChangedLayer } from '@muster/contract';
+import { noteAffected } from './affected.ts';
 import type { Decision, Situation } from './decide.ts';
 import { listIgnored } from './ignored.ts';
 import { endProgress } from './plan.ts';
@@ -15,7 +16,7 @@ export function planStep(situation: Situation, layers: Layers, rankings: Ranking
   const { progress, cohorts } = situation;
   const step = progress.step + 1;
   const trial = chooseTrial(progress, cohorts, step, rankings);
-  return { ...noteIgnored(situation, layers), state: 'trial', step, trial, changedAtMs: wallMs };
+  return { ...noteReaders(situation, layers), state: 'trial', step, trial, changedAtMs: wallMs };
 }
 
 /** A group that has lost all its trial readers stays in the record, so that one that returns is tried. */
@@ -39,7 +40,7 @@ export function planEnd(
   wallMs: number,
 ): Progress {
   const { census, waits } = situation;
-  const ended = endProgress(noteIgnored(situation, layers), state, reason, wallMs);
+  const ended = endProgress(noteReaders(situation, layers), state, reason, wallMs);
 
   const isUnread = state === 'promoted' && census.readers.every(hasLeft);
   if (state === 'refused' || (isUnread && waits.missing.length === 0))
@@ -52,8 +53,9 @@ export function planFinish({ progress, census }: Situation, layers: Layers): Pro
   return { ...progress, done: true, outcome: summarizeFinally(census, layers) };
 }
 
-function noteIgnored({ progress, census }: Situation, layers: Layers): Progress {
-  const { ignored: before, ...rest } = progress;
+function noteReaders({ progress, census }: Situation, layers: Layers): Progress {
+  const names = layers.map(({ name }) => name);
+  const { ignored: before, ...rest } = noteAffected(progress, names, census.readers);
   const accepted = census.readers.filter((reader) => isConcerned(reader) && hasAccepted(reader));
   const ignored = accepted.length > 0 ? listIgnored(layers, accepted) : before;
   return ignored?.length ? { ...rest, ignored } : rest;

@@ -1,6 +1,6 @@
 /** What is stored under `/muster-configs/`. docs/reference/configuration.md describes the format. */
 import { createHash } from 'node:crypto';
-import { isObject, orElse, toSpan, utf8, utf8Text } from '@muster/base';
+import { groupBy, isObject, orElse, toSpan, utf8, utf8Text } from '@muster/base';
 import {
   CONFIG_RECORDS_PREFIX,
   CONFIG_STORE_PREFIX,
@@ -119,8 +119,8 @@ export type Outcome = {
   readonly id: string;
   readonly state: Progress['state'];
   readonly reason?: string | undefined;
-  /** The `services` of its versions. */
-  readonly services?: readonly string[] | undefined;
+  /** Gives the `services` of its versions. */
+  readonly affected?: Progress['affected'] | undefined;
   /** The `sequence` of its versions. */
   readonly sequence: number;
 };
@@ -178,11 +178,15 @@ export function signVersions(proposal: Proposal): Proposal {
 }
 
 /** Returns the versions of a change as its end leaves them. */
-export function endVersions({ layers }: Proposal, { state, reason, services, sequence }: Outcome): Version[] {
+export function endVersions(
+  { layers }: Proposal,
+  { state, reason, affected = [], sequence }: Outcome,
+): Version[] {
+  const byName = groupBy(affected, ({ name }) => name);
   return layers.map((version) => ({
     ...version,
     ...(!version.state && { state, reason }),
-    services,
+    services: byName.get(version.name)?.map(({ ns, service }) => `${ns}/${service}`),
     sequence,
   }));
 }

@@ -36,8 +36,6 @@ const SETTLED_AT_ONCE_MAX = 100;
 const WAITING_MAX = 10_000;
 /** A write that loses against other servers for this long fails. */
 const CONTENTION_MS = 30_000;
-/** The event of a version names at most this many of its services. */
-const SERVICES_MAX = 50;
 const BACKOFF = { firstMs: 2, maxMs: 50 };
 /** After a restore, numbers skip those that may have been used since the backup's last write. */
 const SKIPPED_NUMBERS = { atLeast: 1000, perSecond: 10 };
@@ -311,23 +309,14 @@ function putProposal({ proposal, progress }: Draft): RequestOp[] {
   return progress ? [record, putRecord(toLiveKey('progress', proposal.id), progress)] : [record];
 }
 
-/** Names the services that a change has reached. */
-function listServices({ trial }: Progress): string[] | undefined {
-  const names = new Set(
-    trial.flatMap(({ ns, service }) => (service === undefined ? [] : `${ns}/${service}`)),
-  );
-  return names.size === 0 ? undefined : [...names].slice(0, SERVICES_MAX);
-}
-
 /** Lists the changes that a write ends. */
 function listEnds(
   { draft, moves = [] }: Write,
   sequence: number,
 ): { proposal: Proposal; outcome: Outcome }[] {
   const toEnd = (proposal: Proposal, progress: Progress | undefined) => {
-    const { state = 'promoted', reason } = progress ?? {};
-    const services = progress && listServices(progress);
-    return { proposal, outcome: { id: proposal.id, state, reason, services, sequence } };
+    const { state = 'promoted', reason, affected } = progress ?? {};
+    return { proposal, outcome: { id: proposal.id, state, reason, affected, sequence } };
   };
   const ending = moves.filter(({ change, progress }) => isOpen(change.progress) && !isOpen(progress));
   const ends = ending.map(({ change, progress }) => toEnd(change, progress));

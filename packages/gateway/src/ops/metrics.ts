@@ -198,13 +198,24 @@ export class Metrics extends GrpcMetrics {
       [...limiterStats(clock)].map(([limiter, stats]) => [{ limiter }, stats[field]]);
     const refused = 'Requests that a limiter has refused because their client had used up its quota.';
     this.addCounter('muster_limiter_refused_total', refused, ['limiter'], () => read('refused'));
+    const admitted = 'What a limiter has admitted and not released, whether it runs or waits.';
+    this.addLabelledGauge('muster_limiter_admitted', admitted, ['limiter'], () => read('admitted'));
+  }
+
+  /** `read` is called at each scrape. A series stays once it has been read. */
+  addLabelledGauge(
+    name: string,
+    help: string,
+    labelNames: readonly string[],
+    read: () => LabelledValues,
+  ): void {
     new Gauge({
-      name: 'muster_limiter_admitted',
-      help: 'What a limiter has admitted and not released, whether it runs or waits.',
-      labelNames: ['limiter'],
+      name,
+      help,
+      labelNames,
       registers: [this.registry],
       collect() {
-        for (const [labels, value] of read('admitted')) this.set(labels, value);
+        for (const [labels, value] of read()) this.set(labels, value);
       },
     });
   }

@@ -146,7 +146,8 @@ async function readConfigChanges(
   }
 }
 
-const listReadingServices = ({ service }: RegistryEvent): readonly string[] => (service ? [service] : []);
+const listReadingServices = ({ service, services = [] }: RegistryEvent): readonly string[] =>
+  service ? [service, ...services] : services;
 
 function describeChange({ config, layer, to = 'deleted', user, time, reason }: RegistryEvent): string {
   return `Configuration ${layer ? nameLayer(layer) : config} at ${time}: ${to}${user ? ` by ${user}` : ''}${reason ? ` (${reason})` : ''}`;
