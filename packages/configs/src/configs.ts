@@ -1,34 +1,37 @@
-import type { ConfigApply, ConfigLayer, ConfigRollout } from '@muster/contract';
+import { onAbort } from '@muster/base';
+import type { ConfigApply, ConfigLayer, ConfigRolloutPatch } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type Registry, Session } from '@muster/registry';
+import { Harm } from './harm/harm.ts';
+import type { TrialJudge } from './harm/trial.ts';
 import { DirectWrites } from './plain-keys/direct-writes.ts';
 import { Following } from './readers/following.ts';
 import { Readers } from './readers/readers.ts';
 import { RegisteredInstances } from './readers/registered.ts';
 import { TableSource } from './readers/table-source.ts';
-import { endProgress } from './rollouts/plan.ts';
+import { type RolloutQuery, RolloutRequests, type WaitOptions } from './rollouts/requests.ts';
+import { ReturningReaders } from './rollouts/returning.ts';
+import { Rollouts } from './rollouts/rollouts.ts';
 import { ConfigAccess } from './store/access.ts';
-import {
-  type CommandHost,
-  ConfigCommands,
-  type LayerText,
-  type WriteOptions,
-  type Written,
-} from './store/commands.ts';
-import { omitUndefined, requireValid } from './store/history.ts';
-import { type LayerId, type Selection, toConfigLayer } from './store/layer-id.ts';
+import { type CommandHost, ConfigCommands, type LayerText, type WriteOptions } from './store/commands.ts';
+import { requireValid } from './store/history.ts';
+import type { LayerId, Selection } from './store/layer-id.ts';
 import { MergedValues } from './store/merged-values.ts';
 import { OwnStore, REMEDY } from './store/own-store.ts';
 import type { StoreParts } from './store/parts.ts';
 import { ConfigQueries, type ListQuery } from './store/queries.ts';
-import type { Version } from './store/records.ts';
 import { ConfigTable } from './store/table.ts';
 import { Texts } from './store/texts.ts';
 import { keepUp } from './store/upkeep.ts';
 import { ConfigWriter } from './store/writer.ts';
 
+/** The options of a write, which begins a change. */
+export type ChangeOptions = WriteOptions & WaitOptions;
+
 export type ConfigsOptions = Pick<CommandHost, 'identify'> & {
   readonly registry: Registry;
+  /** Judges trials in place of the callers' reports and the health checks, as in a simulator. */
+  readonly judge?: TrialJudge;
   /** Makes a stand-alone gateway known to the other servers, so that they ask it about its readers. */
   readonly announce?: () => Promise<unknown> | undefined;
 };
@@ -57,8 +60,12 @@ export class Configs {
   readonly #parts: StoreParts;
   readonly #queries: ConfigQueries;
   readonly #commands: ConfigCommands;
+  readonly #harm: Harm;
+  readonly #returning: ReturningReaders;
+  readonly #rollouts: Rollouts;
+  readonly #requests: RolloutRequests;
 
-  constructor({ registry, identify, announce }: ConfigsOptions) {
+  constructor({ registry, identify, announce, judge }: ConfigsOptions) {
     const store = new OwnStore(new Session(registry.session.context, undefined, REMEDY));
     const texts = new Texts(store);
     this.table = new ConfigTable(store);
@@ -71,13 +78,14 @@ export class Configs {
     this.directWrites = new DirectWrites(this.#parts, identify);
     this.#queries = new ConfigQueries(this.#parts, this.directWrites);
 
+    this.#returning = new ReturningReaders(store.clock, table);
     const source = new TableSource(this.#parts);
     this.readers = new Readers({
       clock: store.clock,
       source,
       peerQueries: registry.peerQueries,
       isRegistered: new RegisteredInstances(store.session).has,
-      isReconnecting: () => false,
+      isReconnecting: () => this.#returning.areExpected,
     });
     this.following = new Following({
       registry,
@@ -93,13 +101,24 @@ export class Configs {
       identify,
       findAhead: (ids) => this.following.findAhead(ids),
     });
+
+    this.#harm = new Harm(registry);
+    this.#rollouts = new Rollouts({ ...this.#parts, readers: this.readers, judge: judge ?? this.#harm });
+    this.#requests = new RolloutRequests(this.#parts, this.#rollouts, identify);
   }
 
-  /** Follows the store until the signal fires. */
-  follow(signal: AbortSignal): void {
+  /** Follows the store until the signal fires, and advances the changes while this server `isElected`. */
+  follow(isElected: () => boolean, signal: AbortSignal): void {
+    onAbort(signal, () => this.#harm.close());
+    this.#rollouts.drive(isElected, signal);
     this.table.follow(signal);
     this.directWrites.follow(signal);
     void keepUp(this.#parts, signal);
+  }
+
+  /** Call this when a gateway has gone, so that changes wait for its readers to find another server. */
+  expectReaders(): void {
+    this.#returning.expect();
   }
 
   /** Call this for each new connection to a remote cluster. Nothing else shows that etcd has been replaced meanwhile. */
@@ -156,60 +175,40 @@ export class Configs {
   }
 
   /** Writes a layer. Rejects with BAD_REQUEST, which has `mistakes`, if the text has no value. */
-  async set(layer: LayerText, options: WriteOptions, call: CallOptions) {
-    return this.#publish(await this.#commands.set(layer, options, call));
+  async set(layer: LayerText, options: ChangeOptions, call: CallOptions) {
+    return this.#requests.conclude(await this.#commands.set(layer, options, call), options, call);
   }
 
   /** Writes many layers as one change. Rejects with CONFLICT, which has `layers`, if that would undo edits by hand. */
-  async apply(request: ConfigApply, options: WriteOptions, call: CallOptions) {
-    return this.#publish(await this.#commands.apply(request, options, call));
+  async apply(request: ConfigApply, options: ChangeOptions, call: CallOptions) {
+    return this.#requests.conclude(await this.#commands.apply(request, options, call), options, call);
   }
 
   /** Deletes a layer, and keeps its history. */
-  async delete(id: LayerId, options: WriteOptions, call: CallOptions) {
-    return this.#publish(await this.#commands.delete(id, options, call));
+  async delete(id: LayerId, options: ChangeOptions, call: CallOptions) {
+    return this.#requests.conclude(await this.#commands.delete(id, options, call), options, call);
   }
 
-  /** Writes an earlier version again: by default the promoted one before the current one. */
-  async rollback(id: LayerId, number: number | undefined, options: WriteOptions, call: CallOptions) {
-    return this.#publish(await this.#commands.rollback(id, number, options, call));
+  /** Writes an earlier version again. Without a number, it ends the layer's open change, or else writes the promoted version before the current one. */
+  async rollback(id: LayerId, number: number | undefined, options: ChangeOptions, call: CallOptions) {
+    const ended = number === undefined && (await this.#requests.rollBackOpen(id, options, call));
+    if (ended) return ended;
+
+    return this.#requests.conclude(await this.#commands.rollback(id, number, options, call), options, call);
   }
 
-  async #publish(written: Written): Promise<ConfigRollout> {
-    const wallMs = this.#parts.store.clock.wallMs();
-    const at = new Date(wallMs).toISOString();
-    const readers = { total: 0, taken: 0, accepted: 0, refused: 0, silent: 0, behind: 0, ahead: 0 };
-    const common = { done: true, startedAt: at, changedAt: at, readers, attention: [] };
-    const describe = ({ before, restores, deleted, secret, fields, ...layer }: Version) => ({
-      ...toConfigLayer(layer),
-      ...omitUndefined({ before, restores, deleted, secret }),
-      fields: fields ?? { added: [], removed: [], changed: [] },
-    });
-    if (written.kind === 'unchanged')
-      return { ...common, id: '', state: 'unchanged', layers: written.layers.map(describe) };
+  /** Describes a change of a layer, by default its latest. Rejects with NOT_FOUND. */
+  getRollout(id: LayerId, query: RolloutQuery, call: CallOptions) {
+    return this.#requests.get(id, query, call);
+  }
 
-    const {
-      id,
-      by,
-      for: actsFor,
-      note,
-      layers,
-    } = written.kind === 'planned' ? written.proposal : written.change;
-    const said = {
-      ...common,
-      id,
-      ...omitUndefined({ by, for: actsFor, note }),
-      layers: layers.map(describe),
-    };
-    if (written.kind === 'planned') return { ...said, state: 'planned', effects: written.effects };
-
-    const progress = {
-      ...endProgress(written.change.progress, 'promoted', undefined, wallMs),
-      done: true,
-    } as const;
-    return {
-      ...said,
-      state: (await this.writer.advance(written.change, progress)) ? 'promoted' : 'replaced',
-    };
+  /** Promotes a change of a layer or rolls it back. Rejects with NOT_FOUND, or with CONFLICT if it has ended otherwise. */
+  endRollout(
+    id: LayerId,
+    patch: ConfigRolloutPatch & Pick<RolloutQuery, 'id'>,
+    options: WaitOptions,
+    call: CallOptions,
+  ) {
+    return this.#requests.end(id, patch, options, call);
   }
 }

@@ -1,4 +1,4 @@
-export { Configs } from './configs.ts';
+export { type ChangeOptions, Configs } from './configs.ts';
 export { guardPlainKeys } from './plain-keys/write-guard.ts';
 export { createVersionTag, namesValue, namesVersion } from './readers/etags.ts';
 export type { Follower, FollowRequest } from './readers/follower.ts';

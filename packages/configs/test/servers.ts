@@ -39,7 +39,7 @@ export function startServer(
   const left = new AbortController();
   const isElected = () => m.member?.isLeader ?? false;
   registry.events.record(isElected);
-  configs.follow(left.signal);
+  configs.follow(isElected, left.signal);
 
   const wait = <T>(work: Promise<T>) => cluster.wait(work, 120_000);
   const list = async (prefix: string) => (await wait(store.range(toSpan(prefix), OWN))).kvs;

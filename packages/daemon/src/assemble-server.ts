@@ -80,9 +80,13 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   const findUser = findCurrentUser.bind(undefined, options);
   const identify: AuditOptions['identify'] = async (call) => (await findUser(call)).name;
   const registrants = createRegistrants(role, identities, findUser);
+  const expectCallers = () => {
+    registry.observers.expectCallers();
+    configs.expectReaders();
+  };
   const gateways = new Gateways(
     { ...runtime, api: ownApi ?? store },
-    { send: createGatewayClient(), expectCallers: () => registry.observers.expectCallers() },
+    { send: createGatewayClient(), expectCallers },
   );
 
   const parts = {
@@ -125,7 +129,7 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   const left = new AbortController();
   registry.rollouts.drive(isLeader ?? gateways.claim, left.signal);
   registry.routing.follow(left.signal);
-  configs.follow(left.signal);
+  configs.follow(isLeader ?? gateways.claim, left.signal);
   registry.revocations.run(registrants, isLeader ?? gateways.claim, left.signal);
   const help = "Callers' reports on their traffic, by what became of them.";
   runtime.metrics.addCounter('muster_traffic_reports_total', help, ['result'], () =>

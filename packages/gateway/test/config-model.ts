@@ -42,7 +42,7 @@ class Run {
 
   async addServer(): Promise<void> {
     const server = await serveV1({ wrap: () => this.#delayReads() });
-    server.configs.follow(this.over.signal);
+    server.configs.follow(() => true, this.over.signal);
     this.servers.push(server);
   }
 

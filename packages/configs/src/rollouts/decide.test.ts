@@ -28,7 +28,6 @@ class Scene {
   readers: ReaderFacts[];
   gaps: Omit<Census, 'readers'> = { unknown: [], isReconnecting: false };
   verdicts = new Map<string, TrialVerdict>();
-  isSecret = false;
   nowMs = 0;
   #timing: Timing | undefined;
 
@@ -75,14 +74,14 @@ class Scene {
   }
 
   #runRound(): Progress | undefined {
-    const { progress, verdicts, isSecret } = this;
+    const { progress, verdicts } = this;
     const census = { readers: this.readers, ...this.gaps };
     const waits = listWaits(progress, census);
     const timing = advanceTiming(this.#timing, progress, waits, this.nowMs);
     this.#timing = timing;
 
     const cohorts = listCohorts(progress, census.readers);
-    const situation: Situation = { progress, isSecret, census, cohorts, waits, timing, verdicts };
+    const situation: Situation = { progress, census, cohorts, waits, timing, verdicts };
     const rank = (isWanted: (key: string) => boolean) =>
       new Map([...cohorts].filter(([key]) => isWanted(key)).map(([key, all]) => [key, listCandidates(all)]));
 
@@ -111,15 +110,6 @@ describe('the offer', () => {
     assert.equal(scene.run(), 0);
     assert.equal(scene.progress.reason, 'refused by orders/orders-1: rate: expected a number');
     assert.equal(scene.progress.outcome?.attention[0]?.instance, 'orders-1');
-  });
-
-  test("a secret's reason has none of the reader's words", () => {
-    const scene = new Scene([
-      makeReader('orders-0', { proposed: 'refused', reason: 'hunter2 is too short' }),
-    ]);
-    scene.isSecret = true;
-    scene.run();
-    assert.equal(scene.progress.reason, 'refused by orders/orders-0');
   });
 
   test('a reader that refuses the current value too stops a change, unless that is forced', () => {

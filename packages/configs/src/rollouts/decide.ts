@@ -24,8 +24,6 @@ export const REPEATS_MAX = 2;
 
 export type Situation = {
   readonly progress: Progress;
-  /** Whether a reader's own words must be kept out of the reason, which everybody may read. */
-  readonly isSecret: boolean;
   readonly census: Census;
   readonly cohorts: ReadonlyMap<string, Cohort>;
   readonly waits: Waits;
@@ -71,12 +69,13 @@ function decideTrial(situation: Situation): Decision {
   if (harm) return { action: 'end', state: 'rolled-back', reason: harm };
 
   // Nobody else gets the value while it is unclear what has become of a reader that has it.
-  const isUnclear = waits.readers.some(({ reader }) => isNamed(progress, reader.id));
-  if (isUnclear || waits.missing.length > 0) return WAIT;
+  if (waits.missing.length > 0) return WAIT;
 
+  // The servers soon forget a reader that has left, which would then seem to be missing.
   const mending = findMending(situation);
   if (mending) return mending;
 
+  if (waits.readers.some(({ reader }) => isNamed(progress, reader.id))) return WAIT;
   if (measureOvertimeMs(progress, timing) < 0) return WAIT;
   if ([...verdicts.values()].some(({ verdict }) => verdict === 'wait')) return WAIT;
   if (isWaiting(situation)) return WAIT;
@@ -85,13 +84,13 @@ function decideTrial(situation: Situation): Decision {
 }
 
 /** Begins the next step, or promotes the change if there is no step left or nobody to try it. */
-function goOn({ progress, census, cohorts, isSecret }: Situation): Decision {
+function goOn({ progress, census, cohorts }: Situation): Decision {
   const hasCandidates = [...cohorts.values()].some((cohort) => listCandidates(cohort).length > 0);
   if (progress.step < progress.plan.steps.length && hasCandidates) return { action: 'step' };
 
   const overruled = listRefusers(census);
   if (overruled.length === 0) return { action: 'end', state: 'promoted' };
-  return { action: 'end', state: 'promoted', reason: reasons.describeOverruling(overruled, isSecret) };
+  return { action: 'end', state: 'promoted', reason: reasons.describeOverruling(overruled) };
 }
 
 /** A reader that has refused and left holds nothing up. A refusal counts after a lost connection, because it may be the cause. */
@@ -99,14 +98,14 @@ function listRefusers({ readers }: Census): ReaderFacts[] {
   return readers.filter((reader) => isConcerned(reader) && reader.proposed === 'refused');
 }
 
-function findRefusal({ progress, census, isSecret }: Situation): string | undefined {
+function findRefusal({ progress, census }: Situation): string | undefined {
   const refusers = progress.plan.force ? [] : listRefusers(census);
-  return refusers.length > 0 ? reasons.describeRefusal(refusers, isSecret) : undefined;
+  return refusers.length > 0 ? reasons.describeRefusal(refusers) : undefined;
 }
 
-function findHarm({ progress, census, verdicts, isSecret }: Situation): string | undefined {
+function findHarm({ progress, census, verdicts }: Situation): string | undefined {
   const failed = census.readers.filter(({ proposed }) => proposed === 'failed');
-  if (failed.length > 0) return reasons.describeFailure(failed, isSecret);
+  if (failed.length > 0) return reasons.describeFailure(failed);
 
   for (const group of progress.trial) {
     const found = verdicts.get(toGroupKey(group));
@@ -135,7 +134,7 @@ function findLoss({ progress, waits, timing }: Situation): string | undefined {
 
 /** Looks for trial readers that have left in order. A service that has none left needs others, or its trial would show nothing. */
 function findMending({ progress, census, cohorts }: Situation): Decision | undefined {
-  const staying = census.readers.filter((reader) => isConcerned(reader) && hasAccepted(reader));
+  const staying = census.readers.filter((reader) => isConcerned(reader) && reader.proposed !== 'refused');
   const hashes = new Set(staying.map(({ id }) => hashReader(id)));
 
   const canRefill = (group: TrialGroup) => {

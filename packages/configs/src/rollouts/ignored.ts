@@ -1,8 +1,9 @@
 /** Finds the new fields of a change that no reader has kept, which are often mistyped names. */
-import type { ConfigChangedLayer } from '@muster/contract';
+import { DEFAULT_NAMESPACE } from '@muster/contract';
+import type { Version } from '../store/records.ts';
 import type { ReaderFacts } from './facts.ts';
 
-type Layer = Pick<ConfigChangedLayer, 'name' | 'ns' | 'lane' | 'fields'>;
+export type Layer = Pick<Version, 'name' | 'ns' | 'lane' | 'fields'>;
 
 const IGNORED_MAX = 20;
 
@@ -10,7 +11,7 @@ const IGNORED_MAX = 20;
 export function listIgnored(layers: readonly Layer[], readers: readonly ReaderFacts[]): string[] {
   const ignored = new Set<string>();
   for (const layer of layers) {
-    if (layer.fields.added.length === 0) continue;
+    if (!layer.fields?.added.length) continue;
 
     for (const path of listIgnoredOfLayer(layer, readers)) ignored.add(path);
   }
@@ -22,7 +23,7 @@ function listIgnoredOfLayer(layer: Layer, all: readonly ReaderFacts[]): string[]
   const dropped = readers[0]?.ignored ?? [];
 
   // A schema can drop a new field, an object around it, or a field within it.
-  const candidates = layer.fields.added.flatMap((added) =>
+  const candidates = (layer.fields?.added ?? []).flatMap((added) =>
     dropped.some((path) => contains(path, added)) ? [added] : dropped.filter((path) => contains(added, path)),
   );
   return candidates.filter((candidate) =>
@@ -33,7 +34,7 @@ function listIgnoredOfLayer(layer: Layer, all: readonly ReaderFacts[]): string[]
 function reads(reader: ReaderFacts, { name, ns, lane }: Layer): boolean {
   if (!reader.names.includes(name)) return false;
   if (lane !== undefined) return reader.ns === ns && reader.lane === lane;
-  return ns === 'default' || reader.ns === ns;
+  return ns === DEFAULT_NAMESPACE || reader.ns === ns;
 }
 
 function contains(outer: string, inner: string): boolean {

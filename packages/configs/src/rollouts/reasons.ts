@@ -1,5 +1,6 @@
 /** The words in which a change says what it waits for, and why it has ended. */
 import { abridged, printable } from '@muster/base';
+import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { ReaderFacts } from './facts.ts';
 import type { Progress, TrialGroup } from './progress.ts';
 import type { Wait, Waits } from './waits.ts';
@@ -18,7 +19,7 @@ function nameReader({ id, ns, lane, instances: [instance] }: ReaderFacts): strin
 
 function describeScope(ns: string, lane: string | undefined): string {
   if (lane !== undefined) return ` in the lane ${lane} of ${ns}`;
-  return ns === 'default' ? '' : ` in ${ns}`;
+  return ns === DEFAULT_NAMESPACE ? '' : ` in ${ns}`;
 }
 
 function nameReaders(readers: readonly ReaderFacts[]): string {
@@ -27,22 +28,22 @@ function nameReaders(readers: readonly ReaderFacts[]): string {
   return names.length > NAMED_MAX ? `${named} and ${names.length - NAMED_MAX} more` : named;
 }
 
-function quoteFirst(readers: readonly ReaderFacts[], isSecret: boolean): string {
-  const reason = isSecret ? undefined : readers.find((reader) => reader.reason)?.reason;
+function quoteFirst(readers: readonly ReaderFacts[]): string {
+  const reason = readers.find((reader) => reader.reason)?.reason;
   return reason ? `: ${abridged(reason, QUOTE_CHARS_MAX)}` : '';
 }
 
-export function describeRefusal(readers: readonly ReaderFacts[], isSecret: boolean): string {
+export function describeRefusal(readers: readonly ReaderFacts[]): string {
   const areStuck = readers.every(({ current }) => current === 'refused');
   const advice = areStuck ? ' (the current value is refused there too; force overrules a refusal)' : '';
-  return `refused by ${nameReaders(readers)}${quoteFirst(readers, isSecret)}${advice}`;
+  return `refused by ${nameReaders(readers)}${quoteFirst(readers)}${advice}`;
 }
 
-export const describeOverruling = (readers: readonly ReaderFacts[], isSecret: boolean) =>
-  `forced, although refused by ${nameReaders(readers)}${quoteFirst(readers, isSecret)}`;
+export const describeOverruling = (readers: readonly ReaderFacts[]) =>
+  `forced, although refused by ${nameReaders(readers)}${quoteFirst(readers)}`;
 
-export const describeFailure = (readers: readonly ReaderFacts[], isSecret: boolean) =>
-  `${nameReaders(readers)} failed with the new value${quoteFirst(readers, isSecret)}`;
+export const describeFailure = (readers: readonly ReaderFacts[]) =>
+  `${nameReaders(readers)} failed with the new value${quoteFirst(readers)}`;
 
 export const describeCrash = (reader: ReaderFacts) =>
   `${nameReader(reader)} lost its connection while it tried the new value, and did not return`;
@@ -56,8 +57,13 @@ export const describeDisappearance = (group: TrialGroup) =>
 export const describeExodus = (group: TrialGroup) =>
   `${nameGroup(group)}: the instances that tried the new value kept stopping; if a deployment stopped them, repeat the change after it`;
 
-export function describeEndByHand(state: 'promoted' | 'rolled-back', reason: string | undefined): string {
-  return `${state === 'promoted' ? 'promoted' : 'rolled back'} by hand${reason ? `: ${reason}` : ''}`;
+export function describeEndByHand(
+  state: 'promoted' | 'rolled-back',
+  user: string | undefined,
+  reason: string | undefined,
+): string {
+  const who = user === undefined ? '' : ` (${user})`;
+  return `${state === 'promoted' ? 'promoted' : 'rolled back'} by hand${who}${reason ? `: ${reason}` : ''}`;
 }
 
 /** Says what a change that is not done waits for. */

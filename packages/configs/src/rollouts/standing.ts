@@ -1,10 +1,10 @@
 /** Turns what the servers know about readers into what people are shown. */
-import type { ConfigLayer, ConfigReader, ReaderCounts } from '@muster/contract';
+import type { ConfigReader, ReaderCounts } from '@muster/contract';
+import type { LayerId } from '../store/layer-id.ts';
 import type { Answer, Census, ReaderFacts } from './facts.ts';
 import type { Summary } from './progress.ts';
 
 type Standing = ConfigReader['state'];
-type LayerName = Omit<ConfigLayer, 'version'>;
 
 const ATTENTION_MAX = 20;
 /** The standings that need attention, the most urgent first. */
@@ -52,7 +52,7 @@ export function countReaders(readers: readonly ReaderFacts[]): ReaderCounts {
 }
 
 /** Describes a reader, with its version of the first of `layers` that it uses. */
-export function describeReader(reader: ReaderFacts, layers: readonly LayerName[]): ConfigReader {
+export function describeReader(reader: ReaderFacts, layers: readonly LayerId[]): ConfigReader {
   const { id, ns, lane, address, trial, reason } = reader;
   const [instance] = reader.instances;
   const state = findStanding(reader);
@@ -73,7 +73,7 @@ export function describeReader(reader: ReaderFacts, layers: readonly LayerName[]
 }
 
 /** Sums up how the readers of a change stand while it goes on. */
-export function summarize(census: Census, layers: readonly LayerName[]): Summary {
+export function summarize(census: Census, layers: readonly LayerId[]): Summary {
   const readers = census.readers.filter((reader) => !hasLeft(reader) && reader.proposed !== 'same');
   const troubled = TROUBLES.flatMap((trouble) =>
     readers.filter((reader) => findStanding(reader) === trouble),
@@ -88,7 +88,7 @@ export function summarize(census: Census, layers: readonly LayerName[]): Summary
 }
 
 /** Sums up how the readers stand when nobody waits for them any longer. Each has the value then, or needs attention. */
-export function summarizeFinally(census: Census, layers: readonly LayerName[]): Summary {
+export function summarizeFinally(census: Census, layers: readonly LayerId[]): Summary {
   return summarize({ ...census, readers: census.readers.map(toFinal) }, layers);
 }
 
@@ -101,6 +101,6 @@ function toFinal(reader: ReaderFacts): ReaderFacts {
   return isUnfinished ? { ...reader, current: 'pending' } : reader;
 }
 
-function isSameLayer(a: LayerName, b: LayerName): boolean {
+function isSameLayer(a: LayerId, b: LayerId): boolean {
   return a.name === b.name && a.ns === b.ns && a.lane === b.lane;
 }

@@ -1,14 +1,13 @@
 /** Computes the progress that a change has after each decision. */
-import type { ConfigChangedLayer } from '@muster/contract';
 import { noteAffected } from './affected.ts';
 import type { Decision, Situation } from './decide.ts';
-import { listIgnored } from './ignored.ts';
+import { type Layer, listIgnored } from './ignored.ts';
 import { endProgress } from './plan.ts';
 import type { Progress, TrialGroup } from './progress.ts';
 import { hasLeft, isConcerned, summarize, summarizeFinally } from './standing.ts';
 import { chooseTrial, hasAccepted, toGroupKey } from './trial.ts';
 
-type Layers = readonly Pick<ConfigChangedLayer, 'name' | 'ns' | 'lane' | 'fields'>[];
+type Layers = readonly Layer[];
 /** The instances from which each group takes its trial, the best first. */
 type Rankings = ReadonlyMap<string, readonly string[]>;
 

@@ -1,0 +1,88 @@
+/** Gives a change the form that clients see. */
+import type { ConfigChangedLayer, ConfigEffect, ConfigRollout, ConfigServiceTrial } from '@muster/contract';
+import { omitUndefined } from '../store/history.ts';
+import { toConfigLayer } from '../store/layer-id.ts';
+import type { Change, Proposal, Version } from '../store/records.ts';
+import type { Census } from './facts.ts';
+import type { Summary, TrialGroup } from './progress.ts';
+import { describeWaits } from './reasons.ts';
+import { countReaders, summarize } from './standing.ts';
+import { listWaits } from './waits.ts';
+
+export function describeChange(change: Change, summary: Summary): ConfigRollout {
+  const { state, done = false, reason, plan, step, ignored, trial, changedAtMs } = change.progress;
+
+  return {
+    ...describeProposal(change),
+    state,
+    done,
+    ...(reason !== undefined && { reason }),
+    changedAt: new Date(changedAtMs).toISOString(),
+    ...(step > 0 && { step: step - 1 }),
+    ...(plan.steps.length > 0 && { steps: [...plan.steps], every: plan.every }),
+    ...summary,
+    ...(ignored && { ignored: [...ignored] }),
+    ...(trial.length > 0 && { services: trial.map(describeGroup) }),
+  };
+}
+
+/** Describes a dry run, which asks no reader. */
+export function describePlan(proposal: Proposal, effects: ConfigEffect[]): ConfigRollout {
+  const nobody = { readers: countReaders([]), attention: [] };
+  return { ...describeProposal(proposal), state: 'planned', done: true, ...nobody, effects };
+}
+
+/** Describes a write that has left the layers as they were. */
+export function describeUnchanged(
+  layers: readonly Version[],
+  summary: Summary,
+  wallMs: number,
+): ConfigRollout {
+  const startedAt = new Date(wallMs).toISOString();
+  const unmoved = layers.map((version) => ({
+    ...version,
+    before: version.version,
+    restores: undefined,
+    fields: undefined,
+  }));
+  return {
+    ...describeProposal({ id: '', startedAt, layers: unmoved }),
+    state: 'unchanged',
+    done: true,
+    ...summary,
+  };
+}
+
+/** Describes a change that is not done. Unless it has a reason for its end, its reason says what it waits for. */
+export function describeLive(change: Change, census: Census): ConfigRollout {
+  const { progress, layers } = change;
+  const reason = progress.reason ?? describeWaits(progress, listWaits(progress, census));
+  return { ...describeChange(change, summarize(census, layers)), ...(reason !== undefined && { reason }) };
+}
+
+function describeProposal({ id, startedAt, by, for: actsFor, note, replaces, layers }: Proposal) {
+  return {
+    id,
+    ...omitUndefined({ by, for: actsFor, note, replaces: replaces && [...replaces] }),
+    startedAt,
+    changedAt: startedAt,
+    layers: layers.map(describeLayer),
+  };
+}
+
+function describeLayer({ before, restores, deleted, secret, fields, ...layer }: Version): ConfigChangedLayer {
+  return {
+    ...toConfigLayer(layer),
+    ...omitUndefined({ before, restores, deleted, secret }),
+    fields: fields ?? { added: [], removed: [], changed: [] },
+  };
+}
+
+function describeGroup({ ns, service, names, reason }: TrialGroup): ConfigServiceTrial {
+  return {
+    ns,
+    ...(service !== undefined && { service }),
+    trial: [...names],
+    ...(reason !== undefined && { reason }),
+  };
+}

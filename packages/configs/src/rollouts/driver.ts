@@ -1,0 +1,159 @@
+/** Carries one change through its life on the elected server: it gathers the facts, lets `decide` choose, and stores the result. */
+import { assertNever } from '@muster/base';
+import type { ServiceTrial, TrialJudge, TrialVerdict } from '../harm/trial.ts';
+import type { Readers } from '../readers/readers.ts';
+import type { StoreParts } from '../store/parts.ts';
+import type { Change } from '../store/records.ts';
+import { type Decision, decide, type Situation } from './decide.ts';
+import type { Census } from './facts.ts';
+import { isNamed, isOpen, type Progress, type TrialGroup } from './progress.ts';
+import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
+import { type Cohort, listCandidates, listCohorts, toGroupKey } from './trial.ts';
+import { advanceTiming, listWaits, measureOvertimeMs, type Timing } from './waits.ts';
+
+/** The pauses start short, because most readers answer within milliseconds. */
+const PAUSE_MS = { least: 3, most: 250 };
+/** A pause is this part of the time for which the phase has lasted. */
+const PAUSE_PART = 1 / 3;
+/** A round takes longer for more readers, and so must the pause after it. */
+const PAUSE_MS_PER_READER = 0.01;
+
+/** Callers report no calls to the instances in a lane. */
+const isJudged = (name: Cohort['name']): name is { ns: string; service: string } =>
+  name.service !== undefined && name.lane === undefined;
+
+export type RolloutHost = Pick<StoreParts, 'store' | 'table' | 'writer'> & {
+  readonly readers: Pick<Readers, 'gather'>;
+  readonly judge: TrialJudge;
+};
+
+export class Driver {
+  readonly #host: RolloutHost;
+  #timing: Timing | undefined;
+
+  constructor(host: RolloutHost) {
+    this.#host = host;
+  }
+
+  /** Runs one round, and resolves with the pause before the next. */
+  async runRound(change: Change): Promise<number> {
+    const { id, layers } = change;
+    const { table, readers, writer } = this.#host;
+
+    // A server can only tell which change has a reader's turn if it knows them all.
+    const census = await readers.gather({ layers, rollout: id, revision: table.records.markerRevision });
+    // The answers may be about a later state of the change.
+    if (table.getChange(id)?.modRevision !== change.modRevision) return 0;
+
+    const situation = await this.#assess(change, census);
+    const decision = decide(situation);
+    if (decision.action === 'wait') return choosePauseMs(situation);
+
+    const next = await this.#plan(change, situation, decision);
+    if (await writer.advance(change, next)) this.#logTransition(change, next);
+    return PAUSE_MS.most;
+  }
+
+  async #assess(change: Change, census: Census): Promise<Situation> {
+    const { progress } = change;
+    const waits = listWaits(progress, census);
+    const timing = advanceTiming(this.#timing, progress, waits, this.#host.store.clock.nowMs());
+    this.#timing = timing;
+
+    const cohorts = isOpen(progress) ? listCohorts(progress, census.readers) : new Map<string, Cohort>();
+    const overtimeMs = measureOvertimeMs(progress, timing);
+    const verdicts = await this.#judge(change.id, progress, cohorts, overtimeMs);
+
+    return { progress, census, cohorts, waits, timing, verdicts };
+  }
+
+  async #plan(change: Change, situation: Situation, decision: Exclude<Decision, { action: 'wait' }>) {
+    const { layers } = change;
+    const { cohorts } = situation;
+    const getWallMs = () => this.#host.store.clock.wallMs();
+
+    switch (decision.action) {
+      case 'finish':
+        return planFinish(situation, layers);
+      case 'end':
+        return planEnd(situation, layers, decision, getWallMs());
+      case 'step': {
+        const rankings = await this.#rank(cohorts, [...cohorts.keys()]);
+        return this.#announce(change, cohorts, planStep(situation, layers, rankings, getWallMs()));
+      }
+      case 'mend': {
+        const rankings = await this.#rank(cohorts, decision.refill);
+        return this.#announce(change, cohorts, planMending(situation, rankings));
+      }
+      default:
+        return assertNever(decision, 'decision');
+    }
+  }
+
+  /** Has the callers observe a step before any reader is told of it, because its first calls are the evidence. */
+  async #announce({ id }: Change, cohorts: Situation['cohorts'], next: Progress): Promise<Progress> {
+    await this.#judge(id, next, cohorts, -next.plan.every * 1000);
+    return next;
+  }
+
+  async #rank(cohorts: Situation['cohorts'], keys: readonly string[]): Promise<Map<string, string[]>> {
+    const rankings = keys.map(async (key) => {
+      const cohort = cohorts.get(key) as Cohort;
+      const candidates = listCandidates(cohort).sort();
+      const ranked = isJudged(cohort.name)
+        ? await this.#host.judge.rank(cohort.name, candidates)
+        : candidates;
+      return [key, ranked] as const;
+    });
+    return new Map(await Promise.all(rankings));
+  }
+
+  async #judge(rollout: string, progress: Progress, cohorts: Situation['cohorts'], overtimeMs: number) {
+    const verdicts = new Map<string, TrialVerdict>();
+    if (progress.state !== 'trial') return verdicts;
+
+    const judgeGroup = async (group: TrialGroup) => {
+      const key = toGroupKey(group);
+      const trial = describeTrial(progress, cohorts.get(key));
+      if (!trial) return;
+
+      const step = progress.step - 1;
+      verdicts.set(key, await this.#host.judge.judge({ ...trial, rollout, step, overtimeMs }));
+    };
+    await Promise.all(progress.trial.map(judgeGroup));
+    return verdicts;
+  }
+
+  #logTransition({ id, layers, progress }: Change, { state, step, reason }: Progress): void {
+    if (state === progress.state && step === progress.step) return;
+
+    const fields = { rollout: id, config: layers[0]?.name, state, step, reason };
+    this.#host.store.session.context.log.info(fields, 'a change of a configuration has moved on');
+  }
+}
+
+/** Returns what the judge needs to know about a cohort, unless it has nothing to judge there. */
+function describeTrial(
+  progress: Progress,
+  cohort: Cohort | undefined,
+): Pick<ServiceTrial, 'ns' | 'service' | 'instances' | 'taking'> | undefined {
+  if (!cohort || !isJudged(cohort.name)) return undefined;
+
+  const instances = [];
+  const taking = [];
+  for (const [instance, readers] of cohort.instances) {
+    const trying = readers.filter(({ id }) => isNamed(progress, id));
+    if (trying.length > 0) instances.push(instance);
+    if (trying.some(({ proposed }) => proposed !== 'taken')) taking.push(instance);
+  }
+
+  const { ns, service } = cohort.name;
+  return instances.length > 0 ? { ns, service, instances, taking } : undefined;
+}
+
+function choosePauseMs({ progress, census, timing, waits }: Situation): number {
+  const isSteady = progress.state === 'trial' || waits.readers.some(({ kind }) => kind === 'busy');
+  const backoffMs = isSteady ? PAUSE_MS.most : (timing.nowMs - timing.turnSinceMs) * PAUSE_PART;
+  const leastMs = Math.max(PAUSE_MS.least, census.readers.length * PAUSE_MS_PER_READER);
+  return Math.max(leastMs, Math.min(backoffMs, PAUSE_MS.most));
+}

@@ -1,0 +1,148 @@
+/** Answers clients about changes, with their permissions. */
+import { type ConfigRollout, type ConfigRolloutPatch, KvError } from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
+import type { CommandHost, WriteOptions, Written } from '../store/commands.ts';
+import { describeLayer, type LayerId } from '../store/layer-id.ts';
+import type { StoreParts } from '../store/parts.ts';
+import type { Change } from '../store/records.ts';
+import { findCandidate } from '../store/table.ts';
+import { describePlan, describeUnchanged } from './describe.ts';
+import { describeEndByHand } from './reasons.ts';
+import type { Patience, Rollouts } from './rollouts.ts';
+
+export type WaitOptions = {
+  /** The answer comes when the change is `offered`, when its offer is `decided` or when it is `done`. Default: `decided`, for 30 s. */
+  readonly wait?: (Patience & { readonly until: 'offered' | 'decided' | 'done' }) | undefined;
+};
+
+export type RolloutQuery = {
+  /** The id of a change of the layer. Default: its latest. */
+  readonly id?: string | undefined;
+  /** Makes the answer wait until the change is done, or is no longer as the client `knows` it. */
+  readonly wait?: (Patience & { knows(rollout: ConfigRollout): boolean }) | undefined;
+};
+
+const DEFAULT_WAIT: NonNullable<WaitOptions['wait']> = { until: 'decided', ms: 30_000 };
+
+export class RolloutRequests {
+  readonly #parts: StoreParts;
+  readonly #rollouts: Rollouts;
+  readonly #identify: CommandHost['identify'];
+
+  constructor(parts: StoreParts, rollouts: Rollouts, identify: CommandHost['identify']) {
+    this.#parts = parts;
+    this.#rollouts = rollouts;
+    this.#identify = identify;
+  }
+
+  /** Waits for what a write has begun, and describes it. */
+  async conclude(written: Written, options: WaitOptions, call: CallOptions): Promise<ConfigRollout> {
+    if (written.kind === 'planned') return describePlan(written.proposal, written.effects);
+    if (written.kind === 'offered') return this.#follow(written.change, options);
+
+    // The client cannot ask later about a change that does not exist, so even one that wants no wait gets the readers' answers.
+    const { table, store } = this.#parts;
+    const { until, ...patience } = options.wait ?? DEFAULT_WAIT;
+    const ms = until === 'offered' ? DEFAULT_WAIT.ms : patience.ms;
+    const revision = table.records.markerRevision;
+    const summary = await this.#rollouts.confirm(written.layers, revision, { ...patience, ms }, call.caller);
+    return describeUnchanged(written.layers, summary, store.clock.wallMs());
+  }
+
+  /** See `Configs.getRollout`. */
+  async get(layer: LayerId, { id, wait }: RolloutQuery, call: CallOptions): Promise<ConfigRollout> {
+    const { access } = this.#parts;
+    await access.checkHistory(layer, call);
+    const change = await this.#find(layer, id);
+
+    const readable =
+      change.layers.length > 1 ? await access.filterReadable(change.layers, call) : change.layers;
+    const show = (rollout: ConfigRollout) => hideOtherLayers(rollout, change, readable);
+    if (!wait?.ms) return show(await this.#rollouts.describe(change));
+
+    const rollout = await this.#rollouts.poll(
+      change,
+      (found) => !found.done && wait.knows(show(found)),
+      wait,
+    );
+    // The client may have lost the permission while waiting.
+    await access.checkHistory(layer, call);
+    await this.#awaitCopies(rollout);
+    return show(rollout);
+  }
+
+  /** See `Configs.endRollout`. */
+  async end(
+    layer: LayerId,
+    patch: ConfigRolloutPatch & Pick<RolloutQuery, 'id'>,
+    options: WaitOptions,
+    call: CallOptions,
+  ): Promise<ConfigRollout> {
+    await this.#parts.access.checkPublish([layer], call);
+    return this.#end(await this.#find(layer, patch.id), patch, options, call);
+  }
+
+  /** Ends the open change of a layer. Resolves with `undefined` if there is none. */
+  async rollBackOpen(layer: LayerId, options: WriteOptions & WaitOptions, call: CallOptions) {
+    const { access, table } = this.#parts;
+    await access.checkPublish([layer], call);
+    await table.sync();
+
+    const change = table.findOpen(layer);
+    if (!change) return undefined;
+    if (!options.dryRun)
+      return this.#end(change, { state: 'rolled-back', reason: options.note }, options, call);
+
+    await access.checkPublish(change.layers, call);
+    return describePlan({ id: '', startedAt: change.startedAt, replaces: [change.id], layers: [] }, []);
+  }
+
+  async #end(
+    change: Change,
+    { state, reason }: { readonly state: ConfigRolloutPatch['state']; readonly reason?: string | undefined },
+    options: WaitOptions,
+    call: CallOptions,
+  ): Promise<ConfigRollout> {
+    const { access, store } = this.#parts;
+    await access.checkPublish(change.layers, call);
+
+    const user = await this.#identify(call);
+    const ended = await this.#rollouts.end(change, state, describeEndByHand(state, user, reason));
+    store.session.context.log.info({ user, change: change.id, state, reason }, 'an operator ended a change');
+
+    return this.#follow(ended, options);
+  }
+
+  async #follow(first: Change, { wait = DEFAULT_WAIT }: WaitOptions): Promise<ConfigRollout> {
+    const change = wait.until === 'offered' ? first : await this.#rollouts.wait(first, wait.until, wait);
+    const rollout = await this.#rollouts.describe(change);
+    await this.#awaitCopies(rollout);
+    return rollout;
+  }
+
+  /** The keys `config/NAME` of a large change are written after its promotion. */
+  async #awaitCopies({ state }: ConfigRollout): Promise<void> {
+    if (state === 'promoted') await this.#parts.writer.settle();
+  }
+
+  async #find(layer: LayerId, id: string | undefined): Promise<Change> {
+    const { table } = this.#parts;
+    await table.sync();
+
+    const change = id === undefined ? table.findLatest(layer) : table.getChange(id);
+    if (change && findCandidate(change, layer)) return change;
+
+    const which = id === undefined ? 'no recent change' : `no recent change with the id ${id}`;
+    throw new KvError('NOT_FOUND', { detail: `${describeLayer(layer)} has ${which}` });
+  }
+}
+
+/** One `apply` can change configurations that the client may not read. */
+function hideOtherLayers(rollout: ConfigRollout, change: Change, readable: Change['layers']): ConfigRollout {
+  if (readable.length === change.layers.length) return rollout;
+
+  const isReadable = (layer: LayerId) => findCandidate({ layers: readable }, layer) !== undefined;
+  const { ignored: _, services: _services, ...rest } = rollout;
+  const attention = rollout.attention.filter(({ layers }) => layers.some(isReadable));
+  return { ...rest, layers: rollout.layers.filter(isReadable), attention };
+}
