@@ -58,7 +58,7 @@ export function testIdentities(
 
   const declare = (rules: object[] = []) => ({
     services: {
-      orders: { keys: ['flags/'] },
+      orders: { keys: ['flags/'], config: ['page'] },
       nobody: {},
       shop: { calls: ['orders'], config: ['shop'], lanes: ['alice'], checks: true },
     },

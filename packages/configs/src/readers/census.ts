@@ -1,6 +1,6 @@
 /** The reports in which servers tell each other about their readers, and their sum. */
 import type { Census, ReaderFacts } from '../rollouts/facts.ts';
-import type { LayerId } from '../store/layer-id.ts';
+import { type LayerId, listLayers, toLayerId, toLayerKey } from '../store/layer-id.ts';
 
 /** Stands for the reason of a reader whose value has a secret, which the reason may quote. */
 export const HIDDEN_REASON = 'its reason is shown only to those who may read its secret';
@@ -13,6 +13,19 @@ export type CensusQuestion = {
   /** Each server answers as of this revision or a later one. */
   readonly revision: number;
 };
+
+/** Without `layers`, it asks for all readers. */
+export type PeerQuestion = Omit<CensusQuestion, 'layers'> & Partial<Pick<CensusQuestion, 'layers'>>;
+
+/** A message between servers has several questions, and at most 64 KiB. */
+const NAMED_CHARS_MAX = 2000;
+const LAYER_CHARS = 30;
+
+/** A question about many layers names none, and the server that asks drops the readers that it did not want. */
+export function toPeerQuestion({ layers, ...question }: CensusQuestion): PeerQuestion {
+  const chars = layers.reduce((sum, layer) => sum + toLayerKey(layer).length + LAYER_CHARS, 0);
+  return chars > NAMED_CHARS_MAX ? question : { ...question, layers: layers.map(toLayerId) };
+}
 
 export type ReaderRow = ReaderFacts & {
   /** Its user, while logins are on. */
@@ -42,11 +55,16 @@ export type Report = {
   readonly isReconnecting: boolean;
 };
 
-export function listRows({ groups }: Report): ReaderRow[] {
+/** Lists the readers of a report that read one of the layers. */
+export function listRows({ groups }: Report, layers: readonly LayerId[]): ReaderRow[] {
+  const wanted = new Set(layers.map(toLayerKey));
   const rows: ReaderRow[] = [];
-  for (const [standing, identities] of groups)
+  for (const [standing, identities] of groups) {
+    if (!listLayers(standing).some((layer) => wanted.has(toLayerKey(layer)))) continue;
+
     for (const [id, instances, address, login] of identities)
       rows.push({ id, instances, ...(address && { address }), ...(login && { login }), ...standing });
+  }
   return rows;
 }
 

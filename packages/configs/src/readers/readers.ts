@@ -4,20 +4,19 @@ import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, KvError } from '@muster/contract';
 import { describeUnknown, type PeerQueries } from '@muster/registry';
 import type { ReaderFacts } from '../rollouts/facts.ts';
-import { listLayers, type Selection, toLayerId, toLayerKey } from '../store/layer-id.ts';
+import { type Selection, toLayerKey } from '../store/layer-id.ts';
 import {
   type CensusQuestion,
-  HIDDEN_REASON,
-  type Identity,
   listRows,
   mergeRows,
+  type PeerQuestion,
   type ReaderCensus,
-  type ReaderRow,
   type Report,
-  type Standing,
+  toPeerQuestion,
 } from './census.ts';
-import { assessReader, isRejection, type View } from './duty.ts';
-import type { ConfigSource, Stamp } from './source.ts';
+import { isRejection } from './duty.ts';
+import { groupReaders, type Presence } from './groups.ts';
+import type { ConfigSource } from './source.ts';
 import {
   type Departure,
   type Reader,
@@ -25,7 +24,7 @@ import {
   type SubscriptionListener,
   type SubscriptionOptions,
 } from './subscription.ts';
-import { identifySelection, isNewer } from './tag.ts';
+import { identifySelection } from './tag.ts';
 import { Topic } from './topic.ts';
 
 const READER_LIMITS = {
@@ -77,7 +76,7 @@ export class Readers {
 
   constructor(options: ReadersOptions) {
     this.#options = options;
-    const report = (questions: readonly CensusQuestion[]) => this.#answerPeer(questions);
+    const report = (questions: readonly PeerQuestion[]) => this.#answerPeer(questions);
     this.#query = options.peerQueries.add({ name: 'configReaders', questionsMax: 8, report });
   }
 
@@ -105,16 +104,15 @@ export class Readers {
 
   /** Lists the readers of some layers at all servers. */
   async gather(question: CensusQuestion, client: ClientId = { connection: this }): Promise<ReaderCensus> {
-    const layers = question.layers.map(toLayerId);
     const [own, others] = await Promise.all([
       this.#report(question),
-      this.#query.ask({ ...question, layers }, client) ?? [],
+      this.#query.ask(toPeerQuestion(question), client) ?? [],
     ]);
     const answers = others?.map(({ server, report }) => ({ server, report: report ?? undefined }));
     const reports = [own, ...(answers ?? []).map(({ report }) => report)].flatMap((report) => report ?? []);
 
     return {
-      readers: mergeRows(reports.map(listRows)),
+      readers: mergeRows(reports.map((report) => listRows(report, question.layers))),
       unknown: [...(own ? [] : ['the clients of this server, which lags']), ...describeUnknown([], answers)],
       isReconnecting: reports.some((report) => report.isReconnecting),
     };
@@ -218,29 +216,33 @@ export class Readers {
     }
   }
 
-  *#answerPeer(questions: readonly CensusQuestion[]): Steps<Promise<(Report | undefined)[]>> {
+  *#answerPeer(questions: readonly PeerQuestion[]): Steps<Promise<(Report | undefined)[]>> {
     yield;
     return Promise.all(questions.map((question) => this.#report(question)));
   }
 
   /** Resolves with `undefined` if this server cannot answer as of the revision in time. */
-  async #report(question: CensusQuestion): Promise<Report | undefined> {
+  async #report(question: PeerQuestion): Promise<Report | undefined> {
     const { clock, isReconnecting } = this.#options;
-    const isFollowed = question.layers.some(({ name }) => this.#topicsByName.has(name));
+    const isFollowed =
+      question.layers?.some(({ name }) => this.#topicsByName.has(name)) ?? this.#topics.size > 0;
     const prepared = isFollowed ? waitAtMost(clock, CATCH_UP_MS, this.#prepareTopics(question)) : [];
     const topics = await Promise.resolve(prepared).catch(() => undefined);
     if (topics === undefined) return undefined;
 
-    const groups = topics.flatMap((topic) => this.#groupReaders(topic, question.rollout));
+    const nowMs = clock.nowMs();
+    const locate = (subscription: Subscription) =>
+      this.#superseded.has(subscription) ? undefined : findPresence(this.#absent.get(subscription), nowMs);
+    const groups = topics.flatMap((topic) => groupReaders(topic, question.rollout, locate));
     return { groups, isReconnecting: isReconnecting() };
   }
 
   /** Finds the topics that read the layers, once they have reached the revision and have forgotten the readers that are gone. */
-  async #prepareTopics({ layers, revision }: CensusQuestion): Promise<Topic[]> {
+  async #prepareTopics({ layers, revision }: PeerQuestion): Promise<Topic[]> {
     await this.#options.source.reach(revision);
 
-    const topics = new Set<Topic>();
-    for (const layer of layers)
+    const topics = new Set<Topic>(layers ? [] : this.#topics.values());
+    for (const layer of layers ?? [])
       for (const topic of this.#topicsByName.get(layer.name) ?? [])
         if (topic.layers.has(toLayerKey(layer))) topics.add(topic);
 
@@ -268,30 +270,7 @@ export class Readers {
     const found = await Promise.all(instances.map((instance) => isRegistered({ ns, lane, ...instance })));
     if (!found.includes(true)) this.#remove(subscription);
   }
-
-  #groupReaders(topic: Topic, changeId: string | undefined): Report['groups'] {
-    const groups = new Map<string, [Standing, Identity[]]>();
-    const nowMs = this.#options.clock.nowMs();
-    for (const subscription of topic.subscriptions) {
-      const { reader, state, ignored, lastReason } = subscription;
-      if (reader === undefined || this.#superseded.has(subscription)) continue;
-
-      const assessment = assessReader(topic.view as View, state, reader.id, changeId);
-      const presence = findPresence(this.#absent.get(subscription), nowMs);
-      const { current, proposed, trial, reason } = assessment;
-      const key = [presence, current, proposed, trial, state.used?.text, ignored, reason, lastReason].join(
-        '\n',
-      );
-
-      const group = groups.get(key) ?? [describeStanding(subscription, assessment, presence), []];
-      groups.set(key, group);
-      group[1].push([reader.id, reader.instances, reader.address ?? '', reader.login ?? '']);
-    }
-    return [...groups.values()];
-  }
 }
-
-type Presence = ReaderRow['presence'] | 'resting';
 
 const identifyReader = ({ reader, topic }: Subscription) =>
   `${reader?.id} ${identifySelection(topic.selection)}\n${reader?.login}`;
@@ -301,36 +280,4 @@ function findPresence(absence: Absence | undefined, nowMs: number): Presence {
   return absence.departure === 'resting' && nowMs - absence.sinceMs >= RESTING_MS
     ? 'lost'
     : absence.departure;
-}
-
-function describeStanding(
-  { topic, state, ignored, lastReason }: Subscription,
-  assessment: ReturnType<typeof assessReader>,
-  presence: Presence,
-): Standing {
-  const { names, ns, lane } = topic.selection;
-  const { promoted, proposals } = topic.view as View;
-  const versions = [promoted, ...proposals].flatMap(({ value }) => value.versions);
-  const secrets = versions.filter(({ secret }) => secret).map(toLayerId);
-  const isSecret = secrets.length > 0;
-
-  return {
-    names,
-    ns,
-    ...(lane !== undefined && { lane }),
-    layers: state.used?.layers ?? [],
-    ...(presence === 'resting' ? { presence: 'connected', isResting: true } : { presence }),
-    ...assessment,
-    ...(ignored && { ignored }),
-    ...(isSecret && assessment.reason !== undefined && { reason: HIDDEN_REASON }),
-    ...(isSecret && lastReason !== undefined && { hidden: { reason: lastReason, secrets } }),
-    ...(assessment.current === 'ahead' && { aheadIn: listNewerLayers(topic, state.used?.stamps ?? []) }),
-  };
-}
-
-function listNewerLayers({ selection, view }: Topic, own: readonly Stamp[]): string[] {
-  const stored = (view as View).promoted.value.stamps;
-  return listLayers(selection)
-    .filter((_, i) => isNewer(own[i] as Stamp, stored[i] as Stamp))
-    .map(toLayerKey);
 }

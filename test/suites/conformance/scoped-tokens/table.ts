@@ -26,7 +26,6 @@ const key = utf8('flags/a');
 const all = { key: utf8('flags/'), rangeEnd: utf8('flags0') };
 const page = { key: utf8('config/page') };
 const NOT_COVERED = [
-  { key: utf8('config/page@1') },
   { key: utf8('config/page-x') },
   { ...page, rangeEnd: utf8('config/pagf') },
   { key: utf8('flags') },
@@ -42,7 +41,8 @@ const create = (value: object) => ({ requestUnion: { case: 'createRequest', valu
 const write = (...requests: EtcdRequest[]) => ({ write: requests.length > 0 ? requests : [{}] });
 const ranges = {
   within: [{ key }, all, { ...all, revision: 1n }, page],
-  outside: [...NOT_COVERED, { ...page, revision: 2n }],
+  outside: NOT_COVERED,
+  write: [{ ...page, revision: 2n }, { key: utf8('config/page@1') }],
 };
 const election = { within: [{ name: utf8('flags/e') }], outside: [{ name: utf8('e') }] };
 const leader = { name: utf8('flags/e'), key: utf8('flags/e/7'), rev: 1n, lease: 7n };
@@ -70,7 +70,8 @@ export const ETCD_ROWS: Readonly<Record<keyof typeof METHODS, Row<EtcdRequest>>>
   compact: write({ revision: 1n }),
   watch: {
     within: [{ key }, all, page].map(create),
-    outside: [...NOT_COVERED, { ...page, startRevision: 2n }].map(create),
+    outside: NOT_COVERED.map(create),
+    write: [create({ ...page, startRevision: 2n })],
   },
   leaseGrant: write({ TTL: 60n }),
   leaseRevoke: write({ ID: 7n }, { ID: 8n }),
@@ -215,7 +216,8 @@ export const V1_ROWS: Readonly<Record<keyof OpenApiOperations, Row<HttpRequest>>
   applyConfigs: { write: [['POST /v1/configs', { files: [{ name: 'page', format: 'json', text: '{}' }] }]] },
   getConfig: {
     within: ['', '?wait=5s', '?reader=a', '?ns=default&over=page'].map((query) => `GET ${PAGE}${query}`),
-    outside: ['-x', '?over=page-x', '?source=true', '?version=1'].map((rest) => `GET ${PAGE}${rest}`),
+    outside: [`GET ${PAGE}-x`, `GET ${PAGE}?over=page-x`],
+    write: [`GET ${PAGE}?source=true`, `GET ${PAGE}?version=1`],
   },
   putConfig: { write: [[`PUT ${PAGE}`, {}]] },
   deleteConfig: { write: [`DELETE ${PAGE}`] },

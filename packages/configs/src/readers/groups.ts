@@ -1,0 +1,68 @@
+/** Sorts the readers of a topic into the groups of a report. */
+import { listLayers, toLayerId, toLayerKey } from '../store/layer-id.ts';
+import { HIDDEN_REASON, type Identity, type ReaderRow, type Report, type Standing } from './census.ts';
+import { assessReader, type View } from './duty.ts';
+import type { Stamp } from './source.ts';
+import type { Subscription } from './subscription.ts';
+import { isNewer } from './tag.ts';
+import type { Topic } from './topic.ts';
+
+/** An HTTP reader is `resting` between two polls. */
+export type Presence = ReaderRow['presence'] | 'resting';
+
+/** The topic must have its view. `locate` returns `undefined` for a subscription that does not count. */
+export function groupReaders(
+  topic: Topic,
+  changeId: string | undefined,
+  locate: (subscription: Subscription) => Presence | undefined,
+): Report['groups'] {
+  const groups = new Map<string, [Standing, Identity[]]>();
+  for (const subscription of topic.subscriptions) {
+    const { reader, state, ignored, lastReason } = subscription;
+    const presence = reader && locate(subscription);
+    if (reader === undefined || presence === undefined) continue;
+
+    const assessment = assessReader(topic.view as View, state, reader.id, changeId);
+    const { current, proposed, trial, reason } = assessment;
+    const key = [presence, current, proposed, trial, state.used?.text, ignored, reason, lastReason].join(
+      '\n',
+    );
+
+    const group = groups.get(key) ?? [describeStanding(subscription, assessment, presence), []];
+    groups.set(key, group);
+    group[1].push([reader.id, reader.instances, reader.address ?? '', reader.login ?? '']);
+  }
+  return [...groups.values()];
+}
+
+function describeStanding(
+  { topic, state, ignored, lastReason }: Subscription,
+  assessment: ReturnType<typeof assessReader>,
+  presence: Presence,
+): Standing {
+  const { names, ns, lane } = topic.selection;
+  const { promoted, proposals } = topic.view as View;
+  const versions = [promoted, ...proposals].flatMap(({ value }) => value.versions);
+  const secrets = versions.filter(({ secret }) => secret).map(toLayerId);
+  const isSecret = secrets.length > 0;
+
+  return {
+    names,
+    ns,
+    ...(lane !== undefined && { lane }),
+    layers: state.used?.layers ?? [],
+    ...(presence === 'resting' ? { presence: 'connected', isResting: true } : { presence }),
+    ...assessment,
+    ...(ignored && { ignored }),
+    ...(isSecret && assessment.reason !== undefined && { reason: HIDDEN_REASON }),
+    ...(isSecret && lastReason !== undefined && { hidden: { reason: lastReason, secrets } }),
+    ...(assessment.current === 'ahead' && { aheadIn: listNewerLayers(topic, state.used?.stamps ?? []) }),
+  };
+}
+
+function listNewerLayers({ selection, view }: Topic, own: readonly Stamp[]): string[] {
+  const stored = (view as View).promoted.value.stamps;
+  return listLayers(selection)
+    .filter((_, i) => isNewer(own[i] as Stamp, stored[i] as Stamp))
+    .map(toLayerKey);
+}
