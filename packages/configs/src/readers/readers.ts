@@ -14,7 +14,7 @@ import {
   type Report,
   toPeerQuestion,
 } from './census.ts';
-import { isRejection } from './duty.ts';
+import { assessReader, isRejection } from './duty.ts';
 import { groupReaders, type Presence } from './groups.ts';
 import type { ConfigSource } from './source.ts';
 import {
@@ -125,21 +125,21 @@ export class Readers {
     for (const { view, subscriptions } of this.#topics.values())
       for (const subscription of subscriptions) {
         const { reader, state } = subscription;
-        const presence = findPresence(this.#absent.get(subscription), nowMs);
-        if (
-          !view ||
-          !reader ||
-          presence === 'lost' ||
-          presence === 'left' ||
-          this.#superseded.has(subscription)
-        )
-          continue;
+        const presence = this.#locate(subscription, nowMs);
+        if (!view || !reader || (presence !== 'connected' && presence !== 'resting')) continue;
 
         const { current } = assessReader(view, state, reader.id, undefined);
         if (current === 'taken' || current === 'ahead') counts[current]++;
         else counts[isRejection(current) ? 'refused' : 'behind']++;
       }
     return counts;
+  }
+
+  /** Returns `undefined` for a subscription whose reader has since come by another connection. */
+  #locate(subscription: Subscription, nowMs: number): Presence | undefined {
+    return this.#superseded.has(subscription)
+      ? undefined
+      : findPresence(this.#absent.get(subscription), nowMs);
   }
 
   #addTopic(selection: Selection): Topic {
@@ -231,8 +231,7 @@ export class Readers {
     if (topics === undefined) return undefined;
 
     const nowMs = clock.nowMs();
-    const locate = (subscription: Subscription) =>
-      this.#superseded.has(subscription) ? undefined : findPresence(this.#absent.get(subscription), nowMs);
+    const locate = (subscription: Subscription) => this.#locate(subscription, nowMs);
     const groups = topics.flatMap((topic) => groupReaders(topic, question.rollout, locate));
     return { groups, isReconnecting: isReconnecting() };
   }
