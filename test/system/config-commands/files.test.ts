@@ -147,7 +147,9 @@ describe('ctl config', { concurrency: 2 }, () => {
   test('rolls back to what curl wrote last, also after a compaction', async () => {
     await ctl.config('set', 'rate', '100');
     for (const body of ['200', '300']) await fetch(`${url}/v1/kv/config/rate`, { method: 'PUT', body });
-    const { header } = await post(url, '/v3/kv/range', { key: btoa('x') });
+    const { header } = (await post(url, '/v3/kv/range', { key: btoa('x') })) as {
+      header: { revision: string };
+    };
     await post(url, '/v3/kv/compaction', { revision: header.revision });
 
     assert.equal(await ctl.config('rollback', 'rate'), 'rate is at version 4, which is version 2 again\n');
