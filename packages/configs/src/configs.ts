@@ -57,6 +57,8 @@ export class Configs {
   readonly readers: Readers;
   /** Follows, polls and lists readers, with a client's permissions. */
   readonly following: Following;
+  /** The number of changes that this server has finished, by their last state. */
+  readonly outcomes = new Map(['promoted', 'refused', 'rolled-back', 'replaced'].map((state) => [state, 0]));
   readonly #parts: StoreParts;
   readonly #queries: ConfigQueries;
   readonly #commands: ConfigCommands;
@@ -103,7 +105,12 @@ export class Configs {
     });
 
     this.#harm = new Harm(registry);
-    this.#rollouts = new Rollouts({ ...this.#parts, readers: this.readers, judge: judge ?? this.#harm });
+    this.#rollouts = new Rollouts({
+      ...this.#parts,
+      readers: this.readers,
+      judge: judge ?? this.#harm,
+      onDone: (state) => this.outcomes.set(state, (this.outcomes.get(state) ?? 0) + 1),
+    });
     this.#requests = new RolloutRequests(this.#parts, this.#rollouts, identify);
   }
 

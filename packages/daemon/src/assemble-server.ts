@@ -74,6 +74,24 @@ type AssemblyOptions = Omit<
     readonly isLeader?: () => boolean;
   };
 
+function addMetrics(metrics: Metrics, registry: Registry, configs: Configs): void {
+  const reports = "Callers' reports on their traffic, by what became of them.";
+  metrics.addCounter('muster_traffic_reports_total', reports, ['result'], () =>
+    Object.entries(registry.traffic.reports).map(([result, total]) => [{ result }, total]),
+  );
+
+  const readers =
+    "This server's readers of configurations, by how they stand with the value that they are to use.";
+  metrics.addLabelledGauge('muster_config_readers', readers, ['state'], () =>
+    Object.entries(configs.readers.countOwn()).map(([state, count]) => [{ state }, count]),
+  );
+
+  const changes = 'Changes of configurations that this server has finished, by their outcome.';
+  metrics.addCounter('muster_config_changes_total', changes, ['outcome'], () =>
+    [...configs.outcomes].map(([outcome, total]) => [{ outcome }, total]),
+  );
+}
+
 /** Builds the layers around the store, and the registry on them. */
 function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   const { role, store, ownApi, identities, queryPeers: askMembers, isLeader } = options;
@@ -131,10 +149,7 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   registry.routing.follow(left.signal);
   configs.follow(isLeader ?? gateways.claim, left.signal);
   registry.revocations.run(registrants, isLeader ?? gateways.claim, left.signal);
-  const help = "Callers' reports on their traffic, by what became of them.";
-  runtime.metrics.addCounter('muster_traffic_reports_total', help, ['result'], () =>
-    Object.entries(registry.traffic.reports).map(([result, total]) => [{ result }, total]),
-  );
+  addMetrics(runtime.metrics, registry, configs);
   const leave = () => {
     left.abort();
     identities.close();

@@ -74,6 +74,23 @@ describe('the trial of a configuration', { concurrency: true }, () => {
     );
   });
 
+  test('the metrics count readers that refuse a value, and changes by their outcome', async (t) => {
+    const alone = await startMuster(1);
+    t.after(() => alone.close());
+    const trials = createTrials(t, alone.endpoints);
+    await trials.start({ service: 'orders', count: 1, perSecond: 0 });
+
+    const setText = (...flags: string[]) =>
+      trials.run(['config', 'set', 'orders', '{"pageSize":"ten"}', ...flags]);
+    assert.deepEqual([(await setText()).status, (await setText('--force')).status], [6, 1]);
+    const metrics = await (await fetch(`${alone.endpoints[0]}/metrics`)).text();
+    assert.deepEqual(metrics.match(/^muster_config_.* [1-9]\d*$/gm), [
+      'muster_config_readers{state="refused"} 1',
+      'muster_config_changes_total{outcome="promoted"} 2',
+      'muster_config_changes_total{outcome="refused"} 1',
+    ]);
+  });
+
   test('without calls, health and crashes decide', async (t) => {
     const trials = createTrials(t, muster.endpoints);
     await trials.start({ service: 'idle', count: 2, perSecond: 0 });

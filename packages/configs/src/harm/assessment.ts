@@ -14,7 +14,7 @@ import {
   type Sample,
   sum,
 } from '@muster/registry/verdicts';
-import type { TrialFindings } from './question.ts';
+import type { TrialFindings, VersionFindings } from './question.ts';
 import { STEP } from './sides.ts';
 
 /** Changes are far more frequent than releases, so a harmless one is this many times less likely to be rolled back than a canary. */
@@ -36,7 +36,7 @@ const PEERS_AWAITED_MS = 5000;
 /** An instance on trial may be slow because of its load if it has had this many times the calls of another. */
 const OVERLOAD = 1.2;
 /** It may have a backlog if it had this many times that load before the change. */
-const FAR_BUSIER = 2;
+const FAR_BUSIER = 1.3;
 /** Callers stop calling an instance that hangs, so it proves little. A suspicion is enough if at least `calls` calls have had at most `successes`. */
 const STARVED = { calls: 3, successes: 1 };
 /** A fault that is less frequent than this is no habit of the service. */
@@ -84,7 +84,7 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
   const mayUsePast = !hasPeers && hasLasted(lastingMs);
 
   const pastLoad = countSide(own, 'baseline') / sum(all, ({ pastPeerCalls }) => pastPeerCalls);
-  const fromPeers = versions.flatMap((findings) => compareWithPeers(findings, pastLoad, isLate));
+  const fromPeers = [...byVersion.values()].flatMap((parts) => compareWithPeers(parts, pastLoad, isLate));
   const differences = [
     ...fromPeers.filter((difference) => isNew(difference, own)),
     ...(mayUsePast ? compareWithPast(own, isAlone, isLate) : []),
@@ -115,7 +115,12 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
 const listSamples = (findings: readonly Findings[]) => findings.flatMap(({ samples }) => samples);
 
 /** Callers share their calls unequally when they avoid some instances, so the totals of the two sides can mislead. `pastLoad` is the ratio of their calls before the change. */
-function compareWithPeers(findings: readonly Findings[], pastLoad: number, isLate: boolean): Difference[] {
+function compareWithPeers(
+  parts: readonly VersionFindings[],
+  pastLoad: number,
+  isLate: boolean,
+): Difference[] {
+  const findings = parts.map((part) => part.findings);
   const samples = listSamples(findings);
   const intervals = findings.flatMap((part) => part.intervals);
   const excess = sum(intervals, ({ canary, baseline }) => canary - baseline) / intervals.length;
@@ -125,9 +130,10 @@ function compareWithPeers(findings: readonly Findings[], pastLoad: number, isLat
   const isFarWorse = intervals.length >= FAR_WORSE.intervals && excess >= FAR_WORSE.excess;
   const counted = isFarWorse ? samples.map((sample) => ({ ...sample, share: 0 })) : samples;
 
-  const share = samples[0]?.share ?? 0;
+  const called = new Map(parts.flatMap((part) => part.called));
+  const trialSize = [...called.values()].filter(Boolean).length;
   const isOverloaded = (calls: number, peerCalls: number) =>
-    calls * (100 - share) > OVERLOAD * peerCalls * share;
+    calls / trialSize > (OVERLOAD * peerCalls) / (called.size - trialSize);
   const isBusier = isOverloaded(countSide(samples, 'canary'), countSide(samples, 'baseline'));
   const wasFarBusier = isOverloaded(pastLoad, FAR_BUSIER);
   const isExcused = (difference: Difference) => {

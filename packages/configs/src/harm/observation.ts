@@ -11,6 +11,8 @@ import { createAnalysis, putOnSide } from './sides.ts';
 const LATEST_ROWS_MAX = 5000;
 /** A trial is compared within at most this many versions of the code. */
 const VERSIONS_MAX = 8;
+/** So many instances of a version show well enough which part of them is on trial. */
+const CALLED_MAX = 500;
 
 export class Observation {
   /** The wall time at which this server heard of the step. Calls that a caller has counted under an earlier frame precede it. */
@@ -23,7 +25,7 @@ export class Observation {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #beganAtMs: number;
   #onTrial: ReadonlySet<string | undefined> = new Set();
-  readonly #peers = new Map<string, Analysis<Step>>();
+  readonly #peers = new Map<string, { readonly analysis: Analysis<Step>; readonly called: Set<string> }>();
   readonly #own: Analysis<Step>;
   readonly #outgoing = new OutgoingLog();
   readonly #periods: readonly Period[];
@@ -59,7 +61,7 @@ export class Observation {
     this.#onTrial = new Set(question.instances);
     for (const { version, share } of question.versions)
       if (!this.#peers.has(version) && this.#peers.size < VERSIONS_MAX)
-        this.#peers.set(version, createAnalysis(this.#clock, share % 100));
+        this.#peers.set(version, { analysis: createAnalysis(this.#clock, share % 100), called: new Set() });
   }
 
   /** Adds the rows of one report that concern the service. */
@@ -72,8 +74,9 @@ export class Observation {
     }
 
     const { isAlone } = this.question;
-    for (const [version, analysis] of isAlone ? [] : this.#peers) {
+    for (const [version, { analysis, called }] of isAlone ? [] : this.#peers) {
       const alike = present.filter((row) => (row.version ?? '') === version);
+      for (const { instance } of alike) if (instance && called.size < CALLED_MAX) called.add(instance);
       analysis.add(
         caller,
         alike.flatMap((row) => this.#compareWithPeers(row)),
@@ -118,7 +121,11 @@ export class Observation {
     this.#past ??= summarizePast(this.periods, this.question);
     const { own, peerCalls, wasAvoided } = this.#past;
     return {
-      peers: [...this.#peers].map(([version, analysis]) => ({ version, findings: analysis.report() })),
+      peers: [...this.#peers].map(([version, { analysis, called }]) => ({
+        version,
+        findings: analysis.report(),
+        called: [...called].map((id) => [id, this.#onTrial.has(id)] as const),
+      })),
       own: [...this.#own.report().samples, ...own],
       pastPeerCalls: peerCalls,
       isAlone: this.question.isAlone,

@@ -13,10 +13,17 @@ export type TrialQuestion = Omit<ServiceTrial, 'taking'> & {
   readonly vitals: Vitals | undefined;
 };
 
+export type VersionFindings = {
+  readonly version: string;
+  readonly findings: Findings;
+  /** The instances that callers have called or avoided, each with whether it is on trial. Those in a zone without callers are not among them. */
+  readonly called: readonly (readonly [id: string, isOnTrial: boolean])[];
+};
+
 /** What the clients of one server have reported. The side `canary` has the calls to the trial's instances. */
 export type TrialFindings = {
   /** For each version of the code, the calls during the step, beside those to the other instances of that version. */
-  readonly peers: readonly { readonly version: string; readonly findings: Findings }[];
+  readonly peers: readonly VersionFindings[];
   /** The calls during the step, beside those to the same instances before the change. */
   readonly own: readonly Sample[];
   /** The number of calls to the other instances before the change. */

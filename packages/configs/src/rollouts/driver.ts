@@ -25,6 +25,8 @@ const isJudged = (name: Cohort['name']): name is { ns: string; service: string }
 export type RolloutHost = Pick<StoreParts, 'store' | 'table' | 'writer'> & {
   readonly readers: Pick<Readers, 'gather'>;
   readonly judge: TrialJudge;
+  /** Is told the outcome of each change that this server marks as done. */
+  readonly onDone?: (state: Progress['state']) => void;
 };
 
 export class Driver {
@@ -50,7 +52,7 @@ export class Driver {
     if (decision.action === 'wait') return choosePauseMs(situation);
 
     const next = await this.#plan(change, situation, decision);
-    if (await writer.advance(change, next)) this.#logTransition(change, next);
+    if (await writer.advance(change, next)) this.#noteTransition(change, next);
     return PAUSE_MS.most;
   }
 
@@ -124,7 +126,8 @@ export class Driver {
     return verdicts;
   }
 
-  #logTransition({ id, layers, progress }: Change, { state, step, reason }: Progress): void {
+  #noteTransition({ id, layers, progress }: Change, { state, step, reason, done }: Progress): void {
+    if (done) this.#host.onDone?.(state);
     if (state === progress.state && step === progress.step) return;
 
     const fields = { rollout: id, config: layers[0]?.name, state, step, reason };
