@@ -149,7 +149,7 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
       assert.deepEqual([third.config.value, (await third.muster.config('unset', schema)).value], [1, 0]);
       assert.ok(warnings.some((line) => /config\/rate yet, so the value saved at .* is used/.test(line)));
       await startEmpty();
-      assert.match((await until(() => third.config.invalid ?? false)).message, /wiped or restored/);
+      assert.match((await until(() => third.config.invalid ?? false)).message, /restored or wiped/);
       assert.equal(third.config.value, 1);
       await third.muster.close();
 
