@@ -1,11 +1,12 @@
 /** `make-mirror` from etcd to Muster. Each test has its own prefix. */
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
-import type { EventList } from '@muster/contract';
+import type { ConfigHistory, EventList } from '@muster/contract';
 import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { EtcdApi, RequestOp } from '@muster/kv';
 import { Child } from '../support/child.ts';
 import { MUSTERCTL } from '../support/programs.ts';
+import { callRest } from '../support/reports.ts';
 import { until } from '../support/until.ts';
 import { canRun, type Servers, startServers } from './servers.ts';
 
@@ -119,4 +120,25 @@ test('make-mirror leaves the events and the gateways of each cluster to its own 
   ]);
   for (const id of [1, 2]) assert.equal((await fetch(to + gatewayKey + id)).status, 404);
   assert.doesNotMatch(child.output, /warning/);
+});
+
+test('make-mirror refuses to lose layers unasked, and the destination makes its own versions of the rest', async (t) => {
+  const clusters = await Promise.all([startServers('muster'), startServers('muster')]);
+  t.after(() => Promise.all(clusters.map((cluster) => cluster.stop())));
+  const [from, to] = clusters.map(({ endpoints }) => `${endpoints[0]}/v1/configs/orders`) as [string, string];
+  await callRest(from, undefined, 'PUT', { rate: 1 });
+  await callRest(`${from}?ns=prod`, undefined, 'PUT', { rate: 9 });
+
+  const refused = startMirror(t, clusters);
+  await until(() => /prod\/orders.*--skip-config-layers/.test(refused.output));
+
+  const mirror = startMirror(t, clusters, '--skip-config-layers');
+  await mirror.ready(async () => assert.deepEqual(await callRest(to), { rate: 1 }));
+  await callRest(`${from}?ns=prod`, undefined, 'PUT', { rate: 8 });
+  await callRest(`${from}?note=why`, undefined, 'PUT', { rate: 2 });
+  await mirror.ready(async () => assert.deepEqual(await callRest(`${to}?ns=prod`), { rate: 2 }));
+
+  const { versions } = await callRest<ConfigHistory>(`${to}/versions`);
+  assert.partialDeepStrictEqual(versions, [{ version: 2, note: 'why' }, { version: 1 }]);
+  await until(() => /prod\/orders has changed, and is not copied/.test(mirror.output));
 });

@@ -134,7 +134,11 @@ export class ConfigCommands {
       for (const edit of edits) this.#checkPrecondition(edit, options, isHidden(edit));
       request.check?.(edits, isHidden);
     };
-    const said = { by, for: options.for || undefined, note: options.note || undefined };
+    const said = {
+      by,
+      for: (options.for !== by && options.for) || undefined,
+      note: options.note || undefined,
+    };
     const intent = {
       ...said,
       call,

@@ -2,7 +2,7 @@
  * Makes all writes of heads and changes. Each transaction compares and puts the marker, so it was planned on exactly the state that
  * it changes, whichever servers write. A change ends with one put, and is then settled, in that transaction if it is small enough.
  */
-import { backoffDelayMs, sleep, toSpan } from '@muster/base';
+import { backoffDelayMs, compareBytes, sleep, toSpan } from '@muster/base';
 import { formatEpoch, ifModRevision, KvError } from '@muster/contract';
 import type { Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import { endProgress } from '../rollouts/plan.ts';
@@ -274,7 +274,8 @@ export class ConfigWriter {
   async #send({ marker, revision }: Turn, { ops, compare = [] }: Unit): Promise<number | undefined> {
     const { succeeded, header } = await this.#parts.store.txn({
       compare: [ifModRevision(MARKER_KEY, revision), ...compare],
-      ops: [putRecord(MARKER_KEY, marker), ...ops],
+      // Watchers of `config/` expect a key before its versions, as earlier releases wrote them.
+      ops: [putRecord(MARKER_KEY, marker), ...ops.toSorted((a, b) => compareBytes(getKey(a), getKey(b)))],
     });
     return succeeded ? header.revision : undefined;
   }
@@ -296,6 +297,11 @@ export class ConfigWriter {
       remove({ key: toLiveKey('progress', id) }),
     ]);
   }
+}
+
+function getKey(op: RequestOp): Uint8Array {
+  if (op.type === 'put') return op.put.key;
+  return op.type === 'deleteRange' ? op.deleteRange.key : MARKER_KEY;
 }
 
 const ifPresent = (key: Uint8Array): Compare => ({ ...ifModRevision(key, 0), result: 'greater' });
