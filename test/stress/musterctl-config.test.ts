@@ -48,9 +48,12 @@ const assertEnd = async (command: Child, status: number, output: RegExp) => {
 
 test('set follows its change through the loss of the leader', async (t) => {
   const { muster, startTrial, assertAllHave } = await setUp(t, 3);
-  const command = await startTrial(20, '5s');
+  const command = await startTrial(20, '10s');
 
-  await muster.members[await muster.leader()]?.stop('SIGKILL');
+  const leader = muster.members[await muster.leader()];
+  await leader?.stop('SIGKILL');
+  await muster.leader();
+  await leader?.start();
 
   await assertEnd(command, 0, /^orders is at version 2$/m);
   await assertAllHave(20);

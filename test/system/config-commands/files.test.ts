@@ -129,7 +129,7 @@ describe('ctl config', { concurrency: 2 }, () => {
     const wide = Buffer.from('\uFEFF{}', 'utf16le');
     assert.match(await ctl.fail(3, ['set', 'wrong'], { input: wide }), /UTF-16/);
     assert.match(await ctl.fail(3, ['set', 'wrong', '--format=env']), /standard input.*empty/s);
-    assert.equal((await read('wrong')).code, 'NOT_FOUND');
+    assert.match(await ctl.fail(1, ['status', 'wrong']), /there is no configuration wrong/);
   });
 
   test('takes an argument with a byte order mark, and 900 kB', async () => {

@@ -50,19 +50,20 @@ test('ctl config with readers', async (t) => {
       'set',
       'checkout',
       '{"pageSize":20,"newChekout":true}',
+      '--steps=30,60',
       '--every=1s',
     ]);
 
     assert.equal(stdout, 'checkout is at version 2\n');
     assert.match(stderr, /are gone from checkout in namespace default: newCheckout$/m);
     assert.match(stderr, /no reader has kept these new fields: newChekout$/m);
-    assert.match(stderr, /^Trial, step 1 of 1, .*orders-\d of orders/m);
+    assert.match(stderr, /^Trial, step 2 of 2, .*orders-\d of orders/m);
     assert.match(stderr, /confirmed by 3 readers/);
     await assertAllHave(20);
   });
 
   await t.test('status says who has a version, and service status names the change', async () => {
-    const rows = (await ctl.config('status', 'checkout', '2')).trim().split('\n').slice(1);
+    const rows = (await ctl.config('status', 'checkout', '2')).split('\n').slice(1, -1);
     assert.deepEqual(
       rows.sort(),
       [1, 2, 3].map((n) => `orders-${n}, orders, default, 2, taken, `),

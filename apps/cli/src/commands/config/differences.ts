@@ -14,7 +14,9 @@ export function formatDifferences(differences: readonly ConfigDifference[]): str
 }
 
 function formatDifference({ path, change, before, after }: ConfigDifference): string[] {
-  const [former, latter] = [before, after].map(parseText);
+  const [former, latter] = [change === 'added' ? '""' : before, change === 'removed' ? '""' : after].map(
+    parseText,
+  );
   const isText = former !== undefined && latter !== undefined && `${former}${latter}`.includes('\n');
   if (isText) return compareLines(path, former, latter);
 

@@ -17,7 +17,8 @@ export function readLayer(call: Call, verb: string, argsMax = 1): Layer {
   const [name] = call.args;
   if (call.args.length > argsMax)
     throw badArgs(`config ${verb} takes ${argsMax} arguments at most, got ${call.args.length}`);
-  if (!isConfigName(name))
+  // No URL can have only dots as a segment of its path.
+  if (!isConfigName(name) || name === '.' || name === '..')
     throw badArgs(
       `config ${verb} needs a name such as orders, without @ or spaces${name ? `, got ${name}` : ''}`,
     );

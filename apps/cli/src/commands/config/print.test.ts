@@ -60,6 +60,10 @@ test("a program's own message keeps its lines, indented and without control char
 test('a text shows its changed lines, even if only their endings differ', () => {
   assert.equal(compare('a\nb\nc\nd\ne\n', 'a\nb\nc\nd\nE\n'), '@@ line 3\n  c\n  d\n- e\n+ E\n');
   assert.equal(compare('a\n', 'a\r\n'), '@@ line 1\n- a\n+ a\\u000d\n');
+  assert.deepEqual(formatDifferences([{ path: 'motd', change: 'added', after: '"a\\n"' }]), [
+    '@@ motd, line 1\n',
+    '+ a\n',
+  ]);
   assert.match(compare('a\n', 'a'), /No newline at end of file/);
 });
 

@@ -20,14 +20,14 @@ export const showList: Run<typeof LIST_FLAGS> = async (call) => {
     throw badArgs('config list takes no arguments: config status shows one configuration');
 
   const summaries = await listConfigs(await openRegistry(call), { ...readScope(call), all: call.flags.all });
-  const head = ['NAME', 'NAMESPACE', 'VERSION', 'FORMAT', 'WHEN', 'WHO', 'LATEST CHANGE', 'READERS'];
+  const head = ['NAME', 'NAMESPACE', 'VERSION', 'FORMAT', 'WHEN', 'LATEST CHANGE', 'READERS'];
   return listView(head, summaries.flatMap(toLayerRows), () => summaries);
 };
 
 /** The last two cells are about the whole configuration, so only its first row has them. */
 function toLayerRows({ name, secret, layers, rollout, readers }: ConfigSummary): string[][] {
   const whole = [rollout?.state ?? '', describeCounts(readers)];
-  if (layers.length === 0) return [[name, '', '', '', '', '', ...whole]];
+  if (layers.length === 0) return [[name, '', '', '', '', ...whole]];
 
   return layers.map((layer, i) => [
     name,
@@ -35,7 +35,6 @@ function toLayerRows({ name, secret, layers, rollout, readers }: ConfigSummary):
     String(layer.version),
     secret ? `${layer.format} (secret)` : layer.format,
     layer.at ?? 'unknown',
-    describeAuthor(layer),
     ...(i === 0 ? whole : ['', '']),
   ]);
 }
@@ -47,7 +46,10 @@ export const showStatus: Run<typeof STATUS_FLAGS> = async (call) => {
 
   const latest = await findBody(registry, configs.rollout(layer));
   const rollout = latest && call.flags.wait ? await followChange(call, registry, latest) : latest;
-  const { body: list } = await sendAbout(registry, layer, configs.readers(layer, { limit: READERS_MAX }));
+  const { body: list } = await registry.send(configs.readers(layer, { limit: READERS_MAX }));
+  // Only this request fails for a misspelt name, because readers may wait for a configuration that does not exist yet.
+  if (!rollout && list.counts.total === 0) await sendAbout(registry, layer, configs.layers(layer));
+
   const readers = list.readers.filter((reader) => version === undefined || reader.version === version);
 
   if (call.printer.format !== 'json') {
