@@ -24,6 +24,18 @@ type Value = Readonly<Record<string, number>>;
 
 const identify = (value: Value) => LAYERS.map(({ field }) => value[field]).join();
 
+async function send(
+  server: TestServer,
+  path: string,
+  method: string,
+  body: object,
+): Promise<{ id?: string }> {
+  const response = await server.ask(path, putJson(body, method, { prefer: 'respond-async' }));
+  const text = await response.text();
+  assert.ok(response.ok, text);
+  return JSON.parse(text);
+}
+
 class Run {
   readonly prng: Prng;
   readonly store = new StoreApi(new RealClock());
@@ -65,10 +77,17 @@ class Run {
     }));
     const ops = files.map(({ name, text }) => ({ put: { key: `config/${name}`, value: text } }));
     const server = this.prng.pick(this.servers);
-    const response = await (isDirect
-      ? server.ask('/v1/batch', putJson({ ops }, 'POST'))
-      : server.ask('/v1/configs?now=true', putJson({ files, overwrite: true }, 'POST')));
-    assert.ok(response.ok, await response.text());
+    if (isDirect) await send(server, '/v1/batch', 'POST', { ops });
+    else await this.#apply(server, files);
+  }
+
+  /** A server that has just listed the store waits seconds for readers to return, so the change is promoted by hand if need be. */
+  async #apply(server: TestServer, files: readonly { name: string; ns: string }[]): Promise<void> {
+    const { id } = await send(server, '/v1/configs?now=true', 'POST', { files, overwrite: true });
+    await setTimeout(this.prng.int(0, 10));
+
+    const { name, ns } = files[0] as { name: string; ns: string };
+    await send(server, `/v1/configs/${name}/rollout?ns=${ns}&id=${id}`, 'PATCH', { state: 'promoted' });
   }
 
   async disturb(): Promise<void> {

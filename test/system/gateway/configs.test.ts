@@ -174,24 +174,6 @@ describe('streams', () => {
 });
 
 describe('readers', () => {
-  test('a question about many layers finds their readers at another member, and no others', async (t) => {
-    const pair = await startMuster(2);
-    t.after(() => pair.close());
-    const [first, second] = pair.endpoints as [string, string];
-    const reader = await SocketReader.open(second, { names: ['many/7'], reader: { id: 'r1' } });
-    const other = await SocketReader.open(second, { names: ['other'], reader: { id: 'r2' } });
-    await Promise.all([reader.next('taken'), other.next('taken')]);
-
-    const files = Array.from({ length: 200 }, (_, i) => ({ name: `many/${i}`, format: 'json', text: '{}' }));
-    const headers = { 'content-type': 'application/json', ...WAIT };
-    const applied = askConfigs(first, 'POST ?now=true', { body: JSON.stringify({ files }), headers });
-    await reader.next('accepted');
-    await reader.next('taken');
-
-    const { readers, unknown } = (await applied).body;
-    assert.deepEqual([readers.total, readers.taken, unknown], [1, 1, undefined]);
-  });
-
   test('a reader is asked first, and does not get the value twice', async () => {
     await put('/asked', '{"n":1}');
     const reader = await SocketReader.open(url, { names: ['asked'], reader: { id: 'r1' } });
@@ -295,6 +277,38 @@ describe('readers', () => {
     assert.equal((await get('/orders/rollout?wait=40s')).body.readers.taken, 2);
     await until(() => countUsers('20') === 2);
     assert.equal(countUsers('"fast"'), 0);
+  });
+});
+
+describe('two members', () => {
+  let pair: MusterCluster;
+  before(async () => {
+    pair = await startMuster(2);
+  });
+  after(() => pair.close());
+
+  test('a question about many layers finds their readers at another member, and no others', async () => {
+    const [first, second] = pair.endpoints as [string, string];
+    const reader = await SocketReader.open(second, { names: ['many/7'], reader: { id: 'r1' } });
+    const other = await SocketReader.open(second, { names: ['other'], reader: { id: 'r2' } });
+    await Promise.all([reader.next('taken'), other.next('taken')]);
+
+    const files = Array.from({ length: 200 }, (_, i) => ({ name: `many/${i}`, format: 'json', text: '{}' }));
+    const headers = { 'content-type': 'application/json', ...WAIT };
+    const applied = askConfigs(first, 'POST ?now=true', { body: JSON.stringify({ files }), headers });
+    await reader.next('accepted');
+    await reader.next('taken');
+
+    const { readers, unknown } = (await applied).body;
+    assert.deepEqual([readers.total, readers.taken, unknown], [1, 1, undefined]);
+  });
+
+  test('a member that is cut off ends its subscriptions', async () => {
+    const reader = await SocketReader.open(pair.endpoints[1] as string, { names: ['many/1'] });
+    await reader.next();
+
+    await pair.members[0]?.stop('SIGKILL');
+    assert.equal((await reader.watcher.find('end')).problem?.code, 'NO_LEADER');
   });
 });
 
