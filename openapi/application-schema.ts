@@ -1,4 +1,5 @@
 /** Writes the JSON Schema of `muster.yaml`, for editors. `musterd up` checks the file with the same table of fields. */
+import { CONFIG_MEMBERS, FOLDER_FIELDS } from '../apps/musterd/src/application/configs.ts';
 import { CONDITIONS } from '../apps/musterd/src/application/dependencies.ts';
 import { SERVICE_FIELDS } from '../apps/musterd/src/application/fields.ts';
 import { HEALTHCHECK_MEMBERS } from '../apps/musterd/src/application/healthcheck.ts';
@@ -20,7 +21,7 @@ const SHAPES: Record<Field['type'], object> = {
   check: { type: ['object', 'string'], propertyNames: { enum: CHECK_MEMBERS } },
 };
 
-/** These fields of Compose have members of their own. */
+/** These fields have members of their own. */
 const NESTED_SHAPES: Record<string, object> = {
   depends_on: {
     ...LIST,
@@ -36,6 +37,16 @@ const NESTED_SHAPES: Record<string, object> = {
       type: ['string', 'object'],
       required: ['path'],
       properties: Object.fromEntries(ENV_FILE_MEMBERS.map((name) => [name, SHAPES.text])),
+    },
+  },
+  configs: {
+    ...LIST,
+    items: {
+      type: ['string', 'object', 'array'],
+      required: ['source'],
+      properties: Object.fromEntries(
+        CONFIG_MEMBERS.map((name) => [name, name === 'target' ? SHAPES.text : LIST]),
+      ),
     },
   },
   healthcheck: {
@@ -54,10 +65,10 @@ const closeObject = (required: string, properties: object) => ({
   additionalProperties: false,
 });
 
-function describeFields(fields: Fields): object {
+function describeFields(fields: Fields, shapes: Record<string, object> = {}): object {
   const entries = Object.entries(fields).map(([name, { type, help, expected }]) => [
     name,
-    { description: `${help} It takes ${expected}.`, ...(NESTED_SHAPES[name] ?? SHAPES[type]) },
+    { description: `${help} It takes ${expected}.`, ...(shapes[name] ?? SHAPES[type]) },
   ]);
   return Object.fromEntries(entries);
 }
@@ -65,12 +76,12 @@ function describeFields(fields: Fields): object {
 export function formatApplicationSchema(): string {
   const services = {
     type: 'object',
-    additionalProperties: closeObject('command', describeFields(SERVICE_FIELDS)),
+    additionalProperties: closeObject('command', describeFields(SERVICE_FIELDS, NESTED_SHAPES)),
   };
   const head = {
     $schema: 'http://json-schema.org/draft-07/schema#',
     title: 'The services that musterd up runs',
   };
-  const sections = { services, ...describeFields(ORIGIN_FIELDS) };
+  const sections = { services, ...describeFields({ ...ORIGIN_FIELDS, ...FOLDER_FIELDS }) };
   return `${JSON.stringify({ ...head, ...closeObject('services', sections) }, null, 1)}\n`;
 }

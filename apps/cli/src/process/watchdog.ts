@@ -1,4 +1,4 @@
-/** Ends the programs that this process has started when it is gone, even by SIGKILL. */
+/** Ends the programs that this process has started, and removes its private folders, when it is gone, even by SIGKILL. */
 import { type ChildProcess, type SpawnOptions, type StdioOptions, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { findOwnSession } from './process-tree.ts';
@@ -7,9 +7,9 @@ import { findOwnSession } from './process-tree.ts';
  * Reads lines that say what runs, and acts on the last one when its input ends. It is a shell script, so that it takes no
  * memory to speak of and acts at once. It detaches itself, so that what kills the children of this process spares it.
  *
- * A line has the seconds between SIGTERM and SIGKILL, and then words of three kinds. `-PID` is a process group, and `PID` a
+ * A line has the seconds between SIGTERM and SIGKILL, and then words of four kinds. `-PID` is a process group, and `PID` a
  * process with its descendants. `ID:SESSION` stands for the processes with that id in their environment, in that session
- * or, without one, in any. Processes are stopped while they are collected, so that none can start another unseen.
+ * or, without one, in any. `/PATH` is a folder, with octal escapes. Processes are stopped while they are collected, so that none can start another unseen.
  */
 const SCRIPT = `
 list_parents() {
@@ -27,6 +27,7 @@ add() { has "$1" || targets="$targets $1"; }
 collect() {
   for word in $words; do
     case $word in
+      /*) ;;
       *:*) for pid in $(list_marked "\${word%:*}" "\${word#*:}"); do add "$pid"; done;;
       *) add "$word";;
     esac
@@ -43,10 +44,13 @@ freeze() {
   freeze; kill -s TERM -- $targets; kill -s CONT -- $targets
   sleep "$grace"
   freeze; kill -s KILL -- $targets
+  for word in $words; do case $word in /*) rm -rf "$(printf %b "$word")";; esac; done
 ) <&3 &`;
 
-/** The programs that the watchdog is to end. */
-const watched = new Set<WatchedProgram>();
+/** The programs that the watchdog is to end, with the words by which it finds them. */
+const watched = new Map<WatchedProgram, { readonly graceMs: number; readonly words: readonly string[] }>();
+/** The words for the folders that the watchdog is to remove. */
+const folders = new Set<string>();
 let watchdog: Socket | undefined;
 
 /**
@@ -57,8 +61,6 @@ export class WatchedProgram {
   /** The program and what it starts have this in `MUSTER_RUN_ID`, after the ids that this process has there. */
   readonly id = crypto.randomUUID();
   readonly #graceMs: number;
-  /** The words by which the watchdog finds the program. */
-  #words: readonly string[] = [];
 
   /** `graceMs` is the time between the watchdog's SIGTERM and its SIGKILL. */
   constructor(graceMs: number) {
@@ -88,7 +90,7 @@ export class WatchedProgram {
 
   /** Leaves what still runs alone. The system may give the ids of ended processes to others. */
   release(): void {
-    if (watched.delete(this)) WatchedProgram.#tellWatchdog();
+    if (watched.delete(this)) tellWatchdog();
   }
 
   /** A program that keeps the terminal has no group of its own. Its processes are those that `ProcessTree` would find. */
@@ -100,17 +102,32 @@ export class WatchedProgram {
   }
 
   #describe(words: readonly string[]): void {
-    this.#words = words;
-    watched.add(this);
-    WatchedProgram.#tellWatchdog();
+    watched.set(this, { graceMs: this.#graceMs, words });
+    tellWatchdog();
   }
+}
 
-  static #tellWatchdog(): void {
-    const graceMs = Math.min(...[...watched].map((program) => program.#graceMs));
-    const words = [...watched].flatMap((program) => program.#words);
-    watchdog ??= startWatchdog();
-    watchdog.write(`${graceMs / 1000} ${words.join(' ')}\n`);
-  }
+/** Has the folder at an absolute path removed once this process and its programs are gone. Returns the function that calls this off. */
+export function removeAtExit(path: string): () => void {
+  // No space splits the word, and no star expands it.
+  const escapeByte = (byte: string) => `\\0${byte.charCodeAt(0).toString(8).padStart(3, '0')}`;
+  const word = Buffer.from(path)
+    .toString('latin1')
+    .replace(/[^\w/-]/g, escapeByte);
+
+  folders.add(word);
+  tellWatchdog();
+  return () => {
+    if (folders.delete(word)) tellWatchdog();
+  };
+}
+
+function tellWatchdog(): void {
+  const programs = [...watched.values()];
+  const graceMs = programs.length > 0 ? Math.min(...programs.map((program) => program.graceMs)) : 0;
+  const words = [...programs.flatMap((program) => program.words), ...folders];
+  watchdog ??= startWatchdog();
+  watchdog.write(`${graceMs / 1000} ${words.join(' ')}\n`);
 }
 
 /** The watchdog inherits no variables, by which the watchdog of this process's own owner would find it. */

@@ -2,8 +2,12 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { deferred, sleep } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { configs, send } from '@muster/sdk/admin';
 import { foregroundClock } from '@muster/sdk/node-clock';
 import {
+  type ConfigSpec,
+  type ConfigValue,
+  type ConfigValues,
   DEADLINES,
   describeCut,
   type Environment,
@@ -172,6 +176,18 @@ export class Application {
     return { spec, env, ports: Object.fromEntries(ports), port, mayRegister };
   }
 
+  /** Resolves with the values of a service's `configs`: those that a running instance has, or else the promoted ones. */
+  async readConfigs({ key }: Named): Promise<ConfigValues> {
+    const spec = this.#readService(key);
+    const running = this.#listReplicas(key).find(({ instance }) => instance.isRunning)?.instance;
+
+    const read = async (entry: ConfigSpec) => {
+      const index = running?.spec.configs.findIndex(({ source }) => `${source}` === `${entry.source}`) ?? -1;
+      return running?.delivery.values[index] ?? this.#fetchValue(spec, entry);
+    };
+    return Promise.all(spec.configs.map(read));
+  }
+
   /** Stops a service for as long as the requester runs it. Resolves with whether `up` resumes it afterwards. */
   async handOver({ key }: Named, requester: Requester): Promise<{ readonly resumes: boolean }> {
     this.#refuseIfHandedOver(key);
@@ -203,6 +219,24 @@ export class Application {
   hurry(): void {
     this.supervisor.hurry();
     this.agents.hurry();
+  }
+
+  async #fetchValue(spec: ServiceSpec, { source }: ConfigSpec): Promise<ConfigValue> {
+    const { agent } = await this.agents.openAccess(spec);
+    const { muster, env } = agent.registry;
+    const layer = {
+      name: source.at(-1) ?? '',
+      ns: env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE,
+      lane: spec.fields.lane,
+    };
+
+    try {
+      const { body } = await send(muster, configs.get(layer, { over: source.slice(0, -1) }));
+      // Nothing is known of the value's layers, so it is treated as a secret.
+      return { text: body, versions: '', isTrial: false, isSecret: true };
+    } catch (error) {
+      throw new Failure(`${spec.key} cannot read ${source.join(', ')}: ${(error as Error).message}`);
+    }
   }
 
   async #takeBack(key: string, requester: Requester, resumes: boolean): Promise<void> {

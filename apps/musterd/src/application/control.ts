@@ -30,6 +30,7 @@ const METHODS = [
   'stop',
   'printLogs',
   'describe',
+  'readConfigs',
   'describeCanary',
   'locate',
   'handOver',

@@ -3,13 +3,20 @@ import { connect } from 'node:net';
 import { Failure } from '@muster/cli/command-line';
 import { WatchedProgram } from '@muster/cli/watchdog';
 import { foregroundClock } from '@muster/sdk/node-clock';
-import { DEADLINES, type Ending, type Environment, LoneService, MainLoop } from '@muster/supervisor';
+import {
+  type ConfigValues,
+  DEADLINES,
+  type Ending,
+  type Environment,
+  LoneService,
+  MainLoop,
+} from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import type { CommandBody } from '../process/command.ts';
 import { Agent } from '../supervisor/agent.ts';
+import { ConfigDelivery } from '../supervisor/config-delivery.ts';
 import { awaitEnding, exitLike, passSignals, say } from '../supervisor/foreground.ts';
 import { createHost } from '../supervisor/host.ts';
-import { planLaunch } from '../supervisor/launch.ts';
 import { describeFailedStart } from '../supervisor/program.ts';
 import { setVariables } from '../supervisor/run-options.ts';
 import type { ServiceContext } from './application.ts';
@@ -22,7 +29,7 @@ const TERMINAL_VARIABLES = ['TERM', 'COLORTERM', 'COLUMNS', 'LINES', 'NO_COLOR',
 export const EXEC: CommandBody = {
   usage: 'SERVICE [-- COMMAND ...]',
   arity: [1, Number.POSITIVE_INFINITY],
-  description: `The command gets the service's folder and variables, and reaches other services as the service does. \`exec\` exits with
+  description: `The command gets the service's folder, variables and files of \`configs\`, and reaches other services as the service does. \`exec\` exits with
 the command's status.
 
 Without a command, the service itself runs in this terminal, where a debugger can read your input. \`up\` stops its own
@@ -40,17 +47,40 @@ instances of the service meanwhile, so that this one gets all calls, and starts 
         'another user runs this `musterd up`: run `musterd exec` as that user, with `sudo -u`',
       );
     const context = await ask(path, 'describe', { key });
-    exitLike(await (command.length > 0 ? runCommand(context, command) : runService(context, path)));
+    exitLike(
+      await (command.length > 0
+        ? runWithConfigs(context, await ask(path, 'readConfigs', { key }), command)
+        : runService(context, path)),
+    );
   },
 };
 
-/** The command stays in this process group, so the terminal is its own and sends it Ctrl-C. It ends if `exec` is killed. */
-function runCommand(context: ServiceContext, [file = '', ...args]: readonly string[]): Promise<Ending> {
+/** The command gets files of its own, which do not change while it runs. */
+async function runWithConfigs(
+  context: ServiceContext,
+  values: ConfigValues,
+  command: readonly string[],
+): Promise<Ending> {
   const { spec, ports, port } = context;
   const findPort = (service: string) => ports[service] as number;
-  const { env } = planLaunch(spec, { id: '', port, findPort, env: chooseEnvironment(context) });
+  const delivery = new ConfigDelivery(spec, { id: '', port, findPort, env: chooseEnvironment(context) });
+  try {
+    const fault = delivery.write(values);
+    if (fault) throw new Failure(`${spec.key} cannot use its configuration: ${fault.reason}`);
+    return await runCommand(command, spec.directory, delivery.plan().env);
+  } finally {
+    delivery.remove();
+  }
+}
+
+/** The command stays in this process group, so the terminal is its own and sends it Ctrl-C. It ends if `exec` is killed. */
+function runCommand(
+  [file = '', ...args]: readonly string[],
+  cwd: string | undefined,
+  env: Environment,
+): Promise<Ending> {
   const program = new WatchedProgram(DEADLINES.stop.watchdogGraceMs);
-  const child = program.spawn(file, args, { cwd: spec.directory, env, stdio: 'inherit' });
+  const child = program.spawn(file, args, { cwd, env, stdio: 'inherit' });
   child.once('exit', () => program.release());
 
   for (const signal of ['SIGINT', 'SIGQUIT'] as const) process.on(signal, () => {});

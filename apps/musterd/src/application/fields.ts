@@ -6,7 +6,10 @@ import { RUN_FIELDS } from '../supervisor/run-options.ts';
 import { refuse, suggest } from './mistakes.ts';
 
 const isText = (value: unknown) => typeof value === 'string' && value.trim() !== '';
-const areTexts = (value: unknown) => Array.isArray(value) && value.every((item) => typeof item === 'string');
+export const areTexts = (value: unknown): value is string[] =>
+  Array.isArray(value) && value.every((item) => typeof item === 'string');
+export const isCommand = (value: unknown): value is CommandLine =>
+  isText(value) || (areTexts(value) && isText(value[0]));
 const oneOf = (words: readonly unknown[], help: string): Field => {
   return {
     type: 'text',
@@ -21,7 +24,7 @@ export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
   command: {
     type: 'list',
     expected: 'a command for the shell, or a list of its words',
-    accepts: (command) => isText(command) || (areTexts(command) && isText((command as string[])[0])),
+    accepts: isCommand,
     help: 'The program. It must listen on the port in the variable PORT.',
   },
   directory: { type: 'text', expected: 'a path', accepts: isText, help: 'The folder of the program.' },
@@ -36,6 +39,12 @@ export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
     expected: 'paths, or entries with path, required and format',
     accepts: Array.isArray,
     help: 'Files with more variables.',
+  },
+  configs: {
+    type: 'list',
+    expected: 'a list of entries with source, target, check and reload',
+    accepts: Array.isArray,
+    help: 'The shared configurations that the program gets, as a file with a target, or else as variables.',
   },
   replicas: {
     type: 'number',
@@ -82,6 +91,7 @@ export type ServiceValues = Record<string, unknown> & {
   readonly directory?: string;
   readonly environment?: Readonly<Record<string, string | null>>;
   readonly env_file?: readonly unknown[];
+  readonly configs?: readonly unknown[];
   readonly replicas?: number;
   readonly restart?: 'on-failure' | 'always' | 'unless-stopped' | 'no';
   readonly register?: 'true' | 'self' | 'false';
@@ -118,6 +128,7 @@ function findField(name: string): Field {
 function convertValue(name: string, field: Field, value: unknown, scope: Scope): unknown {
   // These are expanded for each instance, because they may name its port.
   if (name === 'command') return value;
+  if (name === 'configs') return typeof value === 'string' ? [value] : value;
   if (name === 'environment') return convertEnvironment(value, scope);
   if (name === 'healthcheck') return isMap(value) ? convertHealthcheck(value, scope) : value;
 
@@ -128,7 +139,7 @@ function convertValue(name: string, field: Field, value: unknown, scope: Scope):
 
 /** A name without a value gets `null`. The mistakes are told here, because `checkValue` would show the values. */
 function convertEnvironment(value: unknown, scope: Scope): unknown {
-  if (areTexts(value)) return Object.fromEntries((value as string[]).map((item) => splitPair(item, scope)));
+  if (areTexts(value)) return Object.fromEntries(value.map((item) => splitPair(item, scope)));
 
   const field = findField('environment');
   if (!field.accepts(value)) refuse('environment', `expected ${field.expected}`);

@@ -8,13 +8,16 @@ import {
   type Document,
   isMap as isMapNode,
   isScalar,
+  isSeq,
   LineCounter,
+  type Node,
   parseDocument,
   type Scalar,
   visit,
 } from 'yaml';
 import { ORIGIN_FIELDS } from '../proxy/options.ts';
 import { createScope, expand } from '../supervisor/references.ts';
+import { FOLDER_FIELDS } from './configs.ts';
 import { addDependencies, checkNoCycle, type DependencyGraph, readDependencies } from './dependencies.ts';
 import { refuse, suggest } from './mistakes.ts';
 import { type DeclaredService, readService, type Source } from './service.ts';
@@ -76,6 +79,15 @@ export function readFileOrigins(source: Source): string[] {
   return allowedOrigins as string[];
 }
 
+/** Reads only the `configs` beside a file's `services`, if it has that section. Throws a `Failure` for a mistake in it. */
+export function readFileConfigs(source: Source): string[] | undefined {
+  const file = new ApplicationFile(source.file);
+  const configs = file.configs === undefined ? undefined : [file.configs ?? []].flat();
+  file.noteMistakeAt([], () => checkValues(FOLDER_FIELDS, { configs }));
+  file.throwMistakes();
+  return configs as string[] | undefined;
+}
+
 function readGraph(file: ApplicationFile): DependencyGraph {
   const keys = Object.keys(file.services);
   const graph = new Map<string, Dependency[]>();
@@ -92,8 +104,9 @@ function readGraph(file: ApplicationFile): DependencyGraph {
 class ApplicationFile {
   /** The fields of each service, as they are written. */
   readonly services: Readonly<Record<string, unknown>>;
-  /** The section of that name, as it is written. */
+  /** The sections of these names, as they are written. */
   readonly allowedOrigins: unknown;
+  readonly configs: unknown;
   readonly #path: string;
   readonly #lines = new LineCounter();
   readonly #document: Document;
@@ -104,11 +117,15 @@ class ApplicationFile {
     this.#path = path;
     this.#document = this.#parse();
 
-    const { services, allowedOrigins, ...others } = this.#readSections();
+    const { services, allowedOrigins, configs, ...others } = this.#readSections();
     this.allowedOrigins = allowedOrigins;
+    this.configs = configs;
     this.services = isMap(services) ? services : {};
     for (const word of Object.keys(others).filter((word) => !word.startsWith('x-')))
-      this.#note([word], `there is no such section: ${suggest(word, ['services', 'allowedOrigins'])}`);
+      this.#note(
+        [word],
+        `there is no such section: ${suggest(word, ['services', 'allowedOrigins', 'configs'])}`,
+      );
     if (Object.keys(this.services).length === 0)
       this.#note(['services'], 'expected a name and a command for each service');
   }
@@ -169,11 +186,17 @@ class ApplicationFile {
     this.#mistakes.push(`${this.#formatPlace(this.#findOffset(path))}: ${path.join('.')}: ${text}`);
   }
 
-  /** Returns the offset of the last key on a path that the document has. */
+  /** Returns the offset of the last key or item on a path that the document has. */
   #findOffset(path: readonly string[]): number {
     let node: unknown = this.#document.contents;
     let offset = 0;
     for (const key of path) {
+      if (isSeq(node) && node.has(Number(key))) {
+        node = node.items[Number(key)];
+        offset = (node as Node).range?.[0] ?? offset;
+        continue;
+      }
+
       const pair = isMapNode(node) ? node.items.find((item) => String(item.key) === key) : undefined;
       if (!pair) break;
       node = pair.value;

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { waitAtMost } from '@muster/base';
 import { foregroundClock } from '@muster/sdk/node-clock';
 import type { Streams } from '../supervisor/program.ts';
-import { openProgramStreams } from './program-streams.ts';
+import { openProgramStreams } from '../supervisor/program-streams.ts';
 import { ServiceLog } from './service-log.ts';
 
 const STDOUT = 1;

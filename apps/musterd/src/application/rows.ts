@@ -33,7 +33,7 @@ export function describeReplica(replica: Replica, proxyPort: number | undefined)
     lane: spec.fields.lane ?? '',
     address: findAddress(replica, proxyPort),
     // The advice that follows the first sentence is too long for a table, and `up` prints it.
-    reason: replica.problem?.split('. ')[0] ?? '',
+    reason: replica.problem?.split(/\. |\n/)[0] ?? '',
   };
 }
 

@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { orElse } from '@muster/base';
 import { checkValue, FieldError, NAME_FIELDS } from '@muster/services';
 import type { Environment, ServiceKind, ServiceSpec } from '@muster/supervisor';
+import { listConfigCommands } from '../supervisor/launch.ts';
 import {
   createScope,
   escapeDollars,
@@ -13,6 +14,7 @@ import {
   type Scope,
 } from '../supervisor/references.ts';
 import { buildSpec, RUN_FIELDS } from '../supervisor/run-options.ts';
+import { readConfigs } from './configs.ts';
 import { type DependencyGraph, isAwaited } from './dependencies.ts';
 import { readValues, type ServiceValues } from './fields.ts';
 import { readHealthcheck } from './healthcheck.ts';
@@ -68,8 +70,11 @@ export function readService(
   if (health && hasPortCheck(values))
     refuse('healthcheck', 'expected only one of healthcheck, check, and health with a path');
   const kind = chooseKind(key, values, graph);
+  const configs = readConfigs(values.configs ?? [], scope);
 
-  const texts = [values.command, health?.test?.command ?? [], Object.values(environment)].flat();
+  const configCommands = listConfigCommands({ configs }).map(([, command]) => command);
+  const commands = [values.command, health?.test?.command ?? [], ...configCommands];
+  const texts = [...commands.flat(), ...Object.values(environment)];
   const named = new Set(texts.flatMap(listVariables));
 
   const declaration = {
@@ -81,6 +86,7 @@ export function readService(
     env,
     environment,
     dotEnv: listTexts(new Map([...dotEnv].filter(([name]) => named.has(name)))),
+    configs,
     replicas: values.replicas ?? 1,
     restart: chooseRestart(values, kind),
     dependsOn: graph.get(key) ?? [],

@@ -17,6 +17,7 @@ import { ORIGIN_FIELDS, readAllowedOrigins } from '../proxy/options.ts';
 import { convertToFailure } from '../supervisor/failure.ts';
 import { setVariables } from '../supervisor/run-options.ts';
 import { Application } from './application.ts';
+import { ConfigPublisher } from './config-publisher.ts';
 import { listRunning, serveControl } from './control.ts';
 import { readApplication, readFileOrigins } from './file.ts';
 import { Output } from './output.ts';
@@ -100,6 +101,7 @@ export async function up(options: UpOptions): Promise<void> {
   const keys = options.keys?.length ? specs.map(({ key }) => key) : [];
   const origins = [...readFileOrigins(source), ...(options.origins ?? [])];
   const application = new Application(source, keys, output, origins);
+  const publisher = new ConfigPublisher(source, specs, application, output.say);
   const outcome = deferred<Outcome>();
   listenToSignals(application, output.say, outcome.resolve);
 
@@ -116,6 +118,7 @@ export async function up(options: UpOptions): Promise<void> {
     const banner = registry ? await registry.serving : formatConsoleLine(specs);
     if (banner === undefined) throw new Failure('no program was started, because the registry did not start');
 
+    await publisher.start();
     await application.supervisor.start(specs);
     closeControl = await serveControl(application, (text) => output.say(`musterd: ${text}`));
     void reportStart(application, banner, options, output.say);

@@ -18,6 +18,11 @@ const RUN_FLAGS = Object.fromEntries(
   Object.entries(RUN_DEFINITION.flags).filter(([name]) => !(name in REGISTRY_FLAGS)),
 );
 
+const CONFIG_DIRECTORIES = `# The files of configurations go when the unit stops. Their cache stays, for a start while the registry is away.
+RuntimeDirectory=musterd-%N
+CacheDirectory=musterd-%p
+`;
+
 /** Each text is escaped for systemd already. */
 type Unit = {
   readonly description: string;
@@ -162,6 +167,7 @@ User=${user}
 WorkingDirectory=${directory}
 ${variables.map((variable) => `Environment=${variable}`).join('\n')}
 ExecStart=/usr/bin/env musterd ${words.join(' ')}
+${specs.some(({ configs }) => configs.length > 0) ? CONFIG_DIRECTORIES : ''}\
 # A start succeeds only when musterd reports that the programs serve.
 Type=notify
 NotifyAccess=all

@@ -7,6 +7,7 @@ import {
   type Call,
   type ConfigSpec,
   type ConfigSubscription,
+  type Configs,
   DEADLINES,
   type Following,
   type Host,
@@ -20,8 +21,10 @@ import {
   type Turn,
 } from '@muster/supervisor';
 import type { Access, Agent } from './agent.ts';
+import { ConfigCache, findSlot } from './config-cache.ts';
+import { ConfigDelivery, checkValues } from './config-delivery.ts';
 import { SdkConfigSubscription } from './config-subscription.ts';
-import { type LaunchPlan, planLaunch } from './launch.ts';
+import { type LaunchContext, planLaunch } from './launch.ts';
 import { createListing } from './listing.ts';
 import { ProgramProbe } from './probe.ts';
 import { ProcessGroup, type Streams } from './program.ts';
@@ -45,12 +48,34 @@ export function createHost({ say, openAccess, openStreams }: HostOptions): Host 
   const processes: Processes = {
     start(spec, launch) {
       const access = registry.getAccess(spec);
-      const plan = planLaunchWith(access, spec, launch);
-      const program = new ProcessGroup(plan.command, plan.env, spec.directory, openStreams(spec, launch));
-      return { program, probe: new ProgramProbe({ spec, launch, plan, program }, access.agent, say) };
+      const folder = new ConfigDelivery(spec, describeLaunch(access, launch));
+      const fault = folder.write(launch.values);
+
+      const plan = folder.plan();
+      const streams = openStreams(spec, launch);
+      const program = new ProcessGroup(fault ?? plan.command, plan.env, spec.directory, streams);
+      folder.pid = program.pid;
+
+      const subject = { spec, launch, plan, program, hasSecret: () => folder.hasSecret };
+      return { program, folder, probe: new ProgramProbe(subject, access.agent, say) };
     },
   };
-  return { say, registry, processes, ports: new MachinePorts(), createId };
+  const configs = createConfigs(registry, say);
+  return { say, registry, processes, configs, ports: new MachinePorts(), createId };
+}
+
+function createConfigs(registry: SdkRegistry, say: Say): Configs {
+  const cache = new ConfigCache(say);
+  const locate = (spec: ServiceSpec, entry: ConfigSpec) =>
+    findSlot(registry.getAccess(spec).agent.registry, spec, entry);
+
+  return {
+    check: (spec, values) =>
+      checkValues(spec, values, (port) => describeLaunch(registry.getAccess(spec), { id: '', port })),
+    // A service whose login was refused has no access, and does not start.
+    readSaved: (spec, entry) => (registry.isPrepared(spec) ? cache.read(locate(spec, entry)) : undefined),
+    save: (spec, entry, value) => cache.save(locate(spec, entry), value),
+  };
 }
 
 function createId({ name }: ServiceSpec): string {
@@ -61,9 +86,9 @@ function formatIdentity({ name, fields: { lane } }: ServiceSpec, id: string): st
   return instanceIdentity({ service: name, id, ...(lane && { lane }) });
 }
 
-function planLaunchWith({ agent, ports }: Access, spec: ServiceSpec, { id, port }: Launch): LaunchPlan {
+function describeLaunch({ agent, ports }: Access, { id, port }: Pick<Launch, 'id' | 'port'>): LaunchContext {
   const findPort = (service: string) => ports.get(service) as number;
-  return planLaunch(spec, { id, port, findPort, env: agent.registry.env });
+  return { id, port, findPort, env: agent.registry.env };
 }
 
 class SdkRegistry implements Registry {
@@ -78,9 +103,13 @@ class SdkRegistry implements Registry {
   async prepare(spec: ServiceSpec): Promise<void> {
     const access = await this.#openAccess(spec);
     // A placeholder that cannot be expanded must fail the command now, and not the main loop later.
-    planLaunchWith(access, spec, { id: '', label: '', port: 0, values: [] });
+    planLaunch(spec, describeLaunch(access, { id: '', port: 0 }));
     this.#accesses.set(spec, access);
     this.#agents.add(access.agent);
+  }
+
+  isPrepared(spec: ServiceSpec): boolean {
+    return this.#accesses.has(spec);
   }
 
   getAccess(spec: ServiceSpec): Access {

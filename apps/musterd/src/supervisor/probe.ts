@@ -34,6 +34,8 @@ type Subject = {
   readonly launch: Launch;
   readonly plan: LaunchPlan;
   readonly program: ProcessGroup;
+  /** Tells whether the program has got a secret, which its `healthcheck` may print. */
+  hasSecret(): boolean;
 };
 
 export class ProgramProbe implements Probe {
@@ -107,9 +109,12 @@ export class ProgramProbe implements Probe {
     return { scheme: protocol.slice(0, -1), host, port: parseUrlPort(href) ?? launch.port };
   }
 
-  #runCheck(): Promise<CheckResult> {
-    const { spec, plan } = this.#subject;
-    if (plan.test) return runCheckCommand(spec, plan, this.#closing.signal);
+  async #runCheck(): Promise<CheckResult> {
+    const { spec, plan, hasSecret } = this.#subject;
+    if (plan.test) {
+      const { output, ...result } = await runCheckCommand(spec, plan, this.#closing.signal);
+      return output === undefined || hasSecret() ? result : { ...result, output };
+    }
     return spec.kind === 'self-registering' ? this.#checkRegistration() : this.#checkPort();
   }
 

@@ -1,4 +1,4 @@
-import type { ChildProcess, StdioOptions } from 'node:child_process';
+import type { ChildProcess, SpawnOptions, StdioOptions } from 'node:child_process';
 import { deferred, orElse } from '@muster/base';
 import { areForeign, isDefunct } from '@muster/cli/process-tree';
 import { WatchedProgram } from '@muster/cli/watchdog';
@@ -6,6 +6,7 @@ import {
   DEADLINES,
   type Ending,
   type Environment,
+  type Fault,
   type GroupState,
   type Program,
   type Signal,
@@ -31,26 +32,32 @@ export class ProcessGroup implements Program {
   /** A server that a daemon starts for the program, as Gradle's does, is known only by this one's id in its environment. */
   readonly #watched = new WatchedProgram(DEADLINES.stop.watchdogGraceMs);
 
-  /** The group ends when this process does, even by SIGKILL. It never throws. */
+  /** The group ends when this process does, even by SIGKILL. It never throws. With a `Fault` in place of the command, it has ended at once. */
   constructor(
-    [file = '', ...args]: readonly string[],
+    command: readonly string[] | Fault,
     env: Environment,
     cwd: string | undefined,
     streams: Streams,
   ) {
     this.#streams = streams;
+    if ('reason' in command) this.#exit.resolve({ status: 1, error: command.reason });
+    else this.#process = this.#spawn(command, { stdio: streams.stdio, cwd, env });
+    streams.onStart?.(this.#process);
+  }
+
+  #spawn([file = '', ...args]: readonly string[], options: SpawnOptions): ChildProcess | undefined {
     const fail = (error: unknown) => this.#exit.resolve(describeFailedStart(file, error as Error));
 
     try {
-      this.#process = this.#watched.spawn(file, args, { stdio: streams.stdio, cwd, env, detached: true });
-      this.#process.once('exit', (status, signal) =>
+      const child = this.#watched.spawn(file, args, { ...options, detached: true });
+      child.once('exit', (status, signal) =>
         this.#exit.resolve(signal ? { signal } : { status: status ?? 1 }),
       );
-      this.#process.on('error', (error) => this.pid ?? fail(error));
+      return child.on('error', (error) => child.pid ?? fail(error));
     } catch (error) {
       fail(error);
+      return undefined;
     }
-    streams.onStart?.(this.#process);
   }
 
   get pid(): number | undefined {

@@ -1,5 +1,4 @@
 /** What describes a program: the flags and variables of `musterd run`, which are also the fields of a service in `muster.yaml`. */
-import { constants } from 'node:os';
 import { goDurationMs } from '@muster/base';
 import {
   createFieldFlags,
@@ -29,7 +28,6 @@ import {
   type Environment,
   type HealthSpec,
   type ServiceSpec,
-  type Signal,
   speaksHttp,
   takesCalls,
   type UpstreamSpec,
@@ -38,7 +36,9 @@ import { endpoints } from '../client/project.ts';
 import { REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { Invocation } from '../process/command.ts';
 import { ORIGIN_FIELDS, PROXY_FIELDS, parseUpstreams } from '../proxy/options.ts';
+import { CONFIG_FIELDS, readConfigFlags } from './config-options.ts';
 import { ALL_SERVICES, checkLaunch } from './launch.ts';
+import { parseSignal } from './signals.ts';
 
 const DAY_MS = 86_400_000;
 const SECONDS = {
@@ -122,16 +122,18 @@ The program gets the signal when its requests in flight have finished.`,
     "musterd run files --version 2.1.0 --health / -- python3 -m http.server '$PORT'",
     'musterd run shop --port 8080 --upstream orders -- ./shop',
     `musterd run shop --env 'CART_SERVICE_ADDR=\${cart.address}' -- ./shop`,
+    "musterd run shop --config shared,shop=shop.yaml -- ./shop --settings '$MUSTER_CONFIG_FILE'",
   ],
   flags: groupFlags(
     {
       ...createFieldFlags(RUN_FIELDS),
-      ...createFieldFlags({ env: ENV, ...ORIGIN_FIELDS }, { hasVariables: false }),
+      ...createFieldFlags({ env: ENV, ...CONFIG_FIELDS, ...ORIGIN_FIELDS }, { hasVariables: false }),
       ...REGISTRY_FLAGS,
     } as Flags,
     {
       'Usual flags': ['port', 'health', 'version', 'zone', 'namespace'],
       'Calling other services': ['upstream', 'env', 'proxy', 'allowed-origins', 'cache-file'],
+      'Shared configuration': ['config', 'config-check', 'config-reload'],
       'Where callers reach the program': ['address', 'url', 'listen-port', 'scheme'],
       'Which calls it gets': ['tag', 'meta', 'weight', 'warmup', 'lane'],
       'Health and shutdown': ['check', 'ttl', 'linger', 'finish', 'stop-signal', 'stop-grace-period'],
@@ -144,12 +146,20 @@ The program gets the signal when its requests in flight have finished.`,
       : [...argv.slice(0, 1), '--', ...argv.slice(1)],
 };
 
-/** The members of a `ServiceSpec` that do not come from `RUN_FIELDS`. Only a file sets the optional ones. */
+/** The members of a `ServiceSpec` that do not come from `RUN_FIELDS`. */
 type Declaration = Pick<ServiceSpec, 'name' | 'kind' | 'command' | 'environment' | 'env'> &
   Partial<
     Pick<
       ServiceSpec,
-      'key' | 'directory' | 'dotEnv' | 'replicas' | 'restart' | 'dependsOn' | 'updateOrder' | 'health'
+      | 'key'
+      | 'directory'
+      | 'dotEnv'
+      | 'configs'
+      | 'replicas'
+      | 'restart'
+      | 'dependsOn'
+      | 'updateOrder'
+      | 'health'
     >
   >;
 
@@ -177,17 +187,21 @@ export function parseRunOptions({ args: [name = '', ...words], dashAt, flags }: 
   const { env: pairs = [], ...given } = readFieldFlags({ ...RUN_FIELDS, env: ENV }, otherFlags);
   if (path) given.health = path;
 
-  const command = words.map(escapeAllButPort);
+  const configs = readConfigFlags(readFieldFlags(CONFIG_FIELDS, flags));
+  const expanded = configs.some(({ target }) => target)
+    ? 'PORT|MUSTER_CONFIG_DIR|MUSTER_CONFIG_FILE'
+    : 'PORT';
+  const command = words.map((word) => escapeAllBut(expanded, word));
   const environment = Object.fromEntries((pairs as string[]).map((pair) => pair.split(/=(.*)/s)));
-  const spec = buildSpec({ name, kind: 'server', command, environment, env: process.env }, given);
+  const spec = buildSpec({ name, kind: 'server', command, environment, configs, env: process.env }, given);
   setVariables(spec.variables);
   return spec;
 }
 
-/** On a command line only `$PORT` is expanded. An argument with spaces is taken to be a script that expands the variable itself. */
-function escapeAllButPort(word: string): string {
+/** On a command line only the variables that `names` matches are expanded. An argument with spaces is taken to be a script that expands them itself. */
+function escapeAllBut(names: string, word: string): string {
   const isScript = /\s/.test(word);
-  return word.replace(isScript ? /\$/g : /\$(?!PORT\b|\{PORT\})/g, '$$$$');
+  return word.replace(isScript ? /\$/g : new RegExp(`\\$(?!(${names})\\b|\\{(${names})\\})`, 'g'), '$$$$');
 }
 
 /** Gives this process these variables of `RUN_FIELDS` and no others, because the SDK would add them to each registration. */
@@ -308,13 +322,4 @@ function listUpstreams(spec: ServiceSpec): UpstreamSpec[] {
 function convertToMs(time: number | string | undefined): number | undefined {
   if (time === undefined) return undefined;
   return typeof time === 'number' ? time * 1000 : goDurationMs(String(time));
-}
-
-/** Takes `SIGINT`, `INT` or `2`, as Docker does. */
-function parseSignal(text: string): Signal | undefined {
-  const word = text.toUpperCase();
-  const found = Object.entries(constants.signals).find(([name, number]) =>
-    [name, name.slice('SIG'.length), `${number}`].includes(word),
-  );
-  return found?.[0] as Signal | undefined;
 }

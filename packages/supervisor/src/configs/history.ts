@@ -1,4 +1,3 @@
-import { assert } from '@muster/base';
 import type { Configs, ConfigValues, Host } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
@@ -19,7 +18,6 @@ export class History {
   readonly #checks: Checks;
 
   constructor(loop: MainLoop, { configs }: Host, spec: ServiceSpec, failures: Failures) {
-    assert(configs !== undefined, 'a host that reads `configs` can deliver them');
     this.spec = spec;
     this.failures = failures;
     this.working = spec.configs.map((entry) => configs.readSaved(spec, entry) ?? NO_VALUE);

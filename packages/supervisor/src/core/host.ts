@@ -10,8 +10,7 @@ export interface Host {
   readonly processes: Processes;
   readonly ports: Ports;
   readonly registry: Registry;
-  /** Only a service with `configs` needs it. */
-  readonly configs?: Configs;
+  readonly configs: Configs;
   readonly say: Say;
   /** Returns a random id for an instance of the service. */
   createId(spec: ServiceSpec): string;
@@ -37,7 +36,7 @@ export interface Processes {
 export type Started = {
   readonly program: Program;
   readonly probe: Probe;
-  /** An instance without files has no folder. */
+  /** An instance without files may have no folder. */
   readonly folder?: ConfigFolder | undefined;
 };
 

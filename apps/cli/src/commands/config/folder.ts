@@ -41,9 +41,14 @@ export type ConfigFolder = {
 /**
  * Follows symbolic links. The files at the top belong to `ns`, and unless that is the default namespace there must be no others.
  * Throws a `Failure` that lists all that is wrong, except for mistakes in the texts, which the server finds.
+ * What `includes` leaves out is not read, and is never a problem.
  */
-export async function readConfigFolder(folder: string, ns = DEFAULT_NAMESPACE): Promise<ConfigFolder> {
-  const walk: Walk = { folder, paths: [], problems: [], entries: 0, bytes: 0 };
+export async function readConfigFolder(
+  folder: string,
+  ns = DEFAULT_NAMESPACE,
+  includes: Walk['includes'] = () => true,
+): Promise<ConfigFolder> {
+  const walk: Walk = { folder, includes, paths: [], problems: [], entries: 0, bytes: 0 };
   await collectPaths(walk, [], []).catch((error) => {
     throw error instanceof Failure
       ? error
@@ -80,6 +85,8 @@ export async function readConfigFolder(folder: string, ns = DEFAULT_NAMESPACE): 
 
 type Walk = {
   readonly folder: string;
+  /** Tells whether a file or a folder counts. */
+  readonly includes: (path: readonly string[], isFolder: boolean) => boolean;
   /** The files found so far, each as the segments of its path below `folder`. */
   readonly paths: (readonly string[])[];
   readonly problems: string[];
@@ -101,6 +108,8 @@ async function collectPaths(walk: Walk, path: readonly string[], parents: readon
   const names = (await readdir(folder)).filter((name) => !LITTER.test(name) && !DOCUMENTATION.test(name));
   for (const name of names.sort()) {
     const entry = await stat(join(folder, name)).catch(() => undefined);
+    if (!walk.includes([...path, name], entry?.isDirectory() ?? false)) continue;
+
     if (entry?.isDirectory()) {
       await collectPaths(walk, [...path, name], [...parents, real]);
     } else if (entry?.isFile()) {

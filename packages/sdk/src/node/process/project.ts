@@ -44,14 +44,14 @@ export function listFolders(from: string): readonly string[] {
  * Prefers a running registry. A stopped one counts only in this folder or a project folder, so that a leftover in the
  * home folder does not apply to everything below it.
  */
-function findNote(folders: readonly string[]): Note | undefined {
+function findNote(folders: readonly string[]) {
   const notes = folders.map((folder, i) => ({ note: readNote(folder), isHere: i === 0, folder }));
   const isProject = (folder: string) =>
     existsSync(join(folder, 'package.json')) || existsSync(join(folder, '.git'));
   return (
     notes.find(({ note }) => isRunning(note)) ??
     notes.find(({ note, isHere, folder }) => note && (isHere || isProject(folder)))
-  )?.note;
+  );
 }
 
 /**
@@ -132,13 +132,15 @@ export type Registry = {
   readonly refusal: (port: string) => string | undefined;
   /** Nobody has named a registry and the project never had one, so the default port is only a guess. */
   readonly isGuessed: boolean;
+  /** The folder of the project whose own registry this is. */
+  readonly project: string | undefined;
 };
 
 /** Uses `MUSTER_ENDPOINTS`, then the project's running or most recent registry, then the default port. */
 export function findRegistry(env: NodeJS.ProcessEnv): Registry {
   // The working directory may have been deleted.
   const folders = orElse<readonly string[]>(() => listFolders(process.cwd()), []);
-  const found = () => findNote(folders)?.urls;
+  const found = () => findNote(folders)?.note?.urls;
   const refusal = (port: string) => {
     const directory = findHolder(port)?.directory;
     if (directory === undefined || folders.includes(directory)) return undefined;
@@ -147,12 +149,16 @@ export function findRegistry(env: NodeJS.ProcessEnv): Registry {
   };
   // A guess that `musterd run` has handed on is still a guess.
   const named = env.MUSTER_ENDPOINTS === env.MUSTER_GUESSED_ENDPOINTS ? undefined : env.MUSTER_ENDPOINTS;
-  const urls = found();
+  const { note, folder } = findNote(folders) ?? {};
+  const urls = note?.urls;
   // `musterd run` sets the variable to the project's own registry, which should still be followed if it moves.
   if (named && (named !== urls?.join() || urls.some((url) => refusal(new URL(url).port)))) {
-    return { members: () => named, refusal: () => undefined, isGuessed: false };
+    return { members: () => named, refusal: () => undefined, isGuessed: false, project: undefined };
   }
-  return { members: () => found()?.join() ?? USUAL_URL, refusal, isGuessed: urls === undefined };
+
+  // While the project's registry is off, its address may be that of another one, such as the end of a tunnel.
+  const project = !named || isRunning(note) ? folder : undefined;
+  return { members: () => found()?.join() ?? USUAL_URL, refusal, isGuessed: urls === undefined, project };
 }
 
 function isAlive(pid: number): boolean {

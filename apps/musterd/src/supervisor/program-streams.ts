@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { orElse, waitAtMost } from '@muster/base';
 import { foregroundClock } from '@muster/sdk/node-clock';
-import type { Streams } from '../supervisor/program.ts';
+import type { Streams } from './program.ts';
 
 /** A longer line is broken. */
 const LINE_BYTES_MAX = 2 ** 16;
@@ -23,13 +23,15 @@ const INPUT = 'pipe';
  * keeps any bytes as they are. Without a temporary folder, the program writes to the output of this process itself.
  */
 export function openProgramStreams(print: (lines: string) => void): Streams {
-  const ends = orElse(openPipe, undefined);
-  if (!ends) return { stdio: [INPUT, 'inherit', 'inherit'] };
+  return orElse<Streams>(() => openPipedStreams(INPUT, print), { stdio: [INPUT, 'inherit', 'inherit'] });
+}
 
-  const [reading, writing] = ends;
+/** Does the same, but throws if it cannot make the pipe. */
+export function openPipedStreams(input: 'pipe' | 'ignore', print: (lines: string) => void): Streams {
+  const [reading, writing] = openPipe();
   const reader = new LineReader(new Socket({ fd: reading, writable: false }), print);
   return {
-    stdio: [INPUT, writing, writing],
+    stdio: [input, writing, writing],
     onStart: () => closeSync(writing),
     flush: () => waitAtMost(foregroundClock, FLUSH_MS, reader.closed),
     readTail: () => reader.readTail(),

@@ -1,0 +1,3 @@
+currency: EUR
+page:
+  size: 10

@@ -1,0 +1,265 @@
+/** Applies the `config/` folder beside `muster.yaml` to the project's own registry, at the start of `up` and at each save. */
+import { existsSync, readdirSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { orElse, printableLines, waitAtMost } from '@muster/base';
+import { readConfigFolder } from '@muster/cli/config-folder';
+import { requireSuccess } from '@muster/cli/config-outcome';
+import {
+  type ConfigChangedLayer,
+  type ConfigFile,
+  type ConfigLayer,
+  type ConfigRollout,
+  DEFAULT_NAMESPACE,
+  getFormatOfFile,
+} from '@muster/contract';
+import type { Client, MusterError } from '@muster/sdk';
+import { configs, send } from '@muster/sdk/admin';
+import { foregroundClock } from '@muster/sdk/node-clock';
+import type { Say, ServiceSpec } from '@muster/supervisor';
+import type { Application } from './application.ts';
+import { isSelected, type Selection } from './config-selection.ts';
+import { readFileConfigs } from './file.ts';
+import type { Source } from './service.ts';
+
+/** The folder is read again and again, which also works behind links, on mounted volumes, and before it exists. */
+const POLL_MS = 200;
+/** A large folder is read less often, so that reading takes a small part of the time. */
+const PAUSE_PER_READING = 20;
+/** The services start after this long, even if other readers still hold the first change up. */
+const START_MS = 15_000;
+/** Somebody who has saved a file waits for the result, and makes few calls by which a longer trial could judge. */
+const TRIAL = '3s';
+const FILES_SHOWN = 3;
+
+type File = ConfigFile & { readonly file: string };
+
+export class ConfigPublisher {
+  readonly #source: Source;
+  readonly #folder: string;
+  /** The names at the top of `muster.yaml`, if it has that section. */
+  readonly #listed: readonly string[] | undefined;
+  readonly #application: Application;
+  readonly #specs: readonly ServiceSpec[];
+  readonly #say: Say;
+  /** The text of each file when it was last sent. */
+  readonly #sent = new Map<string, string | undefined>();
+  /** The files whose latest text has not been promoted. They are sent again with the next save, which may complete them. */
+  readonly #pending = new Set<string>();
+  #latest: ConfigRollout | undefined;
+  #lastProblem: string | undefined;
+
+  /** Throws a `Failure` for a mistake in `muster.yaml`. */
+  constructor(source: Source, specs: readonly ServiceSpec[], application: Application, say: Say) {
+    this.#source = source;
+    this.#folder = relative('', join(dirname(source.file), 'config')) || '.';
+    this.#listed = readFileConfigs(source);
+    this.#application = application;
+    this.#specs = specs;
+    this.#say = (text) => say(`musterd: ${printableLines(text)}`);
+  }
+
+  /** Call it when the registry serves. It resolves when the services can start, and nothing in the folder makes it reject. */
+  async start(): Promise<void> {
+    const isNamed = ({ env }: Pick<Source, 'env'>) => Boolean(env.MUSTER_ENDPOINTS);
+    if (isNamed(this.#source) || this.#specs.every(isNamed)) return this.#tellOfSharedRegistry();
+
+    this.#tellOfOtherFiles();
+    const files = await this.#read();
+    const first = files && (await this.#apply(files, false));
+    if (first) await waitAtMost(foregroundClock, START_MS, this.#report(first));
+    void this.#watch();
+  }
+
+  /** A file counts as saved when two readings agree, because an editor may empty it before it writes. */
+  async #watch(): Promise<void> {
+    let before: readonly File[] | undefined;
+    while (!this.#application.supervisor.isShuttingDown) {
+      const startedAtMs = performance.now();
+      const files = await this.#read();
+      const readingMs = performance.now() - startedAtMs;
+
+      const isSteady = files && JSON.stringify(files) === JSON.stringify(before);
+      const rollout = isSteady && (await this.#apply(files, true));
+      if (rollout) void this.#report(rollout);
+
+      before = files;
+      await pause(Math.max(POLL_MS, PAUSE_PER_READING * readingMs), undefined, { ref: false });
+    }
+  }
+
+  /** A restart may have given a service other `configs`. */
+  #select(): Selection {
+    const specs = [...this.#specs, ...this.#application.supervisor.replicas.map(({ spec }) => spec)];
+    const names = specs.flatMap((spec) => spec.configs.flatMap(({ source }) => source));
+    return {
+      names: [...new Set([...(this.#listed ?? []), ...names])],
+      namespaces: [DEFAULT_NAMESPACE, ...specs.map(findNamespace)],
+    };
+  }
+
+  /** Resolves with `undefined` if the folder has a problem. An `up` in a lane writes the layers of that lane. */
+  async #read(): Promise<File[] | undefined> {
+    const selection = this.#select();
+    if (selection.names.length === 0 || !existsSync(this.#folder)) return [];
+
+    const includes = (path: readonly string[], isFolder: boolean) => isSelected(selection, path, isFolder);
+    const lane = this.#source.env.MUSTER_LANE;
+    const isInLane = (ns: string) => lane && this.#specs.some((spec) => findNamespace(spec) === ns);
+    try {
+      const { files } = await readConfigFolder(this.#folder, DEFAULT_NAMESPACE, includes);
+      return files.map((file) => (isInLane(file.ns) ? { ...file, lane: lane as string } : file));
+    } catch (error) {
+      this.#tellProblem((error as Error).message);
+      return undefined;
+    }
+  }
+
+  /** Starts a change if a file differs from what was last sent. */
+  async #apply(files: readonly File[], isSave: boolean): Promise<ConfigRollout | undefined> {
+    const changed = files.filter(({ file, text }) => this.#sent.get(file) !== text);
+    if (changed.length === 0) {
+      this.#lastProblem = undefined;
+      return undefined;
+    }
+
+    for (const { file } of changed) this.#pending.add(file);
+    const due = files.filter(({ file }) => this.#pending.has(file));
+    try {
+      this.#latest = await this.#send(due, isSave);
+      this.#lastProblem = undefined;
+    } catch (error) {
+      this.#latest = undefined;
+      this.#tellProblem(`${this.#folder}/ was not applied: ${describeError(error as MusterError)}`);
+      if (isOutage(error as MusterError)) return undefined;
+    }
+
+    for (const { file, text } of changed) this.#sent.set(file, text);
+    return this.#latest;
+  }
+
+  /** A layer that was edited by hand outlasts a start of `up`, and gives way to a save of its file. */
+  async #send(files: readonly File[], isSave: boolean): Promise<ConfigRollout | undefined> {
+    const apply = async (chosen: readonly File[], overwrite: boolean) => {
+      const request = configs.apply(
+        { files: [...chosen], overwrite },
+        { by: 'musterd up', every: TRIAL, wait: 0 },
+      );
+      return chosen.length > 0 ? (await send(await this.#connect(), request)).body : undefined;
+    };
+
+    try {
+      return await apply(files, false);
+    } catch (error) {
+      const layers = (error as MusterError).problem?.layers as readonly ConfigLayer[] | undefined;
+      if (!layers) throw error;
+
+      const edited = files.filter((file) => layers.some((layer) => isSameLayer(layer, file)));
+      if (isSave) {
+        this.#say(
+          `${listFiles(edited)} replaces an edit by hand, which \`musterd ctl config history\` still has`,
+        );
+        return apply(files, true);
+      }
+
+      this.#say(`${listFiles(edited)} waits for its next change, because its value was edited by hand`);
+      for (const { file } of edited) this.#pending.delete(file);
+      return apply(
+        files.filter((file) => !edited.includes(file)),
+        false,
+      );
+    }
+  }
+
+  /** Follows a change to its end, and prints that. */
+  async #report(first: ConfigRollout): Promise<void> {
+    const versions = first.layers.map(({ name, version }) => `${name} v${version}`);
+    const subject = abridgeList(versions);
+    if (!first.done) this.#say(`${this.#folder}/ has changed, so ${subject} is being rolled out`);
+
+    try {
+      const last = await awaitEnd(await this.#connect(), first);
+      const isInPlace = last.state === 'promoted' || last.state === 'unchanged';
+      if (isInPlace && this.#latest === first) this.#pending.clear();
+      if (last.state === 'unchanged' || last.state === 'replaced') return;
+
+      requireSuccess(last);
+      this.#say(`${this.#folder}/ is applied: ${subject}`);
+    } catch (error) {
+      if (!this.#application.supervisor.isShuttingDown)
+        this.#say(`${this.#folder}/: ${(error as Error).message}`);
+    }
+  }
+
+  async #connect(): Promise<Client> {
+    const { registry } = await this.#application.agents.find();
+    return registry.muster;
+  }
+
+  /** A problem that lasts is told once. */
+  #tellProblem(text: string): void {
+    if (text !== this.#lastProblem) this.#say(text);
+    this.#lastProblem = text;
+  }
+
+  async #tellOfSharedRegistry(): Promise<void> {
+    if (!(await this.#read())?.length) return;
+    const remedy = `\`musterd ctl config apply ${this.#folder}\` does that`;
+    this.#say(`${this.#folder}/ is not applied, because the registry is not this project's own: ${remedy}`);
+  }
+
+  #tellOfOtherFiles(): void {
+    const selection = this.#select();
+    const others = orElse(() => readdirSync(this.#folder), [])
+      .filter((name) => !name.startsWith('.') && getFormatOfFile(name) !== 'text')
+      .filter((name) => !isSelected(selection, [name], false));
+    if (this.#listed || others.length === 0) return;
+
+    const rule = `only the files of ${this.#folder}/ that \`configs\` names in ${this.#source.file} are applied`;
+    this.#say(`${rule}, and not ${abridgeList(others)}`);
+  }
+}
+
+/** The registry may restart meanwhile. */
+async function awaitEnd(muster: Client, first: ConfigRollout): Promise<ConfigRollout> {
+  let rollout = first;
+  let ifNoneMatch: string | undefined;
+  while (!rollout.done) {
+    const request = configs.rollout(first.layers[0] as ConfigChangedLayer, {
+      id: first.id,
+      ifNoneMatch,
+      wait: '30s',
+    });
+    try {
+      const { status, body, header } = await send(muster, request);
+      if (status !== 304) rollout = body;
+      ifNoneMatch = header('etag') ?? ifNoneMatch;
+    } catch (error) {
+      if (!isOutage(error as MusterError)) throw error;
+      await pause(POLL_MS, undefined, { ref: false });
+    }
+  }
+  return rollout;
+}
+
+function isOutage({ code, problem }: MusterError): boolean {
+  return code !== 'CLOSED' && Number(problem?.status ?? 503) >= 500 && code !== 'NOT_CAPABLE';
+}
+
+function describeError({ message, problem }: MusterError): string {
+  return String(problem?.detail ?? message);
+}
+
+function findNamespace({ variables }: ServiceSpec): string {
+  return variables.MUSTER_NAMESPACE || DEFAULT_NAMESPACE;
+}
+
+const isSameLayer = (layer: ConfigLayer, file: File): boolean =>
+  layer.name === file.name && layer.ns === file.ns && layer.lane === file.lane;
+
+const listFiles = (files: readonly File[]): string => abridgeList(files.map(({ file }) => file));
+
+function abridgeList(items: readonly string[]): string {
+  const more = items.length - FILES_SHOWN;
+  return `${items.slice(0, FILES_SHOWN).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}

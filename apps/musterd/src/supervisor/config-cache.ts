@@ -1,0 +1,90 @@
+/** Keeps the last values that have worked, so that a program can start while the registry is away. */
+import { createHash } from 'node:crypto';
+import { lstatSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { orElse } from '@muster/base';
+import { DEFAULT_NAMESPACE } from '@muster/contract';
+import type { ConfigSpec, ConfigValue, Say, ServiceSpec } from '@muster/supervisor';
+import { endpoints, Project } from '../client/project.ts';
+import type { OpenRegistry } from '../client/registry-client.ts';
+
+/** Where one value is kept. */
+type Slot = {
+  /** The file's name, which stands for all that tells one value from another. */
+  readonly name: string;
+  /** The project whose own registry has the value. Its cache goes when its data goes. */
+  readonly project: string | undefined;
+};
+
+const hash = (text: string) => createHash('sha256').update(text).digest('hex');
+
+export function findSlot(registry: OpenRegistry, spec: ServiceSpec, { source }: ConfigSpec): Slot {
+  const { project, env } = registry;
+  // A project's registry may move to another port.
+  const members = project ? [] : endpoints(registry).toSorted();
+  const namespace = env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE;
+  const identity = [members, namespace, spec.fields.lane, spec.name, spec.key, source];
+  return { name: hash(JSON.stringify(identity)), project };
+}
+
+/** Each value has a file, with a checksum in its first line and JSON in its second. */
+export class ConfigCache {
+  readonly #say: Say;
+  /** A disk that cannot be written loses the values only when the process ends. */
+  readonly #saved = new Map<string, ConfigValue>();
+  #hasWarned = false;
+
+  constructor(say: Say) {
+    this.#say = say;
+  }
+
+  /** A file that is damaged, or that another user could have written, counts as none. */
+  read(slot: Slot): ConfigValue | undefined {
+    return this.#saved.get(slot.name) ?? orElse(() => readValue(locate(slot)), undefined);
+  }
+
+  save(slot: Slot, value: ConfigValue): void {
+    this.#saved.set(slot.name, value);
+    try {
+      if (slot.project) new Project(slot.project).prepare();
+      writeValue(locate(slot), value);
+    } catch (error) {
+      const cause = `${(error as Error).message}. CACHE_DIRECTORY names another folder`;
+      if (!this.#hasWarned)
+        this.#say(`a start will need the registry, because no value can be cached: ${cause}`);
+      this.#hasWarned = true;
+    }
+  }
+}
+
+function locate({ name, project }: Slot): string {
+  if (project) return join(new Project(project).directory, 'config-cache', name);
+
+  // systemd sets the first for a unit with `CacheDirectory`, whose user may have no home.
+  const { CACHE_DIRECTORY, XDG_CACHE_HOME } = process.env;
+  const caches = CACHE_DIRECTORY?.split(':')[0] || XDG_CACHE_HOME || join(homedir(), '.cache');
+  return join(caches, 'muster', 'config-cache', name);
+}
+
+function readValue(path: string): ConfigValue | undefined {
+  const { uid, mode } = lstatSync(path);
+  if (uid !== process.getuid?.() || (mode & 0o022) !== 0) return undefined;
+
+  const [checksum, json = ''] = readFileSync(path, 'utf8').split('\n');
+  return checksum === hash(json) ? JSON.parse(json) : undefined;
+}
+
+/** The content reaches the disk before the name does, so a power cut leaves the old value or the new one. */
+function writeValue(path: string, value: ConfigValue): void {
+  const json = JSON.stringify(value);
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+
+  const temporary = `${path}.${crypto.randomUUID()}`;
+  try {
+    writeFileSync(temporary, `${hash(json)}\n${json}\n`, { flag: 'wx', mode: 0o600, flush: true });
+    renameSync(temporary, path);
+  } finally {
+    rmSync(temporary, { force: true });
+  }
+}

@@ -1,0 +1,175 @@
+/** Turns the values of a service's `configs` into files and variables, and runs the commands that see them. */
+import { join } from 'node:path';
+import { ConfigMistake, toVariables, writeConfig } from '@muster/configs/values';
+import { getFormatOfFile } from '@muster/contract';
+import { FieldError } from '@muster/services';
+import type {
+  Command,
+  CommandLine,
+  ConfigFolder,
+  ConfigSpec,
+  ConfigValues,
+  Fault,
+  ServiceSpec,
+} from '@muster/supervisor';
+import { freePort } from '../process/ports.ts';
+import { runConfigCommand } from './config-command.ts';
+import {
+  checkPlaceholders,
+  type LaunchContext,
+  type LaunchPlan,
+  listProxyVariables,
+  planLaunch,
+} from './launch.ts';
+import { PrivateFolder } from './private-folder.ts';
+
+/** What one program has got of its `configs`. A service without files has no folder on the disk. */
+export class ConfigDelivery implements ConfigFolder {
+  /** The program's process id, for a `reload` command. */
+  pid: number | undefined;
+  /** Whether any value so far was a secret. */
+  hasSecret = false;
+
+  readonly #spec: ServiceSpec;
+  readonly #context: LaunchContext;
+  readonly #folder: PrivateFolder | undefined;
+  #variables: Readonly<Record<string, string>> = {};
+  #values: ConfigValues = [];
+  /** The entries whose values the last `write` has changed. */
+  #changed: readonly ConfigSpec[] = [];
+
+  constructor(spec: ServiceSpec, context: LaunchContext) {
+    this.#spec = spec;
+    this.#context = context;
+    this.#folder = spec.configs.some(({ target }) => target) ? new PrivateFolder() : undefined;
+  }
+
+  write(values: ConfigValues): Fault | undefined {
+    this.hasSecret ||= values.some(({ isSecret }) => isSecret);
+    this.#changed = this.#spec.configs.filter(
+      (_, index) => values[index]?.text !== this.#values[index]?.text,
+    );
+    this.#values = values;
+
+    try {
+      const { files, variables } = convertValues(this.#spec, values);
+      this.#folder?.write(files);
+      this.#variables = variables;
+      return undefined;
+    } catch (error) {
+      const { message } = error as Error;
+      return { reason: error instanceof ConfigMistake ? message : `its files cannot be written: ${message}` };
+    }
+  }
+
+  /** Plans the start of the program itself. */
+  plan(): LaunchPlan {
+    return planLaunch(this.#spec, this.#describe(this.#spec.configs.find(({ target }) => target)));
+  }
+
+  /** Returns a fault if a placeholder of the service names a variable that the values do not set. */
+  findUnsetVariable(): Fault | undefined {
+    try {
+      checkPlaceholders(this.#spec, this.#describe(this.#spec.configs.find(({ target }) => target)));
+      return undefined;
+    } catch (error) {
+      if (error instanceof FieldError) return { reason: error.message };
+      throw error;
+    }
+  }
+
+  runCheck(entry: ConfigSpec, command: CommandLine): Command {
+    return this.#runCommand('check', command, this.#describe(entry));
+  }
+
+  run(command: CommandLine): Command {
+    const isOwner = ({ reload }: ConfigSpec) =>
+      reload && 'command' in reload && String(reload.command) === String(command);
+    const context = this.#describe(this.#changed.find(isOwner));
+    const delivered = { ...context.delivered, MUSTER_PID: String(this.pid) };
+    return this.#runCommand('reload', command, { ...context, delivered });
+  }
+
+  remove(): void {
+    this.#folder?.remove();
+  }
+
+  /** `MUSTER_CONFIG_FILE` is the file of `entry`, if that has one. */
+  #describe(entry: ConfigSpec | undefined): LaunchContext {
+    const folder = this.#folder?.path;
+    const delivered = {
+      ...this.#variables,
+      ...(folder && { MUSTER_CONFIG_DIR: folder }),
+      ...(folder && entry?.target && { MUSTER_CONFIG_FILE: join(folder, entry.target) }),
+    };
+    return { ...this.#context, delivered };
+  }
+
+  #runCommand(name: string, command: CommandLine, context: LaunchContext): Command {
+    const plan = planLaunch({ ...this.#spec, command }, context);
+    return runConfigCommand(name, plan, { cwd: this.#spec.directory, folder: this.#folder?.path });
+  }
+}
+
+/** Implements `Configs.check`. The values get a folder of their own, so that no running program sees them. */
+export function checkValues(
+  spec: ServiceSpec,
+  values: ConfigValues,
+  describeLaunch: (port: number) => LaunchContext,
+): Command {
+  let isCancelled = false;
+  let delivery: ConfigDelivery | undefined;
+  let running: Command | undefined;
+
+  const findFault = async (): Promise<Fault | undefined> => {
+    const port = spec.port ?? (await freePort(0)) ?? 0;
+    if (isCancelled) return undefined;
+
+    delivery = new ConfigDelivery(spec, describeLaunch(port));
+    const isComplete = values.every(({ text }) => text !== undefined);
+    let fault = delivery.write(values) ?? (isComplete ? delivery.findUnsetVariable() : undefined);
+
+    for (const [index, entry] of spec.configs.entries()) {
+      if (fault || isCancelled) break;
+      if (entry.check === undefined || values[index]?.text === undefined) continue;
+      running = delivery.runCheck(entry, entry.check);
+      fault = await running.fault;
+    }
+    return fault;
+  };
+
+  return {
+    fault: findFault().finally(() => delivery?.remove()),
+    cancel() {
+      isCancelled = true;
+      running?.cancel();
+      delivery?.remove();
+    },
+  };
+}
+
+/** Leaves out a value without a text. Throws a `ConfigMistake`, which quotes no value. */
+function convertValues(spec: ServiceSpec, values: ConfigValues) {
+  const files = new Map<string, string>();
+  const variables = new Map<string, string>();
+  /** What has set each variable. */
+  const setters = new Map(listProxyVariables(spec).map((name) => [name, "Muster's proxy"]));
+
+  for (const [index, { source, target }] of spec.configs.entries()) {
+    const text = values[index]?.text;
+    if (text === undefined) continue;
+
+    if (target !== undefined) {
+      files.set(target, writeConfig(getFormatOfFile(target), text));
+      continue;
+    }
+
+    for (const [name, value] of Object.entries(toVariables(text))) {
+      const rival = setters.get(name);
+      if (rival) throw new ConfigMistake(`${source.join()} and ${rival} would both set ${name}`);
+      setters.set(name, source.join());
+      variables.set(name, value);
+    }
+  }
+  return { files, variables: Object.fromEntries(variables) };
+}
