@@ -1,13 +1,16 @@
 /** `ctl config` while something gets in the way of a change. `test/system/config-commands` has the usual cases. */
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { temporaryDirectory } from '../support/at-exit.ts';
 import type { Child } from '../support/child.ts';
 import { createCommands, listPageSizes, startReaders } from '../support/config-commands.ts';
 import { runDoctor } from '../support/doctor.ts';
 import { startEtcd } from '../support/etcd.ts';
 import { makeGateway } from '../support/gateway.ts';
 import { goProgram } from '../support/go.ts';
-import { startMuster } from '../support/muster.ts';
+import { type MusterMember, startMuster } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
 import { until } from '../support/until.ts';
 
@@ -114,6 +117,37 @@ test('a forced value that the readers refuse leaves the status 1, and doctor tel
   );
 
   await ctl.config('rollback', 'orders');
+  assert.equal(await listFindings(), '');
+});
+
+test('after a restore doctor names the readers that are ahead, and its remedy works', async (t) => {
+  const { muster, ctl, assertAllHave, listFindings } = await setUp(t);
+  const member = muster.members[0] as MusterMember;
+  const backup = join(temporaryDirectory('backup'), 'backup.db');
+  await ctl.run(['snapshot', 'save', backup]);
+  await ctl.config('set', 'orders', '{"pageSize":20}', '--now');
+
+  await member.stop();
+  rmSync(member.dataDir, { recursive: true });
+  const { name, dataDir, peerUrl } = member;
+  const flags = [
+    `--name=${name}`,
+    `--data-dir=${dataDir}`,
+    `--initial-cluster=${name}=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+  ];
+  const restored = await ctl.run(['snapshot', 'restore', backup, ...flags]);
+  assert.equal(restored.status, 0, restored.stderr);
+  await member.start();
+
+  await until(async () =>
+    assert.match(
+      await listFindings(),
+      /3 of the 3 readers of orders keep a value that is newer.*config set orders/,
+    ),
+  );
+  await ctl.config('set', 'orders', '{"pageSize":10}', '--now');
+  await assertAllHave(10);
   assert.equal(await listFindings(), '');
 });
 
