@@ -9,6 +9,7 @@ import { Following } from './readers/following.ts';
 import { Readers } from './readers/readers.ts';
 import { RegisteredInstances } from './readers/registered.ts';
 import { TableSource } from './readers/table-source.ts';
+import { isOpen, type Progress } from './rollouts/progress.ts';
 import { type RolloutQuery, RolloutRequests, type WaitOptions } from './rollouts/requests.ts';
 import { ReturningReaders } from './rollouts/returning.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
@@ -20,6 +21,7 @@ import { MergedValues } from './store/merged-values.ts';
 import { OwnStore, REMEDY } from './store/own-store.ts';
 import type { StoreParts } from './store/parts.ts';
 import { ConfigQueries, type ListQuery } from './store/queries.ts';
+import type { Change } from './store/records.ts';
 import { ConfigTable } from './store/table.ts';
 import { Texts } from './store/texts.ts';
 import { keepUp } from './store/upkeep.ts';
@@ -107,6 +109,7 @@ export class Configs {
     this.#harm = new Harm(registry);
     this.#rollouts = new Rollouts({
       ...this.#parts,
+      writer: { advance: (change, progress) => this.#advance(change, progress) },
       readers: this.readers,
       judge: judge ?? this.#harm,
       onDone: (state) => this.outcomes.set(state, (this.outcomes.get(state) ?? 0) + 1),
@@ -217,5 +220,11 @@ export class Configs {
     call: CallOptions,
   ) {
     return this.#requests.end(id, patch, options, call);
+  }
+
+  /** A promotion must not overtake an earlier direct write of another layer, or readers would get a mixture that never existed. */
+  async #advance(change: Change, progress: Progress): Promise<boolean> {
+    if (isOpen(change.progress) && progress.state === 'promoted') await this.directWrites.flush();
+    return this.writer.advance(change, progress);
   }
 }

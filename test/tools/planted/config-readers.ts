@@ -4,21 +4,27 @@ import type { Planted } from './planted.ts';
 
 const bug = (id: string, file: string, find: string, replace: string): Pick<Planted, 'id' | 'edits'> => ({
   id,
-  edits: [{ file: `packages/configs/src/readers/${file}`, find, replace }],
+  edits: [{ file: `packages/configs/src/${file}`, find, replace }],
 });
 
 export const CONFIG_READER_BUGS = [
   bug(
     'layers-come-from-two-revisions',
-    'table-source.ts',
+    'readers/table-source.ts',
     'table.select(selection, change)',
     '[...table.select(selection, change).slice(0, 1), ...(await table.sync(), table.select(selection, change).slice(1))]',
   ),
   bug(
     'new-value-passes-for-the-current-one',
-    'subscription.ts',
-    "return isAccepted ? 'offer' : undefined;",
-    "return isAccepted ? 'current' : undefined;",
+    'readers/subscription.ts',
+    "if (this.state.take?.tag.hash === hash) return 'current';",
+    "if (this.#heldOffer === undefined) return 'current';",
+  ),
+  bug(
+    'promotion-overtakes-a-direct-write',
+    'configs.ts',
+    "progress.state === 'promoted') await",
+    'false) await',
   ),
 ];
 
@@ -27,5 +33,5 @@ if (import.meta.main) {
   if (!planted) throw new Error(`expected one of ${CONFIG_READER_BUGS.map(({ id }) => id).join(', ')}`);
   plantWhileLoading(planted);
   const { runConfigModel } = await import('../../../packages/gateway/test/config-model.ts');
-  for (let seed = 1; seed <= 20; seed++) await runConfigModel(seed);
+  for (let seed = 1; seed <= 200; seed++) await runConfigModel(seed);
 }

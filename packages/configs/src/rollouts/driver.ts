@@ -22,7 +22,8 @@ const PAUSE_MS_PER_READER = 0.01;
 const isJudged = (name: Cohort['name']): name is { ns: string; service: string } =>
   name.service !== undefined && name.lane === undefined;
 
-export type RolloutHost = Pick<StoreParts, 'store' | 'table' | 'writer'> & {
+export type RolloutHost = Pick<StoreParts, 'store' | 'table'> & {
+  readonly writer: Pick<StoreParts['writer'], 'advance'>;
   readonly readers: Pick<Readers, 'gather'>;
   readonly judge: TrialJudge;
   /** Is told the outcome of each change that this server marks as done. */
