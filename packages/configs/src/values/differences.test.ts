@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { extendPath } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { areValuesEqual, hideValues, listDifferences, summarizeFields } from './differences.ts';
-import { extendPath } from './paths.ts';
 
 test('white space, escapes and the order of members do not matter, but each digit does', () => {
   assert.ok(areValuesEqual('{"a":[{"x":1,"y":"é"}],"b":2}', '{ "b": 2, "a": [{ "y": "\\u00e9", "x": 1 }] }'));

@@ -1,6 +1,5 @@
 import { abridged } from '@muster/base';
-import { JsonText } from '@muster/contract';
-import { extendPath } from './paths.ts';
+import { extendPath, JsonText } from '@muster/contract';
 import { readTree, type Tree, writeTree } from './tree.ts';
 
 type Difference = {

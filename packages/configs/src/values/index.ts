@@ -1,3 +1,4 @@
+export { extendPath } from '@muster/contract';
 export {
   areValuesEqual,
   hideValues,
@@ -10,6 +11,5 @@ export { listOrigins, mergeLayers } from './layers.ts';
 export { CONFIG_BYTES_MAX } from './limits.ts';
 export { ConfigMistake } from './mistake.ts';
 export { checkPlainJson, parseConfig } from './parse.ts';
-export { extendPath } from './paths.ts';
 export { toVariables } from './variables.ts';
 export { writeConfig } from './write.ts';

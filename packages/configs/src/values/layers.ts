@@ -1,5 +1,5 @@
 /** Layers are JSON texts, the lowest first. Objects merge by name, and everything else is replaced, also by `null`. */
-import { extendPath } from './paths.ts';
+import { extendPath } from '@muster/contract';
 import { readTree, type Tree, writeTree } from './tree.ts';
 
 type Origin = {

@@ -1,5 +1,5 @@
 import { abridged } from '@muster/base';
-import { quote } from './paths.ts';
+import { quote } from '@muster/contract';
 
 /** A text that has no value, or a value that cannot be written. Its message names lines and fields, and never quotes a value. */
 export class ConfigMistake extends Error {

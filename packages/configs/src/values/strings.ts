@@ -1,5 +1,5 @@
+import { escapeAsUtf16 } from '@muster/contract';
 import { ConfigMistake, describeField } from './mistake.ts';
-import { escapeAsUtf16 } from './paths.ts';
 
 /** JSON leaves these as they are, but readers of YAML or TOML refuse them or take them for the end of a line. */
 const UNSAFE = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;

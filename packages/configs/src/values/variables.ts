@@ -1,7 +1,7 @@
 /** A value as environment variables: `limits.rate` is `LIMITS_RATE`. */
 import { createObject, utf8 } from '@muster/base';
+import { extendPath } from '@muster/contract';
 import { ConfigMistake, describeField } from './mistake.ts';
-import { extendPath } from './paths.ts';
 import { readTree, type Tree, writeTree } from './tree.ts';
 
 type Variable = {

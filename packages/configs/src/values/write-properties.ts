@@ -1,5 +1,5 @@
+import { escapeAsUtf16, extendPath } from '@muster/contract';
 import { ConfigMistake, describeField } from './mistake.ts';
-import { escapeAsUtf16, extendPath } from './paths.ts';
 import { type Members, type Tree, writeTree } from './tree.ts';
 
 /** Returns the lines, with names as Spring reads them: `limits.rate` and `hosts[0]`. A member that is `null` is left out. */

@@ -1,6 +1,5 @@
-import { JsonText } from '@muster/contract';
+import { extendPath, JsonText } from '@muster/contract';
 import { ConfigMistake, describeField } from './mistake.ts';
-import { extendPath } from './paths.ts';
 import { writeString } from './strings.ts';
 import type { Members, Tree } from './tree.ts';
 

@@ -1,6 +1,5 @@
 /** Readers of YAML 1.1, such as PyYAML and SnakeYAML, get the same value as those of 1.2. */
-import { JsonText } from '@muster/contract';
-import { extendPath } from './paths.ts';
+import { extendPath, JsonText } from '@muster/contract';
 import { writeString } from './strings.ts';
 import { type Tree, writeTree } from './tree.ts';
 

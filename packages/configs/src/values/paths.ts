@@ -1,1 +1,0 @@
-export { escapeAsUtf16, extendPath, quote } from '@muster/contract';
