@@ -12,6 +12,7 @@ import { getValue, READER, startReader } from '../../../suites/sdk/reader-proces
 import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { Child } from '../../../support/child.ts';
 import { MUSTERCTL, MUSTERD } from '../../../support/programs.ts';
+import { stressTest } from '../../../support/stress.ts';
 import { until } from '../../../support/until.ts';
 import { addUser, enableAuth, PASSWORD } from '../../../support/users.ts';
 import { rig } from './rig.ts';
@@ -108,7 +109,7 @@ describe('a reader', { concurrency: 2 }, () => {
     assert.equal(config.value, 2);
   });
 
-  test('under musterd run names the instance that was registered for it', async (t) => {
+  stressTest('under musterd run names the instance that was registered for it', async (t) => {
     const { member, client } = await rig(t);
     const operator = client();
     await set(operator, 'api', { rate: 1 });
