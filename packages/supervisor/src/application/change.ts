@@ -1,4 +1,4 @@
-import { describeHarm, type Reader } from '../configs/reader.ts';
+import type { Reader } from '../configs/reader.ts';
 import { canReload, Reload } from '../configs/reload.ts';
 import { describeVersions, haveSameTexts, listChanged } from '../configs/values.ts';
 import { DEADLINES } from '../core/deadlines.ts';
@@ -157,7 +157,8 @@ export class Change {
   }
 
   #startReplacement(): void {
-    this.#host.say(`${this.#replica.label} is replaced, to take ${describeVersions(this.#changed)}`);
+    const step = this.#instance.isRunning ? 'is replaced, to take' : 'starts with';
+    this.#host.say(`${this.#replica.label} ${step} ${describeVersions(this.#changed)}`);
     this.#replace(this.#values);
   }
 
@@ -178,7 +179,7 @@ export class Change {
 
   #awaitReplacement(): ChangeState | undefined {
     const restart = this.#restart as Restart;
-    if (restart.culprit) this.#fail(describeHarm(restart.culprit));
+    if (restart.harm) this.#fail(restart.harm);
     else if (this.reader.isWithdrawn(this.#values, this.#before)) restart.abandon();
 
     if (!restart.isDone) return undefined;

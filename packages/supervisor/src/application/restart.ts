@@ -1,3 +1,4 @@
+import { describeHarm } from '../configs/reader.ts';
 import { DEADLINES } from '../core/deadlines.ts';
 import { describeEnding, type Host, type RolloutProgress, type Say } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
@@ -57,6 +58,8 @@ export class Restart {
   readonly cut = new Set<string>();
   /** The instance whose last lines explain the failure. */
   culprit: Instance | undefined;
+  /** What that instance did wrong, in words that may go to the registry. */
+  harm: string | undefined;
   isCancelled = false;
 
   readonly #loop: MainLoop;
@@ -475,6 +478,7 @@ export class Restart {
   #blame(instance: Instance, problem: string): void {
     const { key, kind } = this.#spec;
     this.culprit = instance;
+    this.harm = describeHarm(instance);
     if (!this.#options.change)
       this.#replicas.all.find((replica) => replica.instance === instance)?.reader?.noteHarm(instance);
     if (kind === 'job')

@@ -114,7 +114,7 @@ export class ChangeOracle {
     machine: Machine,
     subscription: SimulatedSubscription,
     value: ConfigValue,
-    { state }: ConfigAnswer,
+    { state, reason = '' }: ConfigAnswer,
   ): void {
     const { instanceId, following, name } = subscription;
     this.#world.log(`  ${following.reader?.id} says ${state} of ${value.versions || `no ${name}`}`);
@@ -124,6 +124,10 @@ export class ChangeOracle {
       'refused',
       `${value.versions} is accepted`,
     );
+
+    const isMisnamed = this.isCalm && flaw === 'answersError' && /did not become ready/.test(reason);
+    const isAlone = machine.spec.configs.length === 1;
+    this.#world.check(!(isMisnamed && isAlone), 'taken', `${value.versions} has failed, because ${reason}`);
 
     // Nothing runs until all entries have a value.
     const program = machine.programs.findLast(({ launch }) => launch.id === instanceId);
