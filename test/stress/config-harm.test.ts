@@ -1,8 +1,11 @@
 /** Trials of configurations with workers, canaries, logins and etcd. `test/system/configs/harm.test.ts` has the usual cases. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import type { Instance } from '@muster/contract';
 import { asRoot } from '../suites/conformance/scoped-tokens/suite.ts';
 import { applyAccess } from '../support/access.ts';
+import type { Child } from '../support/child.ts';
+import { listPageSizes } from '../support/config-commands.ts';
 import { createTrials, PAGE_SIZES } from '../support/config-trials.ts';
 import { startEtcd } from '../support/etcd.ts';
 import { makeGateway } from '../support/gateway.ts';
@@ -39,18 +42,15 @@ test('a value is rolled back from an instance that expires', async (t) => {
   const { children } = await trials.start({ service: 'orders', count: 1, perSecond: 0 });
 
   const reason = trials.expectRollback('orders', 20);
-  await until(
-    async () =>
-      /"taken"/.test(await (await fetch(`${url}/v1/configs/orders/readers`)).text()) &&
-      children[0]?.output.includes('has 20') === true,
-  );
-  await until(async () =>
-    /no caller has reported|orders-1/.test(await (await fetch(`${url}/v1/configs/orders/rollout`)).text()),
-  );
-  const { leaseId } = (await (await fetch(`${url}/v1/services/orders/instances/orders-1`)).json()) as {
-    leaseId: string;
-  };
-  await fetch(`${url}/v1/leases/${leaseId}`, { method: 'DELETE' });
+  await until(() => listPageSizes(children[0] as Child).includes(20));
+  // The instance registers again at once, and the judge may not have seen it with the value before.
+  await until(async () => {
+    const { leaseId } = (await (
+      await fetch(`${url}/v1/services/orders/instances/orders-1`)
+    ).json()) as Instance;
+    await fetch(`${url}/v1/leases/${leaseId}`, { method: 'DELETE' });
+    return listPageSizes(children[0] as Child).at(-1) === 10;
+  });
   assert.match(await reason, /orders-1 has (expired|registered anew)/);
 });
 

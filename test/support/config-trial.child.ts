@@ -34,7 +34,7 @@ console.log(`has ${config.value.pageSize}`);
 // A worker's only sign of life is its calls.
 if (name.startsWith('worker'))
   setInterval(async () => {
-    const path = has(PAGE_SIZES.misdials) ? 'http://nobody/' : 'http://orders/';
+    const path = has(PAGE_SIZES.misdials) ? 'http://nobody.muster/' : 'http://orders.muster/';
     await muster
       .fetch(path, { signal: AbortSignal.timeout(200) })
       .then((response) => response.text(), String);

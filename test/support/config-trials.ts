@@ -10,6 +10,8 @@ import { until } from './until.ts';
 const INSTANCE = fileURLToPath(new URL('config-trial.child.ts', import.meta.url));
 
 const PASSWORD = 'pw';
+/** On a busy machine a caller leaves calls out, and does not pile them up. */
+const IN_FLIGHT_MAX = 20;
 
 /** The values of `pageSize` that are valid and do harm, by what an instance then does. */
 export const PAGE_SIZES = { fails: -1, crashes: -2, sickens: -3, misdials: -4 } as const;
@@ -51,23 +53,32 @@ export async function startCaller(
 ) {
   const muster = connect({ endpoints: [...endpoints], ...options });
   const counts = { all: 0, failed: 0 };
+  let inFlight = 0;
   const call = async () => {
-    const response = await muster.fetch(`http://${service}/items`, { method: 'POST' }).catch(() => undefined);
+    inFlight++;
+    const response = await muster
+      .fetch(`http://${service}.muster/items`, { method: 'POST' })
+      .catch(() => undefined);
     await response?.arrayBuffer().catch(() => {});
+    inFlight--;
     counts.all++;
     if (!response?.ok) counts.failed++;
   };
 
   const startMs = performance.now();
-  let begun = 0;
+  let due = 0;
   const timer = setInterval(() => {
-    for (; begun < ((performance.now() - startMs) * perSecond) / 1000; begun++) void call();
-  }, 5);
+    for (; due < ((performance.now() - startMs) * perSecond) / 1000; due++)
+      if (inFlight < IN_FLIGHT_MAX) void call();
+  }, 20);
   const close = async () => {
     clearInterval(timer);
     await muster.close();
   };
-  await until(() => assert.ok(counts.all >= perSecond));
+  await until(() => counts.all - counts.failed >= perSecond).catch(async (error) => {
+    await close();
+    throw error;
+  });
   return { counts, close, [Symbol.asyncDispose]: close };
 }
 

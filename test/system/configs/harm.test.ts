@@ -7,7 +7,7 @@ import { createTrials, PAGE_SIZES } from '../../support/config-trials.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { until } from '../../support/until.ts';
 
-describe('the trial of a configuration', { concurrency: true }, () => {
+describe('the trial of a configuration', () => {
   let muster: MusterCluster;
   before(async () => {
     muster = await startMuster(3);
@@ -57,7 +57,7 @@ describe('the trial of a configuration', { concurrency: true }, () => {
       /calls to frail-\d fail more often/,
     );
     assert.equal(robust.counts.failed, 0);
-    assert.match((await trials.run(['service', 'status', 'robust'])).stdout, /shared .*rolled-back/);
+    assert.match((await trials.run(['service', 'status', 'robust'])).stderr, /shared .*rolled-back/);
     await until(() =>
       assert.deepEqual(
         robust.children.map((child) => listPageSizes(child).at(-1)),
