@@ -133,6 +133,11 @@ describe('curl', () => {
       assert.equal((await get(`/password${path}`)).headers.get('cache-control'), 'no-store', path);
   });
 
+  test('steps are a list of numbers', async () => {
+    assert.deepEqual((await put('/stepped?steps=2.5,50&every=1m', '{}')).body.steps, [2.5, 50]);
+    assert.equal((await put('/stepped?steps=half', '{}')).status, 400);
+  });
+
   test('parameters that contradict each other are refused', async () => {
     for (const query of [
       'source=true&wait=1s',

@@ -12,8 +12,8 @@ import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './docume
 
 /** Returns an empty list for a valid value. */
 type Check = (value: unknown) => readonly ErrorObject[];
-/** `array` is a list of fixed words, and `texts` a list whose items may contain escaped commas. */
-type Coerce = 'integer' | 'number' | 'boolean' | 'array' | 'texts' | 'string';
+/** `array` is a list of fixed words, `texts` a list whose items may contain escaped commas, and `numbers` a list of numbers. */
+type Coerce = 'integer' | 'number' | 'boolean' | 'array' | 'texts' | 'numbers' | 'string';
 type CheckedParameter = {
   readonly name: string;
   /** The name to look up. A header's is in lower case. */
@@ -75,6 +75,9 @@ export class OperationValidator {
       } else if (parameter.coerce === 'array' || parameter.coerce === 'texts') {
         const list = (values[name] ??= []) as string[];
         list.push(...(parameter.coerce === 'texts' && parts.length > 0 ? parts : text.split(',')));
+      } else if (parameter.coerce === 'numbers') {
+        const list = (values[name] ??= []) as unknown[];
+        list.push(...text.split(',').map((item) => coerce({ ...parameter, coerce: 'number' }, item)));
       } else if (name in values) {
         wrong.push({ in: 'query', pointer: `/${name}`, expected: 'it once' });
       } else {
@@ -196,6 +199,7 @@ function coercion(schema: { readonly [name: string]: unknown }): Coerce {
   const { type } = schema;
   const items = schema.items as { readonly type?: unknown; readonly enum?: unknown } | undefined;
   if (items?.type === 'string' && !items.enum) return 'texts';
+  if (items?.type === 'number') return 'numbers';
   return type === 'integer' || type === 'number' || type === 'boolean' || type === 'array' ? type : 'string';
 }
 
