@@ -9,11 +9,11 @@ import {
 } from '@muster/contract';
 import type { RegistryClient } from '../../client/registry.ts';
 import type { Call } from '../../parser/command.ts';
+import { compareLayers, count, describeScope } from '../../print/config-words.ts';
 import type { View } from '../../print/printer.ts';
 import { Exit } from '../../process/failure.ts';
 import { requireSuccess } from './outcome.ts';
 import { followChange } from './progress.ts';
-import { compareLayers, count, describeScope } from './words.ts';
 
 const LAYERS_SHOWN = 20;
 

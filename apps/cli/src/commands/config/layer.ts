@@ -4,9 +4,9 @@ import { type ConfigSummary, isConfigName } from '@muster/contract';
 import { type ApiRequest, type ApiResponse, configs } from '@muster/sdk/admin';
 import { findProblem, type RegistryClient } from '../../client/registry.ts';
 import type { Call } from '../../parser/command.ts';
+import type { Layer, Scope } from '../../print/config-words.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import { readLane, readNamespace } from '../service/service.ts';
-import type { Layer, Scope } from './words.ts';
 
 const NAMES_SHOWN = 20;
 

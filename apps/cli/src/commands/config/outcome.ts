@@ -1,8 +1,8 @@
 /** Turns the end of a change into the command's exit status and message. */
 
 import { type ConfigReader, type ConfigRollout, judgeConfigRollout } from '@muster/contract';
+import { describeCounts, describeReader, describeScope } from '../../print/config-words.ts';
 import { Exit, Failure } from '../../process/failure.ts';
-import { describeCounts, describeReader, describeScope } from './words.ts';
 
 const ENDINGS: Readonly<Partial<Record<ConfigRollout['state'], string>>> = {
   refused: 'was refused, so nothing has changed',

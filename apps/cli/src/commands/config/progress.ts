@@ -5,9 +5,9 @@ import type { ConfigChangedLayer, ConfigRollout, ConfigServiceTrial } from '@mus
 import { configs } from '@muster/sdk/admin';
 import { isOutage, type RegistryClient } from '../../client/registry.ts';
 import type { Call } from '../../parser/command.ts';
+import { count, describeCounts, toScopeFlags } from '../../print/config-words.ts';
 import { errorText, Failure } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
-import { count, describeCounts, toScopeFlags } from './words.ts';
 
 /** A member that hangs is left this long after --command-timeout. */
 const WAIT_MS = 5000;

@@ -5,12 +5,12 @@ import type { ConfigOrigins, ConfigVersion } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
+import { describeAuthor, formatScope, type Layer, summarizeFields } from '../../print/config-words.ts';
 import { listView, rowText, type View } from '../../print/printer.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { openRegistry } from '../service/service.ts';
 import type { GET_FLAGS, LAYER_FLAGS } from './flags.ts';
 import { findBody, parseVersion, readLayer, sendAbout } from './layer.ts';
-import { describeAuthor, formatScope, type Layer, summarizeFields } from './words.ts';
 
 const CONCURRENCY = 8;
 

@@ -4,6 +4,13 @@ import { printable } from '@muster/base';
 import type { ConfigReader, ConfigReaderList, ConfigRollout, ConfigSummary } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { Run } from '../../parser/command.ts';
+import {
+  describeAuthor,
+  describeCounts,
+  describeScope,
+  formatScope,
+  type Layer,
+} from '../../print/config-words.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
 import { openRegistry } from '../service/service.ts';
@@ -11,7 +18,6 @@ import type { LIST_FLAGS, STATUS_FLAGS } from './flags.ts';
 import { findBody, listConfigs, parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
 import { requireSuccess } from './outcome.ts';
 import { followChange } from './progress.ts';
-import { describeAuthor, describeCounts, describeScope, formatScope, type Layer } from './words.ts';
 
 const READERS_MAX = 1000;
 

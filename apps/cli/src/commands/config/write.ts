@@ -6,6 +6,14 @@ import { configs } from '@muster/sdk/admin';
 import { findProblem } from '../../client/registry.ts';
 import { nameUser } from '../../flags/globals.ts';
 import type { Call, Run } from '../../parser/command.ts';
+import {
+  compareLayers,
+  describeScope,
+  formatScope,
+  type Layer,
+  nameLayer,
+  summarizeFields,
+} from '../../print/config-words.ts';
 import { listView, type View } from '../../print/printer.ts';
 import { badArgs, Exit, Failure, onlyArg, refuseFile } from '../../process/failure.ts';
 import { openRegistry } from '../service/service.ts';
@@ -14,14 +22,6 @@ import type { APPLY_FLAGS, CHANGE_FLAGS, SET_FLAGS, TRIAL_FLAGS } from './flags.
 import { readConfigFolder } from './folder.ts';
 import { readConfigInput } from './input.ts';
 import { parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
-import {
-  compareLayers,
-  describeScope,
-  formatScope,
-  type Layer,
-  nameLayer,
-  summarizeFields,
-} from './words.ts';
 
 export const setConfig: Run<typeof SET_FLAGS> = async (call) => {
   const layer = readLayer(call, 'set', 2);

@@ -18,10 +18,10 @@ import { servicesPrefix, toLaneNamespace } from '@muster/services';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
 import type { RegistryClient } from '../../client/registry.ts';
+import { describeReader, type Layer, toScopeFlags } from '../../print/config-words.ts';
 import { errorText } from '../../process/failure.ts';
 import { readState } from '../access/apply.ts';
 import { listConfigs } from '../config/layer.ts';
-import { describeReader, type Layer, toScopeFlags } from '../config/words.ts';
 import { ask, type Check, findClient, type Remark, type Survey } from './survey.ts';
 
 /** Each kind of finding names at most this many configurations or services. */

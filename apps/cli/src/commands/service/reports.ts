@@ -4,10 +4,10 @@ import { getTraffic, listEvents } from '@muster/sdk/admin';
 import { formatStatuses } from '@muster/services';
 import { isOutage } from '../../client/registry.ts';
 import type { Run } from '../../parser/command.ts';
+import { nameLayer } from '../../print/config-words.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
-import { nameLayer } from '../config/words.ts';
 import type { EVENTS_FLAGS, TRAFFIC_FLAGS } from './flags.ts';
 import { openRegistry, readServiceName } from './service.ts';
 

@@ -15,10 +15,10 @@ import {
 } from '@muster/services';
 import { isOutage, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
+import { nameLayer } from '../../print/config-words.ts';
 import { listView } from '../../print/printer.ts';
 import { errorText } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
-import { nameLayer } from '../config/words.ts';
 import type { SERVICE_FLAGS } from './flags.ts';
 import { openRegistry, readServiceName, requireInstances } from './service.ts';
 
