@@ -19,7 +19,7 @@ import {
 
 /** What some revisions have moved. */
 export type News = {
-  /** The keys of the layers that have another promoted version, or whose change has moved. */
+  /** The keys of the layers that have another promoted or invalid version, or whose change has moved. */
   readonly layers: ReadonlySet<string>;
   /** The changes that began or moved. */
   readonly changes: readonly Change[];
@@ -53,7 +53,7 @@ export class LiveRecords {
   #promoted: readonly Version[] = [];
   #unsettledIds = '';
   /** What has been touched since the last `conclude`. */
-  #touched = { layers: new Map<string, Version | undefined>(), changes: new Set<string>() };
+  #touched = { layers: new Map<string, string>(), changes: new Set<string>() };
 
   getLayer(id: LayerId): Layer | undefined {
     return this.names.get(id.name)?.get(getScope(id));
@@ -81,7 +81,7 @@ export class LiveRecords {
     const layers = new Set(changes.flatMap((change) => change.layers.map(toLayerKey)));
     for (const [key, before] of this.#touched.layers) {
       const layer = this.#findByKey(key);
-      if (getPromoted(layer)?.version !== before?.version) layers.add(key);
+      if (identifyState(layer) !== before) layers.add(key);
       if (layer && !layer.head && !layer.promoted && !layer.latest) this.#forget(key);
     }
 
@@ -173,7 +173,7 @@ export class LiveRecords {
     const scopes = this.names.get(name) ?? new Map<string, Layer>();
     const layer = scopes.get(scope) ?? {};
     this.names.set(name, scopes.set(scope, layer));
-    if (!this.#touched.layers.has(key)) this.#touched.layers.set(key, getPromoted(layer));
+    if (!this.#touched.layers.has(key)) this.#touched.layers.set(key, identifyState(layer));
     return layer;
   }
 
@@ -192,6 +192,10 @@ export class LiveRecords {
 
 /** Returns the version that was promoted last, which may be a deletion. */
 export const getPromoted = (layer: Layer | undefined) => layer?.promoted ?? layer?.head?.current;
+
+/** Readers are told of a promoted version, and also of a direct write that is no JSON. */
+const identifyState = (layer: Layer | undefined) =>
+  `${getPromoted(layer)?.version} ${layer?.head?.invalid?.version}`;
 
 function splitLayerKey(key: string): [scope: string, name: string] {
   const at = key.indexOf('/');
