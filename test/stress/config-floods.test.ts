@@ -39,9 +39,9 @@ async function countHeads(url: string): Promise<number> {
 }
 
 for (const [title, toEntry, headsMax] of [
-  ['plain strings', (at: number) => [`many/${at}`, `host-${at}`], 1],
-  ['JSON values', (at: number) => [`many/${at}`, `{"at":${at}}`], 10_001],
-  ['new values of 100 keys', (at: number) => [`many/${at % 100}`, `{"at":${at}}`], 101],
+  ['plain strings', (at: number) => [`many/${at}`, `host-${at}`] as const, 1],
+  ['JSON values', (at: number) => [`many/${at}`, `{"at":${at}}`] as const, 10_001],
+  ['new values of 100 keys', (at: number) => [`many/${at % 100}`, `{"at":${at}}`] as const, 101],
 ] as const)
   test(`${KEYS} ${title} under config/ are not slowed much, and hold up no configuration`, async (t) => {
     const member = await start(t);

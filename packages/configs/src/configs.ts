@@ -17,6 +17,7 @@ import { ConfigAccess } from './store/access.ts';
 import { type CommandHost, ConfigCommands, type LayerText, type WriteOptions } from './store/commands.ts';
 import { requireValid } from './store/history.ts';
 import type { LayerId, Selection } from './store/layer-id.ts';
+import { maintain } from './store/maintenance.ts';
 import { MergedValues } from './store/merged-values.ts';
 import { OwnStore, REMEDY } from './store/own-store.ts';
 import type { StoreParts } from './store/parts.ts';
@@ -24,7 +25,6 @@ import { ConfigQueries, type ListQuery } from './store/queries.ts';
 import type { Change } from './store/records.ts';
 import { ConfigTable } from './store/table.ts';
 import { Texts } from './store/texts.ts';
-import { keepUp } from './store/upkeep.ts';
 import { ConfigWriter } from './store/writer.ts';
 
 /** The options of a write, which begins a change. */
@@ -123,7 +123,7 @@ export class Configs {
     this.#rollouts.drive(isElected, signal);
     this.table.follow(signal);
     this.directWrites.follow(signal);
-    void keepUp(this.#parts, signal);
+    void maintain(this.#parts, signal);
   }
 
   /** Call this when a gateway has gone, so that changes wait for its readers to find another server. */

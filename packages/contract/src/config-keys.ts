@@ -47,7 +47,7 @@ export const CONFIG_SECRETS_PREFIX = '/muster-secrets/configs/';
 export const toConfigLayerKey = (name: string, ns: string): string =>
   ns === DEFAULT_NAMESPACE ? configKey(name) : `${CONFIG_PREFIX}@${ns}/${name}`;
 
-/** Whoever may read this prefix gets a layer's history, its source, its readers and its rollouts. */
+/** A client that may read this prefix gets a layer's history, its source, its readers and its rollouts. */
 export const toConfigHistoryPrefix = (name: string, ns: string): string => `${toConfigLayerKey(name, ns)}@`;
 
 /** The values of a secret's layer also need the permission to read this key. */

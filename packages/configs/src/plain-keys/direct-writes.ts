@@ -51,7 +51,7 @@ export class DirectWrites {
     this.#reflector = new Reflector(parts.store.session, {
       request: toSpan(CONFIG_PREFIX),
       getCallOptions: () => ({ calls: false }),
-      list: (previous) => this.#inTurn(() => this.#list(previous)),
+      list: (previous) => this.#serialize(() => this.#list(previous)),
       apply: (batch) => this.#enqueue(batch),
       onAdvance: () => this.#advanced.wake(),
     });
@@ -144,7 +144,7 @@ export class DirectWrites {
         hasSeenAll &&
         (await unless(
           'COMPACTED',
-          this.#inTurn(examine).then(() => true),
+          this.#serialize(examine).then(() => true),
         ))
       )
         return;
@@ -171,7 +171,7 @@ export class DirectWrites {
     return this.#advanced.wait(this.#parts.store.clock, POLL_MS);
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #serialize<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#idle.then(work);
     this.#idle = done.catch(() => {});
     return done;
@@ -280,7 +280,7 @@ export class DirectWrites {
   }
 
   #drain(): Promise<void> {
-    return this.#inTurn(() => this.#adoptAll());
+    return this.#serialize(() => this.#adoptAll());
   }
 
   /** Adopts the writes that are in the queue now. */

@@ -62,7 +62,7 @@ export function guardPlainKeys(api: EtcdApi, getObserver: () => WriteObserver): 
   };
 }
 
-/** Whoever may write the servers' own keys can change the history anyway. */
+/** A login that may write the servers' own keys can change the history anyway. */
 async function checkCopy(api: EtcdApi, name: string, call: CallOptions): Promise<void> {
   await probeWrites(api, [{ key: MARKER_KEY }], call).catch((error) => {
     if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;

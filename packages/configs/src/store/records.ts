@@ -13,7 +13,7 @@ import type { Progress } from '../rollouts/progress.ts';
 import { toCanonicalJson } from '../values/index.ts';
 import { type LayerId, toLayerKey } from './layer-id.ts';
 
-/** Who made a version or a change, and why. */
+/** The author of a version or a change, and the reason for it. */
 export type Authorship = {
   /** The login. */
   readonly by?: string | undefined;

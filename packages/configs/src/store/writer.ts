@@ -26,13 +26,13 @@ import { planSettling } from './settle.ts';
 import type { ConfigTable } from './table.ts';
 import { putText, type Text, type Texts } from './texts.ts';
 
-/** Of the changes that are done, the newest are kept up to these bounds. One transaction drops only a few. */
+/** The newest changes that are done are kept up to these bounds. One transaction drops only a few. */
 const KEPT = { changes: 1000, bytes: 16 * 1024 * 1024, droppedAtOnce: 5 };
 /** The record of a change has to fit into one request. */
 const PROPOSAL_BYTES_MAX = 1150 * 1024;
 /** A change with more versions is never settled in the transaction that ends it. */
 const SETTLED_AT_ONCE_MAX = 100;
-/** The limit on this server's writes that wait for their turn. */
+/** The limit on this server's writes that wait. */
 const WAITING_MAX = 10_000;
 /** A write that loses against other servers for this long fails. */
 const CONTENTION_MS = 30_000;
@@ -51,15 +51,15 @@ export type Draft = {
   readonly replaced: readonly Change[];
 };
 
-/** What one turn writes. */
+/** What one attempt writes. */
 type Write = {
   readonly draft?: Draft;
   readonly moves?: readonly { readonly change: Change; readonly progress: Progress }[];
   readonly ops?: readonly RequestOp[];
 };
 
-/** The marker that a turn writes, and the revision of the one that it has read. */
-type Turn = { readonly marker: Marker; readonly revision: number };
+/** The marker that an attempt writes, and the revision of the one that it has read. */
+type Attempt = { readonly marker: Marker; readonly revision: number };
 
 export class ConfigWriter {
   readonly #parts: { readonly store: OwnStore; readonly table: ConfigTable; readonly texts: Texts };
@@ -140,12 +140,12 @@ export class ConfigWriter {
       throw new KvError('RATE_LIMITED', { detail: 'too many changes of configurations wait at this server' });
 
     this.#waiting++;
-    const written = this.#idle.then(() => this.#takeTurns(plan)).finally(() => this.#waiting--);
+    const written = this.#idle.then(() => this.#writeUntilWon(plan)).finally(() => this.#waiting--);
     this.#idle = written.catch(() => {});
     return written;
   }
 
-  async #takeTurns(plan: () => Promise<Write | undefined>): Promise<boolean> {
+  async #writeUntilWon(plan: () => Promise<Write | undefined>): Promise<boolean> {
     const { store, table } = this.#parts;
     const { clock, prng } = store.session.context;
     const endMs = clock.nowMs() + CONTENTION_MS;
@@ -153,13 +153,13 @@ export class ConfigWriter {
     let isWritten = false;
 
     for (let losses = 0; ; ) {
-      const turn = this.#beginTurn(await table.sync());
+      const attempt = this.#beginAttempt(await table.sync());
       let hasWon: boolean;
-      if (turn.marker.unsettled.length > 0) hasWon = await this.#settle(turn);
+      if (attempt.marker.unsettled.length > 0) hasWon = await this.#settle(attempt);
       else {
         const write = isWritten ? undefined : await plan();
         if (!write) return isWritten;
-        hasWon = isWritten = await this.#commit(turn, write, staged);
+        hasWon = isWritten = await this.#commit(attempt, write, staged);
       }
       if (hasWon) continue;
 
@@ -172,7 +172,7 @@ export class ConfigWriter {
     }
   }
 
-  #beginTurn(header: ResponseHeader): Turn {
+  #beginAttempt(header: ResponseHeader): Attempt {
     const { store, table } = this.#parts;
     const { marker, markerRevision } = table.records;
     const epoch = formatEpoch(header);
@@ -195,8 +195,12 @@ export class ConfigWriter {
   }
 
   /** Resolves with false if another server has written first. `staged` has the ids of the drafts whose texts are in the store. */
-  async #commit(turn: Turn, { draft, moves = [], ops = [] }: Write, staged: Set<string>): Promise<boolean> {
-    const ends = listEnds({ moves, ...(draft && { draft }) }, turn.revision + 1);
+  async #commit(
+    attempt: Attempt,
+    { draft, moves = [], ops = [] }: Write,
+    staged: Set<string>,
+  ): Promise<boolean> {
+    const ends = listEnds({ moves, ...(draft && { draft }) }, attempt.revision + 1);
     const progress = moves.map(({ change, progress }) =>
       putRecord(toLiveKey('progress', change.id), progress),
     );
@@ -217,12 +221,12 @@ export class ConfigWriter {
     const settling = await this.#planSmallSettling(ends);
     const kept = draft?.progress ? [{ ops: record }] : [];
     const atOnce = settling && pack([common, ...claim, ...texts, ...kept, ...settling]);
-    if (atOnce?.length === 1) return (await this.#send(turn, atOnce[0] as Unit)) !== undefined;
+    if (atOnce?.length === 1) return (await this.#send(attempt, atOnce[0] as Unit)) !== undefined;
 
     const units = [common, ...claim, ...texts, { ops: record }];
     const whole = { ops: units.flatMap((unit) => unit.ops), compare: claim.flatMap((unit) => unit.compare) };
-    const marker = { ...turn.marker, unsettled: ends.map(({ outcome }) => outcome) };
-    return (await this.#send({ ...turn, marker }, whole)) !== undefined;
+    const marker = { ...attempt.marker, unsettled: ends.map(({ outcome }) => outcome) };
+    return (await this.#send({ ...attempt, marker }, whole)) !== undefined;
   }
 
   #putTexts({ texts }: Draft): Unit[] {
@@ -256,22 +260,24 @@ export class ConfigWriter {
   }
 
   /** Resolves with false if another server has written meanwhile. */
-  async #settle(turn: Turn): Promise<boolean> {
+  async #settle(attempt: Attempt): Promise<boolean> {
     const { table } = this.#parts;
-    let revision: number | undefined = turn.revision;
+    let revision: number | undefined = attempt.revision;
     for await (const units of planSettling(this.#parts, table.records.listUnsettled()))
       for (const unit of pack(units)) {
-        revision = await this.#send({ ...turn, revision }, unit);
+        revision = await this.#send({ ...attempt, revision }, unit);
         if (revision === undefined) return false;
       }
 
-    const direct = turn.marker.unsettled.filter(({ id }) => !table.getChange(id));
+    const direct = attempt.marker.unsettled.filter(({ id }) => !table.getChange(id));
     const ops = direct.map(({ id }) => remove({ key: toLiveKey('changes', id) }));
-    return (await this.#send({ revision, marker: { ...turn.marker, unsettled: [] } }, { ops })) !== undefined;
+    return (
+      (await this.#send({ revision, marker: { ...attempt.marker, unsettled: [] } }, { ops })) !== undefined
+    );
   }
 
   /** Resolves with the new revision, or with `undefined` if a compare has failed. */
-  async #send({ marker, revision }: Turn, { ops, compare = [] }: Unit): Promise<number | undefined> {
+  async #send({ marker, revision }: Attempt, { ops, compare = [] }: Unit): Promise<number | undefined> {
     const { succeeded, header } = await this.#parts.store.txn({
       compare: [ifModRevision(MARKER_KEY, revision), ...compare],
       // Watchers of `config/` expect a key before its versions, as earlier releases wrote them.

@@ -6,7 +6,7 @@ const PERIOD_MS = 2000;
 const ABANDONED_MS = 300_000;
 
 /** Finishes the work of servers that have failed in the middle of a large write. Every server does this, until the signal fires. */
-export async function keepUp({ store, table, writer }: StoreParts, signal: AbortSignal): Promise<void> {
+export async function maintain({ store, table, writer }: StoreParts, signal: AbortSignal): Promise<void> {
   const { clock } = store;
   let stagedSince = new Map<string, number>();
 
