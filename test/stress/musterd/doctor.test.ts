@@ -337,7 +337,7 @@ describe('musterd doctor', { concurrency: 3 }, () => {
     const plain = await runMusterd(['doctor', ...PATIENT], { ETCDCTL_ENDPOINTS: cluster.endpoints[0] });
     assert.match(plain.stdout, /^FOUND +users +Users are off.*\n +remedy: +\S/m);
     assert.match(plain.stdout, /^not checked +certificates +No URL has TLS\.$/m);
-    assert.match(plain.stdout, /^Findings: 4\. Checks passed: 5 of 10\.\n$/m);
+    assert.match(plain.stdout, /^Findings: 3\. Checks passed: 6 of 10\.\n$/m);
     assert.deepEqual([plain.status, plain.stderr], [1, '']);
 
     await gateway.start();
