@@ -270,7 +270,7 @@ test('service register says why a name or id of dots is refused', async () => {
 test('a copy that a compaction overtakes says what to do', async () => {
   const api: Partial<EtcdApi> = { range: () => Promise.reject(new KvError('COMPACTED')) };
   assert.match(
-    (await command(['make-mirror', '127.0.0.1:1'], api)).err,
+    (await command(['make-mirror', '--skip-config-layers', '127.0.0.1:1'], api)).err,
     /overtook .* --auto-compaction-retention/,
   );
 });
