@@ -192,7 +192,7 @@ export class Change {
 
   #awaitRecovery(): ChangeState | undefined {
     const replica = this.#replicas.findCurrent(this.reader);
-    const isOver = !replica || replica.isUp || replica.status === 'waiting';
+    const isOver = !replica || replica.isUp || replica.isHeld;
     if (isOver || this.#isCancelled || !this.#turn) return 'leaving';
 
     return this.#machine.hasLasted(DEADLINES.restart.timeoutMs) ? 'leaving' : undefined;

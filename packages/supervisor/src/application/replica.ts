@@ -127,6 +127,11 @@ export class Replica {
     return this.instance.isRunning || this.status === 'restarting';
   }
 
+  /** Whether something is known to keep the program from starting. */
+  get isHeld(): boolean {
+    return this.#obstacle !== undefined;
+  }
+
   /** Why the replica is not up, if more is known than its status. */
   get problem(): string | undefined {
     const { ending, problem } = this.instance;

@@ -457,9 +457,7 @@ export class Restart {
     if (this.isCancelled) return 'done';
     if ([...this.#accepted.values()].some((instance) => this.#findFault(instance))) return 'reverting';
     // A replica that waited for its first value before a change does so again.
-    const isBack = ({ isUp, status, problem }: Replica) =>
-      isUp || (status === 'waiting' && problem !== undefined);
-    if (this.#restored.every(isBack)) return 'done';
+    if (this.#restored.every(({ isUp, isHeld }) => isUp || isHeld)) return 'done';
 
     const hasCrashed = this.#restored.some(({ instance, isUp }) => instance.ending && !isUp);
     const limitMs = Math.max(this.#timeoutMs, DEADLINES.restart.timeoutMs);
