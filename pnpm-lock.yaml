@@ -916,6 +916,9 @@ importers:
       '@muster/calls':
         specifier: workspace:*
         version: link:../packages/calls
+      '@muster/configs':
+        specifier: workspace:*
+        version: link:../packages/configs
       '@muster/contract':
         specifier: workspace:*
         version: link:../packages/contract

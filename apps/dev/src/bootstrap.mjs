@@ -43,6 +43,7 @@ const PROGRAMS = {
   fuzz: 'test/tools/fuzz/main.ts',
   sim: 'test/tools/sim/main.ts',
   'sim:calls': 'test/tools/sim/calls/main.ts',
+  'sim:configs': 'test/tools/sim/configs/main.ts',
   'sim:fleet': 'test/tools/sim/fleet/main.ts',
   'sim:supervisor': 'test/tools/sim/supervisor/main.ts',
   planted: 'test/tools/planted/main.ts',

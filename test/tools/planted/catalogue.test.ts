@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { OWN_BUGS } from '../power-cut/planted.ts';
 import { CALL_BUGS } from './calls.ts';
 import { CATALOGUE } from './catalogue.ts';
+import { CONFIG_BUGS } from './configs.ts';
 import { FLEET_BUGS } from './fleet.ts';
 import { readOutcome, rowOf, table } from './outcome.ts';
 import { plant } from './planted.ts';
@@ -13,7 +14,14 @@ import { SUPERVISOR_BUGS } from './supervisor.ts';
 const textOf = (file: string) => readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8');
 
 test("every planted bug fits today's sources, and what it makes of them parses", () => {
-  for (const planted of [...CATALOGUE, ...OWN_BUGS, ...FLEET_BUGS, ...CALL_BUGS, ...SUPERVISOR_BUGS]) {
+  for (const planted of [
+    ...CATALOGUE,
+    ...OWN_BUGS,
+    ...FLEET_BUGS,
+    ...CALL_BUGS,
+    ...SUPERVISOR_BUGS,
+    ...CONFIG_BUGS,
+  ]) {
     for (const file of new Set(planted.edits.map((edit) => edit.file))) {
       const text = textOf(file);
       const result = plant(text, planted, file);

@@ -1,6 +1,7 @@
 /** The reports in which servers tell each other about their readers, and their sum. */
-import type { Census, ReaderFacts } from '../rollouts/facts.ts';
+
 import { type LayerId, listLayers, toLayerId, toLayerKey } from '../store/layer-id.ts';
+import type { Census, ReaderFacts } from './facts.ts';
 
 /** Stands for the reason of a reader whose value has a secret, which the reason may quote. */
 export const HIDDEN_REASON = 'its reason is shown only to those who may read its secret';

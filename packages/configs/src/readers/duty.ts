@@ -1,6 +1,7 @@
 /** Decides what a reader should have now, from the store's state and the reader's answers. */
-import type { Answer, ReaderFacts } from '../rollouts/facts.ts';
-import { isOnTrial } from '../rollouts/progress.ts';
+
+import { isOnTrial } from '../progress/progress.ts';
+import type { Answer, ReaderFacts } from './facts.ts';
 import type { MergedValue, OpenChange } from './source.ts';
 import { isAhead, type Tag } from './tag.ts';
 

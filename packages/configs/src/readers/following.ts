@@ -9,7 +9,6 @@ import {
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { Registry } from '@muster/registry';
-import { countReaders, describeReader, hasLeft } from '../rollouts/standing.ts';
 import { type LayerId, type Selection, toLayerId, toLayerKey } from '../store/layer-id.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { ConfigQueries } from '../store/queries.ts';
@@ -18,6 +17,7 @@ import { HIDDEN_REASON, type ReaderRow } from './census.ts';
 import { Follower, type FollowerDeps, type FollowerSink, type FollowRequest } from './follower.ts';
 import { Guards } from './guards.ts';
 import type { Readers } from './readers.ts';
+import { countReaders, describeReader, hasLeft } from './standing.ts';
 import type { Instruction } from './subscription.ts';
 import type { TableSource } from './table-source.ts';
 import { createTag, parseTag } from './tag.ts';

@@ -3,7 +3,6 @@ import type { ClientId } from '@muster/admission';
 import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, KvError } from '@muster/contract';
 import { describeUnknown, type PeerQueries } from '@muster/registry';
-import type { ReaderFacts } from '../rollouts/facts.ts';
 import { type Selection, toLayerKey } from '../store/layer-id.ts';
 import {
   type CensusQuestion,
@@ -15,6 +14,7 @@ import {
   toPeerQuestion,
 } from './census.ts';
 import { assessReader, isRejection } from './duty.ts';
+import type { ReaderFacts } from './facts.ts';
 import { groupReaders, type Presence } from './groups.ts';
 import type { ConfigSource } from './source.ts';
 import {
@@ -38,7 +38,7 @@ const READER_LIMITS = {
 
 /** An HTTP reader counts as connected for this long after a response. */
 const RESTING_MS = 10_000;
-/** A rollout must be able to see how a reader with its trial value has ended. */
+/** A rollout takes a trial reader that no server knows for one that has crashed, so it must see that one has left in order. */
 const TRIAL_MEMORY_MS = 60_000;
 /** An absent reader whose instance stays registered is remembered for this long. */
 const INSTANCE_MEMORY_MS = 3_600_000;
@@ -261,7 +261,8 @@ export class Readers {
   async #forgetIfGone(subscription: Subscription, { departure, sinceMs }: Absence): Promise<void> {
     const { clock, isRegistered } = this.#options;
     const returnMs = CALLER_RETURN_MS + (departure === 'resting' ? RESTING_MS : 0);
-    const memoryMs = subscription.state.take?.tag.isTrial ? TRIAL_MEMORY_MS : returnMs;
+    const hasLeftTrial = departure === 'left' && subscription.state.take?.tag.isTrial;
+    const memoryMs = hasLeftTrial ? TRIAL_MEMORY_MS : returnMs;
     if (clock.nowMs() - sinceMs < memoryMs) return;
 
     const { ns, lane } = subscription.topic.selection;

@@ -1,6 +1,6 @@
 /** What the readers' table needs from the store. */
 import type { ConfigLayer } from '@muster/contract';
-import type { Progress } from '../rollouts/progress.ts';
+import type { Progress } from '../progress/progress.ts';
 
 import type { Selection } from '../store/layer-id.ts';
 import type { Version } from '../store/records.ts';

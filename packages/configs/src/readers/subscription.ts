@@ -1,7 +1,6 @@
 /** One client's subscription to a selection: what it has been told, and what it has answered. */
 import { abridged, printable } from '@muster/base';
 import type { AnswerFrame, KvError } from '@muster/contract';
-import type { ReaderFacts } from '../rollouts/facts.ts';
 import {
   type Duty,
   decideDuty,
@@ -14,6 +13,7 @@ import {
   type TaggedValue,
   type View,
 } from './duty.ts';
+import type { ReaderFacts } from './facts.ts';
 import type { MergedValue } from './source.ts';
 import { formatOfferTag, isAhead, parseOfferTag, parseTag, type Tag } from './tag.ts';
 import type { Topic } from './topic.ts';

@@ -1,7 +1,7 @@
 /** Shows the store's table to the readers. */
 import { sleep } from '@muster/base';
 import { toConfigLayerKey, toConfigSecretKey } from '@muster/contract';
-import { isOpen } from '../rollouts/progress.ts';
+import { isOpen } from '../progress/progress.ts';
 import {
   describeLayer,
   getScope,

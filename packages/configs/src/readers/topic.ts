@@ -1,7 +1,7 @@
 /** One selection with all its subscriptions at this server. It is merged once for all of them. */
 import { setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { compareTurns } from '../rollouts/progress.ts';
+import { compareTurns } from '../progress/progress.ts';
 import { listLayers, type Selection, toLayerKey } from '../store/layer-id.ts';
 import type { View } from './duty.ts';
 import type { ConfigSource, MergedValue, OpenChange } from './source.ts';

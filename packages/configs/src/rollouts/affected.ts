@@ -1,7 +1,8 @@
 /** Notes which services a change concerns, so that their events name it. */
-import type { ReaderFacts } from './facts.ts';
-import type { Progress } from './progress.ts';
-import { isConcerned } from './standing.ts';
+
+import type { Progress } from '../progress/progress.ts';
+import type { ReaderFacts } from '../readers/facts.ts';
+import { isConcerned } from '../readers/standing.ts';
 
 /** A change names at most this many pairs of a configuration and a service. */
 const PAIRS_MAX = 1000;

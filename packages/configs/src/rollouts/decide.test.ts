@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { TrialVerdict } from '../harm/trial.ts';
+import { type PlanOptions, startProgress } from '../progress/plan.ts';
+import { isNamed, type Progress } from '../progress/progress.ts';
+import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { decide, PATIENCE_MS, type Situation } from './decide.ts';
-import type { Census, ReaderFacts } from './facts.ts';
-import { type PlanOptions, startProgress } from './plan.ts';
-import { isNamed, type Progress } from './progress.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
 import { listCandidates, listCohorts } from './trial.ts';
 import { advanceTiming, listWaits, type Timing } from './waits.ts';

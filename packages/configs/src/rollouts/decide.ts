@@ -1,10 +1,10 @@
 /** The life of a change: decides from its record and from its readers' answers what happens next. */
 import { CALLER_RETURN_MS } from '@muster/contract';
 import type { TrialVerdict } from '../harm/trial.ts';
-import type { Census, ReaderFacts } from './facts.ts';
-import { hashReader, isNamed, isOpen, type Progress, type TrialGroup } from './progress.ts';
+import { hashReader, isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
+import type { Census, ReaderFacts } from '../readers/facts.ts';
+import { isConcerned } from '../readers/standing.ts';
 import * as reasons from './reasons.ts';
-import { isConcerned } from './standing.ts';
 import { type Cohort, hasAccepted, listCandidates, toGroupKey } from './trial.ts';
 import { measureOvertimeMs, measureSilenceMs, type Timing, type Waits } from './waits.ts';
 

@@ -1,12 +1,12 @@
 /** Gives a change the form that clients see. */
 import type { ConfigChangedLayer, ConfigEffect, ConfigRollout, ConfigServiceTrial } from '@muster/contract';
+import type { Summary, TrialGroup } from '../progress/progress.ts';
+import type { Census } from '../readers/facts.ts';
+import { countReaders, summarize } from '../readers/standing.ts';
 import { omitUndefined } from '../store/history.ts';
 import { toConfigLayer } from '../store/layer-id.ts';
 import type { Change, Proposal, Version } from '../store/records.ts';
-import type { Census } from './facts.ts';
-import type { Summary, TrialGroup } from './progress.ts';
 import { describeWaits } from './reasons.ts';
-import { countReaders, summarize } from './standing.ts';
 import { listWaits } from './waits.ts';
 
 export function describeChange(change: Change, summary: Summary): ConfigRollout {

@@ -1,12 +1,12 @@
 /** Carries one change through its life on the elected server: it gathers the facts, lets `decide` choose, and stores the result. */
 import { assertNever } from '@muster/base';
 import type { ServiceTrial, TrialJudge, TrialVerdict } from '../harm/trial.ts';
+import { isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
+import type { Census } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';
 import { type Decision, decide, type Situation } from './decide.ts';
-import type { Census } from './facts.ts';
-import { isNamed, isOpen, type Progress, type TrialGroup } from './progress.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
 import { type Cohort, listCandidates, listCohorts, toGroupKey } from './trial.ts';
 import { advanceTiming, listWaits, measureOvertimeMs, type Timing } from './waits.ts';

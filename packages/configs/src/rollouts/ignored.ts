@@ -1,7 +1,7 @@
 /** Finds the new fields of a change that no reader has kept, which are often mistyped names. */
 import { DEFAULT_NAMESPACE } from '@muster/contract';
+import type { ReaderFacts } from '../readers/facts.ts';
 import type { Version } from '../store/records.ts';
-import type { ReaderFacts } from './facts.ts';
 
 export type Layer = Pick<Version, 'name' | 'ns' | 'lane' | 'fields'>;
 

@@ -1,8 +1,8 @@
 /** The words in which a change says what it waits for, and why it has ended. */
 import { abridged, printable } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
-import type { ReaderFacts } from './facts.ts';
-import type { Progress, TrialGroup } from './progress.ts';
+import type { Progress, TrialGroup } from '../progress/progress.ts';
+import type { ReaderFacts } from '../readers/facts.ts';
 import type { Wait, Waits } from './waits.ts';
 
 const NAMED_MAX = 3;

@@ -2,14 +2,14 @@
 import type { ClientId } from '@muster/admission';
 import { deferred, onAbort, sleep, waitAtMost } from '@muster/base';
 import { type ConfigRollout, KvError } from '@muster/contract';
+import { endProgress } from '../progress/plan.ts';
+import { isOpen, type Progress } from '../progress/progress.ts';
+import { summarizeFinally } from '../readers/standing.ts';
 import type { LayerId } from '../store/layer-id.ts';
 import type { Change } from '../store/records.ts';
 import { PATIENCE_MS } from './decide.ts';
 import { describeChange, describeLive } from './describe.ts';
 import { Driver, type RolloutHost } from './driver.ts';
-import { endProgress } from './plan.ts';
-import { isOpen, type Progress } from './progress.ts';
-import { summarizeFinally } from './standing.ts';
 import { listWaits } from './waits.ts';
 
 /** How often a server asks whether it is elected while a change is under way. The first pause covers a gateway's entry into the election. */

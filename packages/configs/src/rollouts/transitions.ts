@@ -1,10 +1,11 @@
 /** Computes the progress that a change has after each decision. */
+
+import { endProgress } from '../progress/plan.ts';
+import type { Progress, TrialGroup } from '../progress/progress.ts';
+import { hasLeft, isConcerned, summarize, summarizeFinally } from '../readers/standing.ts';
 import { noteAffected } from './affected.ts';
 import type { Decision, Situation } from './decide.ts';
 import { type Layer, listIgnored } from './ignored.ts';
-import { endProgress } from './plan.ts';
-import type { Progress, TrialGroup } from './progress.ts';
-import { hasLeft, isConcerned, summarize, summarizeFinally } from './standing.ts';
 import { chooseTrial, hasAccepted, toGroupKey } from './trial.ts';
 
 type Layers = readonly Layer[];

@@ -1,7 +1,8 @@
 /** Chooses the readers that try a change. */
-import type { ReaderFacts } from './facts.ts';
-import { hashReader, isNamed, type Progress, type TrialGroup } from './progress.ts';
-import { isConcerned } from './standing.ts';
+
+import { hashReader, isNamed, type Progress, type TrialGroup } from '../progress/progress.ts';
+import type { ReaderFacts } from '../readers/facts.ts';
+import { isConcerned } from '../readers/standing.ts';
 
 /** The limit on the readers that one record names, which keeps it small. */
 const TRIAL_READERS_MAX = 4000;

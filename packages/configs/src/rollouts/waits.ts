@@ -2,9 +2,10 @@
  * Finds out for whom a change waits, and for how long it has waited. The times come from the clock of the elected server alone, and
  * begin again after a failover, so that readers get their full time to return and no two clocks have to agree.
  */
-import type { Census, ReaderFacts } from './facts.ts';
-import { hashReader, isNamed, isOpen, type Progress } from './progress.ts';
-import { hasLeft, isConcerned } from './standing.ts';
+
+import { hashReader, isNamed, isOpen, type Progress } from '../progress/progress.ts';
+import type { Census, ReaderFacts } from '../readers/facts.ts';
+import { hasLeft, isConcerned } from '../readers/standing.ts';
 
 /** A `silent` reader owes an answer, a `slow` one has said that it needs time, and a `busy` one deals with another change first. */
 export type Wait = { readonly reader: ReaderFacts; readonly kind: 'silent' | 'slow' | 'busy' };

@@ -1,7 +1,7 @@
 /** Writes the changes that clients ask for. A change begins as an offer, and its rollout decides the rest. */
 import { type ConfigApply, type ConfigEffect, type ConfigFormat, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { type PlanOptions, startProgress } from '../rollouts/plan.ts';
+import { type PlanOptions, startProgress } from '../progress/plan.ts';
 import { Drafter, type Intent } from './drafts.ts';
 import {
   type Edit,

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { type ConfigDifference, type ConfigFields, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { OPEN_CHANGES_MAX } from '../rollouts/plan.ts';
-import type { Progress } from '../rollouts/progress.ts';
+import { OPEN_CHANGES_MAX } from '../progress/plan.ts';
+import type { Progress } from '../progress/progress.ts';
 import { listDifferences, summarizeFields } from '../values/index.ts';
 import { type Edit, loadContent } from './edits.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';

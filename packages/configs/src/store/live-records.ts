@@ -1,7 +1,7 @@
 /** The decoded keys under `LIVE_PREFIX`, and what follows from them. It knows no store and no clock. */
 import { utf8Text } from '@muster/base';
 import type { KeyValue } from '@muster/kv';
-import { isOpen, type Progress } from '../rollouts/progress.ts';
+import { isOpen, type Progress } from '../progress/progress.ts';
 import { getScope, type LayerId, toLayerKey } from './layer-id.ts';
 import {
   type Change,

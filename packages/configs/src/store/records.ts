@@ -9,7 +9,7 @@ import {
   type ConfigVersion,
 } from '@muster/contract';
 import type { RequestOp } from '@muster/kv';
-import type { Progress } from '../rollouts/progress.ts';
+import type { Progress } from '../progress/progress.ts';
 import { toCanonicalJson } from '../values/index.ts';
 import { type LayerId, toLayerKey } from './layer-id.ts';
 

@@ -5,8 +5,8 @@
 import { backoffDelayMs, compareBytes, sleep, toSpan } from '@muster/base';
 import { formatEpoch, ifModRevision, KvError } from '@muster/contract';
 import type { Compare, RequestOp, ResponseHeader } from '@muster/kv';
-import { endProgress } from '../rollouts/plan.ts';
-import { isOpen, type Progress } from '../rollouts/progress.ts';
+import { endProgress } from '../progress/plan.ts';
+import { isOpen, type Progress } from '../progress/progress.ts';
 import type { LayerId } from './layer-id.ts';
 import { alone, measure, type OwnStore, pack, type Unit } from './own-store.ts';
 import {

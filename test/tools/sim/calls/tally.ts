@@ -28,7 +28,6 @@ export class Tally {
     const { calls, failures, healedCalls } = this;
     const ofFailures = this.#uses.get(FAILED) ?? new Map<string, number>();
     const excused = [...ofFailures.values()].reduce((sum, count) => sum + count, 0);
-    const others = [...this.#uses].filter(([heading]) => heading !== FAILED);
 
     return [
       `${calls} calls, ${healedCalls} of them in healed phases`,
@@ -37,10 +36,16 @@ export class Tally {
         formatRow(count, `${name} (${formatShare(count, failures)})`),
       ),
       'other invariants were waived this often:',
-      ...others.flatMap(([heading, uses]) =>
-        [...uses].map(([name, count]) => formatRow(count, `${heading}: ${name}`)),
-      ),
+      ...this.listWaivers(),
     ].join('\n');
+  }
+
+  /** Returns a row for each excuse that waives an invariant. */
+  listWaivers(): string[] {
+    const others = [...this.#uses].filter(([heading]) => heading !== FAILED);
+    return others.flatMap(([heading, uses]) =>
+      [...uses].map(([name, count]) => formatRow(count, `${heading}: ${name}`)),
+    );
   }
 }
 

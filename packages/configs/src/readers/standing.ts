@@ -1,8 +1,8 @@
 /** Turns what the servers know about readers into what people are shown. */
 import type { ConfigReader, ReaderCounts } from '@muster/contract';
+import type { Summary } from '../progress/progress.ts';
 import type { LayerId } from '../store/layer-id.ts';
 import type { Answer, Census, ReaderFacts } from './facts.ts';
-import type { Summary } from './progress.ts';
 
 type Standing = ConfigReader['state'];
 

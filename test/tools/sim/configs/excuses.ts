@@ -1,0 +1,89 @@
+/**
+ * Every reason for which the simulator lets a promise go unkept. Each is one function with a name, which
+ * `docs/reference/guarantees.md` explains, and each use is counted. An excuse looks only at what the simulator has done and at the
+ * store, and never at a server's memory.
+ */
+import type { Excuses } from '../calls/excuses.ts';
+import type { ChangeHistory, Incident } from './history.ts';
+import type { SimReader } from './reader.ts';
+
+export const LIMITS = {
+  /** From a server's report to the write of the decision that rests on it, which may have to wait for a leader. */
+  decisionMs: 4000,
+  /** A change waits at least this long for a reader that does not answer, or with `now` this long. */
+  silentMs: 10_000,
+  urgentMs: 2000,
+  /** A reader is expected back for this long. */
+  returnMs: 8000,
+};
+
+type Case = {
+  readonly nowMs: number;
+  readonly change: ChangeHistory;
+};
+
+/** A change has gone on in spite of what a reader did. */
+type Overruled = Case &
+  Incident & {
+    /** Whether the value that the reader would get no longer has anything of the change. */
+    readonly isHidden: boolean;
+  };
+
+const wasEndedByHand = ({ change }: Case) => change.progress?.reason?.includes('by hand') === true;
+const wasRestored = ({ change, generation }: Case & { readonly generation: number }) =>
+  change.generation !== generation;
+const hasJustConnected = (nowMs: number, { connectedAtMs }: SimReader) =>
+  connectedAtMs !== undefined && nowMs - connectedAtMs <= LIMITS.decisionMs;
+
+const hasWaitedEnough = ({ nowMs, change }: Case) =>
+  nowMs - change.startedAtMs >= (change.progress?.plan.now ? LIMITS.urgentMs : LIMITS.silentMs);
+
+/** Whether a reader's answer, or its server's report, may have been held up. */
+const wasOutOfReach = ({ reader, change }: Overruled) =>
+  Math.max(reader.lostAtMs ?? -1, reader.hungUntilMs, reader.lastServer?.awayUntilMs ?? -1) >=
+  change.startedAtMs;
+
+export const REFUSAL_EXCUSES: Excuses<Overruled> = {
+  forced: ({ change }) => change.progress?.plan.force === true,
+  'by-hand': wasEndedByHand,
+  hidden: ({ isHidden }) => isHidden,
+  'refuser-gone': ({ reader }) => !reader.isAlive,
+  'just-connected': ({ nowMs, reader }) => hasJustConnected(nowMs, reader),
+  'out-of-reach': (it) => wasOutOfReach(it) && hasWaitedEnough(it),
+  forgotten: ({ nowMs, reader }) => isForgotten(nowMs, reader),
+};
+
+export const HARM_EXCUSES: Excuses<Overruled & { readonly generation: number; readonly leaderlessAtMs: number }> = {
+  'by-hand': wasEndedByHand,
+  hidden: ({ isHidden }) => isHidden,
+  'no-instance': ({ reader, poison }) => poison === 'erring' && reader.program.service === undefined,
+  'hung-in-an-outage': ({ poison, atMs, leaderlessAtMs }) => poison === 'hanging' && leaderlessAtMs >= atMs,
+  restored: wasRestored,
+};
+
+export const SHARE_EXCUSES: Excuses<Case & { readonly generation: number }> = {
+  restored: wasRestored,
+};
+
+/** No server knows a reader that has been away for long, unless it is an instance and its last server still runs. */
+function isForgotten(nowMs: number, { program, lostAtMs, lastServer, connectedAtMs }: SimReader): boolean {
+  if (connectedAtMs !== undefined || lostAtMs === undefined) return false;
+  return nowMs - lostAtMs >= LIMITS.returnMs && (program.service === undefined || !lastServer?.isAlive);
+}
+
+/** A command has exited with 0, and a reader does not have its change. */
+export const CONFIRMATION_EXCUSES: Excuses<{ readonly nowMs: number; readonly reader: SimReader }> = {
+  forgotten: ({ nowMs, reader }) => isForgotten(nowMs, reader),
+  'just-connected': ({ nowMs, reader }) => hasJustConnected(nowMs, reader),
+};
+
+/** After healing, and before the operator has written again, a reader does not have the promoted value. */
+export const AGREEMENT_EXCUSES: Excuses<{
+  readonly reader: SimReader;
+  /** Whether the promoted value is one that the reader refuses. */
+  readonly isPoisoned: boolean;
+  readonly generation: number;
+}> = {
+  'refuses-the-value': ({ isPoisoned }) => isPoisoned,
+  ahead: ({ reader, generation }) => reader.stance === 'kept' && (reader.used?.generation ?? 0) < generation,
+};
