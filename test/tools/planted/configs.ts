@@ -30,16 +30,16 @@ export const CONFIG_BUGS = [
   bug(
     'a-crash-passes-for-leaving',
     'harm',
-    'rollouts/standing.ts',
+    'readers/standing.ts',
     "presence === 'left';",
     "presence !== 'connected';",
   ),
   bug(
     'a-silent-member-has-no-readers',
     'confirmed',
-    'rollouts/standing.ts',
-    'const unknown = [...census.unknown, ',
-    'const unknown = [',
+    'rollouts/driver.ts',
+    'await this.#assess(change, census);',
+    'await this.#assess(change, { ...census, unknown: [] });',
   ),
   bug(
     'returning-readers-are-overlooked',
@@ -47,13 +47,6 @@ export const CONFIG_BUGS = [
     'rollouts/returning.ts',
     'return this.#clock.nowMs() < this.#untilMs;',
     'return false;',
-  ),
-  bug(
-    'a-reader-that-is-taking-counts-as-done',
-    'confirmed',
-    'rollouts/decide.ts',
-    "if (!isOpen(progress)) return isWaiting(situation) ? WAIT : { action: 'finish' };",
-    "if (!isOpen(progress)) return situation.census.readers.forEach((reader) => reader.current === 'taking' && Object.assign(reader, { current: 'taken' })) ?? { action: 'finish' };",
   ),
   bug(
     'a-new-leader-leaves-changes-alone',

@@ -53,7 +53,9 @@ export const REFUSAL_EXCUSES: Excuses<Overruled> = {
   forgotten: ({ nowMs, reader }) => isForgotten(nowMs, reader),
 };
 
-export const HARM_EXCUSES: Excuses<Overruled & { readonly generation: number; readonly leaderlessAtMs: number }> = {
+export const HARM_EXCUSES: Excuses<
+  Overruled & { readonly generation: number; readonly leaderlessAtMs: number }
+> = {
   'by-hand': wasEndedByHand,
   hidden: ({ isHidden }) => isHidden,
   'no-instance': ({ reader, poison }) => poison === 'erring' && reader.program.service === undefined,

@@ -2,7 +2,7 @@
 import { utf8Text } from '@muster/base';
 import type { ConfigLayer } from '@muster/contract';
 import type { Event } from '@muster/kv';
-import type { Progress } from '../../../../packages/configs/src/rollouts/progress.ts';
+import type { Progress } from '../../../../packages/configs/src/progress/progress.ts';
 import type { Proposal, Version } from '../../../../packages/configs/src/store/records.ts';
 import type { SimReader } from './reader.ts';
 import type { Poison, World } from './world.ts';
@@ -25,7 +25,8 @@ export type ChangeHistory = {
   readonly harms: Incident[];
 };
 
-export const nameVersion = ({ name, ns, version }: Pick<ConfigLayer, 'name' | 'ns' | 'version'>) => `${name}@${ns} v${version}`;
+export const nameVersion = ({ name, ns, version }: Pick<ConfigLayer, 'name' | 'ns' | 'version'>) =>
+  `${name}@${ns} v${version}`;
 
 export class History {
   readonly changes = new Map<string, ChangeHistory>();

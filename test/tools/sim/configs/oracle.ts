@@ -138,7 +138,9 @@ export class Oracle {
   /** Lists the changes that are not promoted and have brought a certain kind of poison into a value. */
   #listPoisoned(value: Value, poison: Poison): ChangeHistory[] {
     const fields = JSON.parse(value.json ?? '{}');
-    const layers = listVisible(value.layers).filter(({ name }) => this.#world.poisons.get(fields[name]) === poison);
+    const layers = listVisible(value.layers).filter(
+      ({ name }) => this.#world.poisons.get(fields[name]) === poison,
+    );
     return this.#listUnpromoted({ ...value, layers });
   }
 

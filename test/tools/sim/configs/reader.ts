@@ -151,7 +151,8 @@ export class SimReader {
       {
         call: () => ({}),
         hasRoom: () => true,
-        tell: (instruction) => toClient(() => this.#enqueue(() => this.#receive(link, instruction, generation))),
+        tell: (instruction) =>
+          toClient(() => this.#enqueue(() => this.#receive(link, instruction, generation))),
         end: drop,
       },
     );
@@ -188,7 +189,7 @@ export class SimReader {
     world.note(`${this.id} gets ${step}${instruction.isTrial ? ' on trial' : ''} ${value.json}`);
 
     if (step === 'keep') this.#keep(instruction);
-    else if (step === 'offer') this.#work(instruction, 'offer', () => this.#check(value));
+    else if (step === 'offer') this.#check(instruction, value);
     else if (value.json === this.used?.json && this.used) this.#confirm(instruction, value);
     else this.#work(instruction, 'take', () => this.#take(value, instruction.isTrial));
   }
@@ -216,10 +217,11 @@ export class SimReader {
     this.#world.after(workMs, () => this.isAlive && this.#latest[kind] === instruction && finish());
   }
 
-  #check(value: Value): void {
+  /** A refusal counts from the moment of the offer, so a change must wait for a slow check. */
+  #check(instruction: Instruction, value: Value): void {
     const isRefused = this.#listPoisons(value).includes('refused');
     if (isRefused) this.#events.onRefuseOffer(this, value);
-    this.#answer(value, isRefused ? 'refused' : 'accepted');
+    this.#work(instruction, 'offer', () => this.#answer(value, isRefused ? 'refused' : 'accepted'));
   }
 
   /** Only a value that is new on trial does harm, so that no program is kept down for ever. */
