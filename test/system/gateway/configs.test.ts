@@ -138,7 +138,7 @@ describe('curl', () => {
     assert.equal((await put('/stepped?steps=half', '{}')).status, 400);
   });
 
-  test('parameters that contradict each other are refused', async () => {
+  test('parameters that are invalid, or contradict each other, are refused', async () => {
     for (const query of [
       'source=true&wait=1s',
       'version=1&over=a',
@@ -146,6 +146,8 @@ describe('curl', () => {
       'service=a',
       'over=a@b',
       'before=x',
+      'version=0',
+      'version=last',
     ])
       assert.equal((await get(`/edited?${query}`)).status, 400, query);
     assert.equal((await get('/absent')).status, 404);

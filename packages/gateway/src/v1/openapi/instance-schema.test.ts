@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { type Field, INSTANCE_FIELDS, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/services';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { type JsonSchema, loadDocument } from './document.ts';
-import { FILTER_PARAMETERS } from './validate.ts';
+import { FILTER_PARAMETERS, isFilter } from './validate.ts';
 
 const document = loadDocument();
 const FRAMES = new URL('../../../../../openapi/ws-frames.v1.schema.json', import.meta.url);
@@ -70,7 +70,7 @@ test('lists and watches have every filter of the schema, with the same bounds', 
   const filtering = [...document.operations.values()]
     .map(({ path, parameters }) => ({
       path,
-      filters: parameters.filter((one) => FILTER_PARAMETERS.includes(one.name)),
+      filters: parameters.filter(isFilter),
     }))
     .filter(({ filters }) => filters.length > 0);
   // Nothing but `parseFilter` checks parameters with these names, so a further route must call it too.

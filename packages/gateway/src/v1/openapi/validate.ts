@@ -162,6 +162,10 @@ export const FILTER_PARAMETERS = [
   'meta.*',
 ];
 
+/** The `version` of a configuration shares its name with a filter. */
+export const isFilter = ({ name, in: where, schema }: Parameter): boolean =>
+  where === 'query' && FILTER_PARAMETERS.includes(name) && schema.$ref !== `${SCHEMAS}ConfigVersionNumber`;
+
 function getCheck(schema: JsonSchema): Check {
   const validate = VALIDATORS.get(JSON.stringify(schema)) as ValidateFunction | undefined;
   assert(validate !== undefined, 'a schema has no validator: run npm run generate');
@@ -169,8 +173,10 @@ function getCheck(schema: JsonSchema): Check {
 }
 
 /** The contract's schema checks what it defines, so that REST refuses it in the same words as the SDK and the commands. */
-function getParameterCheck({ name, in: where, schema }: Parameter): Check {
-  if (where === 'query' && FILTER_PARAMETERS.includes(name)) return CHECKED_LATER;
+function getParameterCheck(parameter: Parameter): Check {
+  if (isFilter(parameter)) return CHECKED_LATER;
+
+  const { in: where, schema } = parameter;
   const field = NAME_SCHEMAS[String(schema.$ref).replace(SCHEMAS, '')];
   if (field === undefined) return getCheck(schema);
   return (value) => {
