@@ -14,7 +14,7 @@ import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
 
 /** These guides need a project, and commands that keep running. */
-const WITH_MUSTERD = ['other-languages.md', 'application.md', 'canaries.md'];
+const WITH_MUSTERD = ['other-languages.md', 'application.md', 'canaries.md', 'config-files.md'];
 /** The interop tier follows these guides, which need grpcio or Django. */
 const IN_INTEROP = ['grpc.md', 'databases.md'];
 const WITH_TWO_CLUSTERS = 'clusters.md';

@@ -175,7 +175,7 @@ export class ConfigPublisher {
   async #report(first: ConfigRollout): Promise<void> {
     const versions = first.layers.map(({ name, version }) => `${name} v${version}`);
     const subject = abridgeList(versions);
-    if (!first.done) this.#say(`${this.#folder}/ has changed, so ${subject} is being rolled out`);
+    if (!first.done) this.#say(`${this.#folder}/ is being applied: ${subject}`);
 
     try {
       const last = await awaitEnd(await this.#connect(), first);
