@@ -57,10 +57,7 @@ async function followFolder(t: TestContext): Promise<void> {
   const up = await project.up();
   const first = await project.get('api');
   assert.deepEqual([first.file, first.rate], ['one', '1']);
-  assert.deepEqual(
-    (await ctl.json('list')).configs.map(({ name }: { name: string }) => name),
-    ['api', 'site'],
-  );
+  assert.deepEqual((await ctl.config('list')).match(/^\w+/gm), ['NAME', 'api', 'site']);
 
   save('config/site.conf', 'bad');
   await awaitOutput(up, /version 2 of site .* was refused.*\n.*its check ended with exit status 1: bad/);

@@ -193,7 +193,8 @@ it('writes a bootstrap file for Envoy, and says what is wrong with its arguments
 it("writes a service's unit, which drains at a stop and hands its command on as it was given", () => {
   const cwd = temporaryDirectory('init');
   const env = { ...process.env, MUSTER_ENDPOINTS: 'https://10.0.0.11:2379', MUSTER_PASSWORD: 'of-the-admin' };
-  const line = 'init service orders --per-version --tag a --tag b --stop-grace-period 5m -- serve $PORT';
+  const line =
+    'init service orders --per-version --tag a --tag b --stop-grace-period 5m --config a=a.json -- serve $PORT';
   const init = () =>
     spawnSync(process.execPath, [MUSTERD, ...line.split(' '), '100 %', ';'], { cwd, env, encoding: 'utf8' });
   assert.equal(init().stderr, '');
@@ -201,9 +202,10 @@ it("writes a service's unit, which drains at a stop and hands its command on as 
 
   const unit = readFileSync(join(cwd, 'orders@.service'), 'utf8');
   const command =
-    'run orders --version=%i --tag=a --tag=b --stop-grace-period=5m -- serve $$PORT "100 %%" ";"';
+    'run orders --version=%i --config=a=a.json --tag=a --tag=b --stop-grace-period=5m -- serve $$PORT "100 %%" ";"';
   const settings = ['KillMode=mixed', 'Type=notify', 'TimeoutStopSec=360', 'WorkingDirectory=/opt/orders/%i'];
-  for (const expected of [`ExecStart=/usr/bin/env musterd ${command}`, ...settings])
+  const folders = ['RuntimeDirectory=musterd-%N', 'CacheDirectory=musterd-%p'];
+  for (const expected of [`ExecStart=/usr/bin/env musterd ${command}`, ...settings, ...folders])
     assert.ok(unit.split('\n').includes(expected), `expected ${expected} in:\n${unit}`);
   assert.doesNotMatch(unit, /of-the-admin/);
 });

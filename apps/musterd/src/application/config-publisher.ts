@@ -28,7 +28,7 @@ const POLL_MS = 200;
 const PAUSE_PER_READING = 20;
 /** The services start after this long, even if other readers still hold the first change up. */
 const START_MS = 15_000;
-/** Somebody who has saved a file waits for the result, and makes few calls by which a longer trial could judge. */
+/** Somebody who has saved a file waits for the result, and makes too few calls for a longer trial to help. */
 const TRIAL = '3s';
 const FILES_SHOWN = 3;
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -106,6 +106,17 @@ test('the section beside the services takes names, with a star only at the end',
   assert.deepEqual(read('configs: [orders, "tenants/*"]'), ['orders', 'tenants/*']);
   for (const section of ['configs: ["*s"]', 'configs: { edge: { file: a } }'])
     assert.throws(() => read(section), /yaml:2: configs: expected names of configurations/);
+});
+
+test('the files that the documents show are accepted', () => {
+  for (const page of ['guide', 'reference']) {
+    const text = readFileSync(new URL(`../../../../docs/${page}/config-files.md`, import.meta.url), 'utf8');
+    for (const block of text.match(/(?<=^```yaml\n)[^`]+/gm) ?? assert.fail(`the ${page} shows no file`)) {
+      writeFileSync(file, block);
+      const entries = readApplication({ file, env: {} }, []).flatMap(({ configs }) => configs);
+      assert.ok(entries.length > 0 || readFileConfigs({ file, env: {} }), block);
+    }
+  }
 });
 
 test('only the named files of the folder count, in the namespaces of the services', () => {

@@ -47,7 +47,7 @@ export class ConfigCache {
   save(slot: Slot, value: ConfigValue): void {
     this.#saved.set(slot.name, value);
     try {
-      if (slot.project) new Project(slot.project).prepare();
+      if (slot.project) prepareProject(new Project(slot.project));
       writeValue(locate(slot), value);
     } catch (error) {
       const cause = `${(error as Error).message}. CACHE_DIRECTORY names another folder`;
@@ -56,6 +56,11 @@ export class ConfigCache {
       this.#hasWarned = true;
     }
   }
+}
+
+function prepareProject(project: Project): void {
+  project.refuseLinks();
+  project.prepare();
 }
 
 function locate({ name, project }: Slot): string {
