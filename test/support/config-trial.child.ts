@@ -1,5 +1,5 @@
 /**
- * An instance whose `pageSize` can do harm: `config-trial.child.ts ENDPOINTS SERVICE ID CONFIG [VERSION]`. It prints each size that it takes.
+ * An instance whose `pageSize` can do harm: `config-trial.child.ts SERVICE ID CONFIG [VERSION]`. It prints each size that it takes.
  * A service whose name begins with `robust` ignores the size.
  */
 import { once } from 'node:events';
@@ -8,8 +8,8 @@ import { connect } from '@muster/sdk';
 import { z } from 'zod';
 import { PAGE_SIZES } from './config-trials.ts';
 
-const [endpoints = '', name = '', id = '', configName = '', version] = process.argv.slice(2);
-const muster = connect({ endpoints: endpoints.split(',') });
+const [name = '', id = '', configName = '', version] = process.argv.slice(2);
+const muster = connect();
 const config = await muster.config(configName, z.object({ pageSize: z.number() }));
 const has = (size: number) => config.value.pageSize === size && !name.startsWith('robust');
 

@@ -31,8 +31,8 @@ export async function startInstances(
   { service, count, config = service, version = '', env }: InstanceOptions,
 ) {
   const children = Array.from({ length: count }, (_, at) => {
-    const args = [INSTANCE, `${endpoints}`, service, `${service}${version}-${at + 1}`, config, version];
-    return new Child(process.execPath, args, { env: { ...env } });
+    const args = [INSTANCE, service, `${service}${version}-${at + 1}`, config, version];
+    return new Child(process.execPath, args, { env: { MUSTER_ENDPOINTS: `${endpoints}`, ...env } });
   });
   const close = async () => void (await Promise.all(children.map((child) => child.stop('SIGKILL'))));
   await until(() => {

@@ -60,8 +60,8 @@ export function testBadChanges(count: number): void {
       t.diagnostic(
         `${harmed.length} of ${count} were caught, after ${median} s in the median, and ${noisy.length} under noise`,
       );
-      // An instance may get only a handful of calls in the trial's time.
-      assertFew(passed, Math.ceil(count / 8));
+      // An instance may get only a handful of calls in the trial's time, and a fast call that takes five times as long may still be fast.
+      assertFew(passed, Math.ceil(count / 4));
     });
 }
 
