@@ -109,7 +109,7 @@ export function createTrials(t: TestContext, endpoints: readonly string[], ...fl
       const instances = await startInstances(endpoints, { ...options, env });
       t.after(instances.close);
 
-      const login = users ? { auth: { user: users.caller, password: PASSWORD } } : {};
+      const login = users ? { auth: { name: users.caller, password: PASSWORD } } : {};
       const caller = await startCaller(endpoints, options.service, perSecond, login);
       t.after(caller.close);
       return { children: instances.children, counts: caller.counts };

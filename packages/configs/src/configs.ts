@@ -3,7 +3,7 @@ import type { ConfigApply, ConfigLayer, ConfigRolloutPatch } from '@muster/contr
 import type { CallOptions } from '@muster/kv';
 import { type Registry, Session } from '@muster/registry';
 import { Harm } from './harm/harm.ts';
-import type { TrialJudge } from './harm/trial.ts';
+import type { TrialEvaluator } from './harm/trial.ts';
 import { DirectWrites } from './plain-keys/direct-writes.ts';
 import { isOpen, type Progress } from './progress/progress.ts';
 import { Following } from './readers/following.ts';
@@ -32,8 +32,8 @@ export type ChangeOptions = WriteOptions & WaitOptions;
 
 export type ConfigsOptions = Pick<CommandHost, 'identify'> & {
   readonly registry: Registry;
-  /** Judges trials in place of the callers' reports and the health checks, as in a simulator. */
-  readonly judge?: TrialJudge;
+  /** Evaluates trials in place of the callers' reports and the health checks, as in a simulator. */
+  readonly evaluator?: TrialEvaluator;
   /** Makes a stand-alone gateway known to the other servers, so that they ask it about its readers. */
   readonly announce?: () => Promise<unknown> | undefined;
 };
@@ -69,7 +69,7 @@ export class Configs {
   readonly #rollouts: Rollouts;
   readonly #requests: RolloutRequests;
 
-  constructor({ registry, identify, announce, judge }: ConfigsOptions) {
+  constructor({ registry, identify, announce, evaluator }: ConfigsOptions) {
     const store = new OwnStore(new Session(registry.session.context, undefined, REMEDY));
     const texts = new Texts(store);
     this.table = new ConfigTable(store);
@@ -111,7 +111,7 @@ export class Configs {
       ...this.#parts,
       writer: { advance: (change, progress) => this.#advance(change, progress) },
       readers: this.readers,
-      judge: judge ?? this.#harm,
+      evaluator: evaluator ?? this.#harm,
       onDone: (state) => this.outcomes.set(state, (this.outcomes.get(state) ?? 0) + 1),
     });
     this.#requests = new RolloutRequests(this.#parts, this.#rollouts, identify);

@@ -1,4 +1,4 @@
-/** Judges the trials of configurations. Every server observes the reports of its own clients, and the elected server asks them all. */
+/** Evaluates the trials of configurations. Every server observes the reports of its own clients, and the elected server asks them all. */
 import { type Steps, waitAtMost } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
@@ -7,7 +7,7 @@ import { findPeers, rankInstances } from './choice.ts';
 import type { Observation } from './observation.ts';
 import { Observations } from './observations.ts';
 import type { TrialFindings, TrialQuestion } from './question.ts';
-import type { ServiceTrial, TrialJudge, TrialVerdict } from './trial.ts';
+import type { ServiceTrial, TrialEvaluator, TrialVerdict } from './trial.ts';
 import { decide } from './verdict.ts';
 import { type Ailment, findAilments, measureCheckMs, noteVitals } from './vitals.ts';
 
@@ -19,7 +19,7 @@ const QUESTIONS_MAX = 16;
 
 type ServiceId = Pick<ServiceTrial, 'ns' | 'service'>;
 
-export class Harm implements TrialJudge {
+export class Harm implements TrialEvaluator {
   readonly #registry: Registry;
   readonly #observations: Observations;
   readonly #query;
@@ -55,7 +55,7 @@ export class Harm implements TrialJudge {
     });
   }
 
-  async judge(trial: ServiceTrial): Promise<TrialVerdict> {
+  async evaluate(trial: ServiceTrial): Promise<TrialVerdict> {
     const all = await this.#listInstances(trial);
     const known = this.#observations.find(trial)?.question;
     const vitals = all ? noteVitals(known?.vitals, trial, all) : known?.vitals;
@@ -64,7 +64,10 @@ export class Harm implements TrialJudge {
     const observation = this.#observations.observe({ ...step, versions, isAlone, vitals });
 
     const ailments = all && vitals ? findAilments(vitals, trial, all) : [];
-    const [ailment] = await Promise.all([this.#confirm(ailments, observation), this.#askOthers(observation)]);
+    const [ailment] = await Promise.all([
+      this.#confirm(ailments, observation),
+      this.#queryPeers(observation),
+    ]);
 
     const onTrial = new Set(trial.instances);
     const checkMs = measureCheckMs(all?.filter(({ id }) => onTrial.has(id)) ?? []);
@@ -91,7 +94,7 @@ export class Harm implements TrialJudge {
   }
 
   /** An answer that comes too late counts in the next round. A question that has not been sent by then is dropped. */
-  async #askOthers({ question, others }: Observation): Promise<void> {
+  async #queryPeers({ question, others }: Observation): Promise<void> {
     const client = { connection: this, aborted: false };
     const gather = async () => {
       for (const { server, report } of (await this.#query.ask(question, client)) ?? [])

@@ -11,7 +11,7 @@ import { createAnalysis, putOnSide } from './sides.ts';
 const LATEST_ROWS_MAX = 5000;
 /** A trial is compared within at most this many versions of the code. */
 const VERSIONS_MAX = 8;
-/** So many instances of a version show well enough which part of them is on trial. */
+/** A sample of this many instances shows which part of a version is on trial. */
 const CALLED_MAX = 500;
 
 export class Observation {

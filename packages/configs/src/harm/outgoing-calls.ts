@@ -1,4 +1,4 @@
-/** Judges the calls that a trial's instances make. A wrong address or password may show nowhere else, as in a worker that nobody calls. */
+/** Evaluates the calls that a trial's instances make. A wrong address or password may show nowhere else, as in a worker that nobody calls. */
 import { groupBy, setRecent } from '@muster/base';
 import type { ReportRow } from '@muster/contract';
 import { computeRate, sum, type Table, weighEvidence } from '@muster/registry/verdicts';

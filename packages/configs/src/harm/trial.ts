@@ -25,10 +25,10 @@ export type TrialVerdict = {
   readonly reason: string;
 };
 
-/** Judges trials. Neither method rejects: what cannot be read is no evidence. */
-export type TrialJudge = {
+/** Evaluates trials. Neither method rejects: what cannot be read is no evidence. */
+export type TrialEvaluator = {
   /** Orders some instances of a service by how much a trial on them would show. A trial takes its instances from the front. */
   rank(service: Pick<ServiceTrial, 'ns' | 'service'>, instances: readonly string[]): Promise<string[]>;
   /** Has all servers and callers observe the step, unless they do already, and gives the verdict on what they have seen. */
-  judge(trial: ServiceTrial): Promise<TrialVerdict>;
+  evaluate(trial: ServiceTrial): Promise<TrialVerdict>;
 };

@@ -24,7 +24,7 @@ const ASPECTS = {
 };
 const IF_MEANT = '. If that is meant, make the change again with --now';
 
-export type TrialFacts = {
+type TrialFacts = {
   /** What the clients of all servers have reported. */
   readonly findings: readonly TrialFindings[];
   /** An instance on trial that has fallen ill or has expired. */

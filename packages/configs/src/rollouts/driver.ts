@@ -1,6 +1,6 @@
 /** Carries one change through its life on the elected server: it gathers the facts, lets `decide` choose, and stores the result. */
 import { assertNever } from '@muster/base';
-import type { ServiceTrial, TrialJudge, TrialVerdict } from '../harm/trial.ts';
+import type { ServiceTrial, TrialEvaluator, TrialVerdict } from '../harm/trial.ts';
 import { isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
 import type { Census } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
@@ -19,13 +19,13 @@ const PAUSE_PART = 1 / 3;
 const PAUSE_MS_PER_READER = 0.01;
 
 /** Callers report no calls to the instances in a lane. */
-const isJudged = (name: Cohort['name']): name is { ns: string; service: string } =>
+const isEvaluated = (name: Cohort['name']): name is { ns: string; service: string } =>
   name.service !== undefined && name.lane === undefined;
 
 export type RolloutHost = Pick<StoreParts, 'store' | 'table'> & {
   readonly writer: Pick<StoreParts['writer'], 'advance'>;
   readonly readers: Pick<Readers, 'gather'>;
-  readonly judge: TrialJudge;
+  readonly evaluator: TrialEvaluator;
   /** Is told the outcome of each change that this server marks as done. */
   readonly onDone?: (state: Progress['state']) => void;
 };
@@ -65,7 +65,7 @@ export class Driver {
 
     const cohorts = isOpen(progress) ? listCohorts(progress, census.readers) : new Map<string, Cohort>();
     const overtimeMs = measureOvertimeMs(progress, timing);
-    const verdicts = await this.#judge(change.id, progress, cohorts, overtimeMs);
+    const verdicts = await this.#evaluate(change.id, progress, cohorts, overtimeMs);
 
     return { progress, census, cohorts, waits, timing, verdicts };
   }
@@ -95,7 +95,7 @@ export class Driver {
 
   /** Has the callers observe a step before any reader is told of it, because its first calls are the evidence. */
   async #announce({ id }: Change, cohorts: Situation['cohorts'], next: Progress): Promise<Progress> {
-    await this.#judge(id, next, cohorts, -next.plan.every * 1000);
+    await this.#evaluate(id, next, cohorts, -next.plan.every * 1000);
     return next;
   }
 
@@ -103,27 +103,27 @@ export class Driver {
     const rankings = keys.map(async (key) => {
       const cohort = cohorts.get(key) as Cohort;
       const candidates = listCandidates(cohort).sort();
-      const ranked = isJudged(cohort.name)
-        ? await this.#host.judge.rank(cohort.name, candidates)
+      const ranked = isEvaluated(cohort.name)
+        ? await this.#host.evaluator.rank(cohort.name, candidates)
         : candidates;
       return [key, ranked] as const;
     });
     return new Map(await Promise.all(rankings));
   }
 
-  async #judge(rollout: string, progress: Progress, cohorts: Situation['cohorts'], overtimeMs: number) {
+  async #evaluate(rollout: string, progress: Progress, cohorts: Situation['cohorts'], overtimeMs: number) {
     const verdicts = new Map<string, TrialVerdict>();
     if (progress.state !== 'trial') return verdicts;
 
-    const judgeGroup = async (group: TrialGroup) => {
+    const evaluateGroup = async (group: TrialGroup) => {
       const key = toGroupKey(group);
       const trial = describeTrial(progress, cohorts.get(key));
       if (!trial) return;
 
       const step = progress.step - 1;
-      verdicts.set(key, await this.#host.judge.judge({ ...trial, rollout, step, overtimeMs }));
+      verdicts.set(key, await this.#host.evaluator.evaluate({ ...trial, rollout, step, overtimeMs }));
     };
-    await Promise.all(progress.trial.map(judgeGroup));
+    await Promise.all(progress.trial.map(evaluateGroup));
     return verdicts;
   }
 
@@ -136,12 +136,12 @@ export class Driver {
   }
 }
 
-/** Returns what the judge needs to know about a cohort, unless it has nothing to judge there. */
+/** Returns what the evaluator needs to know about a cohort, unless it has nothing to evaluate there. */
 function describeTrial(
   progress: Progress,
   cohort: Cohort | undefined,
 ): Pick<ServiceTrial, 'ns' | 'service' | 'instances' | 'taking'> | undefined {
-  if (!cohort || !isJudged(cohort.name)) return undefined;
+  if (!cohort || !isEvaluated(cohort.name)) return undefined;
 
   const instances = [];
   const taking = [];

@@ -194,7 +194,7 @@ export class Rollouts {
   }
 }
 
-/** The readers of a value that stays are judged like those of one that has just been promoted. */
+/** The readers of a value that stays are treated like those of one that has just been promoted. */
 const PROMOTED: Progress = {
   state: 'promoted',
   plan: { steps: [], every: 0 },

@@ -1,4 +1,4 @@
-/** The analysis and the statistics of canaries, by which the trials of configurations are judged too. */
+/** The analysis and the statistics of canaries, by which the trials of configurations are evaluated too. */
 export type { Counts } from '../traffic/counters.ts';
 export { type Report, type Reporter, SLOT_MS, type TrafficTable } from '../traffic/traffic-table.ts';
 export { Analysis, type Findings, type Sample, type Step } from './analysis.ts';

@@ -2,7 +2,7 @@
 import { MemoryBudget } from '@muster/admission';
 import { Configs } from '@muster/configs';
 import { type QueryPeers, Registry } from '@muster/registry';
-import type { TrialJudge } from '../../../../packages/configs/src/harm/trial.ts';
+import type { TrialEvaluator } from '../../../../packages/configs/src/harm/trial.ts';
 import type { Oracle } from './oracle.ts';
 import type { SimReader } from './reader.ts';
 import { LEADERLESS_MS, SimStore } from './store.ts';
@@ -39,14 +39,14 @@ export class Server {
     const isAlive = () => this.isAlive;
     const clock = world.createClock(world.prng.int(-200, 200), isAlive);
     const api = cluster.store.connect(isAlive, () => this.isServed());
-    const queryPeers: QueryPeers = (question) => this.#askOthers(question);
+    const queryPeers: QueryPeers = (question) => this.#queryPeers(question);
     const context = { api, clock, prng: world.prng, log: SILENT, budget: new MemoryBudget() };
 
     this.registry = new Registry({ ...context, isMember: true, queryPeers });
     this.configs = new Configs({
       registry: this.registry,
       identify: async () => undefined,
-      judge: cluster.judge,
+      evaluator: cluster.evaluator,
     });
 
     const { signal } = new AbortController();
@@ -65,7 +65,7 @@ export class Server {
     for (const reader of [...this.readers]) reader.loseConnection();
   }
 
-  #askOthers(question: Uint8Array) {
+  #queryPeers(question: Uint8Array) {
     const world = this.#world;
     const ask = (other: Server) =>
       new Promise<Uint8Array | undefined>((resolve) => {
@@ -95,9 +95,9 @@ export class Cluster {
   readonly #oracle: Oracle;
 
   /** Finds harm where an instance uses a value with which its calls fail. `packages/configs/src/harm` has a simulator of its own. */
-  readonly judge: TrialJudge = {
+  readonly evaluator: TrialEvaluator = {
     rank: async (_, instances) => this.#world.prng.shuffle([...instances]),
-    judge: async ({ instances, overtimeMs }) => {
+    evaluate: async ({ instances, overtimeMs }) => {
       const isErring = ({ program, isErring }: SimReader) => isErring && instances.includes(program.name);
       if (this.#oracle.living.some(isErring)) return { verdict: 'harm', reason: 'calls fail' };
 

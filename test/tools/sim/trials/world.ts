@@ -14,7 +14,7 @@ export type Defect = {
 };
 
 /** A defect that all instances have for some time. */
-export type Spell = Defect & { readonly fromMs: number; readonly forMs: number };
+type Spell = Defect & { readonly fromMs: number; readonly forMs: number };
 
 export type SimulatedInstance = {
   readonly version: string;
