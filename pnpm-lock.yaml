@@ -110,9 +110,6 @@ importers:
       diff:
         specifier: ^10.0.1
         version: 10.0.1
-      jsonc-parser:
-        specifier: ^3.3.1
-        version: 3.3.1
       preact:
         specifier: ^11.2.0
         version: 11.2.0

@@ -1786,6 +1786,10 @@ paths:
           in: query
           description: Lists the layers of all namespaces and lanes, instead of those that a reader in `ns` gets.
           schema: { type: boolean }
+        - name: prefix
+          in: query
+          description: Lists only the names that begin with this text.
+          schema: { type: string, maxLength: 1024 }
         - $ref: "#/components/parameters/limit"
         - name: after
           in: query

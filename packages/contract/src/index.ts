@@ -98,17 +98,6 @@ export {
 } from './config-keys.ts';
 export { judgeConfigRollout } from './config-outcome.ts';
 export { escapeAsUtf16, extendPath, quote } from './config-paths.ts';
-export {
-  type Config,
-  type ConfigChange,
-  type ConfigEntry,
-  type ConfigReader as ConfigKeyReader,
-  findRollback,
-  planConfigWrite,
-  planRestore,
-  readConfig,
-  whyNotJson,
-} from './config-versions.ts';
 export { decodeText, decodeVerbatim, dropByteOrderMark, EncodingError } from './decode-text.ts';
 export { parseDurationMs, parseSeconds } from './durations.ts';
 export { ANY_EPOCH, DETAIL_METADATA, EPOCH_METADATA, formatEpoch } from './epoch.ts';

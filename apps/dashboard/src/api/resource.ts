@@ -64,6 +64,15 @@ export function useLive<T>(
   return slot.resource;
 }
 
+/** Calls `load` until it succeeds, and again after a change of `deps` or `restarts`. */
+export function useLoaded<T>(
+  load: (signal: AbortSignal) => Promise<T>,
+  deps: readonly unknown[],
+  restarts: readonly unknown[] = [],
+): Resource<T> {
+  return useLive(async (report, signal) => report({ data: await load(signal) }), deps, restarts);
+}
+
 /**
  * Calls `load` again `everyMs` after each result, and after each action.
  * `previous` is the last result of this run, with which `load` can make a long poll.

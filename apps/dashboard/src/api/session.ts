@@ -223,7 +223,7 @@ async function logInAgain(): Promise<void> {
 export async function call<T>(
   request: ApiRequest<T>,
   signal?: AbortSignal,
-  timeout = 10_000,
+  timeout = request.timeout ?? 10_000,
 ): Promise<ApiResponse<T>> {
   for (let attempt = 1; ; attempt++) {
     const token = session.peek()?.token;

@@ -4,5 +4,4 @@ import { href } from '../ui/location.ts';
 export const keyHref = (key: string): string => href(['keys'], rawParam('key', key));
 export const prefixHref = (prefix: string): string =>
   href(['keys'], prefix ? rawParam('prefix', prefix) : {});
-export const configHref = (name: string): string => href(['config', ...name.split('/')]);
 export const lockHref = (name: string): string => href(['locks'], rawParam('name', name));

@@ -1,5 +1,5 @@
 /** Says in words what an event means. */
-import type { RegistryEvent } from '@muster/contract';
+import { DEFAULT_NAMESPACE, type RegistryEvent } from '@muster/contract';
 import type { Tone } from './badge.tsx';
 
 /** The tones of the values of `health` and `status`. */
@@ -31,6 +31,8 @@ export function wordEvent({
   instance,
   version,
   config,
+  layer,
+  state,
   origin,
   from,
   to,
@@ -61,7 +63,7 @@ export function wordEvent({
       return say(`was set to ${text}`, getStateTone(/status=(\w+)/.exec(to)?.[1]));
     }
     case 'config':
-      return say(to === undefined ? 'was deleted as a configuration' : `was configured: ${to}`);
+      return wordConfigEvent(say, { layer, state, to });
     case 'rules':
       return say(to === undefined ? 'had its traffic rules removed' : `got the traffic rules ${to}`);
     case 'rollout':
@@ -74,4 +76,15 @@ export function wordEvent({
     case 'gap':
       return say('are missing: the store was compacted while no server was recording', 'warn');
   }
+}
+
+function wordConfigEvent(
+  say: (predicate: string, tone?: Tone) => Wording,
+  { layer, state = 'promoted', to }: { [Name in 'layer' | 'state' | 'to']: RegistryEvent[Name] | undefined },
+): Wording {
+  const place = layer?.lane ? `the lane ${layer.lane} of ${layer.ns}` : (layer?.ns ?? DEFAULT_NAMESPACE);
+  const where = place === DEFAULT_NAMESPACE ? '' : ` in ${place}`;
+  if (to === undefined) return say(`was deleted as a configuration${where}`);
+  if (state === 'promoted') return say(`was configured${where}: ${to}`);
+  return say(`was not changed${where}: ${to}`, state === 'replaced' ? 'neutral' : 'bad');
 }

@@ -1,6 +1,6 @@
 import type { RegistryEvent } from '@muster/contract';
 import { wordEvent } from './describe-event.ts';
-import { href } from './location.ts';
+import { configHref, href } from './location.ts';
 import './event-list.css';
 
 const DAY = new Intl.DateTimeFormat('en-US', { dateStyle: 'full' });
@@ -32,16 +32,16 @@ export function EventList({ events }: { readonly events: readonly RegistryEvent[
 function EventRow({ event }: { readonly event: RegistryEvent }) {
   const { time, service, instance, config, user, address, reason } = event;
   const { subject, predicate, tone } = wordEvent(event);
-  const path = config
-    ? ['config', ...config.split('/')]
-    : service && ['services', service, ...(instance ? [instance] : [])];
+  const url = config
+    ? configHref(event.layer ?? { name: config })
+    : service && href(['services', service, ...(instance ? [instance] : [])]);
   return (
     <li data-tone={tone}>
       <time class="muted" dateTime={time}>
         {TIME.format(Date.parse(time))}
       </time>{' '}
       <p>
-        {path ? <a href={href(path)}>{subject}</a> : subject} {predicate}{' '}
+        {url ? <a href={url}>{subject}</a> : subject} {predicate}{' '}
         {(user ?? address) && (
           <span class="muted">
             by {user ? <strong>{user}</strong> : 'somebody'} {address && `at ${address}`}

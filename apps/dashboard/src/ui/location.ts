@@ -39,3 +39,9 @@ export function setQuery(query: Query): void {
   history.replaceState(null, '', hrefWith(query));
   hash.value = location.hash;
 }
+
+/** Returns the URL of a layer of a configuration. Without `ns`, it is that of the default namespace. */
+export const configHref = (
+  { name, ns = DEFAULT_NAMESPACE, lane }: { name: string; ns?: string; lane?: string | undefined },
+  query: Query = {},
+): string => href(['config', ...name.split('/')], { ns, lane, ...query });

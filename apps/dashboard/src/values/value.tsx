@@ -1,9 +1,9 @@
-/** Shows values and their differences. Neither grows beyond a limit, however large the value is. */
+/** Shows values and their differences. A large value is cut, and long differences come in parts. */
 import { rawBytes } from '@muster/base';
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { cut, visible } from '../api/raw-names.ts';
-import { count, number } from '../ui/format.ts';
+import { count } from '../ui/format.ts';
 import { Card } from '../ui/layout.tsx';
 import { isText } from './draft.ts';
 import { indentedJson } from './json-text.ts';
@@ -12,8 +12,7 @@ import './values.css';
 
 const CHARS_MAX = 20_000;
 const HEX_BYTES_MAX = 4096;
-const DIFF_LINES_MAX = 400;
-const DIFF_LINE_CHARS_MAX = 2_000;
+const DIFF_PAGE_LINES = 400;
 const JSON_PART = /("[^"\\]*(?:\\.[^"\\]*)*(?:"|$):?|-?\d[\d.eE+-]*|true|false|null)/;
 const SIGNS = { added: '+', removed: '−', same: ' ', gap: ' ', note: ' ' };
 
@@ -62,7 +61,10 @@ function download(name: string, value: string): void {
   URL.revokeObjectURL(url);
 }
 
-export function ValueCard({ name, value }: { readonly name: string; readonly value: string }) {
+type ValueCardProps = { readonly title?: string; readonly name: string; readonly value: string };
+
+/** `name` is that of the file which is downloaded. */
+export function ValueCard({ title = 'Value', name, value }: ValueCardProps) {
   const [isRaw, setRaw] = useState(false);
   const [kind, bytes] = useMemo(
     () =>
@@ -85,7 +87,7 @@ export function ValueCard({ name, value }: { readonly name: string; readonly val
     </>
   );
   return (
-    <Card title="Value" aside={aside}>
+    <Card title={title} aside={aside}>
       <div class="body">
         <Value value={value} isRaw={isRaw} />
       </div>
@@ -95,24 +97,26 @@ export function ValueCard({ name, value }: { readonly name: string; readonly val
 
 export function Differences({ before, after }: { readonly before: string; readonly after: string }) {
   const lines = useMemo(() => lineDifferences(before, after), [before, after]);
-  if (!lines) return <p class="muted">The two values differ in too many lines to compare them.</p>;
+  const [shown, setShown] = useState(DIFF_PAGE_LINES);
   if (lines.length === 0) return <p class="muted">The value is the same.</p>;
-  const more = lines.length - DIFF_LINES_MAX;
+  const more = lines.length - shown;
   return (
     <>
       <Block class="diff">
-        {lines.slice(0, DIFF_LINES_MAX).map(({ kind, text }) => {
+        {lines.slice(0, shown).map(({ kind, text }) => {
           const Line = kind === 'added' ? 'ins' : kind === 'removed' ? 'del' : 'span';
           return (
             <Line class={kind}>
-              {SIGNS[kind]} {visible(cut(text, DIFF_LINE_CHARS_MAX), '\t\u200d')}
-              {text.length > DIFF_LINE_CHARS_MAX &&
-                ` … and ${number(text.length - DIFF_LINE_CHARS_MAX)} more characters`}
+              {SIGNS[kind]} {visible(text, '\t\u200d')}
             </Line>
           );
         })}
       </Block>
-      {more > 0 && <p class="muted left-out">{count(more, 'more line')} not shown.</p>}
+      {more > 0 && (
+        <button type="button" class="small left-out" onClick={() => setShown(4 * shown)}>
+          Show more of the remaining {count(more, 'line')}
+        </button>
+      )}
     </>
   );
 }

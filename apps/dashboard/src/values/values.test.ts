@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { rawText } from '@muster/base';
 import { rawOfParams, rawParam, visible } from '../api/raw-names.ts';
 import { createDraft, valueOfDraft } from './draft.ts';
-import { indentedJson, jsonMistake } from './json-text.ts';
+import { indentedJson } from './json-text.ts';
 import { lineDifferences } from './line-differences.ts';
 
 const ALL_BYTES = rawText(Uint8Array.from({ length: 256 }, (_, i) => i));
@@ -45,30 +45,27 @@ test('indenting changes nothing but white space between tokens', () => {
   assert.equal(indentedJson('{broken'), undefined);
 });
 
-test('a mistake in JSON has a position', () => {
-  assert.equal(jsonMistake('{"a": 1}'), undefined);
-  assert.equal(jsonMistake('{\n  "a": 1\n  "b": 2\n}'), 'Line 3, column 3: comma expected');
-  for (const text of [
-    '',
-    '{"a": yes}',
-    '[1,]',
-    '{"a":1} x',
-    '// a\n1',
-    '01',
-    "{'a':1}",
-    '"a\tb"',
-    '\u00a01',
-    '\ufeff1',
-  ])
-    assert.match(jsonMistake(text) ?? '', /^Line \d, column \d+: [a-z ]+$/, text);
-});
-
 test('differences show the changed member, a changed line end and changed bytes', () => {
   const changed = (before: string, after: string) =>
-    lineDifferences(before, after)?.flatMap(({ kind, text }) => (kind === 'same' ? [] : `${kind} ${text}`));
+    lineDifferences(before, after).flatMap(({ kind, text }) => (kind === 'same' ? [] : `${kind} ${text}`));
   assert.deepEqual(changed('{"a":1,"b":2}', '{"a":1,"b":3}'), ['removed   "b": 2', 'added   "b": 3']);
   assert.deepEqual(changed('{"a":1}', '{"a": 1}'), ['removed {"a":1}', 'added {"a": 1}']);
   assert.deepEqual(changed('a\n', 'a\r\n'), ['removed a', 'added a\r']);
-  assert.match(changed('\0', '\udcff')?.join() ?? '', /^removed 000000 {2}00 +\.,added 000000 {2}ff +\.$/);
-  assert.equal(changed('a\n'.repeat(3000), 'b\n'.repeat(3000)), undefined);
+  assert.match(changed('\0', '\udcff').join(), /^removed 000000 {2}00 +\.,added 000000 {2}ff +\.$/);
+  assert.deepEqual(changed('a\n'.repeat(3000), 'b\n'.repeat(3000)), [
+    ...Array(3000).fill('removed a'),
+    ...Array(3000).fill('added b'),
+  ]);
+});
+
+test('a change shows wherever it is in a long line', () => {
+  const filler = '😀'.repeat(50_000);
+  const context = '😀'.repeat(60);
+  const shown = (before: string, after: string) => lineDifferences(before, after).map(({ text }) => text);
+  assert.deepEqual(shown(`${filler}old${filler}`, `${filler}new${filler}`), [
+    `…${context}old${context}…`,
+    `…${context}new${context}…`,
+  ]);
+  assert.deepEqual(shown(`a${filler}b`, `A${filler}B`), [`a${filler}b`, `A${filler}B`]);
+  assert.deepEqual(shown(filler, `${filler}!`), [`…${context}`, `…${context}!`]);
 });

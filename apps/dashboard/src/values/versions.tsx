@@ -25,31 +25,42 @@ type Props = {
 
 /** Lists versions, of which one is open and shows its change. */
 export function Versions({ versions, current, param }: Props) {
-  const openId = Number(route.value.query.get(param) ?? versions[0]?.id);
+  const rows = versions.map((version) => ({
+    ...version,
+    content: <OpenVersion version={version} current={current} />,
+  }));
+  return <VersionList rows={rows} param={param} />;
+}
+
+/** `content` is rendered only while its row is open. */
+type Row = Pick<Version, 'id' | 'title' | 'about'> & { readonly content: ComponentChildren };
+
+export function VersionList({ rows, param }: { readonly rows: readonly Row[]; readonly param: string }) {
+  const openId = Number(route.value.query.get(param) ?? rows[0]?.id);
   return (
     <ol class="versions">
-      {versions.map((version) => {
-        const isOpen = version.id === openId;
-        return (
-          <li key={version.id}>
-            <button
-              type="button"
-              aria-expanded={isOpen}
-              onClick={() => setQuery({ [param]: isOpen ? 0 : version.id })}
-            >
-              <strong>{version.title}</strong> {version.about}
-            </button>
-            {isOpen && <OpenVersion version={version} current={current} />}
-          </li>
-        );
-      })}
+      {rows.map(({ id, title, about, content }) => (
+        <li key={id}>
+          <button
+            type="button"
+            aria-expanded={id === openId}
+            onClick={() => setQuery({ [param]: id === openId ? 0 : id })}
+          >
+            <strong>{title}</strong> {about}
+          </button>
+          {id === openId && content}
+        </li>
+      ))}
     </ol>
   );
 }
 
-type OpenVersionProps = { readonly version: Version; readonly current: string | undefined };
+type OpenVersionProps = {
+  readonly version: Pick<Version, 'value' | 'before' | 'action'>;
+  readonly current: string | undefined;
+};
 
-function OpenVersion({ version, current }: OpenVersionProps) {
+export function OpenVersion({ version, current }: OpenVersionProps) {
   const { value, before, action } = version;
   const choices = [
     before !== undefined && (['change', 'What changed', before, value ?? ''] as const),

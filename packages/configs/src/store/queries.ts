@@ -40,6 +40,7 @@ import type { Version } from './records.ts';
 /** The fields are those of `GET /v1/configs`. */
 export type ListQuery = Omit<LayerId, 'name'> & {
   readonly all?: boolean | undefined;
+  readonly prefix?: string | undefined;
   readonly after?: string | undefined;
   readonly limit?: number | undefined;
 };
@@ -168,7 +169,7 @@ export class ConfigQueries {
     call: CallOptions,
   ): Promise<{ configs: Omit<ConfigSummary, 'readers'>[]; next?: string }> {
     const { table, access } = this.#parts;
-    const { all, after = '', limit = PAGE_NAMES } = query;
+    const { all, prefix = '', after = '', limit = PAGE_NAMES } = query;
     await access.checkLogin(call);
     await table.sync();
     await this.#plainKeys.flush();
@@ -179,7 +180,7 @@ export class ConfigQueries {
     for (const names of cut(
       table
         .listNames()
-        .filter((name) => name > after)
+        .filter((name) => name > after && name.startsWith(prefix))
         .sort(),
       PAGE_NAMES,
     )) {

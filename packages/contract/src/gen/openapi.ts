@@ -5244,6 +5244,8 @@ export interface operations {
                 lane?: components["parameters"]["configLane"];
                 /** @description Lists the layers of all namespaces and lanes, instead of those that a reader in `ns` gets. */
                 all?: boolean;
+                /** @description Lists only the names that begin with this text. */
+                prefix?: string;
                 limit?: components["parameters"]["limit"];
                 /** @description Continues after this name, which is the `next` of the page before. */
                 after?: components["schemas"]["ConfigName"];

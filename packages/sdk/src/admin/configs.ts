@@ -26,6 +26,8 @@ type Layer = {
 type ListOptions = Omit<Layer, 'name'> & {
   /** Lists the layers of all namespaces. Default: false. */
   readonly all?: boolean | undefined;
+  /** Lists only the names that begin with this text. Default: all. */
+  readonly prefix?: string | undefined;
   /** The largest number of names in the response. Default: the server's. */
   readonly limit?: number | undefined;
   /** The `next` of an earlier response. By default the list begins with the first name. */

@@ -1,4 +1,4 @@
-/** The console's keys, configurations and locks, beside `musterctl`, the SDK and a shell. */
+/** The console's keys and locks, beside `musterctl`, the SDK and a shell. */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,7 +6,6 @@ import { after, before, describe, test } from 'node:test';
 import type { EntryResource } from '@muster/contract';
 import { bytesCodec, connect } from '@muster/sdk';
 import type { Page } from 'playwright-core';
-import { z } from 'zod';
 import {
   type Console,
   checkView,
@@ -63,7 +62,7 @@ async function pasteIntoShell(env = {}): Promise<void> {
 const open = (hash: string, user?: string) =>
   world.open(hash, { permissions: ['clipboard-read', 'clipboard-write'], ...(user && { user }) });
 
-describe('keys, configurations and locks in the console', NEEDS_CHROMIUM, () => {
+describe('keys and locks in the console', NEEDS_CHROMIUM, () => {
   before(async () => {
     world = await startConsole(1);
     muster = connect({ endpoints: world.cluster.endpoints });
@@ -88,7 +87,6 @@ describe('keys, configurations and locks in the console', NEEDS_CHROMIUM, () => 
   test('an edit keeps the lease, line ends and bytes', faithfulEdit);
   test('the history has differences, passes deletions and ends at a compaction', history);
   test('copied commands create, edit and delete a key', copiedCommands);
-  test('a configuration is shared with musterctl and with programs', configuration);
   test('locks show their holders and waiters in order', locks);
   test('a user sees what they may read, and is offered what they may write', limitedUser);
 });
@@ -239,68 +237,6 @@ async function copiedCommands(): Promise<void> {
   assert.equal(await textAt(key), undefined);
 }
 
-async function configuration(): Promise<void> {
-  const limit = (rate: number) => `{"limits":{"rate":${rate},"burst":50},"banner":"${MARKUP}"}`;
-  await ctl('config', 'set', 'shop/orders', limit(1), '--by=ann', '--note=launch');
-  const followed = await muster.config('shop/orders', z.object({ limits: z.object({ rate: z.number() }) }));
-  const follows = async (rate: number) => {
-    while (followed.value.limits.rate !== rate)
-      await new Promise((resolve) => followed.on('change', resolve));
-  };
-  await go('#/config');
-  await page.getByRole('row', { name: /shop\/orders 1 ann .* launch/ }).waitFor();
-  await link('shop/orders').click();
-  await button('Edit').click();
-  await editor().fill('{\n  "limits": yes\n}');
-  await button('Save').click();
-  await dialog().getByText('This is not JSON. Line 2, column 13').waitFor();
-  await editor().fill(limit(3));
-  await dialog().getByLabel('Author').fill('bob');
-  await dialog().getByLabel('Note').fill(AWKWARD.slice(0, 20));
-  await muster.kv.put('config/shop/orders', limit(2));
-  await dialog().getByText('Somebody else has written version 2').waitFor();
-  await button('Save').click();
-  await dialog().getByText('Conflict: nothing was written').waitFor();
-  await submit('Save anyway');
-  await follows(3);
-  await page.getByRole('button', { name: 'Version 3 current bob' }).waitFor();
-  await checkView(page, 'config');
-  await button('Roll back').click();
-  await pasteIntoShell();
-  await follows(2);
-  // It goes on from where the console's rollback has ended.
-  assert.match(
-    await ctl('config', 'rollback', 'shop/orders', '--by=cy'),
-    /version 5, which is version 1 again/,
-  );
-  await page.getByRole('button', { name: 'Version 5 current cy as version 1' }).waitFor();
-  const versions: Record<string, string>[] = JSON.parse(
-    await ctl('config', 'history', 'shop/orders', '-w', 'json'),
-  );
-  assert.deepEqual(
-    versions.slice(1, 4).map(({ text, by, note, restores }) => [text, by, note, restores]),
-    [
-      [limit(2), 'bob', 'as version 2', 2],
-      [limit(3), 'bob', AWKWARD.slice(0, 20), undefined],
-      [limit(2), undefined, undefined, undefined],
-    ],
-  );
-
-  await link('Configurations').click();
-  await button('New configuration').click();
-  await dialog().getByLabel('Name').fill('billing');
-  await button('Continue').click();
-  await editor().fill('{"days": 30}');
-  await submit('Save');
-  assert.equal((await muster.config('billing', z.object({ days: z.number() }))).value.days, 30);
-  await muster.kv.put('config/search', '{}');
-  await muster.kv.delete('config/billing');
-  await link('Configurations').click();
-  await page.getByRole('row', { name: 'billing deleted' }).waitFor();
-  await page.getByRole('row', { name: 'search written directly' }).waitFor();
-  await checkView(page, 'configs');
-}
-
 async function locks(): Promise<void> {
   const row = (name: RegExp) => page.getByRole('row', { name });
   // It lies behind the many keys of `sessions/`.
@@ -334,6 +270,8 @@ async function locks(): Promise<void> {
 }
 
 async function limitedUser(): Promise<void> {
+  await ctl('config', 'set', 'shop/orders', '{}');
+  await ctl('config', 'set', 'billing', '{}');
   await Promise.all([muster.close(), page.close()]);
   await world.admin.addUser('eve', {
     'flags/checkout/': 'READWRITE',

@@ -1,175 +1,142 @@
-import {
-  type Config,
-  type CopiedVersion as ConfigVersion,
-  configKey,
-  configVersionsPrefix,
-  findRollback,
-  whyNotJson,
-} from '@muster/contract';
-import { useMemo, useState } from 'preact/hooks';
-import { keyRange } from '../../api/key-ranges.ts';
-import { may } from '../../api/permissions.ts';
-import { label } from '../../api/raw-names.ts';
-import { keyHref } from '../../store/links.ts';
-import { useKeys } from '../../store/reads.ts';
+import { CONFIG_FORMATS, CONFIG_PREFIX, type ConfigOrigins, type ConfigSummary } from '@muster/contract';
+import { configs } from '@muster/sdk/admin';
+import { useState } from 'preact/hooks';
+import { maySome } from '../../api/permissions.ts';
+import { label, visible } from '../../api/raw-names.ts';
+import { useLoaded, usePolled } from '../../api/resource.ts';
+import { json } from '../../api/session.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
-import { href, route, setQuery } from '../../ui/location.ts';
-import { EmptyCard, Loaded, Notice } from '../../ui/states.tsx';
-import { jsonMistake } from '../../values/json-text.ts';
+import { configHref, href, route, setQuery } from '../../ui/location.ts';
+import { EmptyCard, Loaded } from '../../ui/states.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
 import { ValueCard } from '../../values/value.tsx';
-import { type Version, Versions } from '../../values/versions.tsx';
-import { EditConfig, RollBack } from './config-dialogs.tsx';
-import { loadConfig, mayUse } from './configs.ts';
+import { DeleteLayer, EditLayer, RollBack } from './config-dialogs.tsx';
+import { History } from './history.tsx';
+import {
+  ifMissing,
+  isSameLayer,
+  type Layer,
+  loadSource,
+  loadSummary,
+  mayPublish,
+  nameLayer,
+  namePlace,
+  type SourceState,
+} from './layer.ts';
+import { NewLayer } from './new-layer.tsx';
+import { Readers } from './readers.tsx';
+import { RolloutCard } from './rollout.tsx';
 import { When } from './when.tsx';
 
-const PAGE_VERSIONS = 15;
+const SUMMARY_EVERY_MS = 1000;
 
-export function ConfigPage({ name }: { readonly name: string }) {
-  const hasVersions = mayUse('read', name);
-  // Every write of a version also writes the value's key.
-  const read = useKeys([keyRange(configKey(name))], (signal) => loadConfig(name, signal), [
-    name,
-    hasVersions,
-  ]);
-  const [restored, setRestored] = useState<ConfigVersion>();
-  const now = read.data;
-  const mayWrite = hasVersions && mayUse('write', name);
-  const target = useMemo(() => now && findRollback(now.found).target, [now?.found]);
-  return (
-    <>
-      <PageTitle title={label(name)} trail={[['Configurations', href(['config'])]]}>
-        {now && mayWrite && (
-          <button type="button" class="primary" onClick={() => setQuery({ edit: 1 })}>
-            {now.found.text === undefined ? 'Create' : 'Edit'}
-          </button>
-        )}
-        {target && mayWrite && (
-          <button type="button" onClick={() => setRestored(target)}>
-            Roll back
-          </button>
-        )}
-      </PageTitle>
-      <Loaded resource={read} what="this configuration">
-        {({ found }) => (
-          <div class="columns">
-            <div class="stack">
-              <Current config={found} />
-              {!hasVersions && (
-                <Notice tone="neutral">
-                  You may not read the versions, which have the prefix {configVersionsPrefix(name)}.
-                </Notice>
-              )}
-              {found.versions.length > 0 && (
-                <History config={found} onRestore={mayWrite ? setRestored : undefined} />
-              )}
-            </div>
-            <Details config={found} />
-          </div>
-        )}
-      </Loaded>
-      {now && mayWrite && route.value.query.has('edit') && (
-        <EditConfig now={now} onClose={() => setQuery({ edit: undefined })} />
-      )}
-      {now && restored && <RollBack now={now} version={restored} onClose={() => setRestored(undefined)} />}
-    </>
-  );
-}
+/** A number stands for the dialog that restores this version. */
+type OpenDialog = 'rollback' | 'delete' | 'layer' | number;
 
-function Current({ config: { name, text, versions } }: { readonly config: Config }) {
-  const mistake = useMemo(() => (text === undefined ? undefined : jsonMistake(text)), [text]);
-  if (text === undefined)
-    return (
-      <EmptyCard
-        title={versions.length > 0 ? 'This configuration was deleted' : 'This configuration does not exist'}
-      />
-    );
-  return (
-    <>
-      {mistake && (
-        <Notice tone="bad">
-          <strong>The value is not JSON, so programs ignore it.</strong> {mistake}.
-        </Notice>
-      )}
-      <ValueCard name={`${name}.json`} value={text} />
-    </>
-  );
-}
+export function ConfigPage({ layer }: { readonly layer: Layer }) {
+  const summary = usePolled((signal) => loadSummary(layer.name, signal), [], SUMMARY_EVERY_MS);
+  const layers = summary.data?.layers ?? [];
+  const own = layers.find((other) => isSameLayer(other, layer));
+  const isSecret = summary.data?.secret === true;
 
-function Details({ config: { name, text, versions } }: { readonly config: Config }) {
-  const key = configKey(name);
-  const current = text === undefined ? undefined : versions.at(-1);
-  return (
-    <Card title="Details">
-      <Facts
-        facts={[
-          ['Version', current?.number],
-          ['Author', current && label(current.by ?? 'unknown')],
-          ['Changed', current?.at && <When at={current.at} />],
-          ['Note', current?.note && label(current.note)],
-          ['Key', may('read', { key }) && <a href={keyHref(key)}>{label(key)}</a>],
-        ]}
-      />
-    </Card>
-  );
-}
+  // Texts may be large, so they are read again only when a layer has another version.
+  const versions = JSON.stringify(layers);
+  const source = useLoaded((signal) => loadSource(layer, signal), [], [versions]);
+  const origins = useLoaded((signal) => json(configs.layers(layer), signal).catch(ifMissing), [], [versions]);
 
-function History(props: {
-  readonly config: Config;
-  readonly onRestore: ((version: ConfigVersion) => void) | undefined;
-}) {
-  const { versions, text } = props.config;
-  const { query } = route.value;
-  const wanted = Number(query.get('version'));
-  const newestFirst = versions.toReversed();
-  const at = Number(query.get('from')) || Infinity;
-  // A link to a version shows it, on whichever page it is.
-  const index = newestFirst.findIndex(({ number }) => (wanted ? number === wanted : number <= at));
-  const first = Math.max(0, index - (index % PAGE_VERSIONS));
-  const toVersion = (version: ConfigVersion, i: number): Version => ({
-    id: version.number,
-    title: `Version ${version.number}`,
-    about: (
-      <>
-        {first + i === 0 && text !== undefined && <Badge tone="good">current</Badge>}{' '}
-        {version.by === undefined ? (
-          <span class="muted">written directly</span>
-        ) : (
-          <span>{label(version.by)}</span>
-        )}{' '}
-        {version.note && <span class="muted">{label(version.note)}</span>} <When at={version.at} />
-      </>
-    ),
-    value: version.text,
-    before: newestFirst[first + i + 1]?.text,
-    action: props.onRestore && version.text !== text && whyNotJson(version.text) === undefined && (
-      <button type="button" onClick={() => props.onRestore?.(version)}>
-        Restore
-      </button>
-    ),
-  });
-  const shown = newestFirst.slice(first, first + PAGE_VERSIONS);
-  const turn = (text: string, to: number) => (
-    <button
-      type="button"
-      disabled={!newestFirst[to]}
-      onClick={() => setQuery({ version: undefined, from: to > 0 ? newestFirst[to]?.number : undefined })}
-    >
+  const [dialog, open] = useState<OpenDialog>();
+  const close = () => open(undefined);
+  const mayChange = mayPublish(layer) && source.data !== undefined;
+  const offer = (name: OpenDialog, text: string) => (
+    <button type="button" onClick={() => open(name)}>
       {text}
     </button>
   );
   return (
-    <Card title="Versions">
-      <Versions versions={shown.map(toVersion)} current={text} param="version" />
-      {versions.length > PAGE_VERSIONS && (
-        <div class="pager">
-          <span class="muted">
-            {first + 1} to {first + shown.length} of {versions.length}
-          </span>
-          {turn('Newer', first - PAGE_VERSIONS)}
-          {turn('Older', first + PAGE_VERSIONS)}
+    <>
+      <PageTitle
+        title={label(nameLayer(layer))}
+        trail={[['Configurations', href(['config'])]]}
+        note={isSecret && <Badge tone="neutral">secret</Badge>}
+      >
+        {mayChange && (
+          <button type="button" class="primary" onClick={() => setQuery({ edit: 1 })}>
+            {source.data === 'missing' ? 'Create' : 'Edit'}
+          </button>
+        )}
+        {mayChange && own && own.version > 1 && offer('rollback', 'Roll back')}
+        {mayChange && own && offer('delete', 'Delete')}
+      </PageTitle>
+      <div class="columns">
+        <div class="stack">
+          <RolloutCard layer={layer} />
+          <Loaded resource={source} what="this configuration">
+            {(found) => <Text layer={layer} source={found} />}
+          </Loaded>
+          <Loaded resource={origins} what="the merged value">
+            {(found) => found && <MergedValue origins={found} />}
+          </Loaded>
+          <Readers layer={layer} />
+          <History layer={layer} onRestore={mayChange ? open : undefined} />
         </div>
+        {layers.length > 0 && (
+          <Card title="Layers" aside={maySome('write', CONFIG_PREFIX) && offer('layer', 'New layer')}>
+            <Facts facts={layers.map((other) => [namePlace(other), <LayerLink key="" layer={other} />])} />
+          </Card>
+        )}
+      </div>
+      {mayChange && route.value.query.has('edit') && (
+        <EditLayer
+          layer={layer}
+          now={source.data}
+          known={summary.data}
+          onClose={() => setQuery({ edit: undefined })}
+        />
       )}
+      {dialog === 'rollback' && <RollBack layer={layer} onClose={close} />}
+      {typeof dialog === 'number' && <RollBack layer={layer} version={dialog} onClose={close} />}
+      {dialog === 'delete' && source.data && <DeleteLayer layer={layer} now={source.data} onClose={close} />}
+      {dialog === 'layer' && <NewLayer name={layer.name} onClose={close} />}
+    </>
+  );
+}
+
+function LayerLink({ layer }: { readonly layer: ConfigSummary['layers'][number] }) {
+  return (
+    <>
+      <a href={configHref(layer)}>version {layer.version}</a> {layer.by && `by ${label(layer.by)}, `}
+      <When at={layer.at} />
+    </>
+  );
+}
+
+function Text({ layer, source }: { readonly layer: Layer; readonly source: SourceState }) {
+  if (source === 'hidden') return <EmptyCard title="You may not read this text" />;
+  if (source === 'missing') return <EmptyCard title={`There is no text for ${namePlace(layer)}`} />;
+
+  const [extension] = CONFIG_FORMATS[source.format].extensions;
+  return <ValueCard title="Text" name={`${layer.name}.${extension}`} value={source.text} />;
+}
+
+/** The value of a configuration of plain text is the text of its topmost layer, which has no fields to list. */
+function MergedValue({ origins: { layers, values } }: { readonly origins: ConfigOrigins }) {
+  if (layers.length === 1 && layers[0]?.format === 'text') return null;
+
+  const columns: readonly Column<ConfigOrigins['values'][number]>[] = [
+    { title: 'Field', class: 'mono', cell: ({ path }) => visible(path) || 'the whole value' },
+    { title: 'Value', class: 'mono', cell: ({ value }) => (value === undefined ? 'hidden' : label(value)) },
+    { title: 'From', cell: ({ layer }) => namePlace(layers[layer] as Layer) },
+  ];
+  return (
+    <Card title="Merged value">
+      <Table
+        label="Merged value"
+        columns={columns}
+        rows={values}
+        getKey={({ path }) => path}
+        empty="It has no fields"
+      />
     </Card>
   );
 }

@@ -4,12 +4,12 @@ import { useState } from 'preact/hooks';
 import { keyRange } from '../../api/key-ranges.ts';
 import { may, maySome } from '../../api/permissions.ts';
 import { type KeyEntry, label, visible } from '../../api/raw-names.ts';
-import { configHref, lockHref, prefixHref } from '../../store/links.ts';
+import { lockHref, prefixHref } from '../../store/links.ts';
 import { readKey, useKeys } from '../../store/reads.ts';
 import { TimeLeft } from '../../store/time-left.tsx';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
-import { href } from '../../ui/location.ts';
+import { configHref, href } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { ValueCard } from '../../values/value.tsx';
 import { HistoryCard } from './history-card.tsx';
@@ -82,7 +82,10 @@ function Details({ entry }: { readonly entry: KeyEntry }) {
           ['Created at', `revision ${entry.createRevision}`],
           ['Lease', leaseId ? <span class="mono">{leaseId}</span> : 'none'],
           ['Time left', leaseId && <TimeLeft leaseId={leaseId} />],
-          ['Configuration', isConfigName(config) && <a href={configHref(config)}>{label(config)}</a>],
+          [
+            'Configuration',
+            isConfigName(config) && <a href={configHref({ name: config })}>{label(config)}</a>,
+          ],
           ['Lock', lock !== undefined && <a href={lockHref(lock)}>{label(lock)}</a>],
           [
             'Instance',

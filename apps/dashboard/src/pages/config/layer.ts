@@ -1,0 +1,75 @@
+/** Reads one layer of a configuration, and says what the user may do with it. */
+import { type ConfigFormat, type ConfigSummary, DEFAULT_NAMESPACE, toConfigLayerKey } from '@muster/contract';
+import { configs } from '@muster/sdk/admin';
+import { toLaneNamespace } from '@muster/services';
+import { getErrorStatus } from '../../api/errors.ts';
+import { may } from '../../api/permissions.ts';
+import { call, json } from '../../api/session.ts';
+
+export type Layer = {
+  /** The name of the configuration. */
+  readonly name: string;
+  /** The namespace whose values these are. */
+  readonly ns: string;
+  /** The lane within that namespace, if the layer is a lane's. */
+  readonly lane?: string | undefined;
+};
+
+/** The text of one version. */
+export type Source = {
+  /** The text as it was written. */
+  readonly text: string;
+  /** The format in which it is written. */
+  readonly format: ConfigFormat;
+  /** The number of the version. */
+  readonly version: number;
+  /** The value for `If-Match` by which a write replaces only this version. */
+  readonly etag: string;
+};
+
+/** `hidden` is a text that the user may not read, and `missing` one that does not exist. */
+export type SourceState = Source | 'hidden' | 'missing';
+
+export const getText = (source: SourceState | undefined): string | undefined =>
+  typeof source === 'object' ? source.text : undefined;
+
+export const isSameLayer = (a: Layer, b: Layer): boolean => a.ns === b.ns && a.lane === b.lane;
+
+/** Returns `prod`, or `prod, lane alice`. */
+export const namePlace = ({ ns, lane }: Layer): string => (lane === undefined ? ns : `${ns}, lane ${lane}`);
+
+/** Returns `orders`, or `orders in prod`. */
+export function nameLayer(layer: Layer): string {
+  const isDefault = layer.ns === DEFAULT_NAMESPACE && layer.lane === undefined;
+  return isDefault ? layer.name : `${layer.name} in ${namePlace(layer)}`;
+}
+
+export const mayPublish = ({ name, ns, lane }: Layer): boolean =>
+  may('write', { key: toConfigLayerKey(name, toLaneNamespace(ns, lane)) });
+
+/** Lists the layers that the user may read, in all namespaces. It resolves with `null` if there is none. */
+export async function loadSummary(name: string, signal: AbortSignal): Promise<ConfigSummary | null> {
+  const list = await json(configs.list({ all: true, prefix: name, limit: 1 }), signal);
+  return list.configs.find((config) => config.name === name) ?? null;
+}
+
+/** Without `version`, it reads the current one. */
+export async function loadSource(layer: Layer, signal: AbortSignal, version?: number): Promise<SourceState> {
+  try {
+    const { body, header } = await call(configs.source(layer, { version }), signal);
+    return {
+      text: body,
+      format: header('muster-config-format') as ConfigFormat,
+      version: Number(header('muster-config-version')),
+      etag: header('etag') as string,
+    };
+  } catch (error) {
+    return getErrorStatus(error) === 403 ? 'hidden' : (ifMissing(error) ?? 'missing');
+  }
+}
+
+/** Turns the answer 404 into `null`, and throws any other error again. */
+export function ifMissing(error: unknown): null {
+  if (getErrorStatus(error) === 404) return null;
+  throw error;
+}

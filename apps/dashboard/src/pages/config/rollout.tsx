@@ -1,0 +1,126 @@
+/** Shows the latest change of a layer on its way to the readers. */
+import { type ConfigRollout, judgeConfigRollout } from '@muster/contract';
+import { configs } from '@muster/sdk/admin';
+import { useState } from 'preact/hooks';
+import { label, visible } from '../../api/raw-names.ts';
+import { usePolled } from '../../api/resource.ts';
+import { json } from '../../api/session.ts';
+import { ActionDialog } from '../../ui/action.tsx';
+import { count, duration } from '../../ui/format.ts';
+import { Card, Facts } from '../../ui/layout.tsx';
+import { Loaded } from '../../ui/states.tsx';
+import { ifMissing, isSameLayer, type Layer, mayPublish, nameLayer } from './layer.ts';
+import { ReaderTable, UnknownServers } from './readers.tsx';
+import { Counts, StateBadge } from './states.tsx';
+import { When } from './when.tsx';
+import './config.css';
+
+const ROLLOUT_EVERY_MS = 500;
+const ENDINGS = {
+  promoted: { verb: 'Promote', effect: 'All readers take the value at once, without the rest of its trial.' },
+  'rolled-back': { verb: 'Stop', effect: 'The readers that try the value go back to the promoted one.' },
+} as const;
+
+type Ending = { readonly state: keyof typeof ENDINGS; readonly id: string };
+
+export const isOpen = ({ state }: Pick<ConfigRollout, 'state'>): boolean =>
+  state === 'offered' || state === 'trial';
+
+export function RolloutCard({ layer }: { readonly layer: Layer }) {
+  const load = (signal: AbortSignal) => json(configs.rollout(layer), signal).catch(ifMissing);
+  const resource = usePolled(load, [], ROLLOUT_EVERY_MS);
+  const [ending, end] = useState<Ending>();
+
+  const offer = (state: Ending['state'], id: string) => (
+    <button type="button" class="small" onClick={() => end({ state, id })}>
+      {ENDINGS[state].verb}
+    </button>
+  );
+  const show = (rollout: ConfigRollout) => {
+    const mayEnd = isOpen(rollout) && mayPublish(layer);
+    const aside = (
+      <>
+        <StateBadge state={rollout.state} />
+        {mayEnd && offer('promoted', rollout.id)}
+        {mayEnd && offer('rolled-back', rollout.id)}
+      </>
+    );
+    return (
+      <Card title="Last change" aside={aside}>
+        {isOpen(rollout) && <Steps rollout={rollout} />}
+        <Details layer={layer} rollout={rollout} />
+        <UnknownServers servers={rollout.unknown} />
+        {rollout.attention.length > 0 && (
+          <ReaderTable label="Answers to the change" readers={rollout.attention} />
+        )}
+      </Card>
+    );
+  };
+  return (
+    <>
+      <Loaded resource={resource} what="the last change">
+        {(rollout) => rollout && show(rollout)}
+      </Loaded>
+      {ending && (
+        <ActionDialog
+          title={`${ENDINGS[ending.state].verb} the change of ${label(nameLayer(layer))}`}
+          verb={ENDINGS[ending.state].verb}
+          request={configs.endRollout(layer, ending.state, ending.id)}
+          onClose={() => end(undefined)}
+        >
+          <p>{ENDINGS[ending.state].effect}</p>
+        </ActionDialog>
+      )}
+    </>
+  );
+}
+
+function Steps({ rollout: { state, step = 0, steps = [], every = 0 } }: { readonly rollout: ConfigRollout }) {
+  const trials = steps.map((share) => `About ${share} % try it for ${duration(every * 1000)}`);
+  const current = state === 'offered' ? 0 : step + 1;
+  return (
+    <ol class="config-steps" aria-label="Steps">
+      {['Every reader checks it', ...trials, 'All take it'].map((text, index) => (
+        <li key={text} aria-current={index === current ? 'step' : undefined}>
+          {text}
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+const listFields = (paths: readonly string[] = []) => paths.length > 0 && paths.map(label).join(', ');
+
+function Details({ layer, rollout }: { readonly layer: Layer; readonly rollout: ConfigRollout }) {
+  const { layers, by, note, reason, services = [] } = rollout;
+  const own = layers.find((other) => other.name === layer.name && isSameLayer(other, layer));
+  const others = layers.length > 1 ? `, together with ${count(layers.length - 1, 'other layer')}` : '';
+  const isEverywhere = judgeConfigRollout(rollout) === 0 && rollout.readers.total > 0;
+
+  const trials = services.map(({ service = 'Other readers', trial, reason: finding }) => (
+    <div key={service}>
+      {service}: {trial.map(label).join(', ')} {finding && <span class="muted">{visible(finding)}</span>}
+    </div>
+  ));
+  return (
+    <Facts
+      facts={[
+        ['Version', own && `${own.version}${own.deleted ? ', which deletes the layer' : ''}${others}`],
+        ['Began', <When key="" at={rollout.startedAt} />],
+        ['Author', nameAuthor({ by, for: rollout.for })],
+        ['Note', note && label(note)],
+        ['Outcome', reason ? visible(reason) : isEverywhere && 'Every reader has it.'],
+        ['Readers', <Counts key="" counts={rollout.readers} />],
+        ['Trial', trials.length > 0 && trials],
+        ['Fields that are gone', listFields(own?.fields.removed)],
+        ['New fields that no reader keeps', listFields(rollout.ignored)],
+      ]}
+    />
+  );
+}
+
+/** Returns `bob`, or `bob for alice` if the login has acted for somebody. */
+export function nameAuthor(author: { readonly by?: string | undefined; readonly for?: string | undefined }) {
+  const names = [author.by, author.for].filter((name) => name !== undefined);
+  return names.length > 0 ? names.map(label).join(' for ') : undefined;
+}
