@@ -105,8 +105,8 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
 function LayerLink({ layer }: { readonly layer: ConfigSummary['layers'][number] }) {
   return (
     <>
-      <a href={configHref(layer)}>version {layer.version}</a> {layer.by && `by ${label(layer.by)}, `}
-      <When at={layer.at} />
+      <a href={configHref(layer)}>version {layer.version}</a>
+      {layer.by && ` by ${label(layer.by)}`}, <When at={layer.at} />
     </>
   );
 }

@@ -12,7 +12,7 @@ import { type Column, Table } from '../../ui/table.tsx';
 import { Differences } from '../../values/value.tsx';
 import { OpenVersion, VersionList } from '../../values/versions.tsx';
 import { getText, ifMissing, type Layer, loadSource } from './layer.ts';
-import { nameAuthor } from './rollout.tsx';
+import { isOpen, nameAuthor } from './rollout.tsx';
 import { StateBadge } from './states.tsx';
 import { When } from './when.tsx';
 
@@ -100,7 +100,8 @@ function Opened(
       numbers.map((number) => (number === undefined ? undefined : loadSource(layer, signal, number))),
     );
 
-  const isRestorable = !version.current && !version.deleted && version.state !== 'invalid';
+  const isRestorable =
+    !version.current && !version.deleted && version.state !== 'invalid' && !isOpen(version);
   const action = onRestore && isRestorable && (
     <button type="button" onClick={() => onRestore(version.version)}>
       Restore

@@ -23,7 +23,7 @@ const ENDINGS = {
 
 type Ending = { readonly state: keyof typeof ENDINGS; readonly id: string };
 
-export const isOpen = ({ state }: Pick<ConfigRollout, 'state'>): boolean =>
+export const isOpen = ({ state }: { readonly state: string }): boolean =>
   state === 'offered' || state === 'trial';
 
 export function RolloutCard({ layer }: { readonly layer: Layer }) {
@@ -109,7 +109,10 @@ function Details({ layer, rollout }: { readonly layer: Layer; readonly rollout: 
         ['Began', <When key="" at={rollout.startedAt} />],
         ['Author', nameAuthor({ by, for: rollout.for })],
         ['Note', note && label(note)],
-        ['Outcome', reason ? visible(reason) : isEverywhere && 'Every reader has it.'],
+        [
+          isOpen(rollout) ? 'Progress' : 'Outcome',
+          reason ? visible(reason) : isEverywhere && 'Every reader has it.',
+        ],
         ['Readers', <Counts key="" counts={rollout.readers} />],
         ['Trial', trials.length > 0 && trials],
         ['Fields that are gone', listFields(own?.fields.removed)],
