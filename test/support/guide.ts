@@ -1,13 +1,14 @@
 /** Follows a guide from top to bottom in an empty project, as its reader would. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, symlinkSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { temporaryDirectory } from './at-exit.ts';
 import { Child } from './child.ts';
+import { writeFiles } from './config-commands.ts';
 import { portsInARow } from './ports.ts';
 import { MUSTERD } from './programs.ts';
 
@@ -72,7 +73,7 @@ export async function followGuide(t: TestContext, page: string, { edit = String,
   for (const [, file, kind, code = ''] of guide.matchAll(
     /(?:This is `(\S+)`:\n\n)?^```(\w+)\n(.*?)^```/gms,
   )) {
-    if (file) writeFileSync(join(options.cwd, file), code);
+    if (file) writeFiles({ [file]: code }, options.cwd);
     else if (kind === 'sh') running.push({ script: code, child: await keepRunning(code) });
     for (const step of kind === 'console' ? code.split(/^\$ /m).slice(1) : []) {
       const [command = '', ...expected] = step.trimEnd().split('\n');

@@ -10,6 +10,7 @@ import { chromium } from 'playwright-core';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
+import { toPattern } from '../../support/guide.ts';
 import { planStart, type StartPlan, spawnStart, waitUntilUp } from '../../support/npm-start.ts';
 import { plainEnv, runInClone } from '../../support/packed.ts';
 
@@ -100,9 +101,14 @@ describe('the README', {
         .trimEnd()
         .replace('4712', `${greeter.process.pid}`)
         .split('\n');
+      if (command.includes('"many"')) {
+        await run(find(/`(npm install zod)`/));
+        await says(start(find(/`(node pager\.js)`/)), /pages have 20 lines/);
+      }
       if (command.includes('musterd restart'))
         await says(startMusterd(t, find(/`(npx musterd up)`/)), /All services are up/);
-      assert.equal(await run(command), expected.join('\n'), command);
+      const output = await run(command);
+      assert.match(output, toPattern(expected), `${command} printed:\n${output}`);
     }
     await says(start(find(/^(curl -sN .*)$/m)), /"service":"greeter"/);
   });

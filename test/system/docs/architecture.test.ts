@@ -26,6 +26,7 @@ const { ManualClock } = await import('@muster/base/testing');
 const { listLayers } = await import('../../../packages/daemon/src/layers.ts');
 const { createLogger } = await import('../../../packages/daemon/src/logger.ts');
 const { ServiceProxy } = await import('../../../packages/proxy/src/index.ts');
+const { connect } = await import('@muster/sdk');
 const { connectWithCalls } = await import('@muster/sdk/calls');
 const { addInstance } = await import('../../support/musterd-proxy.ts');
 const { Application } = await import('../../../apps/musterd/src/application/application.ts');
@@ -154,6 +155,24 @@ async function prepareService(): Promise<Action> {
   };
 }
 
+async function prepareChange(t: TestContext): Promise<Action> {
+  const muster = connect({ endpoints: url });
+  t.after(() => muster.close());
+  await muster.services.register({ name: 'pager', url: 'http://127.0.0.1:1' });
+  const config = await muster.config('pager');
+
+  return async () => {
+    const response = await fetch(`${url}/v1/configs/pager?every=1s`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/yaml', prefer: 'wait' },
+      body: 'size: 20',
+      signal: AbortSignal.timeout(60_000),
+    });
+    assert.equal(response.status, 200, await response.text());
+    assert.deepEqual(config.value, { size: 20 });
+  };
+}
+
 /** Does what a table follows, in this process. Only the functions that run meanwhile count. */
 type Action = () => Promise<void>;
 
@@ -164,6 +183,7 @@ const PATHS: Record<string, (t: TestContext) => Action | Promise<Action>> = {
   'A registration': prepareRegistration,
   'A call through the proxy': prepareProxiedCall,
   'A service of `muster.yaml`': prepareService,
+  'A change of a configuration': prepareChange,
 };
 
 async function assertPath(heading: string, act: Action): Promise<void> {

@@ -14,7 +14,13 @@ import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
 
 /** These guides need a project, and commands that keep running. */
-const WITH_MUSTERD = ['other-languages.md', 'application.md', 'canaries.md', 'config-files.md'];
+const WITH_MUSTERD = [
+  'other-languages.md',
+  'application.md',
+  'canaries.md',
+  'configuration.md',
+  'config-files.md',
+];
 /** The interop tier follows these guides, which need grpcio or Django. */
 const IN_INTEROP = ['grpc.md', 'databases.md'];
 const WITH_TWO_CLUSTERS = 'clusters.md';
@@ -45,9 +51,15 @@ for (const page of readdirSync(GUIDES)) {
 }
 
 for (const page of WITH_MUSTERD)
-  test(`the programs and commands of ${page} run`, { skip: skipWithout('curl', 'python3') }, async (t) => {
+  test(`the programs and commands of ${page} run`, {
+    skip: skipWithout('curl', 'jq', 'python3'),
+  }, async (t) => {
     // A rollout's steps last a second, and get their calls in that time.
-    const edit = (text: string) => text.replaceAll('--every 10s', '--every 1s').replace('50/s', '500/s');
+    const edit = (text: string) =>
+      text
+        .replaceAll('--every 10s', '--every 1s')
+        .replace('50/s', '500/s')
+        .replaceAll(/config (apply|set) /g, '$&--every 1s ');
     const { steps } = await followGuide(t, page, { edit });
     assert.ok(steps >= 3, `${steps} steps`);
   });

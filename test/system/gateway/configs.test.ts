@@ -10,6 +10,7 @@ import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { until } from '../../support/until.ts';
 
 const REFERENCE = readFileSync(new URL('../../../docs/reference/rest.md', import.meta.url), 'utf8');
+const GUIDE = readFileSync(new URL('../../../docs/guide/other-languages.md', import.meta.url), 'utf8');
 const BROWSER = { 'user-agent': 'Mozilla/5.0', 'accept-language': 'en' };
 const WAIT = { prefer: 'wait' };
 
@@ -258,8 +259,8 @@ describe('readers', () => {
     assert.doesNotMatch(heard, /"offer"/);
   });
 
-  test('the Python program of the reference takes part in all three steps', async (t) => {
-    const program = /```python\n(.*?)```/s.exec(REFERENCE)?.[1] as string;
+  test('the Python program of the guide takes part in all three steps', async (t) => {
+    const program = /## Follow a configuration.*?```python\n(.*?)```/s.exec(GUIDE)?.[1] as string;
     assert.ok(program.trim().split('\n').length <= 15);
 
     await put('/orders', '{"rate":10}');
