@@ -47,6 +47,7 @@ class Run {
   readonly positions = new Map<string, number>();
   readonly violations: string[] = [];
   #value: Value = {};
+  #wasDirect = false;
 
   constructor(seed: number) {
     this.prng = new Prng(seed);
@@ -61,9 +62,11 @@ class Run {
   /** Writes some layers together, by an apply or by a transaction on their plain keys. The first write has them all. */
   async write(number: number): Promise<void> {
     const isDirect = number > 0 && this.prng.chance(0.3);
-    const chosen = LAYERS.filter(({ ns }) =>
-      isDirect ? ns === 'default' : number === 0 || this.prng.chance(0.7),
-    );
+    // A change of the other layers alone is the one that could overtake a direct write.
+    const isChosen = (ns: string) =>
+      this.#wasDirect ? ns === 'prod' : number === 0 || this.prng.chance(0.7);
+    const chosen = LAYERS.filter(({ ns }) => (isDirect ? ns === 'default' : isChosen(ns)));
+    this.#wasDirect = isDirect;
     if (chosen.length === 0) return;
 
     this.#value = { ...this.#value, ...Object.fromEntries(chosen.map(({ field }) => [field, number])) };
@@ -181,8 +184,10 @@ export async function runConfigModel(seed: number): Promise<void> {
     followSocket(run, 'page', false),
     followSocket(run, 'reader1', true),
     followSocket(run, 'reader2', true),
-    followRequests(run, 'getter', ''),
-    followRequests(run, 'poller', '&wait=20ms'),
+    // Each request makes its server adopt the direct writes, which would hide a fault in their order.
+    ...(seed % 2 === 0
+      ? []
+      : [followRequests(run, 'getter', ''), followRequests(run, 'poller', '&wait=20ms')]),
   ];
   try {
     for (let number = 1; number <= WRITES && run.violations.length === 0; number++) {

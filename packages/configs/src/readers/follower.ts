@@ -4,6 +4,7 @@ import type { CallOptions } from '@muster/kv';
 import type { Selection } from '../store/layer-id.ts';
 import { GuardedKeys, type Guards } from './guards.ts';
 import type { Readers } from './readers.ts';
+import { withoutClient } from './shared-reads.ts';
 import type { MergedValue } from './source.ts';
 import type { Departure, Instruction, Reader, ReaderAnswer, Subscription } from './subscription.ts';
 
@@ -186,6 +187,3 @@ export class Follower {
     if (!this.#isClosed) this.#sink.end(error);
   }
 }
-
-/** A shared check must not end because the client that began it has left. */
-const withoutClient = ({ caller: _, signal: __, ...call }: CallOptions): CallOptions => call;

@@ -10,6 +10,7 @@ import {
 import type { CallOptions } from '@muster/kv';
 import type { Registry } from '@muster/registry';
 import { type LayerId, type Selection, toLayerId, toLayerKey } from '../store/layer-id.ts';
+import type { Value } from '../store/merged-values.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { ConfigQueries } from '../store/queries.ts';
 import { admitReader } from './admission.ts';
@@ -17,10 +18,12 @@ import { HIDDEN_REASON, type ReaderRow } from './census.ts';
 import { Follower, type FollowerDeps, type FollowerSink, type FollowRequest } from './follower.ts';
 import { Guards } from './guards.ts';
 import type { Readers } from './readers.ts';
+import { SharedReads } from './shared-reads.ts';
+import type { MergedValue } from './source.ts';
 import { countReaders, describeReader, hasLeft } from './standing.ts';
 import type { Instruction } from './subscription.ts';
 import type { TableSource } from './table-source.ts';
-import { createTag, parseTag } from './tag.ts';
+import { createTag, identifySelection, parseTag } from './tag.ts';
 
 const LISTED_DEFAULT = 1000;
 /** The readers that need attention come first. */
@@ -44,6 +47,9 @@ type FollowingParts = Pick<StoreParts, 'table' | 'access'> & {
   readonly readers: Readers;
 };
 
+/** A selection's newest value, as the store has it and as readers see it. */
+type Reading = { readonly value: Value; readonly merged: MergedValue; readonly tag: string };
+
 type PollResult = {
   /** What the client should have now. It is absent if that is exactly what its tag names. */
   readonly instruction: Instruction | undefined;
@@ -54,15 +60,15 @@ type PollResult = {
 export class Following {
   readonly #parts: FollowingParts;
   readonly #followerDeps: FollowerDeps;
+  readonly #reads = new SharedReads<Reading>();
 
   constructor(parts: FollowingParts) {
     this.#parts = parts;
-    const { registry, queries, source, readers, access } = parts;
+    const { registry, readers, access } = parts;
     this.#followerDeps = {
       readers,
       guards: new Guards(registry.context),
-      read: async (selection, call) =>
-        source.describe(selection, (await queries.read(selection, call)).value),
+      read: async (selection, call) => (await this.read(selection, call)).merged,
       check: async (selection, { versions }, call) =>
         void (await access.checkValue(selection, versions, call)),
       async admit(request, call) {
@@ -79,9 +85,13 @@ export class Following {
   }
 
   /** Merges a selection's layers, and gives the value its tag. */
-  async read(selection: Selection, call: CallOptions) {
-    const { header, value } = await this.#parts.queries.read(selection, call);
-    return { header, value, tag: createTag(selection, this.#parts.source.describe(selection, value)).text };
+  read(selection: Selection, call: CallOptions): Promise<Reading> {
+    const { queries, source } = this.#parts;
+    return this.#reads.read(identifySelection(selection), call, async (shared) => {
+      const { value } = await queries.read(selection, shared);
+      const merged = source.describe(selection, value);
+      return { value, merged, tag: createTag(selection, merged).text };
+    });
   }
 
   /** Works like `read`, for the value that readers had before the one with this tag. */

@@ -3,5 +3,5 @@ import { SEED } from '../../../../../test/support/stress.ts';
 import { runConfigModel } from '../../../test/config-model.ts';
 
 test('no client gets a value that no single revision had, through reconnections and compactions', async () => {
-  await runConfigModel(SEED);
+  for (const seed of [SEED, SEED + 1]) await runConfigModel(seed);
 });
