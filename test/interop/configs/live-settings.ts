@@ -23,6 +23,8 @@ import { enableAuth } from '../../support/users.ts';
 const EXAMPLE = new URL('../../../apps/examples/live-settings/', import.meta.url);
 const FILES = ['muster.yaml', 'app.py', 'config/edge.conf', 'config/shared.yaml', 'config/api.yaml'];
 const TIMEOUT_MS = 60_000;
+/** This keeps the cache of compiled code out of the hosts' folders. */
+const NODE_COMPILE_CACHE = process.env.NODE_COMPILE_CACHE || temporaryDirectory('code');
 
 export const GUNICORN = findDjangoPrograms();
 /** Each value of the secret begins with this. */
@@ -146,7 +148,8 @@ export class LiveSettings {
   #spawn(host: string, login: NodeJS.ProcessEnv, args: readonly string[]): void {
     const home = join(this.hosts, host);
     mkdirSync(home, { recursive: true });
-    const env = { ...this.project.env, ...login, TMPDIR: home, CACHE_DIRECTORY: home };
+    const folders = { TMPDIR: home, CACHE_DIRECTORY: home, NODE_COMPILE_CACHE };
+    const env = { ...this.project.env, ...login, ...folders };
 
     const child = new Child(process.execPath, [MUSTERD, ...args], { cwd: this.project.cwd, env });
     for (const stream of [child.process.stdout, child.process.stderr])
