@@ -5,7 +5,7 @@ import type { Analysis, Report, Step } from '@muster/registry/verdicts';
 import { type CallsByService, OutgoingLog } from './outgoing-calls.ts';
 import { type Past, type Period, summarizePast, toPeriod } from './past.ts';
 import type { TrialFindings, TrialQuestion } from './question.ts';
-import { createAnalysis, putOnSide } from './sides.ts';
+import { ANY_CALLER, createAnalysis, putOnSide } from './sides.ts';
 
 /** At most this many rows of the last moments before the change are kept. */
 const LATEST_ROWS_MAX = 5000;
@@ -87,7 +87,7 @@ export class Observation {
     const own = present.filter((row) => (isAlone ? row.operation : this.#onTrial.has(row.instance)));
     // The past knows neither the callers nor the kinds of bodies.
     this.#own.add(
-      '',
+      ANY_CALLER,
       own.map((row) => ({ ...putOnSide(row, 'canary'), random: true, bodies: {} })),
     );
   }

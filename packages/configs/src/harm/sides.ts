@@ -7,6 +7,8 @@ export type Side = 'canary' | 'baseline';
 
 /** Each step of a trial has analyses of its own, so all samples belong to this one. */
 export const STEP = '';
+/** Stands for the caller of calls whose callers are not known. */
+export const ANY_CALLER = 'its callers';
 
 /** `share` is the percentage of the calls that is due to the side `canary`, or 0 if the sides do not share their calls. */
 export const createAnalysis = (clock: Pick<Clock, 'nowMs'>, share = 0): Analysis<Step> =>
@@ -24,7 +26,7 @@ export function toSamples(rows: Record<Side, readonly ReportRow[]>): readonly Sa
   const analysis = createAnalysis({ nowMs: () => 0 });
   for (const side of ['canary', 'baseline'] as const)
     analysis.add(
-      '',
+      ANY_CALLER,
       rows[side].map((row) => ({ ...putOnSide(row, side), random: true })),
     );
   return analysis.report().samples;
