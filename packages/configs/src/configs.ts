@@ -30,7 +30,7 @@ import { ConfigWriter } from './store/writer.ts';
 /** The options of a write, which begins a change. */
 export type ChangeOptions = WriteOptions & WaitOptions;
 
-export type ConfigsOptions = Pick<CommandHost, 'identify'> & {
+type ConfigsOptions = Pick<CommandHost, 'identify'> & {
   readonly registry: Registry;
   /** Evaluates trials in place of the callers' reports and the health checks, as in a simulator. */
   readonly evaluator?: TrialEvaluator;

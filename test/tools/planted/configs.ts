@@ -13,18 +13,18 @@ const WAITS = 'rollouts/waits.ts';
 /** The first bug of each invariant is looked for in every run of the system tier. */
 export const CONFIG_BUGS = [
   bug(
-    'a-refusal-needs-a-second-one',
-    'refusal',
-    DECIDE,
-    'return refusers.length > 0 ? reasons',
-    'return refusers.length > 1 ? reasons',
-  ),
-  bug(
     'an-offer-does-not-wait-for-checks',
     'refusal',
     DECIDE,
     "if (waits.readers.some(({ kind }) => kind === 'slow') && !isOutOfTime(progress, timing)) return true;",
     '',
+  ),
+  bug(
+    'a-refusal-needs-a-second-one',
+    'refusal',
+    DECIDE,
+    'return refusers.length > 0 ? reasons',
+    'return refusers.length > 1 ? reasons',
   ),
   bug('the-share-is-rounded-up', 'share', 'rollouts/trial.ts', 'Math.floor((size', 'Math.ceil((size'),
   bug(

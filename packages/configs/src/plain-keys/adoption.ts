@@ -74,7 +74,7 @@ function cutByRecord(names: readonly PlainWrite[][]): PlainWrite[][][] {
 
 async function draftAdoption(parts: StoreParts, names: readonly PlainWrite[][], findAuthor: FindAuthor) {
   const { table, texts, store } = parts;
-  const id = createChangeId();
+  const id = createChangeId(store.session.context.prng);
   const startedAt = new Date(store.clock.wallMs()).toISOString();
   const draft = {
     proposal: { id, startedAt, layers: [] as Version[] },

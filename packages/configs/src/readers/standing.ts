@@ -33,7 +33,7 @@ export function findAnswer({ proposed, current }: ReaderFacts): Answer | 'ahead'
   return proposed === undefined || proposed === 'same' || proposed === 'busy' ? current : proposed;
 }
 
-export function findStanding(reader: ReaderFacts): Standing {
+function findStanding(reader: ReaderFacts): Standing {
   const standing = STANDING_BY_ANSWER[findAnswer(reader)];
   return reader.presence === 'lost' && standing !== 'refused' ? 'silent' : standing;
 }

@@ -20,7 +20,7 @@ export const PATIENCE_MS = {
 };
 
 /** The trial of a service begins again at most this often, because all its trial readers have left. */
-export const REPEATS_MAX = 2;
+const REPEATS_MAX = 2;
 
 export type Situation = {
   readonly progress: Progress;

@@ -1,5 +1,5 @@
 /** Turns a client's edits into a change: it checks permissions, spreads secrecy, leaves out what is unchanged, and numbers the rest. */
-import { randomBytes } from 'node:crypto';
+import type { Prng } from '@muster/base';
 import { type ConfigDifference, type ConfigFields, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { OPEN_CHANGES_MAX } from '../progress/plan.ts';
@@ -32,7 +32,7 @@ export type Intent = Authorship & {
   readonly findAhead: (ids: readonly LayerId[]) => Promise<readonly LayerId[]>;
 };
 
-export const createChangeId = (): string => randomBytes(8).toString('hex');
+export const createChangeId = (prng: Prng): string => prng.uint64().toString(16).padStart(16, '0');
 
 /** Works like `listDifferences`, but shows only which fields exist, and calls all of those changed that are on both sides. */
 export function listBlindDifferences(
@@ -163,7 +163,7 @@ export class Drafter {
   async #build(edits: readonly Edit[], replaced: readonly Change[]): Promise<Draft> {
     const { store, table, texts } = this.#parts;
     const { by, for: actsFor, note, progress } = this.#intent;
-    const id = createChangeId();
+    const id = createChangeId(store.session.context.prng);
     const layers: Version[] = [];
     for (const some of cut(edits, LOADED_AT_ONCE)) {
       const befores = await Promise.all(some.map((edit) => texts.loadJson(table.getCurrent(edit))));
