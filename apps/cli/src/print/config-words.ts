@@ -53,5 +53,12 @@ export function describeCounts(counts: ReaderCounts): string {
   if (counts.total === 0) return 'none';
 
   const states = (['taken', 'accepted', ...TROUBLES] as const).filter((state) => counts[state] > 0);
-  return `${counts.total}: ${states.map((state) => `${counts[state]} ${state}`).join(' and ') || 'no answer yet'}`;
+  const answers = states.map((state) => `${counts[state]} ${state}`).join(' and ') || 'no answer yet';
+  return `${answers} out of ${counts.total}`;
+}
+
+/** Joins the state of a version or a change to its reason, unless the reason begins with that state. */
+export function describeOutcome(state: string, reason: string | undefined): string {
+  if (!reason) return state;
+  return reason.startsWith(`${state.replace('-', ' ')} by `) ? reason : `${state}: ${reason}`;
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConfigRollout } from '@muster/contract';
+import { describeCounts, describeOutcome } from '../../print/config-words.ts';
 import { errorText, type Failure } from '../../process/failure.ts';
 import { formatDifferences } from './differences.ts';
 import { requireSuccess } from './outcome.ts';
@@ -72,4 +73,11 @@ test('texts that differ in thousands of lines are shown whole', () => {
   const lines = compare(makeText('old'), makeText('new')).trimEnd().split('\n');
 
   assert.deepEqual([lines.length, lines[1], lines.at(-1)], [3001, '- old 0', '+ new 1499']);
+});
+
+test('an outcome names its state once, and counts end with their total', () => {
+  assert.equal(describeOutcome('refused', 'refused by web/web-0'), 'refused by web/web-0');
+  assert.equal(describeOutcome('rolled-back', 'rolled back by hand'), 'rolled back by hand');
+  assert.equal(describeOutcome('rolled-back', 'refused by web/web-0'), 'rolled-back: refused by web/web-0');
+  assert.equal(describeCounts({ ...READERS, taken: 2, silent: 1 }), '2 taken and 1 silent out of 3');
 });

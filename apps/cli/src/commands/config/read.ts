@@ -5,7 +5,13 @@ import type { ConfigOrigins, ConfigVersion } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
-import { describeAuthor, formatScope, type Layer, summarizeFields } from '../../print/config-words.ts';
+import {
+  describeAuthor,
+  describeOutcome,
+  formatScope,
+  type Layer,
+  summarizeFields,
+} from '../../print/config-words.ts';
 import { listView, rowText, type View } from '../../print/printer.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { openRegistry } from '../service/service.ts';
@@ -98,7 +104,7 @@ function getNote({ note, restores }: ConfigVersion): string | undefined {
 }
 
 function describeState({ state, current, reason }: ConfigVersion): string {
-  return `${current ? 'current' : state}${reason ? `: ${reason}` : ''}`;
+  return describeOutcome(current ? 'current' : state, reason);
 }
 
 /** Returns the JSON of each version that has a value. A listing never shows that of a secret. */

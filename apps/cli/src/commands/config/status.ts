@@ -7,6 +7,7 @@ import type { Run } from '../../parser/command.ts';
 import {
   describeAuthor,
   describeCounts,
+  describeOutcome,
   describeScope,
   formatScope,
   type Layer,
@@ -83,7 +84,7 @@ function describeLatest({ name, ns, lane }: Layer, rollout: ConfigRollout): stri
   const { layers, state, startedAt, reason } = rollout;
   const own = layers.find((layer) => layer.name === name && layer.ns === ns && layer.lane === lane);
   const change = `version ${own?.version} by ${describeAuthor(rollout)} at ${startedAt}`;
-  return `Latest change: ${change}, ${state}${reason ? `: ${reason}` : ''}`;
+  return `Latest change: ${change}, ${describeOutcome(state, reason)}`;
 }
 
 function toReaderRow(reader: ConfigReader): string[] {
