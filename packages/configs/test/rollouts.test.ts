@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sleep } from '@muster/base';
-import { CALLER_RETURN_MS, judgeConfigRollout } from '@muster/contract';
+import { CALLER_RETURN_MS, toRolloutExitStatus } from '@muster/contract';
 import type { ChangeOptions } from '../src/index.ts';
 import { OWN, type Server, startAlone, startServer, toId } from './servers.ts';
 
@@ -64,7 +64,7 @@ test('the first change of a fresh store waits for nobody, and one after a restar
   const first = await startAlone();
   const { clock } = first.member;
   const startMs = clock.nowMs();
-  assert.equal(judgeConfigRollout(await set(first, 'orders', '{"rate":1}')), 0);
+  assert.equal(toRolloutExitStatus(await set(first, 'orders', '{"rate":1}')), 0);
   assert.ok(clock.nowMs() - startMs < 200);
 
   first.stop();
@@ -99,7 +99,7 @@ test('a change waits for one that shares its readers, unless it has now', async 
   assert.match(waiting.reason ?? '', /^waiting for another change/);
 
   const urgent = await set(server, 'orders', '{"rate":3}', { now: true, ...DONE });
-  assert.deepEqual([judgeConfigRollout(urgent), urgent.replaces], [0, [waiting.id]]);
+  assert.deepEqual([toRolloutExitStatus(urgent), urgent.replaces], [0, [waiting.id]]);
   assert.ok(!taken.some((json) => json?.includes('"rate":2')));
 });
 
@@ -136,5 +136,5 @@ test('a write that changes nothing fails while a reader refuses the value', asyn
   await set(server, 'orders', '{}', { force: true, ...DONE });
 
   const again = await set(server, 'orders', '{}');
-  assert.deepEqual([again.state, again.readers.refused, judgeConfigRollout(again)], ['unchanged', 1, 1]);
+  assert.deepEqual([again.state, again.readers.refused, toRolloutExitStatus(again)], ['unchanged', 1, 1]);
 });

@@ -7,10 +7,6 @@ import { DEFAULT_NAMESPACE } from './resource-names.ts';
 /** A name consists of segments separated by `/`, without `@` or white space. */
 const NAME = /^[^/@\s]+(\/[^/@\s]+)*$/;
 
-/** The history is limited in versions and in total characters. The oldest versions are dropped first. */
-export const CONFIG_VERSIONS_MAX = 100;
-export const CONFIG_VERSIONS_CHARS_MAX = 4_000_000;
-
 export type ConfigVersion = {
   readonly number: number;
   /** The JSON exactly as it was written. */

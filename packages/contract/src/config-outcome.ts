@@ -4,7 +4,7 @@ import type { ConfigRollout } from './resources.ts';
  * Returns the exit status of a command that has followed a change: 0 if every reader has it, 6 if it was refused, rolled back or
  * replaced, and otherwise 1. With `goal`, the command has itself ended the change, so that this end is its success.
  */
-export function judgeConfigRollout(
+export function toRolloutExitStatus(
   { state, done, readers, unknown = [] }: Pick<ConfigRollout, 'state' | 'done' | 'readers' | 'unknown'>,
   goal?: 'rolled-back',
 ): 0 | 1 | 6 {

@@ -117,7 +117,9 @@ export class Change {
     this.#instance = instance;
     this.#before = instance.delivery.values;
     if (this.#failedAttempts?.error)
-      this.#host.say(`${label} cannot take turns with other hosts: ${this.#failedAttempts.error.message}`);
+      this.#host.say(
+        `${label} cannot wait for its turn among the hosts: ${this.#failedAttempts.error.message}`,
+      );
 
     if (this.#heedFailures()) return 'leaving';
     return this.#turn && canReload(instance, values) ? 'reloading' : 'replacing';

@@ -67,7 +67,7 @@ export class Checks {
   }
 
   /** Returns `undefined` while the check runs. A refusal holds only for some seconds, because its cause may lie outside the values. */
-  judge(values: ConfigValues): Verdict | undefined {
+  findVerdict(values: ConfigValues): Verdict | undefined {
     this.#recent = this.#recent.filter((check) => !this.#isStale(check));
     const known = this.#recent.find((check) => areSameVersions(check.values, values));
     const { endedAtMs, fault } = (known ?? this.#start(values)).command;

@@ -30,8 +30,8 @@ export class History {
   }
 
   /** Returns `undefined` while the checks run. Values that have worked need none. */
-  judge(values: ConfigValues): Verdict | undefined {
-    return haveSameTexts(values, this.working) ? { refusal: undefined } : this.#checks.judge(values);
+  findVerdict(values: ConfigValues): Verdict | undefined {
+    return haveSameTexts(values, this.working) ? { refusal: undefined } : this.#checks.findVerdict(values);
   }
 
   /** Prepares the start of a program with promoted values that have passed the checks. A job cannot show more, and must not run twice. */

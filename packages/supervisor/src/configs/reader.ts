@@ -33,9 +33,9 @@ export class Reader {
   readonly #loop: MainLoop;
   readonly #host: Host;
   readonly #entries: readonly Entry[];
-  /** The instances that have been ready for a moment, and those whose end has been judged. */
+  /** The instances that have been ready for a moment, and those whose end has been evaluated. */
   readonly #proven = new WeakSet<Instance>();
-  readonly #judged = new WeakSet<Instance>();
+  readonly #evaluated = new WeakSet<Instance>();
   /** The last values that each instance could not be changed to. */
   readonly #givenUp = new WeakMap<Instance, ConfigValues>();
   #openedAtMs: number | undefined;
@@ -85,7 +85,7 @@ export class Reader {
     const lacking = this.#entries.find((_, index) => values[index]?.text === undefined);
     if (lacking) return describeLack(lacking);
 
-    const verdict = history.judge(values);
+    const verdict = history.findVerdict(values);
     if (!verdict) return undefined;
     if (verdict.refusal === undefined) return history.admit(values);
 
@@ -100,7 +100,7 @@ export class Reader {
     const values = this.#findTarget(instance);
     if (!this.#hasGathered() || !this.#needsChange(instance, values)) return undefined;
 
-    const verdict = this.history.judge(values);
+    const verdict = this.history.findVerdict(values);
     if (verdict?.refusal === undefined) return verdict && values;
 
     const changed = listChanged(values, instance.delivery.values);
@@ -215,8 +215,8 @@ export class Reader {
 
     // The program does not come up with the values that have worked either, so the newer ones get another chance.
     const hasFailedAnyway = hasCrashed && !delivery.isOnProbation && !this.#proven.has(instance);
-    if (!hasFailedAnyway || this.#judged.has(instance)) return;
-    this.#judged.add(instance);
+    if (!hasFailedAnyway || this.#evaluated.has(instance)) return;
+    this.#evaluated.add(instance);
     this.history.failures.clear();
   }
 
@@ -245,18 +245,18 @@ export class Reader {
   /** The offers of all entries are checked together, because one file may include another. */
   #answerOffers(instance: Instance): void {
     if (!this.#entries.some(({ offer }) => offer)) return;
-    const answer = this.#judgeOffers(this.#findTarget(instance));
+    const answer = this.#checkOffers(this.#findTarget(instance));
     for (const entry of this.#entries) {
       if (entry.offer) entry.answer(entry.offer, answer);
       if (answer.state !== 'checking') entry.offer = undefined;
     }
   }
 
-  #judgeOffers(present: ConfigValues): ConfigAnswer {
+  #checkOffers(present: ConfigValues): ConfigAnswer {
     const values = present.map((value, index) => this.#entries[index]?.offer ?? value);
     if (!isComplete(listChanged(values, present))) return { state: 'refused', reason: NEEDS_VALUE };
 
-    const verdict = this.#hasGathered() ? this.history.judge(values) : undefined;
+    const verdict = this.#hasGathered() ? this.history.findVerdict(values) : undefined;
     if (!verdict) return { state: 'checking' };
     return verdict.refusal === undefined
       ? { state: 'accepted' }

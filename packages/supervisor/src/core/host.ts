@@ -184,7 +184,7 @@ export interface Registry {
 export type ReaderName = {
   /** The reader's id, which all of its entries share. */
   readonly id: string;
-  /** The instance by which the servers judge a trial. */
+  /** The instance by which the servers evaluate a trial. */
   readonly instanceId: string;
 };
 
@@ -227,7 +227,7 @@ export type FailedAttempt = {
 
 /** A turn also ends some seconds after its process has died or has come to a halt. */
 export interface Turn {
-  /** Resolves when the turn has come, with the `failedAttempt` of recent turns. Rejects if the login may not take turns. */
+  /** Resolves when the turn has come, with the `failedAttempt` of recent turns. Rejects if the login may not ask for a turn. */
   readonly granted: Promise<readonly FailedAttempt[]>;
   /** Passes the turn on, or stops waiting for it. */
   end(failedAttempt: FailedAttempt | undefined): Promise<void>;

@@ -1,6 +1,6 @@
 /** One seed: operators change configurations among faults, then everything heals, and one more change must succeed. */
 import { utf8 } from '@muster/base';
-import { type ConfigRollout, judgeConfigRollout, KvError } from '@muster/contract';
+import { type ConfigRollout, KvError, toRolloutExitStatus } from '@muster/contract';
 import { Tally } from '../calls/tally.ts';
 import { Cluster, type Server } from './cluster.ts';
 import { Fleet } from './fleet.ts';
@@ -171,7 +171,7 @@ class Run {
   }
 
   #conclude(what: string, rollout: ConfigRollout): number {
-    const status = judgeConfigRollout(rollout);
+    const status = toRolloutExitStatus(rollout);
     const end = `${rollout.state} with status ${status}`;
     this.#world.note(`${what} ends: ${end} ${JSON.stringify([rollout.readers, rollout.unknown])}`);
     this.#ends.set(end, (this.#ends.get(end) ?? 0) + 1);

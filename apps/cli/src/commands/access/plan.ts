@@ -269,7 +269,7 @@ const compareLines = (old: readonly string[], now: readonly string[]): string[] 
   ...old.filter((line) => !now.includes(line)).map((line) => `-${line}`),
 ];
 
-/** Of the ranges that begin with one key, etcd changes the type of only the first. Any other would keep its former type too. */
+/** etcd changes the type of only the first range that begins with a key. Any other would keep its former type too. */
 function sharesKey(permission: Permission, others: readonly Permission[]): boolean {
   const range = identifyRange(permission);
   return others.some((other) => equalBytes(other.key, permission.key) && identifyRange(other) !== range);

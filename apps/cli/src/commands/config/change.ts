@@ -5,7 +5,7 @@ import {
   type ConfigChangedLayer,
   type ConfigEffect,
   type ConfigRollout,
-  judgeConfigRollout,
+  toRolloutExitStatus,
 } from '@muster/contract';
 import type { RegistryClient } from '../../client/registry.ts';
 import type { Call } from '../../parser/command.ts';
@@ -38,7 +38,7 @@ export async function finishChange(
     tell([`This replaces ${count(first.replaces.length, 'change')} that had not ended yet`]);
 
   const last = await followChange(call, registry, first);
-  const status = judgeConfigRollout(last, goal);
+  const status = toRolloutExitStatus(last, goal);
   if (last.ignored?.length)
     tell([`Warning: no reader has kept these new fields: ${last.ignored.join(', ')}`]);
   if (status === Exit.SUCCESS) tell(describeSuccess(last));

@@ -1,6 +1,6 @@
 /** Turns the end of a change into the command's exit status and message. */
 
-import { type ConfigReader, type ConfigRollout, judgeConfigRollout } from '@muster/contract';
+import { type ConfigReader, type ConfigRollout, toRolloutExitStatus } from '@muster/contract';
 import { describeCounts, describeReader, describeScope } from '../../print/config-words.ts';
 import { Exit, Failure } from '../../process/failure.ts';
 
@@ -19,7 +19,7 @@ const TROUBLES: Readonly<Partial<Record<ConfigReader['state'], string>>> = {
 
 /** Throws a `Failure` unless the change has reached `goal`, and all readers with it. */
 export function requireSuccess(rollout: ConfigRollout, goal?: 'rolled-back'): void {
-  const status = judgeConfigRollout(rollout, goal);
+  const status = toRolloutExitStatus(rollout, goal);
   if (status === Exit.SUCCESS) return;
 
   const { state, reason, attention, readers, unknown = [] } = rollout;

@@ -1,5 +1,5 @@
 /** Shows the latest change of a layer on its way to the readers. */
-import { type ConfigRollout, judgeConfigRollout } from '@muster/contract';
+import { type ConfigRollout, toRolloutExitStatus } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { useState } from 'preact/hooks';
 import { label, visible } from '../../api/raw-names.ts';
@@ -95,7 +95,7 @@ function Details({ layer, rollout }: { readonly layer: Layer; readonly rollout: 
   const { layers, by, note, reason, services = [] } = rollout;
   const own = layers.find((other) => other.name === layer.name && isSameLayer(other, layer));
   const others = layers.length > 1 ? `, together with ${count(layers.length - 1, 'other layer')}` : '';
-  const isEverywhere = judgeConfigRollout(rollout) === 0 && rollout.readers.total > 0;
+  const isEverywhere = toRolloutExitStatus(rollout) === 0 && rollout.readers.total > 0;
 
   const trials = services.map(({ service = 'Other readers', trial, reason: finding }) => (
     <div key={service}>
