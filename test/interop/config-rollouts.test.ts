@@ -254,6 +254,11 @@ function testTrials(fleet: Fleet): void {
     assert.equal((await fleet.awaitDone(id)).state, 'promoted');
     assert.deepEqual(fleet.listRates(), [6, 6, 6, 6]);
   });
+
+  test('a later change succeeds although that server is still down', async () => {
+    const { rollout } = await fleet.set(7, '?now=true');
+    assert.deepEqual([rollout.state, rollout.readers.taken, rollout.unknown], ['promoted', 4, undefined]);
+  });
 }
 
 describe('changes of configurations', { concurrency: true }, () => {

@@ -88,7 +88,7 @@ export class Configs {
       clock: store.clock,
       source,
       peerQueries: registry.peerQueries,
-      isRegistered: new RegisteredInstances(store.session).has,
+      registered: new RegisteredInstances(store.session),
       isReconnecting: () => this.#returning.areExpected,
     });
     this.following = new Following({
@@ -120,6 +120,7 @@ export class Configs {
   /** Follows the store until the signal fires, and advances the changes while this server `isElected`. */
   follow(isElected: () => boolean, signal: AbortSignal): void {
     onAbort(signal, () => this.#harm.close());
+    onAbort(signal, () => this.readers.close());
     this.#rollouts.drive(isElected, signal);
     this.table.follow(signal);
     this.directWrites.follow(signal);

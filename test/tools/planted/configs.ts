@@ -49,6 +49,13 @@ export const CONFIG_BUGS = [
     'return false;',
   ),
   bug(
+    'an-instance-at-a-dead-member-is-overlooked',
+    'confirmed',
+    'readers/readers.ts',
+    'if (others?.length === 0) return [];',
+    'return [];',
+  ),
+  bug(
     'a-new-leader-leaves-changes-alone',
     'settled',
     'rollouts/rollouts.ts',

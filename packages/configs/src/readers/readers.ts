@@ -4,6 +4,7 @@ import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, KvError } from '@muster/contract';
 import { describeUnknown, type PeerQueries } from '@muster/registry';
 import { type Selection, toLayerKey } from '../store/layer-id.ts';
+import { AbsentMembers } from './absent-members.ts';
 import {
   type CensusQuestion,
   listRows,
@@ -16,6 +17,7 @@ import {
 import { assessReader, isRejection } from './duty.ts';
 import type { ReaderFacts } from './facts.ts';
 import { groupReaders, type Presence } from './groups.ts';
+import type { RegisteredInstances } from './registered.ts';
 import type { ConfigSource } from './source.ts';
 import {
   type Departure,
@@ -44,15 +46,13 @@ const TRIAL_MEMORY_MS = 60_000;
 const INSTANCE_MEMORY_MS = 3_600_000;
 /** A report waits this long for the revision. The server that has asked for the report waits longer. */
 const CATCH_UP_MS = 300;
+const NAMED_MAX = 5;
 
 export type ReadersOptions = {
   readonly clock: Clock;
   readonly source: ConfigSource;
   readonly peerQueries: Pick<PeerQueries, 'add'>;
-  /** Tells whether an instance is registered, as far as this server knows. */
-  isRegistered(
-    instance: Pick<Selection, 'ns' | 'lane'> & ReaderFacts['instances'][number],
-  ): boolean | Promise<boolean>;
+  readonly registered: RegisteredInstances;
   /** Whether readers that no server knows may be about to connect. */
   isReconnecting(): boolean;
 };
@@ -62,6 +62,7 @@ type Absence = { readonly departure: Departure; readonly sinceMs: number };
 export class Readers {
   readonly #options: ReadersOptions;
   readonly #query;
+  readonly #members: AbsentMembers;
   readonly #topics = new Map<string, Topic>();
   readonly #topicsByName = new Map<string, Set<Topic>>();
   /** The subscriptions of each reader to each selection, on its latest connection. */
@@ -78,6 +79,13 @@ export class Readers {
     this.#options = options;
     const report = (questions: readonly PeerQuestion[]) => this.#answerPeer(questions);
     this.#query = options.peerQueries.add({ name: 'configReaders', questionsMax: 8, report });
+
+    const probe = toPeerQuestion({ layers: [], revision: 0 });
+    this.#members = new AbsentMembers(options.clock, () => this.#query.ask(probe, { connection: this }));
+  }
+
+  close(): void {
+    this.#members.close();
   }
 
   /** The caller must have checked that the client may read the value. Throws RATE_LIMITED if the table is full. */
@@ -111,11 +119,32 @@ export class Readers {
     const answers = others?.map(({ server, report }) => ({ server, report: report ?? undefined }));
     const reports = [own, ...(answers ?? []).map(({ report }) => report)].flatMap((report) => report ?? []);
 
+    const readers = mergeRows(reports.map((report) => listRows(report, question.layers)));
+
+    this.#members.note(answers ?? []);
+    const gone = (answers ?? []).map(({ server }) => server).filter((server) => this.#members.isGone(server));
+    const present = answers?.filter(({ server }) => !gone.includes(server));
+    const stranded = gone.length > 0 ? await this.#describeStranded(readers, gone) : [];
+
     return {
-      readers: mergeRows(reports.map((report) => listRows(report, question.layers))),
-      unknown: [...(own ? [] : ['the clients of this server, which lags']), ...describeUnknown([], answers)],
+      readers,
+      unknown: [
+        ...(own ? [] : ['the clients of this server, which lags']),
+        ...describeUnknown([], present),
+        ...stranded,
+      ],
       isReconnecting: reports.some((report) => report.isReconnecting),
     };
+  }
+
+  /** The readers of members that are gone have moved, unless an instance is missing whose service has other readers. */
+  async #describeStranded(readers: readonly ReaderFacts[], gone: readonly string[]): Promise<string[]> {
+    const others = await this.#options.registered.listOthers(readers);
+    if (others?.length === 0) return [];
+
+    const more = others && others.length > NAMED_MAX ? ` and ${others.length - NAMED_MAX} more` : '';
+    const names = others?.slice(0, NAMED_MAX).join(', ') ?? 'instances';
+    return [`${names}${more}, which may still be connected to ${gone.join(' or ')}`];
   }
 
   /** Counts the subscriptions of this server's connected readers, by how they stand with the value that they are to use. */
@@ -259,7 +288,7 @@ export class Readers {
   }
 
   async #forgetIfGone(subscription: Subscription, { departure, sinceMs }: Absence): Promise<void> {
-    const { clock, isRegistered } = this.#options;
+    const { clock, registered } = this.#options;
     const returnMs = CALLER_RETURN_MS + (departure === 'resting' ? RESTING_MS : 0);
     const hasLeftTrial = departure === 'left' && subscription.state.take?.tag.isTrial;
     const memoryMs = hasLeftTrial ? TRIAL_MEMORY_MS : returnMs;
@@ -267,7 +296,7 @@ export class Readers {
 
     const { ns, lane } = subscription.topic.selection;
     const { instances } = subscription.reader as Reader;
-    const found = await Promise.all(instances.map((instance) => isRegistered({ ns, lane, ...instance })));
+    const found = await Promise.all(instances.map((instance) => registered.has({ ns, lane, ...instance })));
     if (!found.includes(true)) this.#remove(subscription);
   }
 }

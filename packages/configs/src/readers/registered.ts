@@ -1,12 +1,14 @@
-/** Tells whether the instances of absent readers are still registered. */
+/** Tells which instances are registered, for the readers that cannot be reached. */
 import { setRecent, toSpan, utf8Text } from '@muster/base';
 import type { Session } from '@muster/registry';
-import { servicesPrefix } from '@muster/services';
-import { getScope } from '../store/layer-id.ts';
-import type { ReadersOptions } from './readers.ts';
+import { isInstanceKey, servicesPrefix } from '@muster/services';
+import { getScope, type Selection } from '../store/layer-id.ts';
+import type { ReaderFacts } from './facts.ts';
 
 /** Thousands of readers may have moved to another server, and a rollout asks about them many times a second. */
 const SHARED = { ms: 1000, services: 1000 };
+
+type Instance = Pick<Selection, 'ns' | 'lane'> & ReaderFacts['instances'][number];
 
 type Listing = { readonly atMs: number; readonly keys: Promise<ReadonlySet<string> | undefined> };
 
@@ -20,11 +22,31 @@ export class RegisteredInstances {
   }
 
   /** If the store cannot be asked, the instance counts as registered. */
-  readonly has: ReadersOptions['isRegistered'] = async (instance) => {
+  async has(instance: Instance): Promise<boolean> {
     const prefix = servicesPrefix(getScope(instance), instance.service);
     const keys = await this.#list(prefix);
     return keys?.has(prefix + instance.id) ?? true;
-  };
+  }
+
+  /** Names the instances of the readers' services that are none of these readers. Resolves with `undefined` if the store cannot be asked. */
+  async listOthers(readers: readonly ReaderFacts[]): Promise<string[] | undefined> {
+    const services = new Map<string, string>();
+    const known = new Set<string>();
+    for (const reader of readers)
+      for (const { service, id } of reader.instances) {
+        const prefix = servicesPrefix(getScope(reader), service);
+        services.set(prefix, service);
+        known.add(prefix + id);
+      }
+
+    const listOthersOf = async ([prefix, service]: [string, string]) => {
+      const keys = await this.#list(prefix);
+      const others = keys && [...keys].filter((key) => !known.has(key) && isInstanceKey(key));
+      return others?.map((key) => `${service}/${key.slice(prefix.length)}`);
+    };
+    const lists = await Promise.all([...services].map(listOthersOf));
+    return lists.every((list) => list !== undefined) ? lists.flat() : undefined;
+  }
 
   #list(prefix: string): Listing['keys'] {
     const atMs = this.#session.context.clock.nowMs();

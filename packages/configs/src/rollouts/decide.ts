@@ -1,7 +1,8 @@
 /** The life of a change: decides from its record and from its readers' answers what happens next. */
-import { CALLER_RETURN_MS } from '@muster/contract';
+
 import type { TrialVerdict } from '../harm/trial.ts';
 import { hashReader, isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
+import { SILENCE_MS } from '../readers/absent-members.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { isConcerned } from '../readers/standing.ts';
 import * as reasons from './reasons.ts';
@@ -10,7 +11,7 @@ import { measureOvertimeMs, measureSilenceMs, type Timing, type Waits } from './
 
 export const PATIENCE_MS = {
   /** A silent reader or server is waited for this long, which lets a reader find another server. */
-  silent: CALLER_RETURN_MS + 2000,
+  silent: SILENCE_MS,
   /** A change with `now` waits no longer than this for the remaining answers to its offer, once a reader has accepted it. */
   urgent: 2000,
   /** A trial reader whose connection has broken, although no server is away, has crashed unless it returns within this time. */

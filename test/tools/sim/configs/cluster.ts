@@ -26,6 +26,7 @@ export class Server {
   isAlive = true;
   /** Until when it is cut off from the other servers. Its readers still reach it. */
   awayUntilMs = -1;
+  awaySinceMs = -1;
   leadsUntilMs = -1;
   readonly #world: World;
   readonly #cluster: Cluster;
@@ -127,6 +128,7 @@ export class Cluster {
     if (!server.isAlive) return;
 
     world.note(`${server.name} crashes for ${forMs} ms`);
+    if (server.isReachable) server.awaySinceMs = world.nowMs;
     server.isAlive = false;
     server.awayUntilMs = world.nowMs + forMs;
     this.#review();
@@ -144,6 +146,7 @@ export class Cluster {
     if (!server.isReachable) return;
 
     world.note(`${server.name} is cut off for ${forMs} ms`);
+    server.awaySinceMs = world.nowMs;
     server.awayUntilMs = world.nowMs + forMs;
     if (server === this.leader) server.leadsUntilMs = world.nowMs + STEP_DOWN_MS;
     this.#review();

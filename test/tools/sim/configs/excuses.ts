@@ -17,6 +17,13 @@ export const LIMITS = {
   returnMs: 8000,
 };
 
+/** A reader that may have been overlooked, and all readers that run. */
+type Overlooked = {
+  readonly nowMs: number;
+  readonly reader: SimReader;
+  readonly living: readonly SimReader[];
+};
+
 type Case = {
   readonly nowMs: number;
   readonly change: ChangeHistory;
@@ -24,6 +31,7 @@ type Case = {
 
 /** A change has gone on in spite of what a reader did. */
 type Overruled = Case &
+  Overlooked &
   Incident & {
     /** Whether the value that the reader would get no longer has anything of the change. */
     readonly isHidden: boolean;
@@ -51,6 +59,7 @@ export const REFUSAL_EXCUSES: Excuses<Overruled> = {
   'just-connected': ({ nowMs, reader }) => hasJustConnected(nowMs, reader),
   'out-of-reach': (it) => wasOutOfReach(it) && hasWaitedEnough(it),
   forgotten: ({ nowMs, reader }) => isForgotten(nowMs, reader),
+  stranded: isStranded,
 };
 
 export const HARM_EXCUSES: Excuses<
@@ -67,15 +76,28 @@ export const SHARE_EXCUSES: Excuses<Case & { readonly generation: number }> = {
   restored: wasRestored,
 };
 
-/** No server knows a reader that has been away for long, unless it is an instance and its last server still runs. */
+/** No server knows a reader that has been away for long, unless it is an instance and its last server has not restarted. */
 function isForgotten(nowMs: number, { program, lostAtMs, lastServer, connectedAtMs }: SimReader): boolean {
   if (connectedAtMs !== undefined || lostAtMs === undefined) return false;
-  return nowMs - lostAtMs >= LIMITS.returnMs && (program.service === undefined || !lastServer?.isAlive);
+
+  const hasRestarted = lastServer !== undefined && !lastServer.isAlive && nowMs >= lastServer.awayUntilMs;
+  return nowMs - lostAtMs >= LIMITS.returnMs && (program.service === undefined || hasRestarted);
+}
+
+/** Only another reader of its service shows that an instance at a member that is gone may be a reader. */
+function isStranded({ nowMs, reader, living }: Overlooked): boolean {
+  const { lastServer, program } = reader;
+  if (!lastServer || lastServer.isReachable || nowMs - lastServer.awaySinceMs < LIMITS.silentMs) return false;
+
+  const isKnownPeer = ({ program: { service, selection }, lastServer: own }: SimReader) =>
+    service === program.service && selection.ns === program.selection.ns && own?.isReachable === true;
+  return program.service === undefined || !living.some(isKnownPeer);
 }
 
 /** A command has exited with 0, and a reader does not have its change. */
-export const CONFIRMATION_EXCUSES: Excuses<{ readonly nowMs: number; readonly reader: SimReader }> = {
+export const CONFIRMATION_EXCUSES: Excuses<Overlooked> = {
   forgotten: ({ nowMs, reader }) => isForgotten(nowMs, reader),
+  stranded: isStranded,
   'just-connected': ({ nowMs, reader }) => hasJustConnected(nowMs, reader),
 };
 

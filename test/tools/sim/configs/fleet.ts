@@ -76,8 +76,7 @@ export class Fleet {
     reader.hungUntilMs = Math.max(reader.hungUntilMs, this.#world.nowMs + ms);
   }
 
-  disconnect(ms: number): void {
-    const reader = this.pick();
+  disconnect(ms: number, reader = this.pick()): void {
     if (!reader) return;
 
     this.#world.note(`${reader.id} is offline for ${ms} ms`);

@@ -43,7 +43,7 @@ export class History {
     return layers.flatMap((layer) => this.#byVersion.get(nameVersion(layer)) ?? []);
   }
 
-  findHash(layer: ConfigLayer): string | undefined {
+  findHash(layer: Parameters<typeof nameVersion>[0]): string | undefined {
     return this.#hashes.get(nameVersion(layer));
   }
 

@@ -101,7 +101,10 @@ export class Oracle {
         used && used.generation === promotedAt?.generation && used.revision >= promotedAt.revision;
       const missed =
         used && !isLater && layers.find((layer) => reads(reader, layer) && !this.#has(used, layer));
-      if (missed && !this.#tally.excuse('confirmed', CONFIRMATION_EXCUSES, { nowMs, reader }))
+      if (
+        missed &&
+        !this.#tally.excuse('confirmed', CONFIRMATION_EXCUSES, { nowMs, reader, living: this.living })
+      )
         this.#world.fail('confirmed', `status 0, but ${reader.id} does not have ${nameVersion(missed)}`);
     }
   }
@@ -118,14 +121,20 @@ export class Oracle {
     this.#world.fail('agreement', `${reader.id} has ${reader.used?.json} instead of ${promoted}`);
   }
 
-  /** Returns whether a value is what a version of a layer, or a later one, leads to. */
+  /** Returns whether a value is what a version of a layer leads to, or a later one, such as a rollback to the same value. */
   #has({ layers }: Value, layer: ConfigRollout['layers'][number]): boolean {
+    const later = [...this.history.changes.values()]
+      .flatMap(({ promotedAt, proposal }) => (promotedAt ? proposal.layers : []))
+      .filter(({ name, ns, version }) => name === layer.name && ns === layer.ns && version > layer.version);
+    const wanted = [layer, ...later];
+
     const visible = layers.findLast(({ name }) => name === layer.name);
     if (visible?.ns !== layer.ns)
-      return layer.deleted === true || (layer.ns === 'default' && visible !== undefined);
+      return wanted.some(({ deleted }) => deleted) || (layer.ns === 'default' && visible !== undefined);
 
+    const hash = this.history.findHash(visible);
     return (
-      visible.version >= layer.version || this.history.findHash(visible) === this.history.findHash(layer)
+      visible.version >= layer.version || wanted.some((version) => this.history.findHash(version) === hash)
     );
   }
 
@@ -153,8 +162,8 @@ export class Oracle {
       );
     const isHidden =
       ns !== 'default' && change.proposal.layers.every((layer) => layer.ns !== ns && hides(layer.name));
-    const { generation, leaderlessAtMs } = this;
-    return { ...incident, change, isHidden, nowMs: this.#world.nowMs, generation, leaderlessAtMs };
+    const { generation, leaderlessAtMs, living } = this;
+    return { ...incident, change, isHidden, nowMs: this.#world.nowMs, generation, leaderlessAtMs, living };
   }
 
   #checkRefusals(change: ChangeHistory): void {

@@ -139,6 +139,12 @@ class Run {
     return [
       () => cluster.crash(cluster.pickVictim(), drawMs()),
       () => cluster.cutOff(cluster.pickVictim(), drawMs()),
+      // Some readers of that member cannot move for a while.
+      () => {
+        const server = cluster.pickVictim();
+        for (const reader of server.readers) if (prng.chance(0.3)) fleet.disconnect(FAULT_MS, reader);
+        cluster.crash(server, FAULT_MS);
+      },
       () => cluster.restartAll(drawMs()),
       backUpOrRestore,
       writeDirectly,
