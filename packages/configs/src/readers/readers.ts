@@ -48,7 +48,7 @@ const INSTANCE_MEMORY_MS = 3_600_000;
 const CATCH_UP_MS = 300;
 const NAMED_MAX = 5;
 
-export type ReadersOptions = {
+type ReadersOptions = {
   readonly clock: Clock;
   readonly source: ConfigSource;
   readonly peerQueries: Pick<PeerQueries, 'add'>;
