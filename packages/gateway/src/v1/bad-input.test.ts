@@ -126,8 +126,9 @@ test('errors of the store come through as problems, retryable ones with Retry-Af
   assert.equal((await ask('/v1/kv/k', { method: 'PUT', body: 'v' })).status, 507);
 });
 
-test('whatever is asked, the answer is one the document allows and never a 500', async () => {
-  const { ask, v1 } = testV1();
+test('whatever is asked, the answer is one the document allows and never a 500', async (t) => {
+  const { ask, v1, configs } = testV1();
+  configs.follow(() => true, t.signal);
   const ids = [...v1.document.operations.values()].filter((o) => o.id !== 'watch');
   const text = fc.oneof(
     fc.string({ maxLength: 20 }),
