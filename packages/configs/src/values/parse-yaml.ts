@@ -43,6 +43,12 @@ const TYPES: Readonly<Record<string, RegExp>> = { null: NULL, bool: BOOLEAN, int
 /** Other programs replace a value with such a tag by one from elsewhere. Without the tag it would be wrong. */
 const LOOKUP_TAG = /^!(?:include\w*|import\w*|secret|vault|env(?:_var)?|ref|reference|sub|getatt)$/i;
 
+/** YAML takes a no-break space for a letter. As indentation, or beside a colon, a dash or a comment, it silently gives another value. */
+const MISPLACED_SPACE = /^-?\u00a0|:\u00a0|\u00a0#|\u00a0$/;
+
+/** A file of such lines is one string, which as a layer would replace all values beneath it. */
+const MISTYPED_FIELD = /^[\w.-]+(?::(?!\/\/|#)| ?=)/;
+
 const SEVERAL_DOCUMENTS =
   'a second document begins here, but a configuration is one: put the values of each environment into a layer of its own';
 
@@ -105,7 +111,10 @@ class Composer {
       const isEmpty = !hasDirectives && findOffset(event) === ABSENT;
       if (root !== undefined && !isEmpty) refuseAt(this.#text, findOffset(event), SEVERAL_DOCUMENTS);
 
-      const { tree } = this.#composeNode();
+      const { tree, name = '' } = this.#composeNode();
+      if (isPlainScalar(event) && MISTYPED_FIELD.test(name))
+        this.#refuse('expected NAME: VALUE, with a space after the colon, or a string in quotes');
+
       if (!isEmpty) root = tree;
       this.#takeEnd();
     }
@@ -135,7 +144,9 @@ class Composer {
     if (event.type === EVENT_ID.SEQUENCE) return { tree: this.#composeSequence() };
 
     const name = getScalarValue(this.#text, event);
-    return { tree: this.#resolveScalar(name, tag, event.style === SCALAR_STYLE.PLAIN), name };
+    const isPlain = isPlainScalar(event);
+    if (isPlain && MISPLACED_SPACE.test(name)) this.#refuseSpace(event);
+    return { tree: this.#resolveScalar(name, tag, isPlain), name };
   }
 
   #resolveAlias(anchor: string): YamlNode {
@@ -216,9 +227,18 @@ class Composer {
     return start === ABSENT ? '' : this.#text.slice(start, end);
   }
 
+  #refuseSpace({ valueStart }: ScalarEvent): never {
+    const offset = this.#text.indexOf('\u00a0', valueStart);
+    return refuseAt(this.#text, offset, 'expected an ordinary space, or quotes around the value');
+  }
+
   #refuse(cause: string): never {
     return refuseAt(this.#text, this.#offset, cause);
   }
+}
+
+function isPlainScalar(event: NodeEvent | AliasEvent): boolean {
+  return event.type === EVENT_ID.SCALAR && event.style === SCALAR_STYLE.PLAIN;
 }
 
 function findOffset(event: NodeEvent | AliasEvent): number {

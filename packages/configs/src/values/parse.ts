@@ -50,8 +50,23 @@ function parseEnv(text: string): Members {
   };
 
   const members: Members = new Map();
+  let previous = '';
   for (const { name, text: value, line } of parseEnvFile(text, fail, (literal) => literal)) {
-    members.set(name, value ?? fail(line, 'expected NAME=VALUE: a value of several lines needs quotes'));
+    if (value === undefined || endsWrappedBase64(`${name}=${value}`, previous))
+      return fail(line, 'expected NAME=VALUE: a value of several lines needs quotes');
+
+    members.set(name, value);
+    previous = value;
   }
   return members;
+}
+
+/**
+ * openssl and base64 wrap a key after 64 and 76 characters, and the padding makes its last line look like an assignment.
+ * The key would be cut short, and its end would become the name of a field, which a secret does not hide.
+ */
+function endsWrappedBase64(line: string, previous: string): boolean {
+  const isFullLine = /^(?:[A-Za-z\d+/]{64}|[A-Za-z\d+/]{76})$/.test(previous);
+  const isPadded = /^[A-Za-z\d]+==?$/.test(line) && line.length % 4 === 0;
+  return isFullLine && isPadded && /[a-z]/.test(line) && /[A-Z]/.test(line);
 }
