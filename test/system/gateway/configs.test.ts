@@ -66,6 +66,29 @@ describe('curl', () => {
     assert.deepEqual([source.text, source.headers.get('muster-config-format')], [text, 'yaml']);
   });
 
+  test('JSON with the default type of fetch is refused, because readers would get a string', async () => {
+    const send = (query: string) =>
+      fetch(`${url}/v1/configs/untyped${query}`, { method: 'PUT', body: '{"a":1}' });
+
+    const refused = await send('');
+    assert.equal(refused.status, 400);
+    assert.match(await refused.text(), /application\/json/);
+    assert.equal((await send('?format=text')).status, 200);
+  });
+
+  test("no page's token covers the keys in which secrets are stored", async () => {
+    const issue = (prefix: string) =>
+      fetch(`${url}/v1/auth/tokens`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ prefixes: [prefix] }),
+      });
+
+    for (const prefix of ['/', '/muster', '/muster-configs/texts/'])
+      assert.match(await (await issue(prefix)).text(), /secrets/, prefix);
+    assert.equal((await issue('/muster/')).status, 200);
+  });
+
   test('a browser cannot render a text', async () => {
     await put('/html', '<script>alert(1)</script>', { 'content-type': 'text/plain' });
     const { headers } = await get('/html?source=true');

@@ -1,6 +1,6 @@
 /** Scoped tokens, as a layer around `EtcdApi` that every protocol passes (docs/internals/decisions/0043-scoped-tokens.md). */
 import { type Clock, toSpan, utf8, utf8Text } from '@muster/base';
-import { isScopedToken, KvError } from '@muster/contract';
+import { CONFIG_STORE_PREFIX, isScopedToken, KvError } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnRequest } from '@muster/kv';
 import { badRequest } from '../http/problem-details.ts';
@@ -162,6 +162,10 @@ function checkTokenRequest({ prefixes, keys = [], ttlSeconds }: CreateTokenReque
     throw badRequest(
       'the token would allow nothing, or everything: name at least one service, configuration or prefix, and no empty one',
     );
+  if ([...distinct, ...keys].some(reachesSecrets))
+    throw badRequest(
+      `the token would read secrets, which are stored under ${CONFIG_STORE_PREFIX}: use narrower prefixes, and name configurations under configs`,
+    );
   if (distinct.length > most)
     throw badRequest(
       `${distinct.length} services and prefixes given, at most ${most} fit into a token: use wider prefixes`,
@@ -175,6 +179,10 @@ function checkTokenRequest({ prefixes, keys = [], ttlSeconds }: CreateTokenReque
       `ttl: ${ttlSeconds} s given, expected 1 s to ${ttlMaxSeconds / 3600} h: renew the token before it ends`,
     );
   return { prefixes: distinct, keys: [...new Set(keys)], ttlSeconds };
+}
+
+function reachesSecrets(prefix: string): boolean {
+  return CONFIG_STORE_PREFIX.startsWith(prefix) || prefix.startsWith(CONFIG_STORE_PREFIX);
 }
 
 /** Reads each span as the caller, without getting any keys. Resolves with the header of a response. */

@@ -1,14 +1,17 @@
 /** Writes of configurations, and the rollouts that they begin. */
 import { createHash } from 'node:crypto';
+import { orElse } from '@muster/base';
 import { type LayerId, namesVersion, type WriteOptions } from '@muster/configs';
 import {
   type ConfigFile,
+  type ConfigFormat,
   type ConfigRollout,
   decodeVerbatim,
   EncodingError,
   findFormatOfMediaType,
   KvError,
 } from '@muster/contract';
+import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
 import type { V1Context } from '../context/context.ts';
 import { parseLayer } from '../params/config-names.ts';
@@ -30,9 +33,8 @@ export const CONFIG_CHANGE_HANDLERS = {
   async putConfig(context, request) {
     const id = parseLayer(request);
     const precondition = parsePrecondition(request, id);
-    const { secret, format = findFormatOfMediaType(request.header('content-type') ?? '') ?? 'json' } =
-      request.query;
     const text = decodeBody(await request.bytes());
+    const { secret, format = chooseFormat(request.header('content-type'), text) } = request.query;
 
     return write(context, request, (options) =>
       context.configs.set({ ...id, format, text, secret }, { ...options, precondition }, request.call),
@@ -155,4 +157,16 @@ function decodeBody(bytes: Uint8Array): string {
       extra: { mistakes: [{ cause: error.message }] },
     });
   }
+}
+
+/** `fetch` and other clients send any string as `text/plain`. JSON would then reach the readers as one string. */
+function chooseFormat(contentType: string | undefined, text: string): ConfigFormat {
+  const format = findFormatOfMediaType(contentType ?? '') ?? 'json';
+  const isMislabeled =
+    format === 'text' && /^\s*[[{]/.test(text) && orElse(() => JSON.parse(text), undefined);
+  if (!isMislabeled) return format;
+
+  throw badRequest(
+    'the body is JSON, but its Content-Type is text/plain: send application/json, or add ?format=text if readers are to get one string',
+  );
 }
