@@ -1950,7 +1950,8 @@ paths:
       summary: Write a layer of a configuration
       description: |
         The body is the text, which is kept as it is written. Its format is `format`, or else that of `Content-Type`. With
-        any other content type, such as curl's default, it is JSON.
+        any other content type, such as curl's default, it is JSON. A JSON object or list that is sent as `text/plain` is
+        refused unless `format` is given.
 
         A mistake in the text gets 400 with `mistakes`. A change that is refused or rolled back gets 422 `CONFIG_REFUSED`
         with `rollout`. `If-Match` takes the `ETag` of the value or of the source.
@@ -1965,7 +1966,7 @@ paths:
           schema: { $ref: "#/components/schemas/ConfigFormat" }
         - name: secret
           in: query
-          description: Makes the configuration a secret, in all its layers.
+          description: Makes the configuration a secret, in all its layers. By default it stays what it is, and `false` makes a deleted secret public.
           schema: { type: boolean }
         - $ref: "#/components/parameters/changeNote"
         - $ref: "#/components/parameters/changeBy"
@@ -4741,7 +4742,7 @@ components:
           description: The file's bytes in base64, whose encoding the server then checks. By default `text` has them.
         secret:
           type: boolean
-          description: Makes the configuration a secret. By default it stays what it is.
+          description: Makes the configuration a secret. By default it stays what it is, and `false` makes a deleted secret public.
         file:
           type: string
           maxLength: 1024

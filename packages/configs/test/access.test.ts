@@ -129,8 +129,21 @@ test('marking a name takes the right to publish all its layers, and removes its 
   assert.equal((await set('db@prod', '{}')).layers[0]?.secret, true);
 
   for (const path of ['db', 'db@staging', 'db@prod']) await wait(configs.delete(toId(path), {}, OWN));
-  await set('db', '{"a":3}');
+  await set('db', '{"a":3}', { secret: false });
   assert.deepEqual([(await keys('config/'))['config/db'], (await versions('db')).length], ['{"a":3}', 1]);
+
+  assert.equal((await set('db', '{"a":4}')).layers[0]?.secret, undefined);
+});
+
+test('a deleted secret is still one when its next password is written', async () => {
+  const { configs, set, get, keys, ann, wait } = await startWithAnn(OPERATOR);
+  await set('db', '"old"', { secret: true });
+  await wait(configs.delete(toId('db'), {}, ann));
+
+  await set('db', '"new"');
+
+  await assert.rejects(get('db', ann), { code: 'PERMISSION_DENIED' });
+  assert.deepEqual(await keys('config/'), {});
 });
 
 test('a value that reaches the key of a secret past the servers takes effect, and is removed from there', async () => {

@@ -46,6 +46,17 @@ describe('ctl config with logins', () => {
     assert.equal(await as('prod/shop').config('get', 'db', '--namespace=prod'), '{"PASSWORD":"hunter2"}\n');
   });
 
+  test('a deleted secret becomes public only with --secret=false', async () => {
+    await as('bob').config('set', 'former', '1', '--secret');
+    await as('bob').config('delete', 'former');
+    await as('bob').config('set', 'former', '2');
+    assert.match(await as('vera').fail(1, ['get', 'former']), /is a secret/);
+
+    await as('bob').config('delete', 'former');
+    await as('bob').config('set', 'former', '3', '--secret=false');
+    assert.equal(await as('vera').config('get', 'former'), '3\n');
+  });
+
   test('CI publishes only to staging, until the file takes that away', async () => {
     const folder = writeFiles({ 'orders.yaml': 'rate: 2' });
     await as('ci').config('apply', folder, '--namespace=staging');

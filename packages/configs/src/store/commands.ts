@@ -67,7 +67,7 @@ export class ConfigCommands {
   }
 
   async set(
-    { format, text, secret = false, ...layer }: LayerText,
+    { format, text, secret, ...layer }: LayerText,
     options: WriteOptions,
     call: CallOptions,
   ): Promise<Written> {

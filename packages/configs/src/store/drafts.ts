@@ -108,9 +108,9 @@ export class Drafter {
   /** Secrecy belongs to a name, so a secret's other layers are written again as secrets. `marked` has the names that become secrets. */
   async #spreadSecrecy(asked: readonly Edit[]) {
     const { table, texts } = this.#parts;
-    const secrets = new Set(
-      asked.filter(({ name, secret }) => secret || table.isSecret(name)).map(({ name }) => name),
-    );
+    const isSecret = ({ name, secret }: Edit) =>
+      table.isSecret(name) || (secret ?? table.isDeletedSecret(name));
+    const secrets = new Set(asked.filter(isSecret).map(({ name }) => name));
     const keys = new Set(asked.map(toLayerKey));
     const edits = asked.map((edit): Edit => ({ ...edit, secret: secrets.has(edit.name) }));
 

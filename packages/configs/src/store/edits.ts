@@ -28,7 +28,7 @@ export type Content = Text & {
 export type Edit = LayerId & {
   /** It is absent for a deletion. */
   readonly content?: Content | undefined;
-  /** Makes the name a secret. */
+  /** Makes the name a secret. `false` makes it public, if all layers of the secret are deleted. */
   readonly secret?: boolean | undefined;
   /** The version that a rollback writes again. */
   readonly restores?: Version | undefined;

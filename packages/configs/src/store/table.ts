@@ -125,6 +125,13 @@ export class ConfigTable {
     return this.listVersions(name).some(isMarked) || this.listCandidates(name).some(isMarked);
   }
 
+  /** Whether a name has no layer left, and one of those that were deleted was a secret. */
+  isDeletedSecret(name: string): boolean {
+    const layers = [...(this.records.names.get(name)?.values() ?? [])];
+    const isGone = this.listVersions(name).length === 0 && this.listCandidates(name).length === 0;
+    return isGone && layers.some((layer) => getPromoted(layer)?.secret);
+  }
+
   /** Lists the versions that a reader's value is merged from, the lowest first. With `change`, that is the value after its promotion. */
   select(selection: Selection, change?: Pick<Change, 'layers'>): Version[] {
     return listLayers(selection).flatMap(

@@ -760,7 +760,8 @@ export interface paths {
         /**
          * Write a layer of a configuration
          * @description The body is the text, which is kept as it is written. Its format is `format`, or else that of `Content-Type`. With
-         *     any other content type, such as curl's default, it is JSON.
+         *     any other content type, such as curl's default, it is JSON. A JSON object or list that is sent as `text/plain` is
+         *     refused unless `format` is given.
          *
          *     A mistake in the text gets 400 with `mistakes`. A change that is refused or rolled back gets 422 `CONFIG_REFUSED`
          *     with `rollout`. `If-Match` takes the `ETag` of the value or of the source.
@@ -2360,7 +2361,7 @@ export interface components {
             text?: string;
             /** @description The file's bytes in base64, whose encoding the server then checks. By default `text` has them. */
             textBase64?: string;
-            /** @description Makes the configuration a secret. By default it stays what it is. */
+            /** @description Makes the configuration a secret. By default it stays what it is, and `false` makes a deleted secret public. */
             secret?: boolean;
             /** @description The file's path, for messages. By default they name the layer. */
             file?: string;
@@ -5449,7 +5450,7 @@ export interface operations {
                 lane?: components["parameters"]["configLane"];
                 /** @description The format of the text. It takes precedence over `Content-Type`. */
                 format?: components["schemas"]["ConfigFormat"];
-                /** @description Makes the configuration a secret, in all its layers. */
+                /** @description Makes the configuration a secret, in all its layers. By default it stays what it is, and `false` makes a deleted secret public. */
                 secret?: boolean;
                 /** @description Why the change is made. The history shows it. */
                 note?: components["parameters"]["changeNote"];

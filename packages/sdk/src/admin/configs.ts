@@ -86,7 +86,7 @@ type Source = {
   readonly text: string;
   /** The format of the text. Default: `json`. */
   readonly format?: ConfigFormat | undefined;
-  /** Makes the configuration a secret, in all its layers. By default it stays what it is. */
+  /** Makes the configuration a secret, in all its layers. By default it stays what it is, and `false` makes a deleted secret public. */
   readonly secret?: boolean | undefined;
 };
 

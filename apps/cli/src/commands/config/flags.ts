@@ -2,8 +2,11 @@
 import { CONFIG_FORMATS } from '@muster/contract';
 import { NAME_FIELDS } from '@muster/services';
 import { createFieldFlags } from '../../flags/field-flags.ts';
-import { bool, filePath, string, strings } from '../../flags/flag.ts';
+import { bool, type Flag, filePath, string, strings } from '../../flags/flag.ts';
 import { LANE_FIELD } from '../../flags/lane.ts';
+
+/** It is `undefined` unless it is given, because `--secret=false` makes a deleted secret public. */
+const secrecy = (help: string): Flag<boolean | undefined> => ({ ...bool(help), fallback: undefined });
 
 export const LAYER_FLAGS = createFieldFlags({
   namespace: { ...NAME_FIELDS.namespace, help: 'The namespace of the layer. The default is "default".' },
@@ -35,12 +38,12 @@ export const SET_FLAGS = {
   format: string('The format of the text (default: that of --file, or else json)', '', {
     choices: Object.keys(CONFIG_FORMATS),
   }),
-  secret: bool('let only its services and admins read the values, in all layers'),
+  secret: secrecy('let only its services and admins read the values, in all layers'),
 };
 
 export const APPLY_FLAGS = {
   ...TRIAL_FLAGS,
-  secret: bool('make all configurations of the folder secrets'),
+  secret: secrecy('make all configurations of the folder secrets'),
   prune: bool(
     "delete the layers that an earlier apply wrote and the folder lacks, in the folder's namespaces",
   ),

@@ -29,7 +29,7 @@ export const setConfig: Run<typeof SET_FLAGS> = async (call) => {
   const { text, format, origin } = await readConfigInput(call);
 
   const registry = await openRegistry(call);
-  const request = configs.set(layer, { text, format, secret: call.flags.secret || undefined }, options);
+  const request = configs.set(layer, { text, format, secret: call.flags.secret }, options);
   const { body } = await registry.send(request).catch((error) => explainMistakes(error, origin));
 
   if (body.state === 'unchanged') call.io.err(`Nothing to change in ${describeScope(layer)}\n`);
@@ -69,7 +69,11 @@ export const applyFolder: Run<typeof APPLY_FLAGS> = async (call) => {
     );
 
   const { prune, overwrite, secret } = call.flags;
-  const layers = files.map((file) => ({ ...file, ...(lane && { lane }), ...(secret && { secret }) }));
+  const layers = files.map((file) => ({
+    ...file,
+    ...(lane && { lane }),
+    ...(secret !== undefined && { secret }),
+  }));
   const registry = await openRegistry(call);
   const request = configs.apply({ files: layers, prune, overwrite }, options);
   const { body } = await registry.send(request).catch((error) => explainMistakes(error, folder));
