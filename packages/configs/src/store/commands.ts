@@ -73,7 +73,8 @@ export class ConfigCommands {
   ): Promise<Written> {
     const id = toLayerId(layer);
     await this.#parts.access.checkPublish([id], call);
-    const edits = await parseFiles([{ ...id, format, text, secret }], this.#parts.store);
+    const file = { ...id, format, text, ...(secret !== undefined && { secret }) };
+    const edits = await parseFiles([file], this.#parts.store);
     return this.#write({ action: 'set', ids: [id], listEdits: () => edits }, options, call);
   }
 
