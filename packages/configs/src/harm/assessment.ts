@@ -25,18 +25,18 @@ const OUTAGE = { rate: 0.3, excess: 0.2 };
 const FROM_PAST = { excess: 0.15, ms: 2000 };
 /** With this much evidence, a difference prolongs a step. */
 const SUSPICIOUS = 20;
-/** Slow calls and timeouts come in runs, behind a pause or a queue, so they must number `calls`, and be `excess` more of all calls. */
-const SLOW = { calls: 12, excess: 0.35 };
+/** Slow calls and timeouts come in runs, behind a pause or a queue, so they must number `calls`, and be `excess` more of all calls. A usual latency must also be `times` as frequent. */
+const SLOW = { calls: 12, excess: 0.35, times: 2.5 };
 /** The other instances have had an outage if they failed `rate` of their calls in some second. Only `excess` more failures count then. */
 const COMMON = { rate: 0.3, excess: 0.35 };
 /** The instances on trial are far worse if they have failed `excess` more of their calls in the average of at least so many seconds. */
 const FAR_WORSE = { excess: 0.5, intervals: 2 };
 /** An instance that has others beside it is compared with its past only if they have had no calls for this long. */
 const PEERS_AWAITED_MS = 5000;
-/** An instance on trial may be slow because of its load if it has had this many times the calls of another. */
-const OVERLOAD = 1.2;
-/** It may have a backlog if it had this many times that load before the change. */
-const FAR_BUSIER = 1.3;
+/** An instance on trial may be slow because of its load if it has had `times` the calls of another, beyond the `deviations` of chance. */
+const OVERLOAD = { times: 1.2, deviations: 2 };
+/** It may have a backlog if it had this many times the calls of another before the change. */
+const FAR_BUSIER = 1.56;
 /** Callers stop calling an instance that hangs, so it proves little. A suspicion is enough if at least `calls` calls have had at most `successes`. */
 const STARVED = { calls: 3, successes: 1 };
 /** A fault that is less frequent than this is no habit of the service. */
@@ -132,10 +132,13 @@ function compareWithPeers(
 
   const called = new Map(parts.flatMap((part) => part.called));
   const trialSize = [...called.values()].filter(Boolean).length;
-  const isOverloaded = (calls: number, peerCalls: number) =>
-    calls / trialSize > (OVERLOAD * peerCalls) / (called.size - trialSize);
+  const odds = trialSize / (called.size - trialSize);
+  const isOverloaded = (calls: number, peerCalls: number) => {
+    const due = odds * peerCalls;
+    return calls > OVERLOAD.times * due + OVERLOAD.deviations * Math.sqrt(due);
+  };
   const isBusier = isOverloaded(countSide(samples, 'canary'), countSide(samples, 'baseline'));
-  const wasFarBusier = isOverloaded(pastLoad, FAR_BUSIER);
+  const wasFarBusier = pastLoad > FAR_BUSIER * odds;
   const isExcused = (difference: Difference) => {
     const { canary, baseline } = difference.table;
     if (isCommonOutage && difference.outcome) return true;
@@ -180,7 +183,12 @@ function mayBeHarm(comparison: Comparison): boolean {
   const { evidence, aspect, answer = '' } = comparison;
   if (evidence < SUSPICIOUS) return false;
   if (aspect === 'answer') return WITHOUT_DATA.test(answer);
-  return !concernsTime(comparison) || (isLargerThan(SLOW.excess)(comparison) && isRare(comparison));
+  if (!concernsTime(comparison)) return true;
+
+  // A latency is compared where the two sides are furthest apart, and many ordinary calls may take that long.
+  const { outcome, table } = comparison;
+  const isMultiple = computeRate(table.canary) >= SLOW.times * computeRate(table.baseline);
+  return isLargerThan(SLOW.excess)(comparison) && (isRare(comparison) || (!outcome && isMultiple));
 }
 
 /** Leaves out the operations that a change repairs, or that fail with it and without it. Their failures are no standard, not even for speed. */
@@ -203,12 +211,17 @@ const isLargerThan =
  * Instances differ, above all in speed. So those on trial must also have become worse than they were, unless they are known not to have
  * failed in this way. The past cannot prove every difference, because it does not tell an instance's operations apart.
  */
-function isNew({ aspect, outcome }: Difference, own: readonly Sample[]): boolean {
+function isNew(difference: Difference, own: readonly Sample[]): boolean {
+  const { aspect, outcome } = difference;
   const pastCalls = countSide(own, 'baseline');
   if (aspect === 'answer' || pastCalls === 0) return true;
   if (outcome && pastCalls >= CALLS.step && countSide(own, 'baseline', outcome) === 0) return true;
 
-  return compare(own, STEP).some((found) => found.outcome === outcome && found.evidence >= SUSPICIOUS);
+  // A latency that the others often have too must be far from the past as well.
+  const isFarEnough = isLargerThan(outcome || isRare(difference) ? 0 : SLOW.excess);
+  return compare(own, STEP).some(
+    (found) => found.outcome === outcome && found.evidence >= SUSPICIOUS && isFarEnough(found),
+  );
 }
 
 /** One refused connection ejects an instance, and it then gets no calls that could prove more. The others must have failed far less. */

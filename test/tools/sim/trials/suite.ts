@@ -61,7 +61,7 @@ export function testBadChanges(count: number): void {
         `${harmed.length} of ${count} were caught, after ${median} s in the median, and ${noisy.length} under noise`,
       );
       // An instance may get only a handful of calls in the trial's time, and a fast call that takes five times as long may still be fast.
-      assertFew(passed, Math.ceil(count / 4));
+      assertFew(passed, Math.ceil(count / 8));
     });
 }
 
