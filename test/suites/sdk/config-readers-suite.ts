@@ -68,6 +68,19 @@ export function configReadersSuite(startCluster: StartCluster): void {
     assert.deepEqual([config.value, config.version, config.invalid], [{ rate: 1 }, 1, undefined]);
   });
 
+  test("a refusal has the message of the program's own rule", async () => {
+    await set('refined', { rate: 1 });
+    await using muster = open();
+    const rule = { path: ['rate'], error: 'must be even' };
+    await muster.config(
+      'refined',
+      SCHEMA.refine(({ rate }) => rate < 3 || rate % 2 === 0, rule),
+    );
+
+    const { attention } = await set('refined', { rate: 7 });
+    assert.equal(attention[0]?.reason, 'rate: fails the check "must be even"');
+  });
+
   test('each schema of a program has its say, and a field that all drop is reported', async () => {
     await set('parts', { rate: 1, limits: { newCheckout: true } });
     await using muster = open();

@@ -202,6 +202,11 @@ export function configSuite(startCluster: StartCluster): void {
       custom: z.object({
         password: z.unknown().refine((it) => it === 1, { error: ({ input }) => `bad ${input}` }),
       }),
+      partly: z.object({
+        password: z.unknown().refine((it) => it === 1, {
+          error: ({ input }) => `bad ${String(input).slice(0, 5).toUpperCase()}`,
+        }),
+      }),
       throwing: z.object({ password: z.unknown().transform((it) => parse(String(it))) }),
     };
     const said: unknown[] = [];
@@ -221,8 +226,8 @@ export function configSuite(startCluster: StartCluster): void {
       await write(`${name}-new`, '{ "password": "hunter2" }');
       await muster.config(`${name}-new`, schema).then(assert.ifError, (error) => said.push(error.stack));
     }
-    assert.equal(said.length, 20);
-    assert.doesNotMatch(JSON.stringify([said, warnings]), /hunter2/);
+    assert.equal(said.length, 24);
+    assert.doesNotMatch(JSON.stringify([said, warnings]), /hunte/i);
   });
 
   test('warns of a number that JavaScript rounds, which the admin calls keep', async () => {

@@ -214,7 +214,7 @@ describe('readers', () => {
     assert.equal((await reader.next('refused', 'n must be\n\u001b[31ma number')).step, 'offer');
     const { status, body } = await refused;
     assert.deepEqual([status, body.code, body.rollout.state], [422, 'CONFIG_REFUSED', 'refused']);
-    assert.match(body.detail, /r1.*n must be \\u001b\[31ma number/);
+    assert.match(body.detail, /^the change was refused by the reader r1.*n must be \\u001b\[31ma number/);
     assert.equal((await reader.next('taken')).reuse, 'current');
 
     const promoted = put('/asked?now=true', '{"n":2}', WAIT);

@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConfigRollout } from '@muster/contract';
+import type { RegistryClient } from '../../client/registry.ts';
+import type { Call } from '../../parser/command.ts';
 import { describeCounts, describeOutcome } from '../../print/config-words.ts';
 import { errorText, type Failure } from '../../process/failure.ts';
 import { formatDifferences } from './differences.ts';
 import { requireSuccess } from './outcome.ts';
+import { followChange } from './progress.ts';
+import { toLayerRows } from './status.ts';
 
 const READERS = { total: 3, taken: 3, accepted: 0, refused: 0, silent: 0, behind: 0, ahead: 0 };
 const PROMOTED: ConfigRollout = {
@@ -80,4 +84,46 @@ test('an outcome names its state once, and counts end with their total', () => {
   assert.equal(describeOutcome('rolled-back', 'rolled back by hand'), 'rolled back by hand');
   assert.equal(describeOutcome('rolled-back', 'refused by web/web-0'), 'rolled-back: refused by web/web-0');
   assert.equal(describeCounts({ ...READERS, taken: 2, silent: 1 }), '2 taken and 1 silent out of 3');
+});
+
+test('a step is printed again only when there is something new to tell', async (t) => {
+  const tryOn = (instance: string): ConfigRollout => ({
+    ...PROMOTED,
+    state: 'trial',
+    done: false,
+    every: 60,
+    services: [{ ns: 'prod', service: 'edge', trial: [instance] }],
+  });
+  const polls = [tryOn('e1'), tryOn('e2'), tryOn('e2'), PROMOTED];
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const poll = async () => {
+    nowMs += 11_000;
+    return { status: 200, body: polls.shift(), header: () => undefined };
+  };
+  const lines: string[] = [];
+  const call = { io: { err: (line: string) => lines.push(line) } };
+
+  await followChange(call as unknown as Call, { poll } as unknown as RegistryClient, tryOn('e1'));
+  assert.deepEqual(lines, [
+    'Trial, step 1 of 1, for 60 s: e1 of edge\n',
+    'Trial, step 1 of 1, for 60 s: e2 of edge\n',
+  ]);
+});
+
+test('a list gives no layer the change and the readers of another', () => {
+  const listRows = (...namespaces: string[]) =>
+    toLayerRows({
+      name: 'edge',
+      layers: namespaces.map((ns) => ({ name: 'edge', ns, version: 1, format: 'json', at: 'noon' })),
+      rollout: { id: '1', state: 'refused' },
+      readers: READERS,
+    }).map((row) => row.join());
+
+  assert.deepEqual(listRows('prod'), ['edge,prod,1,json,noon,refused,3 taken out of 3']);
+  assert.deepEqual(listRows('default', 'prod'), [
+    'edge,default,1,json,noon,,',
+    'edge,prod,1,json,noon,,',
+    'edge,(together),,,,refused,3 taken out of 3',
+  ]);
 });

@@ -13,7 +13,7 @@ import { pause } from '../../process/pause.ts';
 const WAIT_MS = 5000;
 const RETRY_MS = 500;
 const OUTAGE_MAX_MS = 120_000;
-/** Within a step, its state is printed this often. */
+/** Within a step, news is printed at most this often. */
 const REPEAT_MS = 10_000;
 const NAMES_SHOWN = 5;
 
@@ -25,15 +25,18 @@ export async function followChange(
 ): Promise<ConfigRollout> {
   let last = first;
   let shownStep: string | undefined;
+  let shownText: string | undefined;
   let shownAtMs = 0;
 
   try {
     for await (last of pollChange(call, registry, first)) {
       const text = describeProgress(last);
       const step = `${last.state} ${last.step}`;
-      if (text === undefined || (step === shownStep && performance.now() - shownAtMs < REPEAT_MS)) continue;
+      const isDue = step !== shownStep || performance.now() - shownAtMs >= REPEAT_MS;
+      if (text === undefined || text === shownText || !isDue) continue;
 
       shownStep = step;
+      shownText = text;
       shownAtMs = performance.now();
       call.io.err(`${printable(text)}\n`);
     }

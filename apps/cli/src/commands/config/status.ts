@@ -31,19 +31,21 @@ export const showList: Run<typeof LIST_FLAGS> = async (call) => {
   return listView(head, summaries.flatMap(toLayerRows), () => summaries);
 };
 
-/** The last two cells are about the whole configuration, so only its first row has them. */
-function toLayerRows({ name, secret, layers, rollout, readers }: ConfigSummary): string[][] {
+/** The last two cells are about the whole configuration, so beside several layers they get a row of their own. */
+export function toLayerRows({ name, secret, layers, rollout, readers }: ConfigSummary): string[][] {
   const whole = [rollout?.state ?? '', describeCounts(readers)];
   if (layers.length === 0) return [[name, '', '', '', '', ...whole]];
 
-  return layers.map((layer, i) => [
+  const isAlone = layers.length === 1;
+  const rows = layers.map((layer) => [
     name,
     formatScope(layer),
     String(layer.version),
     secret ? `${layer.format} (secret)` : layer.format,
     layer.at ?? 'unknown',
-    ...(i === 0 ? whole : ['', '']),
+    ...(isAlone ? whole : ['', '']),
   ]);
+  return isAlone ? rows : [...rows, [name, '(together)', '', '', '', ...whole]];
 }
 
 export const showStatus: Run<typeof STATUS_FLAGS> = async (call) => {

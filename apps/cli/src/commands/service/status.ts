@@ -149,8 +149,12 @@ async function readConfigChanges(
 const listReadingServices = ({ service, services = [] }: RegistryEvent): readonly string[] =>
   service ? [service, ...services] : services;
 
-function describeChange({ config, layer, to = 'deleted', user, time, reason }: RegistryEvent): string {
-  return `Configuration ${layer ? nameLayer(layer) : config} at ${time}: ${to}${user ? ` by ${user}` : ''}${reason ? ` (${reason})` : ''}`;
+export function describeChange(event: RegistryEvent): string {
+  const { config, layer, state = 'promoted', to = 'deleted', user, time, reason } = event;
+  const change = `Configuration ${layer ? nameLayer(layer) : config} at ${time}: ${to}`;
+  const why = reason ? ` (${reason})` : '';
+  if (!user) return `${change}${why}`;
+  return state === 'promoted' ? `${change} by ${user}${why}` : `${change}${why}, written by ${user}`;
 }
 
 /** Returns the latest events of the services that need them. A gateway in front of etcd may be unable to read any. */

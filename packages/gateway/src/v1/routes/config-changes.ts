@@ -93,15 +93,20 @@ async function write(
   );
 
   const rollout = await context.configs.following.revealReasons(written, request.call);
-  if (isFailure(rollout)) {
-    const detail = `the change was ${rollout.state.replace('-', ' ')}${rollout.reason ? `: ${rollout.reason}` : ''}`;
-    throw new KvError('CONFIG_REFUSED', { detail, extra: { rollout } });
-  }
+  if (isFailure(rollout))
+    throw new KvError('CONFIG_REFUSED', { detail: describeFailure(rollout), extra: { rollout } });
   if (rollout.done) return json(rollout, 200, headerMap(PRIVATE));
   return json(rollout, 202, headerMap({ ...PRIVATE, location: locate(rollout) }));
 }
 
 const hasFailed = ({ state }: ConfigRollout) => FAILED_STATES.has(state);
+
+/** Names the state once, because the reason may begin with it. */
+function describeFailure({ state, reason }: ConfigRollout): string {
+  const ending = state.replace('-', ' ');
+  if (reason?.startsWith(`${ending} by `)) return `the change was ${reason}`;
+  return `the change was ${ending}${reason ? `: ${reason}` : ''}`;
+}
 
 function parsePatience(header: string | undefined): { until: 'offered' | 'decided' | 'done'; ms: number } {
   const { waitSeconds, hasWait, isAsync } = parsePrefer(header);

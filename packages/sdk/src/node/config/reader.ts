@@ -13,6 +13,7 @@ import type { Connection } from '../../transport/connection.ts';
 import { isSameStore } from '../discovery/cached-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { listIgnoredPaths } from './ignored-paths.ts';
+import { nameRulesByMessage } from './rule-messages.ts';
 import type { SavedConfig, SavedValue } from './saved-config.ts';
 import { TriedConfig } from './tried-config.ts';
 
@@ -221,7 +222,8 @@ export class ConfigReader<T> {
       // Only a cache that somebody has edited holds such a text.
       return { reason: 'it is not JSON' };
     }
-    const checked = await checkValue(written, this.#options.schema);
+    const { schema } = this.#options;
+    const checked = await checkValue(written, schema && nameRulesByMessage(schema));
     return 'reason' in checked ? checked : { ...checked, ignored: listIgnoredPaths(written, checked.value) };
   }
 
