@@ -150,6 +150,21 @@ test("a reload command gets the program's id and the file that has changed", asy
   assert.equal((await delivery.run(command).fault)?.output, '42 b');
 });
 
+test('a reload command that several entries share runs for each changed file, until it fails', async (t) => {
+  const script = 'cat "$MUSTER_CONFIG_FILE" >>"$MUSTER_CONFIG_DIR/seen"; ! grep -q bad "$MUSTER_CONFIG_FILE"';
+  const configs = readConfigFlags({ config: ['a=a', 'b=b', 'c=c'], configReload: [script] });
+  const { command } = (configs[0] as ConfigSpec).reload as { command: string };
+  const { delivery, folder } = deliver(t, declare(configs), 'a1 ', 'b1 ', 'c1 ');
+
+  delivery.write(toValues('a2 ', 'b1 ', 'c2 '));
+  assert.equal(await delivery.run(command).fault, undefined);
+  assert.equal(readFileSync(join(folder, 'seen'), 'utf8'), 'a2 c2 ');
+
+  delivery.write(toValues('a3 ', 'bad ', 'c3 '));
+  assert.equal((await delivery.run(command).fault)?.reason, 'its reload ended with exit status 1');
+  assert.equal(readFileSync(join(folder, 'seen'), 'utf8'), 'a2 c2 a3 bad ');
+});
+
 test('flags that do not fit together are refused', () => {
   for (const [flags, problem] of [
     [{ configCheck: ['true'] }, /^--config-check needs --config NAME$/],

@@ -82,12 +82,30 @@ export class ConfigDelivery implements ConfigFolder {
     return this.#runCommand('check', command, this.#describe(entry));
   }
 
+  /** Entries may share a command. It runs for each of their changed files, because it may read only `MUSTER_CONFIG_FILE`. */
   run(command: CommandLine): Command {
     const isOwner = ({ reload }: ConfigSpec) =>
       reload && 'command' in reload && String(reload.command) === String(command);
-    const context = this.#describe(this.#changed.find(isOwner));
-    const delivered = { ...context.delivered, MUSTER_PID: String(this.pid) };
-    return this.#runCommand('reload', command, { ...context, delivered });
+    let isCancelled = false;
+    let running: Command | undefined;
+
+    const findFault = async (): Promise<Fault | undefined> => {
+      for (const entry of this.#changed.filter(isOwner)) {
+        if (isCancelled) return { reason: 'its reload was cancelled' };
+        running = this.#runReload(entry, command);
+        const fault = await running.fault;
+        if (fault) return fault;
+      }
+      return undefined;
+    };
+
+    return {
+      fault: findFault(),
+      cancel() {
+        isCancelled = true;
+        running?.cancel();
+      },
+    };
   }
 
   remove(): void {
@@ -103,6 +121,12 @@ export class ConfigDelivery implements ConfigFolder {
       ...(folder && entry?.target && { MUSTER_CONFIG_FILE: join(folder, entry.target) }),
     };
     return { ...this.#context, delivered };
+  }
+
+  #runReload(entry: ConfigSpec, command: CommandLine): Command {
+    const context = this.#describe(entry);
+    const delivered = { ...context.delivered, MUSTER_PID: String(this.pid) };
+    return this.#runCommand('reload', command, { ...context, delivered });
   }
 
   #runCommand(name: string, command: CommandLine, context: LaunchContext): Command {
