@@ -155,4 +155,13 @@ describe('ctl config', { concurrency: 2 }, () => {
     assert.equal(await ctl.config('rollback', 'rate'), 'rate is at version 4, which is version 2 again\n');
     assert.equal(await read('rate'), 200);
   });
+
+  test('status takes no earlier change for the latest after a direct write, and names a broken one', async () => {
+    await ctl.config('set', 'quota', '100');
+    for (const body of ['200', '{']) await fetch(`${url}/v1/kv/config/quota`, { method: 'PUT', body });
+
+    const { stderr } = await ctl.succeed(['status', 'quota']);
+    assert.doesNotMatch(stderr, /Latest change/);
+    assert.match(stderr, /version 3 was written to the key directly and is invalid/);
+  });
 });

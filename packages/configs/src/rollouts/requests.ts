@@ -129,7 +129,7 @@ export class RolloutRequests {
     const { table } = this.#parts;
     await table.sync();
 
-    const change = id === undefined ? table.findLatest(layer) : table.getChange(id);
+    const change = id === undefined ? table.findNewest(layer) : table.getChange(id);
     if (change && findCandidate(change, layer)) return change;
 
     const which = id === undefined ? 'no recent change' : `no recent change with the id ${id}`;

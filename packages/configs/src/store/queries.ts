@@ -198,7 +198,7 @@ export class ConfigQueries {
   #summarize(name: string, versions: readonly Version[]): Omit<ConfigSummary, 'readers'> {
     const { table } = this.#parts;
     const layers = versions.filter(({ state }) => state === 'promoted').sort(byPlace);
-    const changes = versions.flatMap((id) => table.findLatest(id) ?? []).sort((a, b) => a.order - b.order);
+    const changes = versions.flatMap((id) => table.findNewest(id) ?? []).sort((a, b) => a.order - b.order);
     const change = changes.findLast(({ progress }) => !progress.done) ?? changes.at(-1);
     return {
       name,

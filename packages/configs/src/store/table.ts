@@ -163,6 +163,14 @@ export class ConfigTable {
     return this.getChange(this.records.getLayer(id)?.latest?.id ?? '');
   }
 
+  /** Works like `findLatest`, but leaves out a change that is done if a direct write has followed it. */
+  findNewest(id: LayerId): Change | undefined {
+    const change = this.findLatest(id);
+    const version = change && findCandidate(change, id)?.version;
+    const isOvertaken = change?.progress.done && (this.getHead(id)?.last ?? 0) > (version ?? 0);
+    return isOvertaken ? undefined : change;
+  }
+
   /** Calls `listener` once after revisions that have moved one of these layers, or a change of one. Returns the function that stops it. */
   subscribe(layerKeys: readonly string[], listener: () => void): () => void {
     for (const key of layerKeys)

@@ -1,7 +1,13 @@
 /** `config list` and `config status`. */
 
 import { printable } from '@muster/base';
-import type { ConfigReader, ConfigReaderList, ConfigRollout, ConfigSummary } from '@muster/contract';
+import type {
+  ConfigReader,
+  ConfigReaderList,
+  ConfigRollout,
+  ConfigSummary,
+  ConfigVersion,
+} from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { Run } from '../../parser/command.ts';
 import {
@@ -62,7 +68,9 @@ export const showStatus: Run<typeof STATUS_FLAGS> = async (call) => {
   const readers = list.readers.filter((reader) => version === undefined || reader.version === version);
 
   if (call.printer.format !== 'json') {
-    for (const line of summarize(layer, rollout, list)) call.io.err(`${printable(line)}\n`);
+    const history = await findBody(registry, configs.history(layer));
+    const lines = [...summarize(layer, rollout, list), ...describeBrokenWrite(history?.versions[0])];
+    for (const line of lines) call.io.err(`${printable(line)}\n`);
   }
   const head = ['READER', 'SERVICE', 'NAMESPACE', 'VERSION', 'STATE', 'REASON'];
   await call.printer.print(
@@ -80,6 +88,12 @@ function summarize(layer: Layer, rollout: ConfigRollout | undefined, list: Confi
     ...(more ? [`Warning: this lacks ${more} further readers`] : []),
     ...unknown.map((server) => `Warning: this lacks the readers of ${server}`),
   ];
+}
+
+function describeBrokenWrite(newest: ConfigVersion | undefined): string[] {
+  if (newest?.state !== 'invalid') return [];
+  const what = `version ${newest.version} was written to the key directly and is invalid`;
+  return [`Warning: ${what}, so readers keep the value before it: ${newest.reason}`];
 }
 
 function describeLatest({ name, ns, lane }: Layer, rollout: ConfigRollout): string {
