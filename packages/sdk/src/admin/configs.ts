@@ -169,9 +169,9 @@ export const configs = {
   diff(
     layer: Layer,
     versions: {
-      /** The older version. Default: the one before `to`. */
+      /** The number of the older version. Default: the one before `to`. */
       readonly from?: number | undefined;
-      /** The newer version. Default: the latest. */
+      /** The number of the newer version. Default: the latest. */
       readonly to?: number | undefined;
     } = {},
   ): ApiRequest<ConfigDiff> {
