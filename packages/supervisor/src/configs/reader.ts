@@ -40,6 +40,8 @@ export class Reader {
   readonly #givenUp = new WeakMap<Instance, ConfigValues>();
   #openedAtMs: number | undefined;
   #namedId: string | undefined;
+  /** The latest instance whose program was started. */
+  #latest: Instance | undefined;
 
   constructor(loop: MainLoop, host: Host, history: History, index: number) {
     this.history = history;
@@ -78,6 +80,9 @@ export class Reader {
     const hasHeard = this.#entries.every(({ promoted }) => promoted);
     const patientUntilMs = (this.#openedAtMs ?? 0) + DEADLINES.config.firstValueMs;
     if (!(hasHeard || this.#loop.hasReached(patientUntilMs)) || !this.#hasGathered()) return undefined;
+
+    // The way back must be safe. Other values wait for a change of their own, which has a turn and a proof.
+    if (this.#hasFailedProbation() && history.hasFallback) return history.admit(history.working);
 
     const values = this.#entries.map(({ promoted }, index) =>
       this.#chooseUsable([promoted], [history.working[index], promoted]),
@@ -142,6 +147,7 @@ export class Reader {
   /** Learns from the replica's present instance, and tells the registry. While `isChanging`, the change decides whether the values work. */
   watch(instance: Instance, isChanging: boolean): void {
     if (this.#openedAtMs === undefined || this.history.spec.kind === 'job') return;
+    if (instance.program) this.#latest = instance;
     if (!isChanging) this.#confirm(instance);
     this.#detectHarm(instance);
 
@@ -156,6 +162,13 @@ export class Reader {
     if (id === this.#namedId) return;
     this.#namedId = id;
     for (const entry of this.#entries) entry.nameInstance(id);
+  }
+
+  /** Tells whether the latest program has crashed on values that had yet to work, or was left with them by a failed reload. */
+  #hasFailedProbation(): boolean {
+    const latest = this.#latest;
+    if (!latest?.delivery.isOnProbation) return false;
+    return latest.hasCrashed || this.#givenUp.has(latest);
   }
 
   #hasGathered(): boolean {

@@ -7,6 +7,12 @@ import { runApplication, runSupervisorSeed } from './run.ts';
 const SEEDS = IS_STRESS ? 20_000 : 400;
 const CHANGE_SEEDS = IS_STRESS ? 20_000 : 120;
 
+/** Seeds that once failed, with what they found. */
+const FAILED_SEEDS = [
+  // After a crash on a trial value, the program got a promoted value that had failed on another host.
+  10_555,
+];
+
 test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, async () => {
   for (let seed = SEED; seed < SEED + SEEDS; seed++) {
     const { violation } = await runApplication(seed);
@@ -17,6 +23,13 @@ test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, asy
 test(`it keeps them in ${CHANGE_SEEDS} services whose configurations change`, async () => {
   for (let seed = SEED; seed < SEED + CHANGE_SEEDS; seed++) {
     const { violation } = await runChanges(seed);
+    assert.equal(violation, undefined, `replay with: npm run sim:supervisor -- --from ${seed} --seeds 1`);
+  }
+});
+
+test('seeds that once failed pass', async () => {
+  for (const seed of FAILED_SEEDS) {
+    const { violation } = await runSupervisorSeed(seed);
     assert.equal(violation, undefined, `replay with: npm run sim:supervisor -- --from ${seed} --seeds 1`);
   }
 });
