@@ -21,12 +21,21 @@ const CASES: [what: string, spec: object, oldCount: number, batches: string][] =
 
 for (const [what, spec, oldCount, expected] of CASES)
   test(what, () => {
-    const replicas = Array.from({ length: oldCount }, () => ({ spec, isUp: true }) as Replica);
+    const replicas = Array.from({ length: oldCount }, (_, index) => ({ spec, index, isUp: true }) as Replica);
     const batches = planRestart(spec as ServiceSpec, replicas, false).map(({ indexes, old, stopsFirst }) =>
       stopsFirst ? `-${old.length} +${indexes.length}` : `+${indexes.length} -${old.length}`,
     );
     assert.equal(batches.join(', '), expected);
   });
+
+test('a successor has the number of its predecessor, in whatever order they are replaced', () => {
+  const spec = { ...WEB, replicas: 4 } as ServiceSpec;
+  const replicas = [1, 0, 2].map((index) => ({ spec, index, isUp: index !== 2 }) as Replica);
+  const batches = planRestart(spec, replicas, false).map(
+    ({ indexes, old }) => `${indexes} for ${old.map(({ index }) => index).join() || 'none'}`,
+  );
+  assert.deepEqual(batches, ['2 for 2', '1 for 1', '0 for 0', '3 for none']);
+});
 
 test('a worker is refused as a canary before it is asked for a version', () => {
   const worker = { key: 'mailer', kind: 'worker', replicas: 1, fields: {} } as ServiceSpec;

@@ -27,11 +27,17 @@ export function planRestart(spec: ServiceSpec, old: readonly Replica[], joinsRol
   const stopsFirst = mustStopFirst(spec, old);
   if (stopsFirst || joinsRollout || indexes.length === 0) return [{ indexes, old, stopsFirst }];
 
-  // The replicas that serve are kept longest. The last batch also takes those that get no successor.
-  const queue = old.toSorted((a, b) => Number(a.isUp) - Number(b.isUp));
-  return indexes.map((index) => {
-    const isLast = index === indexes.length - 1;
-    return { indexes: [index], old: queue.slice(index, isLast ? undefined : index + 1), stopsFirst };
+  // The replicas that serve are kept longest, and added numbers come last.
+  const queue = old.toSorted((a, b) => Number(a.isUp) - Number(b.isUp)).map(({ index }) => index);
+  const order = [...new Set([...queue, ...indexes])].filter((index) => index < spec.replicas);
+
+  // A successor has the number of its predecessor, so that a restart that ends halfway leaves no number twice.
+  // The last batch also takes the replicas that get no successor.
+  return order.map((index) => {
+    const isLast = index === order.at(-1);
+    const isReplaced = (replica: Replica) =>
+      replica.index === index || (isLast && replica.index >= spec.replicas);
+    return { indexes: [index], old: old.filter(isReplaced), stopsFirst };
   });
 }
 

@@ -443,6 +443,11 @@ export class Restart {
 
   #restoreOld(): void {
     this.#added = [];
+
+    // Those whose own successor works come first and stay stopped, so that no number is used twice.
+    const taken = new Set([...this.#accepted.keys()].map(({ index }) => index));
+    this.#interrupted.sort((a, b) => Number(taken.has(b.index)) - Number(taken.has(a.index)));
+
     for (const { spec, index, instance } of this.#interrupted.splice(this.#accepted.size)) {
       const replica = this.#replicas.add(spec, index);
       this.#restored.push(replica);

@@ -11,6 +11,8 @@ const CHANGE_SEEDS = IS_STRESS ? 20_000 : 120;
 const FAILED_SEEDS = [
   // After a crash on a trial value, the program got a promoted value that had failed on another host.
   10_555,
+  // A restart that had failed halfway left two replicas with one number, and thus with one reader.
+  12_878,
 ];
 
 test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, async () => {
