@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, st
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { ConfigSpec, ConfigValues, ServiceSpec } from '@muster/supervisor';
+import { until } from '../../../../test/support/until.ts';
 import { ConfigDelivery, checkValues } from './config-delivery.ts';
 import { readConfigFlags } from './config-options.ts';
 import { buildSpec } from './run-options.ts';
@@ -130,7 +131,7 @@ test('a check that is cancelled leaves no process and no file', async (t) => {
   const note = join(folder, 'note');
   const script = `echo "$MUSTER_CONFIG_FILE" >'${note}.tmp'; mv '${note}.tmp' '${note}'; sleep 600`;
   const running = check(declare(readConfigFlags({ config: ['a=a'], configCheck: [script] })), '');
-  while (!existsSync(note)) await new Promise(setImmediate);
+  await until(() => existsSync(note));
 
   running.cancel();
   assert.equal(existsSync(dirname(readFileSync(note, 'utf8'))), false);
