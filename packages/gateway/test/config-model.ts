@@ -54,7 +54,9 @@ class Run {
   }
 
   async addServer(): Promise<void> {
-    const server = await serveV1({ wrap: () => this.#delayReads() });
+    // Servers with one seed would give two changes the same id.
+    const prng = new Prng(this.prng.uint32());
+    const server = await serveV1({ wrap: () => this.#delayReads(), deps: { prng } });
     server.configs.follow(() => true, this.over.signal);
     this.servers.push(server);
   }

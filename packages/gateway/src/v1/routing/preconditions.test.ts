@@ -24,10 +24,12 @@ function start() {
 
 const etagOf = (response: Response) => response.headers.get('etag') as string;
 
-test('every write evaluates the preconditions that it declares, and refuses the others', async () => {
-  const { v1, api, write } = start();
+test('every write evaluates the preconditions that it declares, and refuses the others', async (t) => {
+  const { v1, api, configs, write } = start();
+  configs.follow(() => true, t.signal);
   await write('PUT');
   await write('PUT', {}, '/v1/kv/k');
+  await write('PUT', { prefer: 'wait' }, '/v1/configs/a');
   const before = api.machine.currentRevision;
   for (const { id, method, path, parameters } of v1.document.operations.values()) {
     if (method === 'get') continue;
