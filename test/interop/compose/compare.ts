@@ -86,7 +86,11 @@ function askMuster(folder: string, { env }: Project): Outcome {
   }
 
   // The spec makes the trip through JSON that it makes to `musterd exec`.
-  const { PORT: _, ...values } = planLaunch(JSON.parse(json), {
+  const {
+    PORT: _port,
+    MUSTER_INSTANCE: _instance,
+    ...values
+  } = planLaunch(JSON.parse(json), {
     id: 'a',
     port: 1,
     findPort: () => 2,
