@@ -4,7 +4,7 @@ packages:
   - openapi
   - test
 # What runs the packages: the dependency `node`, whatever Node installs it.
-nodeVersion: 24.21.0
+nodeVersion: 26.15.1
 allowBuilds:
   node: true
   lmdb: true
