@@ -73,7 +73,7 @@ for (const kind of KINDS) {
       await store.delete(names[20] as string, removed?.modRevision as bigint);
       await store.create('/registry/configmaps/p/155', 'new');
       const seen = [...first.kvs];
-      for (let page = first; page.more; ) {
+      for (let page = first; page.more;) {
         const after = seen.at(-1)?.key as Uint8Array;
         page = await store.page('/registry/configmaps/p/', { limit: 10, revision: first.revision, after });
         assert.ok(page.revision >= first.revision);

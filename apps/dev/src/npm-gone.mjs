@@ -14,7 +14,7 @@ const NPM = /\b(npm|pnpm|yarn|bun)\b/;
 export function onNpmGone(callback) {
   if (process.env.npm_lifecycle_event === undefined || process.platform === 'win32') return;
   const above = [];
-  for (let pid = process.ppid; ; ) {
+  for (let pid = process.ppid; ;) {
     const found = above.length < LEVELS_MAX && pid > 1 ? readProcess(pid) : undefined;
     // The script has npm's environment but was not started by npm.
     if (found === undefined) return;

@@ -366,12 +366,7 @@ export type CallStatus = string;
 
 /** The class of a status. Outlier detection, traffic, rollouts and spans all read it. */
 export type Outcome =
-  | 'success'
-  | 'clientError'
-  | 'serverError'
-  | 'timeout'
-  | 'connectionError'
-  | 'unfinished';
+  'success' | 'clientError' | 'serverError' | 'timeout' | 'connectionError' | 'unfinished';
 
 /** gRPC's statuses have the class of the HTTP status that google.rpc.Code gives them. */
 const OUTCOMES: Readonly<Record<CallStatus, Outcome>> = {

@@ -18,8 +18,7 @@ export type ClientTls = {
 
 /** Either a user name and password to log in with, or a token. Both are read at each use, so a getter can rotate them. */
 export type ClientCredentials =
-  | { readonly name: string; readonly password: string }
-  | { readonly token: string };
+  { readonly name: string; readonly password: string } | { readonly token: string };
 
 export type ConnectOptions = {
   /** At least one address, as `http://host:port`, `https://host:port` or `host:port`. */

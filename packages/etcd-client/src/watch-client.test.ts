@@ -176,7 +176,7 @@ function lastingWatch(awaitsMembers: boolean, requireLeader: true | 'lasting' = 
     { requireLeader },
   );
   const failFor = async (ms: number, details: string) => {
-    for (const endMs = clock.nowMs() + ms + CLIENT_LIMITS.watchReopenMaxMs; clock.nowMs() < endMs; ) {
+    for (const endMs = clock.nowMs() + ms + CLIENT_LIMITS.watchReopenMaxMs; clock.nowMs() < endMs;) {
       await new Promise(setImmediate);
       streams.pop()?.emit('error', { code: 14, details });
       clock.advance(100);

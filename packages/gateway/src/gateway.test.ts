@@ -560,7 +560,7 @@ test('requests that come at once are answered over many event-loop iterations, a
     api: Object.assign(api, {
       range: (...args: Parameters<typeof range>) => {
         perIteration.set(iteration, (perIteration.get(iteration) ?? 0) + 1);
-        for (const until = performance.now() + 1; performance.now() < until; );
+        for (const until = performance.now() + 1; performance.now() < until;);
         return range(...args);
       },
     }),

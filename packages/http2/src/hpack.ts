@@ -64,7 +64,7 @@ export class HpackDecoder {
   decode(block: Buffer, listBytesMax: number): Field[] | undefined {
     const fields: Field[] = [];
     let listBytes = 0;
-    for (this.#at = 0; this.#at < block.length; ) {
+    for (this.#at = 0; this.#at < block.length;) {
       const first = block[this.#at] as number;
       if ((first & 0xe0) === 0x20) {
         if (listBytes > 0) throw invalid('a table size update follows a field');

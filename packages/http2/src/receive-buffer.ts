@@ -21,7 +21,7 @@ export class ReceiveBuffer {
   }
 
   push(data: Buffer): void {
-    for (let at = 0; at < data.length; ) {
+    for (let at = 0; at < data.length;) {
       if (this.#filled === BLOCK_BYTES) {
         this.#blocks.push(Buffer.allocUnsafeSlow(BLOCK_BYTES));
         this.#filled = 0;

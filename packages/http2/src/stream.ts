@@ -139,7 +139,7 @@ export abstract class Http2Stream<
     if (data.length === 0) return this.#unsent === undefined;
     if (this.#unsent === undefined) {
       let at = 0;
-      for (let sent = -1; sent !== 0; ) {
+      for (let sent = -1; sent !== 0;) {
         sent = this.#send(data, at);
         at += sent;
         if (at === data.length) return true;

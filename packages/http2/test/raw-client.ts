@@ -71,7 +71,7 @@ export class RawClient {
   /** Resolves when the server has done all that it can with these frames. */
   async send(...frames: readonly Buffer[]): Promise<void> {
     if (frames.length > 0) this.socket.push(Buffer.concat(frames));
-    for (let seen = -1; seen !== this.#progress; ) {
+    for (let seen = -1; seen !== this.#progress;) {
       seen = this.#progress;
       for (let i = 0; i < 3; i++) await nextIteration();
     }
@@ -136,7 +136,7 @@ export class RawClient {
 
   #record(bytes: Buffer): void {
     this.writes++;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = at + 9 + bytes.readUIntBE(at, 3);
       assert.ok(
         end <= bytes.length && end - at <= 9 + 16_384,

@@ -21,8 +21,7 @@ type ProposeResult =
 
 /** A membership change can also be refused because another one is under way, or because it is invalid. */
 export type ConfChangeResult =
-  | ProposeResult
-  | { readonly accepted: false; readonly reason: 'confChangePending' | 'invalidConfChange' };
+  ProposeResult | { readonly accepted: false; readonly reason: 'confChangePending' | 'invalidConfChange' };
 
 const ACCEPTED = { accepted: true } as const;
 

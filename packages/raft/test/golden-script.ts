@@ -126,7 +126,7 @@ export class GoldenScript {
   /** Until nothing moves; what goes from or to the nodes named after "without" is lost. */
   #settle(words: string[]): void {
     const cut = new Set(words.slice(1));
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false;
       for (const { id: node } of this.#sim.up) {
         while (this.#take(node) || this.#persist(node) || this.#apply(node)) busy = true;

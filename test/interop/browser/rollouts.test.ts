@@ -112,7 +112,7 @@ test('no script fails while both versions run', {
   let visits = 0;
   await change(send(muster, startRollout({ service }, { version: '2', steps: [40, 50], every })));
   const keepVisiting = async (tab: typeof early) => {
-    for (let isRunning = true; isRunning; ) {
+    for (let isRunning = true; isRunning;) {
       const version = await tab.loadAsStranger();
       if (!IS_STRESS && ++visits === 6) await send(muster, patchRollout({ service }, { state: 'promoted' }));
       assert.equal(await tab.loadLazily(), version);

@@ -192,7 +192,7 @@ export function callsSuite(startCluster: StartCluster): void {
     await instance('prices', 'works', echo('works'));
     const ask = async (init: RequestInit) => {
       // Fewer than the failures in a row after which it would not be asked.
-      for (const until = broken + 1; broken < until; ) {
+      for (const until = broken + 1; broken < until;) {
         const answer = await muster.fetch('http://prices.muster/', init);
         const { id, body } = (await answer.json()) as Echo;
         assert.deepEqual([id, body], ['works', init.body ?? '']);

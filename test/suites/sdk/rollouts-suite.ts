@@ -47,7 +47,7 @@ async function startTraffic(t: TestContext, clients: readonly Client[], name: st
   /** Each worker has one call in flight at most, so a busy machine lowers the rate and builds no queue. */
   const work = async (worker: number) => {
     const client = clients[worker % clients.length] as Client;
-    for (let dueMs = performance.now() + worker * CALL_EVERY_MS; !ended.signal.aborted; ) {
+    for (let dueMs = performance.now() + worker * CALL_EVERY_MS; !ended.signal.aborted;) {
       await sleep(Math.max(0, dueMs - performance.now()));
       await call(client).catch(() => traffic.failed++);
       dueMs = Math.max(dueMs + WORKERS * CALL_EVERY_MS, performance.now());

@@ -474,7 +474,7 @@ test('readers that stand still lose their places to others, and hear why when th
   const source = backups(from);
   const [stalled, slow, quick] = [source.snapshot(), source.snapshot(), source.snapshot()];
   const take = async (chunks: typeof stalled, bytes: number) => {
-    for (let taken = 0; taken < bytes; ) taken += (await chunks.next()).value.blob.length;
+    for (let taken = 0; taken < bytes;) taken += (await chunks.next()).value.blob.length;
   };
   await take(stalled, 4 * 1024 * 1024);
   await take(slow, 4 * 1024 * 1024);

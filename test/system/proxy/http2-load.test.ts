@@ -102,7 +102,7 @@ for (const direction of ['downloads', 'uploads']) {
       // A stream has the proxy's window, and a chunk each at its writer, in the proxy and at its reader. The windows share a reserve.
       const bytesMax = 1000 * (64 + 3 * 16) * KIB + 16 * MIB;
       const written = writers.map(keepWriting);
-      for (let [before, stillCalls] = [0, 0]; stillCalls < 10; ) {
+      for (let [before, stillCalls] = [0, 0]; stillCalls < 10;) {
         await checkServed();
         const total = written.reduce((sum, { bytes }) => sum + bytes, 0);
         assert.ok(total <= bytesMax, `the writers have sent ${total} bytes`);

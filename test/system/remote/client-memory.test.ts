@@ -63,7 +63,7 @@ test('the SDK does not repeat such a write behind a stand-alone gateway', async 
 test('an HTTP watch is not charged for a snapshot that it has read', async () => {
   const response = await fetch(`${url}/v1/watch?prefix=large&snapshot=true`);
   const reader = (response.body as ReadableStream<Uint8Array>).getReader();
-  for (let text = ''; !/"more":false.*\n/.test(text); ) {
+  for (let text = ''; !/"more":false.*\n/.test(text);) {
     const { value } = await reader.read();
     assert.ok(value, 'the stream stays open');
     text += Buffer.from(value).toString('latin1');

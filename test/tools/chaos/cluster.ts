@@ -225,7 +225,7 @@ export class Cluster {
   /** `step` answers whether it is so; what it throws is as good as no. */
   async #until(what: string, step: () => Promise<boolean>): Promise<void> {
     let last: unknown;
-    for (const end = performance.now() + CHANGE_PATIENCE_MS; performance.now() < end; ) {
+    for (const end = performance.now() + CHANGE_PATIENCE_MS; performance.now() < end;) {
       const done = await step().catch((error: unknown) => {
         last = error;
         return false;

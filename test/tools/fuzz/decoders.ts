@@ -114,7 +114,7 @@ const DECODERS: Readonly<Record<string, Decoder>> = {
     return outcomeOf([SnapshotDamaged], () => {
       const parser = new SnapshotParser('fuzz');
       const records: SnapshotRecord[] = [];
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const length = prng.int(1, 300);
         parser.push(bytes.subarray(at, at + length), records);
         at += length;

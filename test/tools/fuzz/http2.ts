@@ -79,7 +79,7 @@ function conversation(prng: Prng, choices: readonly Request[]): Buffer {
   const drafts: Draft[] = [];
   const started: Draft[][] = [];
   const requests = prng.int(1, 12);
-  for (let count = 0; count < requests || started.length > 0; ) {
+  for (let count = 0; count < requests || started.length > 0;) {
     if (count < requests && prng.chance(0.4)) {
       const { head, rest } = request(prng, 1 + 2 * count++, prng.pick(choices));
       drafts.push(...head);
@@ -165,7 +165,7 @@ export function damage(prng: Prng, draft: Draft): void {
 
 export async function sendInPieces(prng: Prng, socket: Socket, bytes: Buffer): Promise<void> {
   const pieceMax = prng.pick([200, 2000, bytes.length]);
-  for (let at = 0; at < bytes.length && socket.writable; ) {
+  for (let at = 0; at < bytes.length && socket.writable;) {
     const piece = bytes.subarray(at, at + prng.int(1, pieceMax));
     at += piece.length;
     await new Promise((resolve) => socket.write(piece, resolve));

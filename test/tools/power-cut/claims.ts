@@ -32,7 +32,7 @@ export class ClaimsOverTime {
 
   /** What had left before `position`; positions must not go back. */
   at(position: number): Claims {
-    for (let claim = this.#claims[this.#next]; claim && claim.position < position; ) {
+    for (let claim = this.#claims[this.#next]; claim && claim.position < position;) {
       this.#now = claim.add(this.#now);
       claim = this.#claims[++this.#next];
     }

@@ -29,7 +29,7 @@ function writtenEntries(recording: Recording): readonly Entry[] {
 }
 
 function* entriesOf(write: Buffer): Generator<Entry> {
-  for (let at = 0; at + FRAME_HEADER_BYTES <= write.length; ) {
+  for (let at = 0; at + FRAME_HEADER_BYTES <= write.length;) {
     const length = write.readUInt32LE(at);
     // Zeros: a torn tail is cut, or a file filled.
     if (length === 0) return;

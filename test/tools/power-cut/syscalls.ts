@@ -91,7 +91,7 @@ export function parseTrace(text: string, from = 0): Syscall[] {
 }
 
 function* lines(text: string): Generator<string> {
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const end = text.indexOf('\n', at);
     // A process that is killed may leave half a line.
     if (end < 0) return;

@@ -161,7 +161,7 @@ class TracedMember {
 
   async caughtUpWith(other: TracedMember): Promise<void> {
     const revision = Number((await statusOf(other.url))?.header.revision);
-    for (const end = Date.now() + CATCH_UP_MS; Date.now() < end; ) {
+    for (const end = Date.now() + CATCH_UP_MS; Date.now() < end;) {
       if (Number((await statusOf(this.url))?.header.revision) >= revision) return;
       await new Promise((resolve) => setTimeout(resolve, 20));
     }

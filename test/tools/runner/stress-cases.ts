@@ -53,7 +53,7 @@ class Module {
 
     // A name may be used above its declaration.
     const countNames = () => this.#differingNames.size + this.#usedDifferently.size;
-    for (let before = 0; before < countNames(); ) {
+    for (let before = 0; before < countNames();) {
       before = countNames();
       this.#visit(this.#program, false);
     }

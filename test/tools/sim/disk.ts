@@ -206,7 +206,7 @@ export class SimDisk {
 
   #someSectors(file: SimFile, position: number, bytes: Buffer): void {
     const end = position + bytes.length;
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const next = Math.min(end, (Math.floor(at / SECTOR_BYTES) + 1) * SECTOR_BYTES);
       if (this.prng.chance(0.5)) file.writeDurable(at, bytes.subarray(at - position, next - position));
       at = next;

@@ -47,7 +47,7 @@ class Shrinker {
   async #thin<T>(all: readonly T[], reduction: (items: readonly T[]) => Reduction): Promise<void> {
     let items = all;
     for (let size = Math.ceil(items.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-      for (let at = 0; at < items.length; ) {
+      for (let at = 0; at < items.length;) {
         const rest = items.toSpliced(at, size);
         if (await this.#fails(reduction(rest))) items = rest;
         else at += size;

@@ -63,7 +63,7 @@ async function guard(
 ): Promise<void> {
   const { released } = session;
   const read = (range: RangeRequest) => client.api.range(range, client.options(released));
-  for (let seen: ResponseHeader | undefined = header; !released.aborted; ) {
+  for (let seen: ResponseHeader | undefined = header; !released.aborted;) {
     try {
       if (seen && (await isDeleted(client, kv.key, seen, released))) return session.lose();
       // The store may have been replaced, so the next watch must wait for a read that succeeds.

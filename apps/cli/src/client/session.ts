@@ -103,7 +103,7 @@ export async function* renewals(
   let everyMs = (ttlSeconds * 1000) / RENEWALS_PER_TTL;
   let validUntil = performance.now() + ttlSeconds * 1000;
   const inTime = (ms: number) => Math.max(0, Math.min(ms, validUntil - performance.now()));
-  for (await pause(everyMs, signal); !signal.aborted; ) {
+  for (await pause(everyMs, signal); !signal.aborted;) {
     const sentMs = performance.now();
     try {
       // After this process was suspended, no time is left, but the lease may still be there.

@@ -13,7 +13,7 @@ export class ServiceLog {
 
   /** Takes whole lines, each with its line feed. */
   append(lines: string): void {
-    for (let rest = lines; rest !== ''; ) {
+    for (let rest = lines; rest !== '';) {
       const written = this.#ring.write(rest, this.#writtenBytes % KEPT_BYTES_MAX, 'latin1');
       this.#writtenBytes += written;
       rest = rest.slice(written);

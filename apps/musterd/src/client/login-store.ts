@@ -133,7 +133,7 @@ export async function useLogin(endpoints: readonly string[]): Promise<string | u
 /** It polls, because a timer stands still while a laptop sleeps, and a new `musterd login` may mend an ended login. */
 async function keepRenewing(folder: string): Promise<never> {
   let reported: string | undefined;
-  for (let isWell = true; ; ) {
+  for (let isWell = true; ;) {
     await pause(isWell ? LOOK_EVERY_MS : RETRY_MS, undefined, { ref: false });
     isWell = await renewLogin(folder, RENEW_AFTER.later).catch(({ message }: Error) => {
       if (message !== reported) say(message);

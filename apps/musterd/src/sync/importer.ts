@@ -210,7 +210,7 @@ class Importer implements Sink {
       // Callers must have the new instances before they lose the old ones.
       const rank = (key: string) => Number(this.#wanted.get(key)?.status !== 'up');
       keys.sort((a, b) => rank(a) - rank(b));
-      for (let at = 0; at < keys.length; ) at = await this.#writeSome(keys, at);
+      for (let at = 0; at < keys.length;) at = await this.#writeSome(keys, at);
       for (const key of keys) if (!this.#dirty.has(key)) this.#gone.delete(key);
       if (status && !this.#isFull) await this.#writeStatus(status);
       pass.resolve();
@@ -265,7 +265,7 @@ class Importer implements Sink {
   async #writeSome(keys: readonly string[], from: number): Promise<number> {
     const writes: Write[] = [];
     let at = from;
-    for (let chars = 0; at < keys.length && writes.length < this.#writesMax && chars < TXN.chars; ) {
+    for (let chars = 0; at < keys.length && writes.length < this.#writesMax && chars < TXN.chars;) {
       const write = this.#plan(keys[at++] as string);
       if (write && writes.push(write)) chars += JSON.stringify(write).length;
     }

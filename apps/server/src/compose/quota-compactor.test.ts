@@ -58,7 +58,7 @@ function createStore() {
       }
     },
     fill(toKey: (index: number) => string) {
-      for (let written = 0; put(toKey(written), QUOTA / 100) === undefined; ) written++;
+      for (let written = 0; put(toKey(written), QUOTA / 100) === undefined;) written++;
       raiseAlarm();
     },
   };

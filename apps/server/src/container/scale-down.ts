@@ -29,7 +29,7 @@ export async function leaveOnScaleDown(pod: Pod, admin: ClusterAdmin): Promise<s
   const first = spec.ordinals?.start ?? 0;
   // Scaling to zero pauses the cluster, which keeps its members and data.
   if (spec.replicas === 0 || Number(ordinal) < first + spec.replicas) return `${pod.name} will be back`;
-  for (const deadline = performance.now() + PATIENCE_MS; ; ) {
+  for (const deadline = performance.now() + PATIENCE_MS; ;) {
     try {
       const self = (await admin.members()).find(({ name }) => name === pod.name);
       if (self !== undefined) await admin.remove(self.id);

@@ -176,7 +176,7 @@ export class LoadProbes {
     const standsIn = ({ target }: Probed) =>
       target.load.inFlight === 0 && candidates?.has(target) && accepts(target);
 
-    for (let next: Target | undefined = chosen; next; ) {
+    for (let next: Target | undefined = chosen; next;) {
       const probed: Probed | undefined = this.#find(next, nowMs) ?? this.#drawProbed(standsIn);
       const { weight } = probed?.target ?? next;
       drawn.push(probed?.target ?? next);

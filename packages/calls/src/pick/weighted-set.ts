@@ -96,7 +96,7 @@ export class WeightedSet {
     const sums = this.#sums;
     const leaves = sums.length / 2;
     let node = 1;
-    for (let rest = point; node < leaves; ) {
+    for (let rest = point; node < leaves;) {
       node *= 2;
       // Rounding must not lead to a node without weight.
       if (rest >= (sums[node] as number) && sums[node + 1] !== 0) rest -= sums[node++] as number;

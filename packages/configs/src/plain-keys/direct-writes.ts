@@ -287,7 +287,7 @@ export class DirectWrites {
   async #adoptAll(): Promise<void> {
     const queue = this.#queue;
     const end = Math.max(this.#reflector.revision, queue.writes.at(-1)?.revision ?? 0);
-    for (this.#dropAccounted(); queue === this.#queue && (queue.writes[0]?.revision ?? Infinity) <= end; ) {
+    for (this.#dropAccounted(); queue === this.#queue && (queue.writes[0]?.revision ?? Infinity) <= end;) {
       const round = takeRound(queue.writes);
       const last = round.at(-1)?.revision ?? 0;
       await adopt(this.#parts, await this.#prepare(round, last), this.#authors.find, queue.epoch);

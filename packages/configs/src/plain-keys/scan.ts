@@ -67,7 +67,7 @@ export async function readWrites(
   if (!head && kept.length === 0 && !looksLikeJson(current.value)) return [];
 
   const kvs = [current];
-  for (let kv = current, bytes = 0; kv.version > 1 && kvs.length < depth && bytes < HISTORY.bytes / 2; ) {
+  for (let kv = current, bytes = 0; kv.version > 1 && kvs.length < depth && bytes < HISTORY.bytes / 2;) {
     const earlier = (await unless('COMPACTED', store.range({ key, revision: kv.modRevision - 1 })))?.kvs[0];
     if (!earlier || earlier.modRevision <= since) break;
     kvs.unshift(earlier);

@@ -8,7 +8,7 @@ const QUIET_FAILURES = 2;
 
 /** Works like `Reflector.run`, but `demand` ends the pause after a failure, so that no request waits for a store that is back. */
 export async function follow(reflector: Reflector, session: Session, demand: Waiters, signal: AbortSignal) {
-  for (let failures = 0; !signal.aborted; ) {
+  for (let failures = 0; !signal.aborted;) {
     const error = await reflector.listAndWatch(signal);
     if (!error || reflector.hasWatched) failures = 0;
     if (!error || error.code === 'COMPACTED') continue;

@@ -249,7 +249,7 @@ export class ConfigTable {
     if (revision < known || !this.#isIn(header)) this.reload();
 
     const isCurrent = () => this.revision >= revision || this.records.markerRevision === markerRevision;
-    for (const endMs = clock.nowMs() + SYNC_MS; !(this.#isIn(header) && isCurrent()); ) {
+    for (const endMs = clock.nowMs() + SYNC_MS; !(this.#isIn(header) && isCurrent());) {
       if (clock.nowMs() >= endMs)
         throw new KvError('DEADLINE', {
           detail: 'this server is still loading the configurations: try again',

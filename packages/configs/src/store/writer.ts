@@ -152,7 +152,7 @@ export class ConfigWriter {
     const staged = new Set<string>();
     let isWritten = false;
 
-    for (let losses = 0; ; ) {
+    for (let losses = 0; ;) {
       const attempt = this.#beginAttempt(await table.sync());
       let hasWon: boolean;
       if (attempt.marker.unsettled.length > 0) hasWon = await this.#settle(attempt);

@@ -109,7 +109,7 @@ export class Backups {
   ): AsyncGenerator<SnapshotChunk, void, undefined> {
     const version = this.#options.storageVersion;
     const hash = createHash('sha256');
-    for (let position = 0; position < size; ) {
+    for (let position = 0; position < size;) {
       const block = new Uint8Array(Math.min(READ_BYTES, size - position));
       const read = await called<number>((done) => file.read(block, position, done));
       if (read < block.length) throw new KvError('INTERNAL', { detail: 'a snapshot file became shorter' });

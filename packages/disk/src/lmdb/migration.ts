@@ -17,7 +17,7 @@ export function copyWithChecksums(old: Environment, target: Environment): void {
   const roomBytes = ROOM_FACTOR * Math.min(BATCH_BYTES, fileBytes(old.path));
   const records = readOldRecords(old);
   try {
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       checkRoom(statfsSync(target.path), roomBytes);
       hasMore = target.root.transactionSync(() => putBatch(target, records));
     }
@@ -28,7 +28,7 @@ export function copyWithChecksums(old: Environment, target: Environment): void {
 
 /** Returns whether records may be left. */
 function putBatch(target: Environment, records: Iterator<OldRecord>): boolean {
-  for (let bytes = 0; bytes < BATCH_BYTES; ) {
+  for (let bytes = 0; bytes < BATCH_BYTES;) {
     const next = records.next();
     if (next.done) return false;
     const { table, key, value } = next.value;

@@ -25,8 +25,7 @@ export type GrpcRoute = UnaryRoute | StreamRoute<Uint8Array, Buffer, StreamMetho
 
 /** A server has etcd's services on a store, or else the given routes. gRPC's health service is added to both. */
 type Services =
-  | { readonly api: EtcdApi; readonly concurrency: ConcurrencyApi }
-  | { readonly routes: readonly GrpcRoute[] };
+  { readonly api: EtcdApi; readonly concurrency: ConcurrencyApi } | { readonly routes: readonly GrpcRoute[] };
 
 export type GrpcServerOptions = {
   readonly clock: Clock;

@@ -162,7 +162,7 @@ test('observers that one write wakes are served over several event-loop iteratio
   await Promise.all(calls.map((call) => call.next(observe.response)));
   const { send } = StreamCall.prototype;
   const { mock } = t.mock.method(StreamCall.prototype, 'send', function (this: StreamCall, frame: Buffer) {
-    for (const end = performance.now() + 1; performance.now() < end; );
+    for (const end = performance.now() + 1; performance.now() < end;);
     return send.call(this, frame);
   });
   void rig.api.put({ key: utf8('e/1'), value: utf8('second') });

@@ -21,7 +21,7 @@ function* split<T, Item>(bytes: Uint8Array, codec: Codec<T>, list: List<Item>): 
   const reader = new ProtoReader(bytes);
   const items: Item[] = [];
   const others: Uint8Array[] = [];
-  for (let charged = 0; reader.more(reader.end); ) {
+  for (let charged = 0; reader.more(reader.end);) {
     const start = reader.offset;
     const tag = reader.tag();
     if (tag !== list.tag) {

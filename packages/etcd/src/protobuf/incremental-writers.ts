@@ -103,7 +103,7 @@ function* listParts<T>(
   alone?: (item: T) => Buffer[] | undefined,
 ): Steps<Buffer[]> {
   const parts: Buffer[] = [];
-  for (let from = 0; from < items.length; ) {
+  for (let from = 0; from < items.length;) {
     let to = from;
     let bytes = 0;
     while (to < items.length && to - from < GROUP_ITEMS && bytes < GROUP_BYTES) {

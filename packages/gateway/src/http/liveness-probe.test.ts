@@ -58,6 +58,6 @@ for (const [name, head, filler, probe] of [
     });
     socket.write(head + filler, 'latin1');
     // The second write to a closed connection fails.
-    for (let received = ''; received.split(probe).length <= 2; ) received += (await once(socket, 'data'))[0];
+    for (let received = ''; received.split(probe).length <= 2;) received += (await once(socket, 'data'))[0];
   });
 }

@@ -111,7 +111,7 @@ for (const [name, rest] of [
     assert.ok(budget.used > 10 * 23_000, `${budget.used} bytes`);
     isHeld = false;
     responses[0]?.end();
-    for (let text = ''; !text.includes('\r\n/z'); ) text += (await once(client.socket, 'data'))[0];
+    for (let text = ''; !text.includes('\r\n/z');) text += (await once(client.socket, 'data'))[0];
     assert.equal(budget.used, 0);
   });
 }

@@ -25,7 +25,7 @@ export class UnfinishedMessage {
 
   /** Takes the next input of the socket, and returns the bytes that are kept now. */
   push(chunk: Uint8Array): number {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#left === 0) this.#readHeader(chunk[at++] as number);
       const skipped = Math.min(this.#left, chunk.length - at);
       at += skipped;

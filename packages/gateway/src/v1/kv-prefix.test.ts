@@ -14,7 +14,7 @@ async function fill(ask: Ask, keys: readonly string[], value = 'v'): Promise<voi
 /** Follows `Link: rel="next"` to the end. */
 async function pages(ask: Ask, first: string): Promise<KeyPage[]> {
   const out: KeyPage[] = [];
-  for (let path: string | undefined = first; path; ) {
+  for (let path: string | undefined = first; path;) {
     const response: Response = await ask(path);
     assert.equal(response.status, 200, await response.clone().text());
     const page = await json<KeyPage>(response);

@@ -81,7 +81,7 @@ test('a page ends at its size even if one read has returned many long keys', asy
   };
   for (const [grouping, all] of Object.entries(expected)) {
     const listed: unknown[] = [];
-    for (let from: string | undefined = ''; from !== undefined; ) {
+    for (let from: string | undefined = ''; from !== undefined;) {
       const page: KeyPage = await json(ask(`/v1/kv?keysOnly=true${grouping}${from}`));
       const entries = [...page.items.map((item) => 'key' in item && item.key), ...(page.prefixes ?? [])];
       assert.ok(entries.length <= 5, `${entries.length} entries`);

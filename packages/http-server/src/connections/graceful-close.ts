@@ -53,7 +53,7 @@ export async function acceptBacklog(servers: readonly Server[]): Promise<void> {
   };
   for (const server of servers) server.on('connection', came);
   // The first iteration may already be past its poll for connections, so two quiet iterations are needed.
-  for (const beganMs = performance.now(); quietIterations < 2 && performance.now() - beganMs < BACKLOG_MS; ) {
+  for (const beganMs = performance.now(); quietIterations < 2 && performance.now() - beganMs < BACKLOG_MS;) {
     quietIterations++;
     const startMs = performance.now();
     await nextIteration();

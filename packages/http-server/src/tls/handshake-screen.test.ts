@@ -152,7 +152,7 @@ test('records that are slow to read are spread over event-loop iterations', asyn
   // Newer versions of Node deliver several records in one event.
   socket.on('data', ({ length }: Buffer) => {
     read += length / 512;
-    for (const end = performance.now() + length / 512; performance.now() < end; );
+    for (const end = performance.now() + length / 512; performance.now() < end;);
   });
   client.setMaxSendFragment(512);
   client.write(Buffer.alloc(512 * records));

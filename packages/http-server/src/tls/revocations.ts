@@ -163,7 +163,7 @@ function signedFields(der: Buffer): Element[] {
 /** Splits DER into its elements. It never throws, whatever the bytes are. */
 function parseElements(der: Buffer = Buffer.alloc(0)): Element[] {
   const elements: Element[] = [];
-  for (let at = 0; at + 2 <= der.length; ) {
+  for (let at = 0; at + 2 <= der.length;) {
     const element = elementAt(der, at);
     elements.push(element);
     at = element.end;

@@ -181,7 +181,7 @@ export function listAccesses(op: RequestOp): Access[] {
 
 /** Skips the ranges that the user may write, so the cost depends on the user's permissions and not on the lease's size. */
 function requireLease(permissions: KeyPermissions, leases: LeaseTable, id: bigint): void {
-  for (let from = permissions.nextUnwritable(LOWEST_KEY); from !== undefined; ) {
+  for (let from = permissions.nextUnwritable(LOWEST_KEY); from !== undefined;) {
     const { keys, next } = leases.keyBatch(id, LEASE_BATCH, from, permissions.keyBytes);
     from = next && permissions.nextUnwritable(next);
     if (keys.every((key) => permissions.mayWrite(key))) continue;

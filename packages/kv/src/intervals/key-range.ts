@@ -6,9 +6,7 @@ import { AFTER_ALL_KEYS } from './interval-set.ts';
  * else the half-open interval [key, rangeEnd), which is empty when key >= rangeEnd.
  */
 export type KeyRange =
-  | { readonly kind: 'single'; readonly key: Uint8Array }
-  | KeyInterval
-  | { readonly kind: 'empty' };
+  { readonly kind: 'single'; readonly key: Uint8Array } | KeyInterval | { readonly kind: 'empty' };
 
 /** `to` absent is to the end. */
 export type KeyInterval = { readonly kind: 'interval'; readonly from: Uint8Array; readonly to?: Uint8Array };

@@ -113,7 +113,7 @@ export class LeaseTable {
    */
   *keysInSteps(id: bigint): Steps<Uint8Array[]> {
     const keys: Uint8Array[] = [];
-    for (let from: Uint8Array | undefined; ; ) {
+    for (let from: Uint8Array | undefined; ;) {
       const batch = this.keyBatch(id, STEP_KEYS, from);
       for (const key of batch.keys) keys.push(key);
       if (batch.next === undefined) return keys;
@@ -168,7 +168,7 @@ export class LeaseTable {
    */
   *attachedKeys(keyBytes: number): Generator<Uint8Array[]> {
     const cutBytes = ID_BYTES + keyBytes;
-    for (let bounds: Bounds = {}; ; ) {
+    for (let bounds: Bounds = {}; ;) {
       const keys: Uint8Array[] = [];
       let last: Uint8Array | undefined;
       let weight = 0;

@@ -69,7 +69,7 @@ export class KeyCounts {
     let sum = 0;
     let next = this.#indexOf(from);
     if (next < 0 || !isBelow(from, this.#stretches[next]?.to)) next++;
-    for (let at: Uint8Array | undefined = from; at !== undefined && isBelow(at, to); ) {
+    for (let at: Uint8Array | undefined = from; at !== undefined && isBelow(at, to);) {
       const stretch = this.#stretches[next];
       if (stretch === undefined || compareBytes(at, stretch.from) < 0) {
         const end = lowest(stretch?.from, to);
@@ -164,7 +164,7 @@ function* countBefore(
   if (currentRevision - revision > left) return undefined;
   let count = current;
   const to = revisionKey(currentRevision + 1, 0);
-  for (let from: Uint8Array | undefined = revisionKey(revision + 1, 0); from !== undefined; ) {
+  for (let from: Uint8Array | undefined = revisionKey(revision + 1, 0); from !== undefined;) {
     const changes = engine.iterate('revisions', { from, to });
     from = undefined;
     for (const [at, record] of changes) {

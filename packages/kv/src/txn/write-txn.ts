@@ -37,8 +37,7 @@ const PREV_BYTES_MAX = 64 * 1024;
 /** A transaction with its path chosen: all compares saw the state before it. */
 type PlannedTxn = { readonly succeeded: boolean; readonly ops: readonly PlannedOp[] };
 type PlannedOp =
-  | Exclude<RequestOp, { readonly type: 'txn' | 'none' }>
-  | { readonly type: 'txn'; readonly txn: PlannedTxn };
+  Exclude<RequestOp, { readonly type: 'txn' | 'none' }> | { readonly type: 'txn'; readonly txn: PlannedTxn };
 
 /**
  * Chooses the path and checks everything on it that could fail (docs/internals/etcd-behaviour.md#transactions), so that

@@ -58,7 +58,7 @@ export class LeaseEviction {
 
   async #next(): Promise<bigint | undefined> {
     const { clock, scheduler } = this.#calls.member;
-    for (let isLast = false; ; ) {
+    for (let isLast = false; ;) {
       const id = await scheduler.run(this.#takeFound());
       if (id !== undefined || isLast || clock.nowMs() < this.#searchAgainMs) return id;
       isLast = await this.#searched();

@@ -40,7 +40,7 @@ export class PrefixQueue<T> {
 
   #leafFor(name: string): Branch<T> {
     let node = this.#root;
-    for (let at = 0, divisor = 1; ; ) {
+    for (let at = 0, divisor = 1; ;) {
       const initial = divisor < SHARE_DIVISOR_MAX ? name[at] : undefined;
       const next = node.branches.find(({ part }) => part[0] === initial);
       if (next === undefined) {

@@ -37,7 +37,7 @@ export class TimerWheel<T extends Slotted<T>> {
   /** Empties a slot and returns its items. */
   take(slot: number): T[] {
     const items: T[] = [];
-    for (let item = this.#firsts.get(slot); item?.next !== undefined; ) {
+    for (let item = this.#firsts.get(slot); item?.next !== undefined;) {
       const next: T = item.next;
       item.next = undefined;
       item.previous = undefined;

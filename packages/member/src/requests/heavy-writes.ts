@@ -131,7 +131,7 @@ export class HeavyWrites {
     const dueMs = this.#member.clock.nowMs() + this.#member.timeoutMs();
     for (const writeClass of this.#classes) {
       let estimates = SLOW_ESTIMATES_MAX;
-      for (let room = this.#room(writeClass); room > 0 && estimates > 0 && writeClass.waiting.size > 0; ) {
+      for (let room = this.#room(writeClass); room > 0 && estimates > 0 && writeClass.waiting.size > 0;) {
         const heavy = this.#take(writeClass);
         if (heavy.stores > 0 && heavy.stores >= this.#member.machine.roomBytes) {
           refuse(heavy.write);

@@ -145,7 +145,7 @@ export class RaftLog {
 
   /** Whether a membership change is committed but not reported applied. */
   get hasUnappliedConfig(): boolean {
-    for (let at = Math.max(this.#applied + 1, this.firstIndex); at <= this.#committed; ) {
+    for (let at = Math.max(this.#applied + 1, this.firstIndex); at <= this.#committed;) {
       const page = this.entries(at, SCAN_BYTES, this.#committed + 1);
       for (const entry of page) if (entry.type === 'config') return true;
       at += page.length;
@@ -231,7 +231,7 @@ export class RaftLog {
 function provenCommit(reader: LogReader, commit: number): number {
   let proven = 0;
   let newest = 0;
-  for (let at = Math.max(commit, reader.compactedIndex) + 1; at <= reader.lastIndex; ) {
+  for (let at = Math.max(commit, reader.compactedIndex) + 1; at <= reader.lastIndex;) {
     const page = reader.entries(at, reader.lastIndex + 1, SCAN_BYTES);
     for (const { type, index } of page)
       if (type === 'config') {

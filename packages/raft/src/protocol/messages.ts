@@ -81,12 +81,7 @@ export type Message =
 
 /** Why a proposal was not taken. */
 export type ProposalRefusal =
-  | 'noLeader'
-  | 'transferring'
-  | 'overloaded'
-  | 'notMember'
-  | 'confChangePending'
-  | 'invalidConfChange';
+  'noLeader' | 'transferring' | 'overloaded' | 'notMember' | 'confChangePending' | 'invalidConfChange';
 
 export type MessageType = Message['type'];
 

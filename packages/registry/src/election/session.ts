@@ -59,7 +59,7 @@ export class Session {
 
   /** Runs `attempt` again and again until the signal fires. Failures that go on are logged with `message`. */
   async repeat(message: string, signal: AbortSignal, attempt: () => Promise<void>): Promise<void> {
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       try {
         await attempt();
         failures = 0;

@@ -94,7 +94,7 @@ export class EventLog {
   /** Resolves when the copy has all events that were recorded before the call. Rejects as a read of their keys would. */
   async sync() {
     const { clock } = this.#session.context;
-    for (const endMs = clock.nowMs() + TIMEOUT_MS; clock.nowMs() < endMs; ) {
+    for (const endMs = clock.nowMs() + TIMEOUT_MS; clock.nowMs() < endMs;) {
       const { reflector, loaded, closed } = (this.#following ??= this.#follow());
       await loaded;
       const known = reflector.revision;

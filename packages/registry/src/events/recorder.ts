@@ -234,7 +234,7 @@ export class Recorder {
     if (!following) return undefined;
     const { queues } = following;
     const wanted = Math.max(least, ...queues.map(({ batches }) => batches.at(-1)?.revision ?? 0));
-    for (const endMs = clock.nowMs() + CATCH_UP_MS; clock.nowMs() < endMs; ) {
+    for (const endMs = clock.nowMs() + CATCH_UP_MS; clock.nowMs() < endMs;) {
       const behind = queues.filter(({ revision }) => revision < wanted);
       if (behind.length === 0) break;
       for (const queue of behind) queue.requestProgress();

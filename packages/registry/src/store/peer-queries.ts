@@ -20,8 +20,7 @@ type PeerQueryKind<Question, Report> = {
 };
 
 type MemberReports<Report> =
-  | readonly { readonly server: string; readonly report: Report | undefined }[]
-  | undefined;
+  readonly { readonly server: string; readonly report: Report | undefined }[] | undefined;
 
 type PendingQuestion<Question, Report> = {
   readonly question: Question;

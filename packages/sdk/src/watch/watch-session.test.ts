@@ -288,7 +288,7 @@ function run(seed: number): { repairs: number; revisions: number } {
   session.detach();
   while (consume());
   connect();
-  for (let idle = 0; idle < 20; ) {
+  for (let idle = 0; idle < 20;) {
     if (!stream && !session.full) connect();
     idle = deliver() || consume() ? 0 : idle + 1;
   }

@@ -176,7 +176,7 @@ add("paging at the first page's revision sees one moment", async (c) => {
   const names: string[] = [];
   let key = c.all.key;
   let revision = 0;
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await c.api.range({ ...c.all, key, limit: 7, revision });
     revision ||= page.header.revision as number;
     names.push(...c.names(page.kvs));

@@ -161,7 +161,7 @@ export class Link extends EventEmitter {
   write(bytes: Buffer): boolean {
     const { server, counts } = this.port;
     const texts: string[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const isLong = bytes[at + 1] === 126;
       const start = at + (isLong ? 4 : 2);
       at = start + (isLong ? bytes.readUInt16BE(at + 2) : (bytes[at + 1] as number));

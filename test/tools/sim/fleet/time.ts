@@ -40,7 +40,7 @@ export class VirtualTime implements Clock {
   }
 
   async advance(ms: number): Promise<void> {
-    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs;) {
       const tasks = this.#due.get(++this.#nowMs);
       if (tasks) {
         this.#due.delete(this.#nowMs);

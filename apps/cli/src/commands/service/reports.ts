@@ -73,7 +73,7 @@ export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
     return listView(EVENT_COLUMNS, events.map(toCells), () => events);
   }
   if (printer.format === 'simple') call.io.out(rowText(EVENT_COLUMNS));
-  for (let isAway = false; !signal.aborted; ) {
+  for (let isAway = false; !signal.aborted;) {
     for (const event of events.splice(0))
       await printer.print({ simple: () => [rowText(toCells(event))], json: () => event });
     try {

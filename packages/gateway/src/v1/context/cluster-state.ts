@@ -225,7 +225,7 @@ export class ClusterWatch {
   /** Gives each listener the state that is the newest when it is notified. */
   async #notifyAll(): Promise<void> {
     this.#isNotifying = true;
-    for (let first: ClusterState | undefined; first !== this.#state; ) {
+    for (let first: ClusterState | undefined; first !== this.#state;) {
       first = this.#state;
       const listeners = [...this.#listeners.keys()];
       for (let at = 0; at < listeners.length; at += NOTIFY_BATCH) {

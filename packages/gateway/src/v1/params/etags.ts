@@ -46,7 +46,7 @@ export function parseEtags(header: string | undefined, name: string): EtagList |
   if (header === undefined) return undefined;
   if (header.trim() === '*') return '*';
   const tags: { tag: string; weak: boolean }[] = [];
-  for (let rest = header; rest.trim() !== ''; ) {
+  for (let rest = header; rest.trim() !== '';) {
     const match = TAG.exec(rest);
     if (!match) {
       throw badRequest(

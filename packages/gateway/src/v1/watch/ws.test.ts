@@ -199,7 +199,7 @@ test('a revision too large for a frame comes in parts, a large state in several 
   });
   const parts: ServerFrame[] = [];
   const seen: string[] = [];
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const frame = await watcher.next('ev');
     parts.push(frame);
     assert.equal(frame.rev, 2);
@@ -262,7 +262,7 @@ test('a hundred subscriptions of one socket hold one slice of their snapshots at
   const watcher = await Watcher.open(server.port);
   for (let i = 0; i < 100; i++) watcher.send({ t: 'sub', id: `s${i}`, sel: kv('k'), snapshot: true });
   const items = new Map<string, number>();
-  for (let whole = 0; whole < 100; ) {
+  for (let whole = 0; whole < 100;) {
     const snap = await watcher.find('snap');
     items.set(snap.id, (items.get(snap.id) ?? 0) + snap.items.length);
     if (!snap.more) whole++;

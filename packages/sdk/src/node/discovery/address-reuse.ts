@@ -27,7 +27,7 @@ export function watchAddressReuse(source: RetainingSource, restClient: RestClien
       const last = asked.get(url);
       return !last || last.sharedSinceMs !== undefined || atMs - last.atMs >= PROBE_INTERVAL_MS;
     };
-    for (const due = suspects.filter(isDue); due.length > 0; ) {
+    for (const due = suspects.filter(isDue); due.length > 0;) {
       const some = due.splice(0, ADDRESS_REUSE_CHECK.urls);
       const registered = await listRegisteredAt(some, restClient);
       for (const suspect of some) {

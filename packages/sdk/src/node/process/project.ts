@@ -31,7 +31,7 @@ export function runningFor(from = process.cwd()): Running | undefined {
 /** Lists `from` and its ancestors up to the repository root, stopping at a folder that the user does not own. */
 export function listFolders(from: string): readonly string[] {
   const folders = [from];
-  for (let at = from; !existsSync(join(at, '.git')); ) {
+  for (let at = from; !existsSync(join(at, '.git'));) {
     const above = dirname(at);
     if (above === at || !(isRoot() || isOwn(above))) break;
     folders.push(above);

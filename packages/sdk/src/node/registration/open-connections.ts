@@ -150,7 +150,7 @@ export class OpenConnections {
   /** Closing the port resets the connections in the kernel's backlog, of which Node may accept only one in each iteration. */
   async #acceptBacklog(): Promise<void> {
     const endMs = performance.now() + BACKLOG_MS;
-    for (let before = -1; before !== this.#events && performance.now() < endMs; ) {
+    for (let before = -1; before !== this.#events && performance.now() < endMs;) {
       before = this.#events;
       // The first iteration may be past its poll already.
       await nextIteration();

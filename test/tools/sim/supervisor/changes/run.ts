@@ -85,7 +85,7 @@ class Run {
   async #awaitQuiet(): Promise<void> {
     const { world, oracle } = this.#around;
     const untilMs = world.nowMs + QUIET_MS;
-    for (let seen = -1; (seen < world.timeline.length || oracle.isCommanded) && world.nowMs < untilMs; ) {
+    for (let seen = -1; (seen < world.timeline.length || oracle.isCommanded) && world.nowMs < untilMs;) {
       seen = world.timeline.length;
       await world.answer(undefined, 65_000);
     }

@@ -5,13 +5,7 @@ import { drawOutage, drawService, type Version } from '../scenario.ts';
 
 /** What a value does to a check or to a program. */
 type Flaw =
-  | 'none'
-  | 'failsCheck'
-  | 'hangsCheck'
-  | 'failsToLoad'
-  | 'hangsLoading'
-  | 'answersError'
-  | 'crashesLate';
+  'none' | 'failsCheck' | 'hangsCheck' | 'failsToLoad' | 'hangsLoading' | 'answersError' | 'crashesLate';
 
 /** A value's text is this as JSON. */
 export type Content = {
