@@ -20,6 +20,7 @@ import { getCurrentResponse } from './connections/private-names.ts';
 import { detectProtocol } from './connections/protocol-detection.ts';
 import { ReadPacer } from './connections/read-pacing.ts';
 import { takeListener } from './connections/take-listener.ts';
+import { ChunkPerWriteResponse } from './http1/chunk-per-write.ts';
 import { FastPathConnection, type FastPathHandler, type FastPathOptions } from './http1/fast-path.ts';
 import { refuse, serveRequest } from './http2/http1-compat.ts';
 import { shutDown } from './http2/shutdown.ts';
@@ -229,6 +230,7 @@ export class ClientPort {
   #httpOptions() {
     const { limits } = this.#options;
     return {
+      ServerResponse: ChunkPerWriteResponse as typeof ServerResponse,
       maxHeaderSize: limits.headerBytes,
       headersTimeout: limits.headersTimeoutMs,
       // A watch's request body stays open. The gateway enforces the deadline of other bodies.

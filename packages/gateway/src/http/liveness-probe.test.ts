@@ -39,8 +39,8 @@ const UPGRADE =
   'GET /v3/watch HTTP/1.1\r\nHost: 127.0.0.1\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
   'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n';
 const SPACE_CHUNK = '1\r\n \r\n';
-const SPACES = `64\r\n${' '.repeat(100)}\r\n`.repeat(3000);
-/** Node reads at most 64 KiB at a time, so the server looks at its clock 28 times or more. */
+/** Node reads at most 64 KiB at a time, so with each of these two the server looks at its clock 28 times or more. */
+const SPACES = `64\r\n${' '.repeat(100)}\r\n`.repeat(18_000);
 const MASKED_PONGS = `\x8a\xfd${'\0'.repeat(4 + 125)}`.repeat(14_000);
 const PING = '\x89\0';
 

@@ -11,7 +11,7 @@ test('Node tells which response a socket carries, and that it waits for response
   const server = createServer(({ socket }, response) => {
     if (states.push([getCurrentResponse(socket) === response, isDrainingResponses(socket)]) === 2)
       seen.resolve(states);
-    response.write(Buffer.alloc(1 << 20));
+    response.write(Buffer.alloc(1 << 25));
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const client = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {});
@@ -19,7 +19,10 @@ test('Node tells which response a socket carries, and that it waits for response
     client.destroy();
     server.close().closeAllConnections();
   });
-  client.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(2));
+  const request = 'GET / HTTP/1.1\r\nhost: a\r\n\r\n';
+  client.write(request);
+  await once(client, 'readable');
+  client.write(request);
   assert.deepEqual(await seen.promise, [
     [true, false],
     [false, true],
