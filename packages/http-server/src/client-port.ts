@@ -12,7 +12,7 @@ import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { MemoryBudget, type Priority } from '@muster/admission';
 import { assert, groupBy } from '@muster/base';
-import { Http2Code, ServerConnection, type ServerStream } from '@muster/http2';
+import { encodeFields, Http2Code, ServerConnection, type ServerStream, shutDown } from '@muster/http2';
 import { bind, bindAddress } from './connections/bind.ts';
 import type { ConnectionLimiter } from './connections/connection-limiter.ts';
 import { acceptBacklog, closeServers } from './connections/graceful-close.ts';
@@ -23,7 +23,6 @@ import { takeListener } from './connections/take-listener.ts';
 import { ChunkPerWriteResponse } from './http1/chunk-per-write.ts';
 import { FastPathConnection, type FastPathHandler, type FastPathOptions } from './http1/fast-path.ts';
 import { refuse, serveRequest } from './http2/http1-compat.ts';
-import { shutDown } from './http2/shutdown.ts';
 import { acceptTls } from './tls/acceptor.ts';
 import type { TlsIdentity } from './tls/identity.ts';
 
@@ -317,6 +316,7 @@ export class ClientPort {
     this.#inputs.serve(socket, () => {
       const connection = new ServerConnection(socket, {
         onStream: (stream) => this.#serveStream(stream),
+        onOversized: refuseOversized,
         concurrentStreams: grpc?.concurrentStreams ?? UNLIMITED,
         streamWindow: { initial: STREAM_WINDOW, max: STREAM_WINDOW },
         dataBytesMin: GRPC_PREFIX_BYTES,
@@ -333,8 +333,7 @@ export class ClientPort {
 
   #serveStream(stream: ServerStream): void {
     const { grpc, http, limits } = this.#options;
-    if (grpc !== undefined && stream.headers['content-type']?.startsWith('application/grpc'))
-      grpc.serve(stream);
+    if (grpc !== undefined && isGrpc(stream)) grpc.serve(stream);
     else if (http === undefined) refuse(stream, 415);
     else serveRequest(stream, (req, res) => http.request(req, res), limits.headerBytes);
   }
@@ -432,4 +431,17 @@ function refuseBadRequest(error: ClientError, socket: Duplex, refused?: Incoming
   // Keep reading to see the client's close, but do not wait for it forever.
   socket.resume();
   setTimeout(() => socket.destroy(), REFUSED_MS).unref();
+}
+
+const GRPC_INTERNAL = '13';
+
+const isGrpc = ({ headers }: ServerStream): boolean =>
+  headers['content-type']?.startsWith('application/grpc') === true;
+
+/** A client of gRPC would report a status of HTTP as UNKNOWN, without a text. */
+function refuseOversized(stream: ServerStream): void {
+  if (!isGrpc(stream)) return refuse(stream, 431);
+
+  const status = ['grpc-status', GRPC_INTERNAL, 'grpc-message', 'the metadata of the call is too large'];
+  stream.end(encodeFields([':status', '200', 'content-type', 'application/grpc', ...status]));
 }

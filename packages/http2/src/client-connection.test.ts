@@ -174,6 +174,26 @@ test("a connection has no room at the server's limit, or while the server reads 
   await until(() => !connection.hasRoom);
 });
 
+test('a connection never carries more than the 200 resets that Netty allows', async (t) => {
+  const { connection, frames, send, request } = await connect(t);
+  const patient = request();
+  while (connection.hasRoom) {
+    const streams = [];
+    for (let count = 0; count < 90 && connection.hasRoom; count++) streams.push(request().stream);
+    for (const stream of streams) stream.reset(Http2Code.CANCEL);
+  }
+  await send(head(1, 200, END));
+
+  assert.equal(frames.filter(({ type }) => type === FrameType.RST_STREAM).length, 180);
+  assert.deepEqual(patient.events, [200, 'end', 'close']);
+  assert.equal(frames.at(-1)?.type, FrameType.GOAWAY);
+
+  const crowded = await connect(t);
+  let open = 0;
+  for (; crowded.connection.hasRoom && open < 1000; open++) crowded.request();
+  assert.equal(open, 200);
+});
+
 test('a flood of pings ends the connection, and a body of single bytes does not', async (t) => {
   t.mock.method(performance, 'now', () => 0);
   const { connection, send, request } = await connect(t);

@@ -8,8 +8,11 @@ import { Http2Code, Setting, UINT31_MAX } from './protocol.ts';
 
 /** A connection whose window has been closed for this long gets no further requests, whose bodies would wait behind a slow reader. */
 const BLOCKED_MS = 100;
-/** A connection is replaced after this many resets. Servers guard against more by closing it, with the calls of all who share it. */
-const RESETS_MAX = 500;
+/**
+ * No connection carries more resets than this, even if all its open streams are cancelled. Netty answers more within 30 s by closing
+ * the connection, with the calls of all who share it.
+ */
+const RESETS_MAX = 200;
 const CLOSED_BY_PEER: readonly unknown[] = ['EPIPE', 'ECONNRESET'];
 
 type WriteCallback = (error?: NodeJS.ErrnoException | null) => void;
@@ -28,7 +31,8 @@ export class ClientConnection extends Http2Connection<ClientStream> {
   /** Whether `request` may be called. */
   get hasRoom(): boolean {
     if (!this.isOpen || this.#isDraining) return false;
-    return this.streams.size < this.peerStreamsMax && this.sender.blockedMs < BLOCKED_MS;
+    const streamsMax = Math.min(this.peerStreamsMax, RESETS_MAX - this.#resets);
+    return this.streams.size < streamsMax && this.sender.blockedMs < BLOCKED_MS;
   }
 
   get isIdle(): boolean {
@@ -59,7 +63,8 @@ export class ClientConnection extends Http2Connection<ClientStream> {
   /** @internal */
   override resetStream(id: number, code: number): void {
     this.#resets++;
-    if (this.#resets === RESETS_MAX) this.#isDraining = true;
+    // A connection with little room left is replaced.
+    if (this.#resets >= RESETS_MAX / 2) this.#isDraining = true;
     super.resetStream(id, code);
   }
 

@@ -88,6 +88,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   peerHeaderBytesMax = Number.POSITIVE_INFINITY;
   protected readonly writer: FrameWriter;
   protected readonly control: ControlFrameLimiter;
+  protected readonly hpack = new HpackDecoder();
   protected readonly streams = new StreamTable<Stream>();
   /** The highest id that the client has used. */
   protected lastStreamId = 0;
@@ -95,7 +96,6 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   protected peerStreamsMax = Number.POSITIVE_INFINITY;
   readonly #reader: FrameReader;
   readonly #blocks: FieldBlockReader;
-  readonly #hpack = new HpackDecoder();
   readonly #share: BudgetShare;
   /** The callbacks of unacknowledged pings, by their payload. */
   readonly #pings = new Map<number, () => void>();
@@ -355,7 +355,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   #onFields(block: FieldBlock | undefined): void {
     if (block === undefined) return;
     // Even an unwanted block is decoded, because it may change the dynamic table.
-    this.takeFields(block, this.#hpack.decode(block.bytes, listBytesMax(block)));
+    this.takeFields(block, this.hpack.decode(block.bytes, listBytesMax(block)));
   }
 
   #onSettings({ flags, payload }: Frame): void {

@@ -51,6 +51,8 @@ for (const [i, { name, value }] of STATIC_TABLE.entries()) {
 
 /** Decodes the field blocks of one connection, which must all pass through it in order. */
 export class HpackDecoder {
+  /** The latest block's fields that tell which form an answer must have. They are known even if that block was too large. */
+  readonly essentials = { method: '', contentType: '' };
   /** The dynamic table, with the newest field last. */
   readonly #table: Field[] = [];
   #tableBytes = 0;
@@ -64,6 +66,7 @@ export class HpackDecoder {
   decode(block: Buffer, listBytesMax: number): Field[] | undefined {
     const fields: Field[] = [];
     let listBytes = 0;
+    this.essentials.method = this.essentials.contentType = '';
     for (this.#at = 0; this.#at < block.length;) {
       const first = block[this.#at] as number;
       if ((first & 0xe0) === 0x20) {
@@ -73,6 +76,8 @@ export class HpackDecoder {
       }
       const field =
         first >= 0x80 ? this.#entry(this.#integer(block, 7)) : this.#literal(block, first >= 0x40);
+      if (field.name === ':method') this.essentials.method = field.value;
+      else if (field.name === 'content-type') this.essentials.contentType = field.value;
       listBytes += measureField(field);
       if (listBytes <= listBytesMax) fields.push(field);
     }

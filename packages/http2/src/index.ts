@@ -8,3 +8,4 @@ export { Http2Code } from './protocol.ts';
 export { CONNECTION_HEADERS, type RequestHeaders } from './request-head.ts';
 export { ServerConnection } from './server-connection.ts';
 export type { RequestListener, ServerStream } from './server-stream.ts';
+export { shutDown } from './shutdown.ts';

@@ -18,6 +18,8 @@ const HEADERS_TOO_LARGE = encodeFields([':status', '431']);
 export type ServerOptions = ConnectionOptions & {
   /** Gets each request as soon as its headers have arrived. */
   readonly onStream: (stream: ServerStream) => void;
+  /** Answers a request whose headers are too large, and of which only the method and `content-type` are known. The default is a bare 431. */
+  readonly onOversized?: (stream: ServerStream) => void;
   /** Further streams are refused with REFUSED_STREAM. */
   readonly concurrentStreams: number;
 };
@@ -107,10 +109,9 @@ export class ServerConnection extends Http2Connection<ServerStream> {
     if (this.streams.size >= this.#options.concurrentStreams)
       return this.resetStream(streamId, Http2Code.REFUSED_STREAM);
     // Names become properties, which V8 keeps in one table for the whole process.
-    if (fields === undefined || fields.some(({ name }) => name.length > HASHED_CHARS_MAX)) {
-      this.writer.writeFields(streamId, HEADERS_TOO_LARGE, true);
-      return endsStream ? this.control.countMistake() : this.failStream(streamId, Http2Code.NO_ERROR);
-    }
+    if (fields === undefined || fields.some(({ name }) => name.length > HASHED_CHARS_MAX))
+      return this.#refuseOversized(streamId, endsStream);
+
     const head = parseRequestHead(fields);
     if (head === undefined || dependsOnItself || (endsStream && (head.contentLength ?? 0) > 0)) {
       // nginx counts a reset that no status precedes as a failure of the server.
@@ -121,5 +122,21 @@ export class ServerConnection extends Http2Connection<ServerStream> {
     this.addStream(stream);
     this.#options.onStream(stream);
     stream.maybeDeliverEnd();
+  }
+
+  #refuseOversized(streamId: number, endsStream: boolean): void {
+    const { method, contentType } = this.hpack.essentials;
+    const head = {
+      headers: { ':method': method, 'content-type': contentType },
+      rawHeaders: ['content-type', contentType],
+      contentLength: undefined,
+    };
+    const stream = new ServerStream(this, streamId, head, endsStream);
+    this.addStream(stream);
+
+    if (this.#options.onOversized) this.#options.onOversized(stream);
+    else stream.end(HEADERS_TOO_LARGE);
+    stream.maybeDeliverEnd();
+    this.control.countMistake();
   }
 }

@@ -29,6 +29,7 @@ export function buildCallOptions(
     isRelayed: true,
     upgrade: upgrade || null,
     scheme: isGrpcCall ? 'grpc' : undefined,
+    arrivedAtMs: isGrpcCall ? performance.now() : undefined,
     // The host reaches an instance unchanged, because web applications compare `Origin` with `Host` and build redirects from `Host`.
     virtualHost: target.authority,
     // The proxy sets no time limits, because the client decides how long it waits.

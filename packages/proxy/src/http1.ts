@@ -13,6 +13,7 @@ import {
 } from './exchange.ts';
 import { formatHead, formatStatus, Http1Exchange } from './http1-exchange.ts';
 import { sendRefusal } from './responses.ts';
+import type { ServedConnection } from './transfers/transfers.ts';
 
 const HEAD_BYTES_MAX = 65_536;
 /** A client has this long to finish a head or a small body that it has begun, and to hang up after the last response. */
@@ -59,15 +60,12 @@ Object.assign(server, { maxHeadersCount: 0, httpAllowHalfOpen: true });
 // Node enforces `headersTimeout` only after this event.
 server.emit('listening');
 
-/**
- * Calls `handle` for each request on `socket`, which must be paused and have all its bytes unread. The result tells whether a response
- * is under way.
- */
-export function serveHttp1(socket: Socket, handle: (exchange: Exchange) => void): () => boolean {
+/** Calls `handle` for each request on `socket`, which must be paused and have all its bytes unread. */
+export function serveHttp1(socket: Socket, handle: (exchange: Exchange) => void): ServedConnection {
   const connection = new Http1Connection(socket, handle);
   connections.set(socket, connection);
   startParser(socket);
-  return () => connection.isResponding;
+  return connection;
 }
 
 function startParser(socket: Socket): void {

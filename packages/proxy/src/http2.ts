@@ -8,9 +8,12 @@ import {
   type RequestListener,
   ServerConnection,
   type ServerStream,
+  shutDown,
 } from '@muster/http2';
-import { type Exchange, type Head, splitHeaders } from './exchange.ts';
+import { type Exchange, type Head, Refusal, splitHeaders } from './exchange.ts';
 import { PATIENCE_MS } from './http1.ts';
+import { sendRefusal } from './responses.ts';
+import type { ServedConnection } from './transfers/transfers.ts';
 
 const STREAMS_MAX = 10_000;
 /** A call that holds less than this is not worth charging to the budget of memory. */
@@ -19,12 +22,8 @@ const CHARGED_BYTES_MIN = 8 * 1024;
 const STRING_OVERHEAD_BYTES = 32;
 const NO_TRAILERS: readonly string[] = [];
 
-/**
- * Calls `handle` for each request on `socket`, from which the connection's preface must not have been consumed. The result tells whether
- * a response is under way.
- */
-export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void): () => boolean {
-  let isResponding = false;
+/** Calls `handle` for each request on `socket`, from which the connection's preface must not have been consumed. */
+export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void): ServedConnection {
   const connection = new ServerConnection(socket, {
     ...DEFAULT_LIMITS,
     concurrentStreams: STREAMS_MAX,
@@ -34,11 +33,28 @@ export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void)
       exchange.charge();
       if (!exchange.isOver) handle(exchange);
     },
+    onOversized(stream) {
+      const refusal = new Refusal(
+        431,
+        'BAD_REQUEST',
+        'the headers or the metadata of the request are too large',
+      );
+      sendRefusal(new Http2Exchange(stream), refusal);
+    },
   });
-  connection.on('busy', () => (isResponding = true));
-  connection.on('idle', () => (isResponding = false));
+
+  const served = {
+    isResponding: false,
+    isShuttingDown: false,
+    drain() {
+      if (!served.isShuttingDown) shutDown(connection);
+      served.isShuttingDown = true;
+    },
+  };
+  connection.on('busy', () => (served.isResponding = true));
+  connection.on('idle', () => (served.isResponding = false));
   socket.resume();
-  return () => isResponding;
+  return served;
 }
 
 class Http2Exchange implements Exchange {

@@ -179,10 +179,10 @@ export class ServiceProxy {
     this.#warn('the proxy has cut connections that were still in use');
   }
 
-  /** Returns whether anything is still owed. A response may turn out to be an event stream at any time, so this is repeated. */
+  /** Returns whether anything is still to be waited for. A response may turn out to be an event stream at any time, so this is repeated. */
   #drainTransfers(): boolean {
     for (const transfer of this.#transfers) transfer.drain?.();
-    return [...this.#transfers].some(({ isOwed }) => isOwed);
+    return [...this.#transfers].some(({ isOwed, isShuttingDown }) => isOwed || isShuttingDown);
   }
 
   /** Watches a service's instances before its first call, so that the call succeeds even if the registry is down by then. */
@@ -276,8 +276,8 @@ export class ServiceProxy {
   #serveHttp(socket: Socket, listener: OpenListener, protocol: Protocol): void {
     const handle = (exchange: Exchange) => this.#handle(exchange, listener);
 
-    const isResponding = protocol === 'http2' ? serveHttp2(socket, handle) : serveHttp1(socket, handle);
-    followConnection(this.#transfers, socket, isResponding);
+    const connection = protocol === 'http2' ? serveHttp2(socket, handle) : serveHttp1(socket, handle);
+    followConnection(this.#transfers, socket, connection);
   }
 
   #handle(exchange: Exchange, listener: OpenListener): void {
@@ -292,7 +292,8 @@ export class ServiceProxy {
 
   /** The steps of a request. A step refuses the request by throwing a `Refusal`. */
   #route(exchange: Exchange, listener: OpenListener): void {
-    checkListening(listener);
+    // GOAWAY tells a client of HTTP/2 which of its requests are the last.
+    if (!exchange.isHttp2) checkListening(listener);
     const target = parseTarget(exchange);
     const destination = findDestination(exchange, target, listener, this.#identity);
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
+import { connect as connectHttp2, constants, createServer, type ServerHttp2Stream } from 'node:http2';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { after, test } from 'node:test';
@@ -241,4 +241,40 @@ test('without an instance, the status is UNAVAILABLE with a near name', async ()
   await until(() =>
     assert.rejects(call(), { code: grpc.status.UNAVAILABLE, details: /invoces.*Did you mean invoices/ }),
   );
+});
+
+test('metadata above 64 KiB gets INTERNAL and a text, and such headers of HTTP get a problem', async (t) => {
+  const session = connectHttp2(`http://127.0.0.1:${stage.proxy.port}`, { maxSendHeaderBlockLength: 2 ** 20 });
+  t.after(() => session.destroy());
+  const send = async (type: string) => {
+    const large = { first: 'm'.repeat(40_000), second: 'm'.repeat(40_000) };
+    const stream = session.request({ ':method': 'POST', ...large, 'content-type': type }).end('x');
+    const [head] = await once(stream, 'response');
+    return { head, body: (await stream.toArray()).join('') };
+  };
+
+  const { head } = await send('application/grpc');
+  assert.equal(head['grpc-status'], String(grpc.status.INTERNAL));
+  assert.match(head['grpc-message'], /metadata .* too large/);
+
+  const { status, code } = JSON.parse((await send('text/plain')).body);
+  assert.deepEqual([status, code], [431, 'BAD_REQUEST']);
+});
+
+test('the wait for an instance is deducted from the deadline that the instance gets', async (t) => {
+  const instance = createServer().on('stream', (stream, headers) =>
+    stream.respond({ 'seen-timeout': headers['grpc-timeout'] }, { endStream: true }),
+  );
+  const WAIT_MS = 300;
+  const slowToAccept = createTcpServer((socket) =>
+    setTimeout(() => instance.emit('connection', socket), WAIT_MS),
+  );
+  await addInstance(stage.muster, 'late', slowToAccept, 'grpc');
+  const session = connectHttp2(`http://127.0.0.1:${stage.proxy.port}`);
+  t.after(() => session.destroy());
+
+  const fields = { ':method': 'POST', ':authority': 'late.muster', 'content-type': 'application/grpc' };
+  const [head] = await once(session.request({ ...fields, 'grpc-timeout': '60S' }).end(), 'response');
+  assert.match(head['seen-timeout'], /^\d{8}u$/);
+  assert.ok(Number.parseInt(head['seen-timeout'], 10) / 1000 <= 60_001 - WAIT_MS, head['seen-timeout']);
 });

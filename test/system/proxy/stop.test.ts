@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { connect } from 'node:http2';
 import { createServer as createTcpServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
@@ -125,6 +126,28 @@ describe('Ctrl-C of the proxy', { concurrency: true, timeout: 60_000 }, () => {
       assert.equal(await text(body), 'begun, finished');
       assert.equal(await child.exited, 'exit code 0');
     });
+
+  test('sends GOAWAY to a busy client of HTTP/2, and answers all that it has sent', async (t) => {
+    const { child, port } = await startProxy(stage.endpoint);
+    t.after(() => child.stop('SIGKILL'));
+    const server = createInstance('HTTP/1.1', (_, sender) => setTimeout(() => sender.end('done'), 20));
+    await addInstance(stage.muster, 'busy', server);
+    const session = connect(`http://127.0.0.1:${port}`);
+    t.after(() => session.destroy());
+    const call = () => text(session.request({ ':authority': 'busy.muster' }));
+    const answers = new Set([await call()]);
+
+    let hasGoAway = false;
+    session.on('goaway', () => (hasGoAway = true));
+    child.process.kill('SIGINT');
+    const callUntilTheEnd = async () => {
+      while (!session.closed && !session.destroyed) answers.add(await call());
+    };
+    await Promise.all(Array.from({ length: 5 }, callUntilTheEnd));
+
+    assert.deepEqual([hasGoAway, ...answers], [true, 'done']);
+    assert.equal(await child.exited, 'exit code 0');
+  });
 
   test('resets a query if it is pressed twice, and says so', async (t) => {
     const { child, port } = await startProxy(stage.endpoint);

@@ -22,20 +22,23 @@ export class AnnouncedRequest {
   completed = false;
 
   /** Announces a request, and returns it with the headers that tracers have added. Returns `undefined` if nobody listens. */
-  static announce(options: Dispatcher.DispatchOptions): AnnouncedRequest | undefined {
+  static announce(
+    options: Dispatcher.DispatchOptions,
+    path: string,
+    headers: string[],
+  ): AnnouncedRequest | undefined {
     if (!requestCreated.hasSubscribers) return undefined;
 
-    const request = new AnnouncedRequest(options);
+    const request = new AnnouncedRequest(options, path, headers);
     requestCreated.publish({ request });
     return request;
   }
 
-  private constructor({ origin, method, path, headers }: Dispatcher.DispatchOptions) {
+  private constructor({ origin, method }: Dispatcher.DispatchOptions, path: string, headers: string[]) {
     this.origin = String(origin);
     this.method = method;
     this.path = path;
-    // The attempts of a call share their list.
-    this.headers = [...(headers as string[])];
+    this.headers = headers;
   }
 
   addHeader(name: string, value: unknown): this {

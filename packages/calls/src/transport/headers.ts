@@ -119,3 +119,16 @@ const GRPC_UNITS_MS: Record<string, number> = { H: 3.6e6, M: 6e4, S: 1e3, m: 1, 
 /** Returns `NaN` if there is no valid `grpc-timeout`. */
 export const parseGrpcTimeoutMs = (value = ''): number =>
   Number.parseInt(value, 10) * (GRPC_UNITS_MS[value.slice(-1)] ?? Number.NaN);
+
+/** gRPC allows eight digits. */
+const GRPC_TIMEOUT_MAX = 99_999_999;
+
+/** Returns what is left of a `grpc-timeout`, in the finest unit that fits. An invalid value stays as it is, for the instance to refuse. */
+export function deductFromGrpcTimeout(value: string, elapsedMs: number): string {
+  if (!/^\d{1,8}[HMSmun]$/.test(value)) return value;
+
+  const leftMs = parseGrpcTimeoutMs(value) - elapsedMs;
+  const fits = ([, unitMs]: [string, number]) => leftMs / unitMs <= GRPC_TIMEOUT_MAX;
+  const [unit, unitMs] = Object.entries(GRPC_UNITS_MS).findLast(fits) as [string, number];
+  return `${Math.max(1, Math.floor(leftMs / unitMs))}${unit}`;
+}

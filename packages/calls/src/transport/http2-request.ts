@@ -1,4 +1,3 @@
-import { Readable } from 'node:stream';
 import {
   type ClientConnection,
   type ClientStream,
@@ -9,10 +8,13 @@ import {
 } from '@muster/http2';
 import { AnnouncedRequest } from './announced-request.ts';
 import type { LegacyHandler } from './handler.ts';
-import { readHeader, toBuffers } from './headers.ts';
+import { deductFromGrpcTimeout, readHeader, rewriteHeader, toBuffers } from './headers.ts';
 import { createError, explainStreamFailure } from './http2-errors.ts';
 import type { ProxyOptions } from './node-request.ts';
 import { type BodySink, RelayedBody } from './relayed-body.ts';
+import { type RequestContent, readContent } from './request-content.ts';
+import { ResponseTimer } from './response-timer.ts';
+import { StreamedBody } from './streamed-body.ts';
 
 /** The pseudo-headers that name an instance. A request's `Host` replaces the authority. */
 export type Origin = { readonly scheme: string; readonly authority: string };
@@ -22,20 +24,24 @@ export class Http2Request implements ResponseListener, BodySink {
   readonly #options: ProxyOptions;
   readonly #handler: LegacyHandler;
   /** The request as tracers see it, if the process has any. */
-  readonly #announced: AnnouncedRequest | undefined;
+  #announced: AnnouncedRequest | undefined;
+  readonly #timer: ResponseTimer;
+  #pseudoHeaders!: string[];
+  #content!: RequestContent;
   #fields!: Buffer;
   #connection!: ClientConnection;
   #stream: ClientStream | undefined;
   /** The source of a body that is not in memory. */
-  #source: RelayedBody | Readable | undefined;
+  #source: RelayedBody | StreamedBody | undefined;
   #trailers: string[] | undefined;
+  #hasHead = false;
   #isOver = false;
 
   /** The request's headers must be a list of alternating names and values. */
   constructor(options: ProxyOptions, handler: LegacyHandler) {
     this.#options = options;
     this.#handler = handler;
-    this.#announced = AnnouncedRequest.announce(options);
+    this.#timer = new ResponseTimer(options, (error) => this.fail(error));
   }
 
   /** The size of the encoded headers. */
@@ -43,16 +49,18 @@ export class Http2Request implements ResponseListener, BodySink {
     return this.#fields.length;
   }
 
-  /** Encodes the headers at once, because the call's next attempt changes their list. Returns false if the request has failed. */
+  /** Reads the options at once, because the call's next attempt changes the list of headers. Returns false if the request has failed. */
   prepare({ scheme, authority }: Origin): boolean {
-    const { method, path } = this.#options;
-    const headers = this.#announced?.headers ?? (this.#options.headers as string[]);
-    const host = readHeader(headers, 'host') || authority;
+    const options = this.#options;
     try {
-      this.#fields = encodeHeaders(
-        [':method', method, ':scheme', scheme, ':authority', host, ':path', path],
-        headers,
-      );
+      const { path, body, headers: given } = options.isRelayed ? copyContent(options) : readContent(options);
+      this.#announced = AnnouncedRequest.announce(options, path, given);
+      const headers = this.#announced?.headers ?? given;
+      const host = readHeader(headers, 'host') || authority;
+
+      this.#content = { path, body, headers };
+      this.#pseudoHeaders = [':method', options.method, ':scheme', scheme, ':authority', host, ':path', path];
+      this.#fields = encodeHeaders(this.#pseudoHeaders, headers);
     } catch (error) {
       this.fail(error);
     }
@@ -60,7 +68,8 @@ export class Http2Request implements ResponseListener, BodySink {
   }
 
   send(connection: ClientConnection): void {
-    const { method, body, upgrade } = this.#options;
+    const { method, upgrade } = this.#options;
+    const { body } = this.#content;
     try {
       this.#handler.onConnect((reason) => this.#abort(reason));
       if (this.#isOver) return;
@@ -68,18 +77,31 @@ export class Http2Request implements ResponseListener, BodySink {
         throw createError('UND_ERR_NOT_SUPPORTED', 'an instance that speaks only HTTP/2 takes no upgrade');
 
       this.#connection = connection;
+      this.#deductWait();
       const request = { fields: this.#fields, hasBody: Boolean(body), isHead: method === 'HEAD' };
       this.#stream = connection.request(request, this);
       if (body) this.#upload(body);
+      else this.#noteSent();
     } catch (error) {
       this.fail(error);
     }
   }
 
+  /** `grpc-timeout` is the time that is left, so it must not include the wait for an instance or a connection. */
+  #deductWait(): void {
+    const { arrivedAtMs } = this.#options;
+    const { headers } = this.#content;
+    const waitedMs = arrivedAtMs === undefined ? 0 : performance.now() - arrivedAtMs;
+    if (waitedMs < 1) return;
+
+    rewriteHeader(headers, 'grpc-timeout', (value) => deductFromGrpcTimeout(value, waitedMs));
+    this.#fields = encodeHeaders(this.#pseudoHeaders, headers);
+  }
+
   /** Ends the request with an error, unless it is over. A reset keeps the instance from taking a partial body for the whole. */
   fail(error: unknown): void {
     if (this.#isOver) return;
-    this.#stopUpload();
+    this.#stop();
     this.#stream?.reset(Http2Code.CANCEL);
 
     this.#announced?.announceFailure(error);
@@ -95,31 +117,41 @@ export class Http2Request implements ResponseListener, BodySink {
     if (body instanceof RelayedBody) {
       this.#source = body;
       body.attach(this);
-    } else if (typeof body === 'string' || body instanceof Uint8Array) {
-      this.write(toBuffer(body));
+    } else if (Buffer.isBuffer(body)) {
+      this.write(body);
       this.end();
     } else {
-      // This also checks the chunks' type, and reports a stream that closes before its end.
-      const source = Readable.from(body as AsyncIterable<unknown>, { objectMode: false });
-      this.#source = source;
-      source.on('data', (chunk: Buffer) => this.write(chunk) || source.pause());
-      source.on('end', () => this.end());
-      source.on('error', (error) => this.fail(error));
+      this.#source = new StreamedBody(body, this, (error) => this.fail(error));
     }
   }
 
-  #stopUpload(): void {
+  #stop(): void {
     this.#isOver = true;
-    if (this.#source instanceof RelayedBody) return this.#source.detach(this);
-    if (!this.#source) return;
+    this.#timer.stop();
+    this.#source?.detach(this);
+  }
 
-    const { body } = this.#options;
-    this.#source.destroy();
-    if (body instanceof Readable) body.destroy();
+  /** As in undici, the time for the response's headers runs while the instance is waited for, and not while the body's source is. */
+  #awaitHead(): void {
+    if (!this.#hasHead && !this.#isOver) this.#timer.awaitHead();
+  }
+
+  #noteSent(): void {
+    this.#awaitHead();
+    this.#handler.onRequestSent?.();
   }
 
   write(chunk: Buffer): boolean {
-    return this.#isOver || (this.#stream as ClientStream).write(chunk);
+    if (this.#isOver) return true;
+
+    const hasRoom = (this.#stream as ClientStream).write(chunk);
+    if (!hasRoom) this.#awaitHead();
+    try {
+      this.#handler.onBodySent?.(chunk);
+    } catch (error) {
+      this.fail(error);
+    }
+    return hasRoom;
   }
 
   end(): void {
@@ -127,31 +159,45 @@ export class Http2Request implements ResponseListener, BodySink {
     try {
       const trailers = this.#options.getTrailers?.();
       this.#stream?.end(trailers?.length ? encodeHeaders([], trailers) : undefined);
+      this.#noteSent();
     } catch (error) {
       this.fail(error);
     }
   }
 
   onDrain(): void {
+    if (!this.#hasHead) this.#timer.stop();
     this.#source?.resume();
   }
 
   onHead(status: number, headers: string[]): void {
-    const stream = this.#stream as ClientStream;
+    this.#hasHead = status >= 200;
+    if (this.#hasHead) this.#timer.awaitBody();
     this.#announced?.announceHead(status, headers);
     try {
-      const hasRoom = this.#handler.onHeaders(status, this.#present(headers), () => stream.resume(), '');
-      if (hasRoom === false && status >= 200) stream.pause();
+      const hasRoom = this.#handler.onHeaders(status, this.#present(headers), () => this.#resume(), '');
+      if (hasRoom === false && this.#hasHead) this.#pause();
     } catch (error) {
       this.fail(error);
     }
   }
 
+  #pause(): void {
+    this.#timer.stop();
+    this.#stream?.pause();
+  }
+
+  #resume(): void {
+    if (this.#hasHead && !this.#isOver) this.#timer.awaitBody();
+    this.#stream?.resume();
+  }
+
   onData(chunk: Buffer): void {
+    this.#timer.awaitBody();
     try {
       // Other calls' bytes lie beside the chunk, and a program may transfer or keep the whole buffer.
-      const own = this.#options.isRelayed ? chunk : toBuffer(new Uint8Array(chunk));
-      if (this.#handler.onData(own) === false) this.#stream?.pause();
+      const own = this.#options.isRelayed ? chunk : Buffer.from(new Uint8Array(chunk).buffer);
+      if (this.#handler.onData(own) === false) this.#pause();
     } catch (error) {
       this.fail(error);
     }
@@ -168,7 +214,7 @@ export class Http2Request implements ResponseListener, BodySink {
     } catch (error) {
       return this.fail(error);
     }
-    this.#stopUpload();
+    this.#stop();
 
     const stream = this.#stream as ClientStream;
     if (stream.isOutputEnded) return;
@@ -191,8 +237,7 @@ export class Http2Request implements ResponseListener, BodySink {
   }
 }
 
-function toBuffer(body: string | Uint8Array): Buffer {
-  return typeof body === 'string'
-    ? Buffer.from(body)
-    : Buffer.from(body.buffer, body.byteOffset, body.length);
+/** A proxy's request is passed on as it has come. */
+function copyContent({ path, headers, body }: ProxyOptions): RequestContent {
+  return { path, headers: [...(headers as string[])], body: body as RequestContent['body'] };
 }

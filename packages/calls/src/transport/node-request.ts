@@ -30,6 +30,8 @@ type OwnAgent = { getAgent(protocol: string): http.Agent; follow(request: Client
 export type ProxyOptions = Dispatcher.DispatchOptions & {
   /** A proxy sets this: `grpc` always uses HTTP/2, and `tcp` only connects, and reports that as an upgrade. */
   readonly scheme?: 'grpc' | 'tcp' | undefined;
+  /** A proxy sets this for gRPC, by `performance.now()`. The time since then is deducted from `grpc-timeout`. */
+  readonly arrivedAtMs?: number | undefined;
   /** A proxy sets this for a streamed body. It is called at the body's end, and returns alternating names and values. */
   readonly getTrailers?: (() => readonly string[]) | undefined;
   /** A proxy sets this to get a response of HTTP/2 without copies: the headers as text, and the body as views of the connection's input. */

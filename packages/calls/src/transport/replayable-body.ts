@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import { assert } from '@muster/base';
-import type { Dispatcher } from 'undici';
+import { type Dispatcher, FormData } from 'undici/index.js';
 
 /** A streamed request body can be retried only if no more than this has been read from it. */
 export const REPLAY_BYTES_MAX = 64 * 1024;
@@ -17,7 +17,7 @@ export class ReplayableBody {
 
   /** `fetch` passes every body as an iterable, whose beginning is recorded. A Node stream is not. */
   constructor(body: Body) {
-    this.#body = body;
+    this.#body = adoptForm(body);
     this.#isInMemory = isInMemory(body);
     if (this.#isInMemory) return;
     if (isNodeStream(body)) this.#observe(body);
@@ -55,6 +55,15 @@ export class ReplayableBody {
   release(): void {
     this.#recording?.release();
   }
+}
+
+/** undici encodes only its own `FormData`, and neither Node's nor that of a program's other copy of undici. */
+function adoptForm(body: Body): Body {
+  if (body instanceof FormData || Object(body)[Symbol.toStringTag] !== 'FormData') return body;
+
+  const form = new FormData();
+  for (const [name, value] of body as unknown as FormData) form.append(name, value);
+  return form;
 }
 
 function isInMemory(body: unknown): boolean {

@@ -9,6 +9,8 @@ export type DrainingInstance = Parameters<DrainListener>[0];
 export type Transfer = {
   /** Whether a peer would lose something if it ended now. */
   readonly isOwed: boolean;
+  /** Whether it is ending in order. A stop waits for that too, but may cut it without a loss. */
+  readonly isShuttingDown?: boolean | undefined;
   /** Its instance, once that drains. */
   readonly drainingInstance?: DrainingInstance | undefined;
   /** Ends it at a moment at which nothing is lost, if it would not end by itself. */
@@ -19,14 +21,24 @@ export type Transfer = {
 
 export type Transfers = Set<Transfer>;
 
+/** A client's connection of HTTP. Only HTTP/2 can announce its end apart from a response. */
+export type ServedConnection = Pick<Transfer, 'isShuttingDown' | 'drain'> & {
+  /** Whether a response is under way. */
+  readonly isResponding: boolean;
+};
+
 /** Follows a client's connection of HTTP, which is owed something until its last response has left the proxy. */
-export function followConnection(transfers: Transfers, socket: Socket, isResponding: () => boolean): void {
+export function followConnection(transfers: Transfers, socket: Socket, connection: ServedConnection): void {
   if (socket.destroyed) return;
 
   const transfer = {
     get isOwed() {
-      return isResponding() || socket.writableLength > 0;
+      return connection.isResponding || socket.writableLength > 0;
     },
+    get isShuttingDown() {
+      return connection.isShuttingDown;
+    },
+    drain: () => connection.drain?.(),
     cut: () => resetSocket(socket),
   };
   transfers.add(transfer);

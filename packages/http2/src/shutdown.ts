@@ -1,4 +1,4 @@
-import type { ServerConnection } from '@muster/http2';
+import type { ServerConnection } from './server-connection.ts';
 
 /** How long a new connection may take to send the request that it was opened for. */
 const FIRST_REQUEST_MS = 200;
