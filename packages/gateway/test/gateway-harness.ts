@@ -1,12 +1,13 @@
 /** The whole gateway over a store in memory, on a port of its own, for tests. */
 
-import { createServer, request as httpRequest, type IncomingHttpHeaders, type Server } from 'node:http';
+import { createServer, request as httpRequest, type IncomingHttpHeaders, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { MemoryBudget } from '@muster/admission';
 import { Prng } from '@muster/base';
 import { createConcurrency, type EtcdApi } from '@muster/kv';
 import { Registry } from '@muster/registry';
 import { RealClock } from '../../../test/support/real-clock.ts';
+import { ChunkPerWriteResponse } from '../../http-server/src/http1/chunk-per-write.ts';
 import { StoreApi } from '../../kv/test/store-api.ts';
 import { createGateway, type Gateway, type GatewayOptions } from '../src/gateway.ts';
 import { gatewayLimits } from '../src/limits/gateway-limits.ts';
@@ -70,6 +71,7 @@ export async function startServer(options: Partial<GatewayOptions> = {}): Promis
   const limits = options.limits ?? gatewayLimits();
   // These are the client port's settings.
   const serverOptions = {
+    ServerResponse: ChunkPerWriteResponse as typeof ServerResponse,
     maxHeaderSize: limits.headerBytes,
     headersTimeout: limits.headersTimeoutMs,
     requestTimeout: 0,
