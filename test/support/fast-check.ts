@@ -1,5 +1,5 @@
 /** fast-check, with the seed of the test run instead of a random one. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SEED } from './stress.ts';
 
 fc.configureGlobal({ seed: SEED });

@@ -21,8 +21,8 @@ test('crc32c gives the published check value of "123456789"', () => {
   assert.equal(crc32c(utf8('123456789')), 0xe3069283);
 });
 
-test('crc32c of two parts chained equals that of the whole', () => {
-  fc.assert(
+test('crc32c of two parts chained equals that of the whole', async () => {
+  await fc.assert(
     fc.property(bytes(), bytes(), (a, b) => {
       const whole = new Uint8Array([...a, ...b]);
       assert.equal(crc32c(b, crc32c(a)), crc32c(whole));
@@ -31,8 +31,8 @@ test('crc32c of two parts chained equals that of the whole', () => {
   );
 });
 
-test('compareBytes orders as Buffer does, and binary strings order alike', () => {
-  fc.assert(
+test('compareBytes orders as Buffer does, and binary strings order alike', async () => {
+  await fc.assert(
     fc.property(bytes(), bytes(), (a, b) => {
       const expected = Buffer.compare(a, b);
       assert.equal(Math.sign(compareBytes(a, b)), expected);
@@ -43,8 +43,8 @@ test('compareBytes orders as Buffer does, and binary strings order alike', () =>
   );
 });
 
-test('prefixEnd is the least key above every key with the prefix', () => {
-  fc.assert(
+test('prefixEnd is the least key above every key with the prefix', async () => {
+  await fc.assert(
     fc.property(bytes(), bytes(), (prefix, key) => {
       const end = prefixEnd(prefix);
       const open = end.length === 1 && end[0] === 0;
@@ -59,10 +59,10 @@ test('prefixEnd is the least key above every key with the prefix', () => {
   assert.deepEqual(prefixEnd(new Uint8Array([0xff])), new Uint8Array([0]));
 });
 
-test('utf8TextOrUndefined is a round trip on valid text and undefined on anything else', () => {
+test('utf8TextOrUndefined is a round trip on valid text and undefined on anything else', async () => {
   assert.equal(utf8TextOrUndefined(new Uint8Array([0xc3, 0x28])), undefined);
   assert.equal(utf8TextOrUndefined(utf8('\ufeffx')), '\ufeffx');
-  fc.assert(
+  await fc.assert(
     fc.property(bytes(), (b) => {
       const text = utf8TextOrUndefined(b);
       if (text !== undefined) assert.deepEqual(utf8(text), b);

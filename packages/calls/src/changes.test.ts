@@ -47,7 +47,7 @@ const steps = fc.array(
   { maxLength: 100, size: 'max' },
 );
 
-test('priority levels that follow changes, ejections and time equal levels that are built afresh', () => {
+test('priority levels that follow changes, ejections and time equal levels that are built afresh', async () => {
   const check = fc.property(steps, (script) => {
     const targets = new Map<number, Target>();
     const kept = new PrioritySet('z0');
@@ -76,10 +76,10 @@ test('priority levels that follow changes, ejections and time equal levels that 
       assert.equal(kept.groups.failing.size, Math.min(ejected.length, up.length >> 1));
     }
   });
-  fc.assert(check);
+  await fc.assert(check);
 });
 
-test('a pool that follows a retaining source explains what a new pool would, however seldom it is asked', () => {
+test('a pool that follows a retaining source explains what a new pool would, however seldom it is asked', async () => {
   const check = fc.property(steps, fc.integer({ min: 1, max: 30 }), (script, period) => {
     const clock = new ManualClock();
     const registered = new ListSource();
@@ -116,7 +116,7 @@ test('a pool that follows a retaining source explains what a new pool would, how
       assert.deepEqual(pool.explain(), new ServicePool('orders', source, { clock, zone: 'z0' }).explain());
     }
   });
-  fc.assert(check);
+  await fc.assert(check);
 });
 
 test('a large set gives a key to the instance with the lowest score, and spreads keys and draws by weight', () => {

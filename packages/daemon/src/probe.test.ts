@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, isIP, type LookupFunction, type Server } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { HealthCheck } from '@muster/contract';
@@ -76,7 +76,7 @@ test("a reason does not quote the server's message", async (t) => {
     'grpc-status': '13',
     'grpc-message': 'secret EMFILE',
   };
-  const server = createHttp2Server().on('stream', (stream) =>
+  const server = createHttp2Server().on('stream', (stream: ServerHttp2Stream) =>
     stream.on('error', () => {}).respond(headers, { endStream: true }),
   );
   const { probe, port } = await setup(t, server);

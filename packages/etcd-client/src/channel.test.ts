@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { createSecureServer, createServer } from 'node:http2';
+import { createSecureServer, createServer, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, isIP } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
@@ -30,7 +30,7 @@ async function dial(
 ): Promise<string | undefined> {
   let asked: string | undefined;
   const server = createSecureServer({ cert: readFileSync(pair.cert), key: readFileSync(pair.key) });
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     asked = String((stream.session?.socket as TLSSocket | undefined)?.servername);
     stream.respond({ 'content-type': 'application/grpc', 'grpc-status': '12' }, { endStream: true });
   });
@@ -93,7 +93,7 @@ test('a long response is charged to the client of the gateway that asked for it'
 
 test('a timeout that is too long for the eight digits of grpc-timeout is shortened', async (t) => {
   const timeouts: unknown[] = [];
-  const server = createServer().on('stream', (stream, headers) => {
+  const server = createServer().on('stream', (stream: ServerHttp2Stream, headers) => {
     if (headers[':path']?.endsWith('/Put')) timeouts.push(headers['grpc-timeout']);
     stream.respond({ 'content-type': 'application/grpc', 'grpc-status': '12' }, { endStream: true });
   });

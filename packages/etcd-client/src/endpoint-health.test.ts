@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { createServer, type Http2Session } from 'node:http2';
+import { createServer, type Http2Session, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { ERRORS, type ErrorRow } from '@muster/contract';
@@ -28,7 +28,7 @@ async function member(t: TestContext, clusterId: bigint | undefined, epoch = 'e'
     },
   };
   const server = createServer().on('session', (session) => sessions.add(session));
-  server.on('stream', (stream, { ':path': path }) => {
+  server.on('stream', (stream: ServerHttp2Stream, { ':path': path }) => {
     stream.on('error', () => {}).resume();
     if (path === METHODS.put.path) self.puts++;
     self.calls.emit(String(path));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { createServer, type Http2Session } from 'node:http2';
+import { createServer, type Http2Session, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { ERRORS } from '@muster/contract';
@@ -17,7 +17,7 @@ async function member(t: TestContext, memberId: bigint) {
   const self = { url: '', isCutOff: false, isLate: false, reads: 0 };
   const sessions: Http2Session[] = [];
   const server = createServer().on('session', (session) => sessions.push(session));
-  server.on('stream', (stream, { ':path': path, token }) => {
+  server.on('stream', (stream: ServerHttp2Stream, { ':path': path, token }) => {
     stream
       .on('error', () => {})
       .once('data', (frame: Buffer) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer, type Http2Session } from 'node:http2';
+import { createServer, type Http2Session, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { EPOCH_METADATA } from '@muster/contract';
@@ -15,7 +15,7 @@ async function serve(t: TestContext, metadata = {}) {
   const calls: string[] = [];
   const sessions: Http2Session[] = [];
   const server = createServer().on('session', (session) => sessions.push(session));
-  server.on('stream', (stream, { ':path': path = '', token }) => {
+  server.on('stream', (stream: ServerHttp2Stream, { ':path': path = '', token }) => {
     calls.push(`${path.split('/').at(-1)} ${token}`);
     stream.on('error', () => {}).resume();
     if (token === 'slow') return;

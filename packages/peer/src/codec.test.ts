@@ -109,8 +109,8 @@ describe('peer codec', () => {
     }
   });
 
-  it('gives back every message as it was, within the announced bound', () => {
-    fc.assert(
+  it('gives back every message as it was, within the announced bound', async () => {
+    await fc.assert(
       fc.property(anyMessage, (message) => {
         const wire = encoded(message);
         assert.deepEqual(plain(decodePeerMessage(wire)), plain(message));
@@ -120,8 +120,8 @@ describe('peer codec', () => {
     );
   });
 
-  it('refuses every message that is cut short', () => {
-    fc.assert(
+  it('refuses every message that is cut short', async () => {
+    await fc.assert(
       fc.property(raft, fc.nat(), (message, at) => {
         const wire = encoded({ type: 'raft', message });
         assert.equal(attempt(wire.subarray(0, at % wire.length)), undefined);
@@ -130,8 +130,8 @@ describe('peer codec', () => {
     );
   });
 
-  it('refuses a message with bytes too many', () => {
-    fc.assert(
+  it('refuses a message with bytes too many', async () => {
+    await fc.assert(
       fc.property(raft, (message) => {
         const wire = encoded({ type: 'raft', message });
         assert.equal(attempt(Uint8Array.of(...wire, 0)), undefined);
@@ -139,14 +139,14 @@ describe('peer codec', () => {
     );
   });
 
-  it('survives arbitrary bytes and flipped bits: a typed refusal, or a message that encodes to the same bytes', () => {
+  it('survives arbitrary bytes and flipped bits: a typed refusal, or a message that encodes to the same bytes', async () => {
     const flipped = fc.tuple(anyMessage, fc.nat(), fc.nat(7)).map(([message, at, bit]) => {
       const wire = encoded(message);
       const position = at % wire.length;
       wire[position] = (wire[position] as number) ^ (1 << bit);
       return wire;
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(flipped, fc.uint8Array({ maxLength: 100 })), (input) => {
         const message = attempt(input);
         if (message !== undefined) assert.deepEqual(encoded(message), new Uint8Array(input));
@@ -185,8 +185,8 @@ describe('peer codec', () => {
 });
 
 describe('varints', () => {
-  it('keep every unsigned safe integer in the fewest bytes', () => {
-    fc.assert(
+  it('keep every unsigned safe integer in the fewest bytes', async () => {
+    await fc.assert(
       fc.property(number, (value) => {
         const writer = new ByteWriter();
         writer.varint(value);

@@ -51,9 +51,9 @@ const hello: Hello = {
 };
 
 describe('frames', () => {
-  it('come out as they went in, however the stream is cut', () => {
+  it('come out as they went in, however the stream is cut', async () => {
     const payload = fc.uint8Array({ maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.integer({ min: 1, max: 255 }), payload)),
         fc.array(fc.nat(50)),
@@ -71,8 +71,8 @@ describe('frames', () => {
     );
   });
 
-  it('with one flipped bit are refused, or wait for bytes that never come', () => {
-    fc.assert(
+  it('with one flipped bit are refused, or wait for bytes that never come', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 100 }), fc.nat(), fc.nat(7), (body, at, bit) => {
         const stream = buildFrame(FRAME.batch, (writer) => writer.raw(body));
         const position = at % stream.length;
@@ -140,10 +140,10 @@ describe('the handshake', () => {
     assert.match(refusal({}, false)?.reason ?? '', /member 1 is not in this member's cluster/);
   });
 
-  it('of something else is not taken for one', () => {
+  it('of something else is not taken for one', async () => {
     const http = new TextEncoder().encode('GET /version HTTP/1.1\r\nHost: x\r\n\r\n');
     assert.throws(() => read(http, []), MalformedFrame);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (payload) => {
         assert.throws(() => decodeHello({ type: FRAME.hello, payload }), MalformedFrame);
       }),

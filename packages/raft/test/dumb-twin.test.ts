@@ -17,8 +17,8 @@ describe('quorum', () => {
   const dumb = (all: readonly number[]) =>
     Math.max(...all.filter((v) => 2 * all.filter((w) => w >= v).length > all.length));
 
-  test('majority value', () => {
-    fc.assert(
+  test('majority value', async () => {
+    await fc.assert(
       fc.property(values, (all) =>
         assert.equal(
           majorityValue(all, (v) => v),
@@ -44,15 +44,15 @@ describe('quorum', () => {
     return outcomes.size === 2 ? 'pending' : outcomes.has(true) ? 'won' : 'lost';
   }
 
-  test('votes', () => {
-    fc.assert(
+  test('votes', async () => {
+    await fc.assert(
       fc.property(ids, votes, (set, cast) => assert.equal(voteResult(set, cast), dumbVote(set, cast))),
       RUNS,
     );
   });
 });
 
-test('send window', () => {
+test('send window', async () => {
   type Step = { add?: number; freeTo?: number; clear?: boolean };
   const step: fc.Arbitrary<Step> = fc.oneof(
     fc.record({ add: fc.integer({ min: 1, max: 40 }) }),
@@ -82,7 +82,7 @@ test('send window', () => {
     }
   };
   const sizes = [fc.integer({ min: 1, max: 20 }), fc.integer({ min: 1, max: 300 })] as const;
-  fc.assert(fc.property(...sizes, fc.array(step, { maxLength: 100 }), run), RUNS);
+  await fc.assert(fc.property(...sizes, fc.array(step, { maxLength: 100 }), run), RUNS);
 });
 
 /** A log that is an array, in which everything is durable or not by one number. */
@@ -102,7 +102,7 @@ class TwinLog {
   }
 }
 
-test('log: entries, terms, what is durable, what is handed out', () => {
+test('log: entries, terms, what is durable, what is handed out', async () => {
   const step = fc.oneof(
     fc.record({
       kind: fc.constant('accept'),
@@ -154,10 +154,10 @@ test('log: entries, terms, what is durable, what is handed out', () => {
       assert.equal(log.term(log.lastIndex + 1), undefined);
     }
   };
-  fc.assert(fc.property(fc.array(step, { maxLength: 60 }), run), { numRuns: 1000 });
+  await fc.assert(fc.property(fc.array(step, { maxLength: 60 }), run), { numRuns: 1000 });
 });
 
-test('log: the last index of a term no later than a given one', () => {
+test('log: the last index of a term no later than a given one', async () => {
   const terms = fc.array(fc.nat(3), { minLength: 1, maxLength: 30 }).map((gaps) => {
     let term = 1;
     return gaps.map((gap) => (term += gap === 3 ? 1 : 0));
@@ -170,10 +170,10 @@ test('log: the last index of a term no later than a given one', () => {
     while (dumb > 0 && (all[dumb - 1] as number) > limit) dumb--;
     assert.equal(log.lastIndexWithTermUpTo(index, limit), dumb);
   };
-  fc.assert(fc.property(terms, fc.nat(40), fc.nat(12), run), RUNS);
+  await fc.assert(fc.property(terms, fc.nat(40), fc.nat(12), run), RUNS);
 });
 
-test('memory log: an array of entries', () => {
+test('memory log: an array of entries', async () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.record({ append: fc.integer({ min: 1, max: 400 }), back: fc.nat(20) }) },
     { weight: 2, arbitrary: fc.record({ compact: fc.nat(600) }) },
@@ -209,10 +209,10 @@ test('memory log: an array of entries', () => {
       assert.equal(log.term(high), undefined);
     }
   };
-  fc.assert(fc.property(fc.array(step, { maxLength: 30 }), run), { numRuns: 200 });
+  await fc.assert(fc.property(fc.array(step, { maxLength: 30 }), run), { numRuns: 200 });
 });
 
-test('membership: a change gives one member its role, and leaves the others theirs', () => {
+test('membership: a change gives one member its role, and leaves the others theirs', async () => {
   const someIds = (max: number) => fc.uniqueArray(fc.bigInt(1n, 7n), { maxLength: max });
   const start = fc.tuple(someIds(5), someIds(3)).filter(([voters]) => voters.length > 0);
   const anyStep = fc.record({
@@ -242,5 +242,5 @@ test('membership: a change gives one member its role, and leaves the others thei
     assert.ok(typeof next !== 'string');
     assert.deepEqual([next.voters, next.learners], [with_('addVoter'), with_('addLearner')]);
   };
-  fc.assert(fc.property(start, anyStep, run), RUNS);
+  await fc.assert(fc.property(start, anyStep, run), RUNS);
 });

@@ -40,10 +40,9 @@ test('Muster reads .properties as Java does', { skip: !java }, async () => {
     '41',
     '__proto__',
   ];
-  const drawn = fc.sample(
-    fc.string({ unit: fc.constantFrom(...pieces), maxLength: 24, size: 'max' }),
-    10_000,
-  );
+  const drawn = await fc.sample(fc.string({ unit: fc.constantFrom(...pieces), maxLength: 24, size: 'max' }), {
+    numRuns: 10_000,
+  });
   // If the last line is only a backslash, Java adds a property with an empty name, unless CRLF follows. Muster never does.
   const files = drawn.filter((file) => !/(^|[\r\n])[ \t\f]*\\[\r\n]?$/.test(file));
   const expected = readWith(java as string, [READ_PROPERTIES], files);
@@ -57,8 +56,8 @@ test('Muster reads .properties as Java does', { skip: !java }, async () => {
   }
 });
 
-test('Java reads the .properties that Muster writes', { skip: !java }, () => {
-  const values = fc.sample(awkwardStrings, 2000).map((value) => JSON.stringify(value));
+test('Java reads the .properties that Muster writes', { skip: !java }, async () => {
+  const values = (await fc.sample(awkwardStrings, { numRuns: 2000 })).map((value) => JSON.stringify(value));
   const files = values.map((json) => writeConfig('properties', json));
   assert.deepEqual(
     readWith(java as string, [READ_PROPERTIES], files),
@@ -70,8 +69,8 @@ for (const [format, reader] of [
   ['yaml', 'yaml.safe_load'],
   ['toml', 'tomllib.loads'],
 ] as const) {
-  test(`Python's ${reader} reads what Muster writes`, { skip: !python }, () => {
-    const values = fc.sample(awkwardObject, 1000).map((value) => JSON.stringify(value));
+  test(`Python's ${reader} reads what Muster writes`, { skip: !python }, async () => {
+    const values = (await fc.sample(awkwardObject, { numRuns: 1000 })).map((value) => JSON.stringify(value));
     const files = values.map((json) => writeConfig(format, json));
     const script = [
       'import json, sys, tomllib, yaml',

@@ -91,10 +91,11 @@ test('the model answers and fails as the real etcd does', { skip }, async (t) =>
     ...(process.env.MODEL_SEED && { seed: Number(process.env.MODEL_SEED) }),
     ...(process.env.MODEL_PATH && { path: process.env.MODEL_PATH }),
   };
-  await fc.assert(
-    fc.asyncProperty(fc.array(call, { minLength: 150, maxLength: 200, size: 'max' }), compareRun),
-    { numRuns: RUNS, ...replay, interruptAfterTimeLimit: 60_000 },
-  );
+  await fc.assert(fc.property(fc.array(call, { minLength: 150, maxLength: 200, size: 'max' }), compareRun), {
+    numRuns: RUNS,
+    ...replay,
+    plugins: [fc.interruptAfterTimeLimit(60_000)],
+  });
   t.diagnostic(`${compared} calls compared, ${panics} runs ended by a panic of etcd`);
   assert.ok(compared > RUNS * 50 || replay.seed !== undefined, `only ${compared} calls were compared`);
 });

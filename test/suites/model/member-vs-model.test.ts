@@ -103,7 +103,7 @@ test('a member answers, fails, notifies and survives as the model does', async (
     ...(process.env.MODEL_PATH && { path: process.env.MODEL_PATH }),
   };
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 80, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 10, maxLength: 80, size: 'max' }), async (steps) => {
       const twins = new Twins();
       await twins.start();
       for (const next of steps) await twins.run(next);

@@ -40,4 +40,4 @@ async function compete(name: string): Promise<void> {
 }
 
 await Promise.all(process.argv.slice(2).map(compete));
-process.disconnect();
+process.disconnect?.();

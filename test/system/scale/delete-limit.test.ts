@@ -107,7 +107,7 @@ test('the check does not make a delete pass many deleted keys twice', (t) => {
   assert.ok(stepsOf('ann') < 1.1 * stepsOf('root'));
 });
 
-test('members decide alike, whenever they restart and however far they have compacted', () => {
+test('members decide alike, whenever they restart and however far they have compacted', async () => {
   const key = fc.nat(39).map((n) => `k${String(n).padStart(2, '0')}`);
   const lease = fc.constantFrom(0n, 1n, 1n, 1n, 2n);
   const write = fc.oneof(
@@ -133,6 +133,6 @@ test('members decide alike, whenever they restart and however far they have comp
       restless.store.crash();
     }
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
   assert.deepEqual([...seen].sort(), ['DELETE_TOO_LARGE', 'LEASE_FULL', 'ok']);
 });

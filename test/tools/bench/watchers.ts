@@ -113,7 +113,7 @@ class Watcher {
     this.#toSend = this.#protocol.hello(host);
     this.#socket = connect(Number(port), address, () => this.#socket.write(this.#toSend.shift() as string));
     this.#socket.setNoDelay(true);
-    this.#socket.on('data', (chunk) => this.#take(chunk));
+    this.#socket.on('data', (chunk: Buffer) => this.#take(chunk));
     this.#socket.on('error', (error) => onEnd(error.message));
     this.#socket.on('close', () => onEnd(`closed after ${this.#head ?? ''}`));
   }

@@ -3,12 +3,7 @@
  * turn. Unlike elapsed time, it does not grow while other processes have the processor.
  */
 import { createServer } from 'node:net';
-import {
-  constants,
-  type NodeGCPerformanceDetail,
-  type PerformanceEntry,
-  PerformanceObserver,
-} from 'node:perf_hooks';
+import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isMainThread } from 'node:worker_threads';
 import type { LongestTurn } from './iterations.ts';
@@ -51,7 +46,7 @@ function endTurn(): void {
 }
 
 function recordCollection(entry: PerformanceEntry): void {
-  const { kind } = (entry as unknown as { detail: NodeGCPerformanceDetail }).detail;
+  const { kind } = (entry as unknown as { detail: { kind: number } }).detail;
   const isFinalPause = kind === constants.NODE_PERFORMANCE_GC_MAJOR;
   if (!isFinalPause && kind !== constants.NODE_PERFORMANCE_GC_INCREMENTAL) return;
 

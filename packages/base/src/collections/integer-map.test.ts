@@ -9,9 +9,9 @@ const KEYS: Record<string, fc.Arbitrary<number | bigint>> = {
 };
 
 for (const [name, key] of Object.entries(KEYS)) {
-  test(`it behaves like a Map, and keeps its order: ${name}`, () => {
+  test(`it behaves like a Map, and keeps its order: ${name}`, async () => {
     const steps = fc.array(fc.tuple(fc.nat(), fc.option(fc.integer())), { size: 'medium' });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(key, { minLength: 1 }), steps, (keys, changes) => {
         const map = new IntegerMap<number | bigint, number>();
         const model = new Map<number | bigint, number>();

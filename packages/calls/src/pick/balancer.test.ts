@@ -322,8 +322,8 @@ const instances = fc.uniqueArray(
   { selector: ({ id }) => id, maxLength: 20 },
 );
 
-test('whatever fails, somebody is called as long as anybody can be, and at most half are left out', () => {
-  fc.assert(
+test('whatever fails, somebody is called as long as anybody can be, and at most half are left out', async () => {
+  await fc.assert(
     fc.property(
       instances,
       fc.integer(),
@@ -354,8 +354,8 @@ test('whatever fails, somebody is called as long as anybody can be, and at most 
   );
 });
 
-test('an affinity keeps its instance, and only the keys of one that goes are moved', () => {
-  fc.assert(
+test('an affinity keeps its instance, and only the keys of one that goes are moved', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 2, max: 30 }), fc.nat(), (count, gone) => {
       const view = many(count);
       const { choose } = balancerWith();

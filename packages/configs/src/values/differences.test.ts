@@ -23,7 +23,7 @@ test('differences tell a dot in a name from nesting, and a list from an object',
   assert.deepEqual(listDifferences(undefined, '"x"'), [{ path: '', change: 'added', after: '"x"' }]);
 });
 
-test('two values have differences exactly if they are not equal, and no path comes twice', () => {
+test('two values have differences exactly if they are not equal, and no path comes twice', async () => {
   const name = fc.constantFrom('', 'a', 'a.a', '["a"]', '0', '__proto__');
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
@@ -39,7 +39,7 @@ test('two values have differences exactly if they are not equal, and no path com
     assert.equal(paths.length === 0, areValuesEqual(before, after));
     assert.equal(new Set(paths).size, paths.length);
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 test('a path has no character that a terminal would obey', () => {

@@ -38,7 +38,7 @@ for (const [format, values] of [
   ['properties', awkwardStrings],
 ] as const) {
   test(`a value written as ${format} is read back the same`, async () => {
-    const property = fc.asyncProperty(values, async (value) => {
+    const property = fc.property(values, async (value) => {
       const json = JSON.stringify(value);
       assert.deepEqual(
         parseAnyNames(await parseConfig(format, writeConfig(format, json))),
@@ -50,7 +50,7 @@ for (const [format, values] of [
 }
 
 test('what is written as .env is the same for Muster, Node and sh', async () => {
-  const drawn = fc.sample(awkwardText, 1000).map((text, i) => [`V${i}`, text] as const);
+  const drawn = (await fc.sample(awkwardText, { numRuns: 1000 })).map((text, i) => [`V${i}`, text] as const);
   const writable = drawn.filter(([name, text]) =>
     orElse(() => writeConfig('env', JSON.stringify({ [name]: text })), ''),
   );

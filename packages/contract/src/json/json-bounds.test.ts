@@ -22,10 +22,10 @@ test('a long list of numbers or literals passes the bound on parts', () => {
   for (const item of ['1.0', 'null']) assert.equal(passed(`[${`${item},`.repeat(11)}1]`, 10, 10), 'parts');
 });
 
-test('depth and parts are those of the parsed value, whatever its strings hold', () => {
+test('depth and parts are those of the parsed value, whatever its strings hold', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'"\\[]{},aé'), maxLength: 150 });
   const json = fc.jsonValue();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(json, fc.dictionary(text, text)), (value) => {
       const { depth, commas, parts: others } = measure(value);
       const parts = Math.max(others, commas);

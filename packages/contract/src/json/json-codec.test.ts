@@ -12,8 +12,8 @@ import {
   toBase64Url,
 } from '../index.ts';
 
-test('base64 of any bytes comes back from both alphabets, padded or not', () => {
-  fc.assert(
+test('base64 of any bytes comes back from both alphabets, padded or not', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const text = toBase64(bytes);
       assert.equal(text, Buffer.from(bytes).toString('base64'));
@@ -31,7 +31,7 @@ test('what is not base64 is refused', () => {
   assert.deepEqual(fromBase64(''), new Uint8Array(0));
 });
 
-test('ids are 16 hex digits, negative ones as two’s complement', () => {
+test('ids are 16 hex digits, negative ones as two’s complement', async () => {
   assert.equal(idToHex(0x694d5765fc71500bn), '694d5765fc71500b');
   assert.equal(idToHex(-1n), 'ffffffffffffffff');
   assert.equal(idToHex(5n), '0000000000000005');
@@ -40,7 +40,7 @@ test('ids are 16 hex digits, negative ones as two’s complement', () => {
   assert.equal(idFromHex('5'), 5n);
   for (const bad of ['', '0x5', 'g', '-1', '12345678901234567', ' 1'])
     assert.equal(idFromHex(bad), undefined, bad);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.bigInt(-(1n << 63n), (1n << 63n) - 1n), (id) => leaseIdFromHex(idToHex(id)) === id),
   );
 });

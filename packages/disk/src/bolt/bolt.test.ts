@@ -64,7 +64,7 @@ test('keys of which no two fit into a page come back, such as names of users', (
   }
 });
 
-test('random contents come back', () => {
+test('random contents come back', async () => {
   const entries = fc.uniqueArray(
     fc.tuple(
       fc.string({ minLength: 1, maxLength: 200, unit: 'binary-ascii' }),
@@ -78,7 +78,7 @@ test('random contents come back', () => {
     selector: ([name]) => name,
     maxLength: 8,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(buckets, (random) => {
       const content = random
         .map(

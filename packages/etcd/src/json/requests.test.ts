@@ -233,8 +233,8 @@ test('watch requests', () => {
   });
 });
 
-test('base64 survives a round trip, and is as strict as etcd whatever is changed in it', () => {
-  fc.assert(
+test('base64 survives a round trip, and is as strict as etcd whatever is changed in it', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
       assert.deepEqual(new Uint8Array(decodeBase64(encodeBase64(bytes))), bytes);
     }),
@@ -242,7 +242,7 @@ test('base64 survives a round trip, and is as strict as etcd whatever is changed
   // The oracle is the base64 grammar as one expression, applied after line breaks are removed.
   const strict = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
   const alphabet = fc.constantFrom(...'AZaz09+/==\n\r-_ *\u0141é'.split(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(alphabet, { maxLength: 10 }), (chars) => {
       const text = chars.join('');
       const plain = text.replace(/[\r\n]/g, '');

@@ -31,10 +31,10 @@ function scanAll(source: string, pieces: readonly number[]): { values: string[];
   return { values, end };
 }
 
-test('a sequence of values is found however it is cut into pieces', () => {
+test('a sequence of values is found however it is cut into pieces', async () => {
   const separator = fc.constantFrom('', ' ', '\n', '\r\n\t');
   const value = fc.oneof(fc.object(), fc.array(fc.jsonValue())).map((v) => JSON.stringify(v));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(value, separator), { maxLength: 5 }),
       fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 4 }),
@@ -51,7 +51,7 @@ test('a sequence of values is found however it is cut into pieces', () => {
   );
 });
 
-test('what JSON.parse takes is one value, what it refuses is not', () => {
+test('what JSON.parse takes is one value, what it refuses is not', async () => {
   const alphabet = fc.constantFrom(...'{}[]:,"\\ \n0123456789-+.eEtruefalsn/ub\u0001é'.split(''));
   const texts = fc.oneof(
     fc.array(alphabet, { maxLength: 12 }).map((chars) => chars.join('')),
@@ -60,7 +60,7 @@ test('what JSON.parse takes is one value, what it refuses is not', () => {
       return fc.tuple(fc.nat(json.length), alphabet).map(([at, c]) => json.slice(0, at) + c + json.slice(at));
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const { values, end } = scanAll(text, [3]);
       let valid = true;

@@ -20,10 +20,10 @@ function reference(text: string): unknown {
   );
 }
 
-test('a value is built as JSON.parse builds it, with the source of its numbers', () => {
+test('a value is built as JSON.parse builds it, with the source of its numbers', async () => {
   const tricky = fc.string({ unit: fc.constantFrom('"', '\\', ',', ':', ']', '}', ' ', '\n', 'é') });
   const values = fc.oneof(fc.jsonValue(), fc.dictionary(tricky, fc.array(tricky)));
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.constantFrom('', '\t', ' \r\n'), (value, indent) => {
       const text = indent + JSON.stringify(value, undefined, indent);
       assert.deepEqual(runSteps(buildValue(text)), reference(text));

@@ -237,8 +237,8 @@ const TABLE: readonly [string, DescMessage, Codec<never>, fc.Arbitrary<unknown>]
 
 describe('codecs by hand', () => {
   for (const [name, schema, codec, arbitrary] of TABLE) {
-    test(`${name}: written as the generated code writes it, and read back`, () => {
-      fc.assert(
+    test(`${name}: written as the generated code writes it, and read back`, async () => {
+      await fc.assert(
         fc.property(arbitrary, (value) => {
           const encoded = encode(codec, value as never);
           const generated = toBinary(schema, fromBinary(schema, encoded));
@@ -249,8 +249,8 @@ describe('codecs by hand', () => {
       );
     });
 
-    test(`${name}: bytes that are cut or altered are read or refused, and nothing else`, () => {
-      fc.assert(
+    test(`${name}: bytes that are cut or altered are read or refused, and nothing else`, async () => {
+      await fc.assert(
         fc.property(arbitrary, fc.nat(), fc.nat({ max: 255 }), (value, at, byte) => {
           const encoded = Uint8Array.from(encode(codec, value as never));
           const altered = encoded.slice(0, at % (encoded.length + 1));

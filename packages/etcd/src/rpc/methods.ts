@@ -115,7 +115,7 @@ const revokeUnused = {
 
 type Calls = Omit<EtcdApi, 'watch'> & ConcurrencyApi;
 type RequestOf<Args extends unknown[]> =
-  Required<Args> extends [infer Request, CallOptions] ? Request : unknown;
+  Required<Args> extends [infer Request, CallOptions | undefined] ? Request : unknown;
 type ResponseOf<Result> = Result extends AsyncIterable<infer Item> ? Item : Awaited<Result>;
 type HealthMethod = Method<{ readonly service: string }, { readonly status: string }>;
 

@@ -11,13 +11,13 @@ function frame(first: number, length: number): Buffer {
   return Buffer.concat([Buffer.from([first, 0x80 | short]), extended, Buffer.alloc(4 + length, 0xff)]);
 }
 
-test('a message counts from its first frame to its last, however the input is split', () => {
+test('a message counts from its first frame to its last, however the input is split', async () => {
   const data = fc.record({
     first: fc.constantFrom(0x00, 0x80),
     length: fc.constantFrom(0, 1, 125, 126, 70_000),
   });
   const pong = fc.record({ first: fc.constant(0x8a), length: fc.nat(125) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(data, pong)), fc.integer({ min: 1, max: 20 }), (frames, cut) => {
       const message = new UnfinishedMessage();
       let payloadBytes: number | undefined;

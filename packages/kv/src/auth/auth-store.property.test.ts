@@ -111,8 +111,8 @@ const BEGINNING: readonly Command[] = [
   },
 ];
 
-test('users, roles and permissions are what the plain rules say, also after a restart and on every member alike', () => {
-  fc.assert(
+test('users, roles and permissions are what the plain rules say, also after a restart and on every member alike', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.boolean(), (steps, isOnFromStart) => {
       const engine = new MemoryEngine();
       let machine = new StateMachine(engine, OPTIONS);
@@ -177,9 +177,9 @@ test('users, roles and permissions are what the plain rules say, also after a re
   );
 });
 
-test('a range is allowed when what was granted covers it together, and not with a gap between', () => {
+test('a range is allowed when what was granted covers it together, and not with a gap between', async () => {
   const span2 = fc.record({ span, type: fc.constantFrom<PermissionType>('read', 'write', 'readwrite') });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(span2, { maxLength: 6 }), fc.array(span, { maxLength: 8 }), (granted, asked) => {
       const machine = new StateMachine(new MemoryEngine(), OPTIONS);
       const model = new AuthModel();

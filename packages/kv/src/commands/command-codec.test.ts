@@ -140,8 +140,8 @@ const origin = fc.oneof(
   fc.record({ username: text, authRevision: natural }),
 );
 
-test('every command comes back from its bytes', () => {
-  fc.assert(
+test('every command comes back from its bytes', async () => {
+  await fc.assert(
     fc.property(command, unsigned, natural, origin, (generated, member, sequence, who) => {
       const original = structuredClone(generated); // with ordinary prototypes
       const from = structuredClone(who);
@@ -166,8 +166,8 @@ test('the incarnations of leases come back from their bytes', () => {
     assert.deepEqual(decodeCommand(encodeCommand({ member: 1n, sequence: 1 }, original)).command, original);
 });
 
-test('a command cut short, lengthened or of a foreign format is refused, never misread', () => {
-  fc.assert(
+test('a command cut short, lengthened or of a foreign format is refused, never misread', async () => {
+  await fc.assert(
     fc.property(command, fc.nat(), (original, cut) => {
       const bytes = encodeCommand({ member: 1n, sequence: 1 }, original);
       const left = cut % bytes.length;
@@ -180,8 +180,8 @@ test('a command cut short, lengthened or of a foreign format is refused, never m
   );
 });
 
-test('random bytes are refused or decoded, but nothing else happens', () => {
-  fc.assert(
+test('random bytes are refused or decoded, but nothing else happens', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
       noise[0] = 1;
       try {

@@ -7,8 +7,8 @@ import { IntervalSet } from './interval-set.ts';
 const word = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\0'), maxLength: 3 });
 const interval = fc.tuple(word, word);
 
-test('an interval set covers what any of its intervals does, and keeps them apart and in order', () => {
-  fc.assert(
+test('an interval set covers what any of its intervals does, and keeps them apart and in order', async () => {
+  await fc.assert(
     fc.property(fc.array(interval), fc.array(interval), fc.array(word), (first, second, words) => {
       const [set, other] = [new IntervalSet(), new IntervalSet()];
       for (const [start, end] of first) set.add(start, end);
@@ -26,8 +26,8 @@ test('an interval set covers what any of its intervals does, and keeps them apar
   );
 });
 
-test('a key that is taken out is covered no more, and gaps are what is not covered', () => {
-  fc.assert(
+test('a key that is taken out is covered no more, and gaps are what is not covered', async () => {
+  await fc.assert(
     fc.property(
       fc.array(interval),
       fc.array(word),
@@ -58,11 +58,11 @@ test('a key that is taken out is covered no more, and gaps are what is not cover
 
 const numbered = (n: number) => String(n).padStart(6, '0');
 
-test('a set of thousands of intervals agrees with a list of flags', () => {
+test('a set of thousands of intervals agrees with a list of flags', async () => {
   const SIZE = 6000;
   const position = fc.nat(SIZE - 1);
   const change = fc.tuple(position, fc.oneof(fc.constant(0), fc.nat(5), fc.nat(SIZE / 2)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), (changes) => {
       const set = new IntervalSet();
       const flags = Array.from({ length: SIZE }, (_, i) => i % 2 === 0);

@@ -162,7 +162,7 @@ class Run {
 
 test(`never two holders, the oldest first, no key left behind (seed ${SEED})`, async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.scheduler(),
       fc.array(step, { minLength: 5, maxLength: 40, size: 'max' }),
       (scheduler, steps) => new Run(scheduler).all(steps),

@@ -273,9 +273,9 @@ function* slowTxn(h: Harness, request: TxnRequest): Steps<string> {
   return `${result.revision} ${txnText(result)}`;
 }
 
-test('a read that takes many steps shows the store as it was when it began', () => {
+test('a read that takes many steps shows the store as it was when it began', async () => {
   let finished = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 15, maxLength: 100, size: 'max' }), (steps) => {
       const h = new Harness({ compactionBatch: 3, readStepWeight: 1 });
       const model = new StoreModel();
@@ -314,9 +314,9 @@ test('a compaction leaves what a slow read still needs', (t) => {
   assert.equal(h.machine.compactionPending, false);
 });
 
-test('random commands, reads, compactions and crashes agree with the dumb model', () => {
+test('random commands, reads, compactions and crashes agree with the dumb model', async () => {
   let revisions = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { minLength: 15, maxLength: 100, size: 'max' }),
       fc.integer({ min: 1, max: 9 }),
@@ -355,8 +355,8 @@ test('random commands, reads, compactions and crashes agree with the dumb model'
   assert.ok(revisions > scaleRuns(8000), `only ${revisions} revisions were made`);
 });
 
-test('every member that applies the same log has the same hash, wherever it compacts and restarts', () => {
-  fc.assert(
+test('every member that applies the same log has the same hash, wherever it compacts and restarts', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 15, maxLength: 60, size: 'max' }), (steps) => {
       const [one, two] = [new Harness({ compactionBatch: 2 }), new Harness({ compactionBatch: 100 })];
       for (const each of steps) {

@@ -241,7 +241,7 @@ function twinChecks(check: Check): void {
     const keyBytes = (n: number): Uint8Array =>
       Uint8Array.of(n >> 8, n & 255, ...(n % 3 === 0 ? [n & 7] : []));
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 50, maxLength: 300, size: 'max' }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 50, maxLength: 300, size: 'max' }), async (steps) => {
         for (const [k] of [...engine.iterate('keys')]) engine.delete('keys', k);
         engine.commit(++tag);
         const twin: Twin = new Map();

@@ -106,9 +106,9 @@ test('the ring keeps within its bytes, if need be by holding nothing, and a gap 
   assert.deepEqual([ring.firstRevision, ring.length], [102, 1]);
 });
 
-test('a watch range holds what the plain rules say, as bytes and as strings', () => {
+test('a watch range holds what the plain rules say, as bytes and as strings', async () => {
   const bytes = () => fc.uint8Array({ maxLength: 3, max: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes(), bytes(), bytes(), (key, rangeEnd, probe) => {
       const range = watchRange(key, rangeEnd);
       const expected = holds({ key, rangeEnd }, probe);

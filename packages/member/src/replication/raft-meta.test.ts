@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { decodeRaftMeta, encodeRaftMeta } from './raft-meta.ts';
 
-test('the raft record survives its codec', () => {
+test('the raft record survives its codec', async () => {
   const ids = fc.array(fc.bigInt({ min: 1n, max: (1n << 64n) - 1n }), { maxLength: 9 });
   const number = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.record(
         {

@@ -12,7 +12,7 @@ import {
 
 const id = fc.bigInt({ min: -(1n << 63n), max: (1n << 63n) - 1n });
 
-test('calls survive their codec', () => {
+test('calls survive their codec', async () => {
   const user = fc.tuple(fc.string({ unit: 'grapheme' }), fc.nat());
   const origin = fc.oneof(
     fc.constant('anonymous' as const),
@@ -30,10 +30,10 @@ test('calls survive their codec', () => {
     fc.uint8Array().map((question): MemberCall => ({ type: 'gateway', question })),
     fc.nat().map((bytes): MemberCall => ({ type: 'room', id: BigInt(bytes) })),
   );
-  fc.assert(fc.property(call, (c) => assert.deepEqual(decodeCall(encodeCall(c)), c)));
+  await fc.assert(fc.property(call, (c) => assert.deepEqual(decodeCall(encodeCall(c)), c)));
 });
 
-test('answers survive their codec', () => {
+test('answers survive their codec', async () => {
   const seconds = fc.integer({ min: -1, max: 9_000_000_000 });
   const answer: fc.Arbitrary<MemberAnswer> = fc.oneof(
     seconds.map((ttlSeconds): MemberAnswer => ({ type: 'keepAlive', ttlSeconds })),
@@ -52,11 +52,11 @@ test('answers survive their codec', () => {
     fc.boolean().map((hasRoom): MemberAnswer => ({ type: 'room', hasRoom })),
     fc.constant<MemberAnswer>({ type: 'error', code: 'NOT_LEADER' }),
   );
-  fc.assert(fc.property(answer, (a) => assert.deepEqual(decodeAnswer(encodeAnswer(a)), a)));
+  await fc.assert(fc.property(answer, (a) => assert.deepEqual(decodeAnswer(encodeAnswer(a)), a)));
 });
 
-test('bytes that are none of ours never crash: a call is undefined, an answer is an error', () => {
-  fc.assert(
+test('bytes that are none of ours never crash: a call is undefined, an answer is an error', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       decodeCall(bytes);
       try {

@@ -11,14 +11,14 @@ const change = fc.record({
   context: fc.uint8Array({ maxLength: 50 }),
 });
 
-test('a change comes back as it was', () => {
-  fc.assert(
+test('a change comes back as it was', async () => {
+  await fc.assert(
     fc.property(change, (c) => assert.deepEqual(decodeConfChange(encodeConfChange(c)), structuredClone(c))),
   );
 });
 
-test('anything else is a ConfChangeError, never another', () => {
-  fc.assert(
+test('anything else is a ConfChangeError, never another', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {
         assert.deepEqual(encodeConfChange(decodeConfChange(bytes)), bytes);

@@ -53,9 +53,9 @@ test('one matcher tests any sequence of versions', () => {
   assert.deepEqual(versions.filter(compileVersionFilter('^2')), ['2.1', '2.1', '2.2']);
 });
 
-test('every filter that is accepted compiles', () => {
+test('every filter that is accepted compiles', async () => {
   const part = fc.constantFrom('0', '01', '999999999', '.', '.1', '-', '-rc', '+b', '_', 'x', ' ');
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom('^', '^v', '^V', '^1.2.3', '^0.0.0-'),
       fc.array(part, { maxLength: 6 }),

@@ -56,7 +56,7 @@ const ajv = new Ajv2020({ strict: false });
 ajv.addSchema(schema, 'frames');
 const isClientFrame = ajv.compile({ $ref: 'frames#/$defs/ClientFrame' });
 
-test('the frame schema and the parser take and refuse the same frames', () => {
+test('the frame schema and the parser take and refuse the same frames', async () => {
   const id = fc.constantFrom('a', '', 'x y', '~'.repeat(64), 'x'.repeat(65));
   const number = fc.constantFrom(0, 1, -1, 1.5, 2 ** 53, 256, '1', null);
   const key = fc.constantFrom('', 'a', '/x/', 5);
@@ -101,7 +101,7 @@ test('the frame schema and the parser take and refuse the same frames', () => {
   // Most random combinations have members of other frames: these are left out half the time.
   const trimmed = fc.tuple(frame, fc.boolean()).map(([f, trim]) => (trim ? only(f) : f));
   let taken = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(trimmed, (value) => {
       const text = JSON.stringify(value);
       const parsed = parseClientFrame(text);

@@ -74,8 +74,8 @@ test('a frame that is not in the protocol is refused, saying where and what was 
   }
 });
 
-test('parsing never throws, whatever comes', () => {
-  fc.assert(
+test('parsing never throws, whatever comes', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),
