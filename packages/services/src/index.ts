@@ -136,6 +136,7 @@ export {
   explainStillCalled,
   formatStatuses,
   isPlainTcp,
+  TOLERATED_ERROR_SHARE,
 } from './status/conditions.ts';
 export { findCrash, findOutageStart, needsEvents } from './status/outages.ts';
-export { compileSearch } from './status/search.ts';
+export { compileSearch, toSearchWord } from './status/search.ts';

@@ -1,9 +1,10 @@
 /** Decides whether the calls of a row are failing now, and whether callers avoid its instance. */
 import type { TrafficProblem } from '@muster/contract';
+import { TOLERATED_ERROR_SHARE } from '@muster/services';
 import { Counters } from './counters.ts';
 
 /** Calls fail once their errors exceed `share` by `excess`. Fewer than `errors` may be chance. `slots` without an error end an incident. */
-export const FAILING = { share: 0.05, excess: 2, errors: 5, slots: 7 };
+export const FAILING = { share: TOLERATED_ERROR_SHARE, excess: 2, errors: 5, slots: 7 };
 /** Among many callers some always avoid an instance by chance, so this share of the reports must say so. */
 const AVOIDED_SHARE = 0.25;
 /** An instance counts as called without being listed for so many slots, unless a later report says otherwise. */
@@ -12,9 +13,38 @@ const PROBLEMS_MAX = 3;
 
 export type Symptoms = Omit<TrafficProblem, 'by' | 'label'>;
 
-/** The counters of one label in one slot. The first error or ejection sets `failingSince`. */
+type Tally = { calls: number; errors: number };
+
+/** Counts the calls of one row from its first error on, over any number of slots. */
+export class Incident {
+  readonly since: string;
+  /** Each caller's first report also has calls from before the first error. Those reports have all come by this time. */
+  readonly #settledAtMs: number;
+  readonly #first: Tally = { calls: 0, errors: 0 };
+  readonly #later: Tally = { calls: 0, errors: 0 };
+
+  constructor(nowMs: number, reportIntervalMs: number) {
+    this.since = new Date(nowMs).toISOString();
+    this.#settledAtMs = nowMs + reportIntervalMs;
+  }
+
+  add({ calls, errors }: Readonly<Tally>, nowMs: number): void {
+    const tally = nowMs < this.#settledAtMs ? this.#first : this.#later;
+    tally.calls += calls;
+    tally.errors += errors;
+  }
+
+  /** Returns the share of the calls that have failed. `goodCalls` are those of newer slots, which had no error. */
+  measureShare(goodCalls: number): number {
+    const { calls, errors } = this.#later;
+    if (errors > 0) return Math.min(1, errors / (calls + goodCalls));
+    return Math.min(1, this.#first.errors / (this.#first.calls + calls + goodCalls));
+  }
+}
+
+/** The counters of one label in one slot. The first error or ejection sets `incident`. */
 export class Cell extends Counters {
-  failingSince: string | undefined;
+  incident: Incident | undefined;
   reports = 0;
   /** How many of the reports avoid the instance, and the latest reason. */
   avoidances = 0;
@@ -25,41 +55,35 @@ export class Cell extends Counters {
 
 /** `cells` has a place for each slot, newest first. */
 export function findSymptoms(cells: readonly (Cell | undefined)[]): Symptoms {
-  const sum = (field: 'errors' | 'reports' | 'avoidances', slots?: number) =>
+  const sum = (field: 'calls' | 'errors' | 'reports' | 'avoidances', slots?: number) =>
     cells.slice(0, slots).reduce((total, cell) => total + (cell?.[field] ?? 0), 0);
   const isAvoided = sum('avoidances', 2) >= AVOIDED_SHARE * sum('reports', 2);
   const avoided = isAvoided && (cells[0]?.avoided || cells[1]?.avoided);
-  const failingSince = cells.slice(0, FAILING.slots).find((cell) => cell?.failingSince)?.failingSince;
-  const failingShare = failingSince && sum('errors') >= FAILING.errors && findErrorShare(cells);
+  const incidentAge = cells.slice(0, FAILING.slots).findIndex((cell) => cell?.incident);
+  const incident = cells[incidentAge]?.incident;
+  const isFailing = incident && sum('errors') >= FAILING.errors && hasExcessErrors(cells);
+  const failingShare = isFailing && incident.measureShare(sum('calls', incidentAge));
   const unlistedUrl = cells.slice(0, UNLISTED_SLOTS).find((cell) => cell?.calls)?.unlistedUrl;
   return {
     ...(unlistedUrl && { unlistedUrl }),
-    ...(failingShare && { failingShare, failingSince }),
+    ...(failingShare && { failingShare, failingSince: incident.since }),
     ...(avoided && { avoided }),
   };
 }
 
 /**
- * Returns the share of errors since calls began to fail, or 0. Callers soon avoid a version that fails, so its earlier calls would
- * hide the errors. This takes the stretch up to now with the most errors beyond those that are tolerated, as a CUSUM test does.
+ * Whether some stretch up to now has clearly more errors than are tolerated, as a CUSUM test asks. Callers soon avoid a version that
+ * fails, so in a fixed window its earlier calls would hide the errors.
  */
-function findErrorShare(cells: readonly (Cell | undefined)[]): number {
-  let calls = 0;
-  let errors = 0;
-  let share = 0;
-  let most = FAILING.excess;
+function hasExcessErrors(cells: readonly (Cell | undefined)[]): boolean {
+  let excess = 0;
   for (const [age, cell] of cells.entries()) {
-    calls += cell?.calls ?? 0;
-    errors += cell?.errors ?? 0;
-    const excess = errors - FAILING.share * calls;
-    if (excess > most) {
-      share = Math.min(1, errors / calls);
-      most = excess;
-    }
-    // Older slots are left out once the later ones show either a failure or a recovery.
-    if ((share > 0 && errors >= 2 * FAILING.errors) || (age > 0 && excess < -FAILING.excess)) break;
+    excess += (cell?.errors ?? 0) - FAILING.share * (cell?.calls ?? 0);
+    if (excess > FAILING.excess) return true;
+    // Older slots are left out once the later ones show a recovery.
+    if (age > 0 && excess < -FAILING.excess) return false;
   }
-  return share;
+  return false;
 }
 
 /** Keeps what explains most: versions and operations, or else the whole service and its instances. The worst comes first. */

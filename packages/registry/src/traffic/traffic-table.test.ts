@@ -106,6 +106,25 @@ test('failingSince outlasts the window, ignores rare errors, ends at a recovery,
   );
 });
 
+test('failingShare is the share of the calls since failingSince', () => {
+  const { clock, add, read } = setup();
+  const pass = (seconds: number, ...errorsByCaller: number[]) => {
+    for (let left = seconds; left > 0; left--) {
+      for (const errors of errorsByCaller) add({ errors });
+      clock.advance(1000);
+    }
+    return read('service')[0]?.symptoms;
+  };
+  pass(26, 0, 0);
+  const failingSince = new Date(clock.wallMs()).toISOString();
+  // The first reports also have calls from before the first error.
+  pass(1, 20, 70);
+  assert.deepEqual(pass(2, 100, 100), { failingShare: 1, failingSince });
+  assert.deepEqual(pass(398, 100, 100), { failingShare: 1, failingSince });
+  pass(40, 0, 0);
+  assert.deepEqual(pass(60, 100, 100), { failingShare: 460 / 500, failingSince });
+});
+
 test('a rare operation and a small canary are named, unless everything fails', () => {
   const { clock, table, add } = setup();
   const list = () => table.listProblems('default', 'orders').map(({ label }) => label);

@@ -8,7 +8,7 @@ import {
   type TrialFrame,
 } from '@muster/contract';
 import { Counters, type Counts } from './counters.ts';
-import { Cell, FAILING, findSymptoms, type Symptoms, selectProblems } from './symptoms.ts';
+import { Cell, FAILING, findSymptoms, Incident, type Symptoms, selectProblems } from './symptoms.ts';
 
 export const SLOT_MS = 10_000;
 export const WINDOW_MS = 300_000;
@@ -176,10 +176,7 @@ export class TrafficTable {
       for (const { services } of this.#slots.slice(-FAILING.slots))
         for (const [label, cell] of services.get(name)?.[by] ?? [])
           if (label !== null || by === 'service')
-            isSuspect.set(
-              label,
-              isSuspect.get(label) || cell.failingSince || cell.avoided || cell.unlistedUrl,
-            );
+            isSuspect.set(label, isSuspect.get(label) || cell.incident || cell.avoided || cell.unlistedUrl);
       const found = [...isSuspect.keys()]
         .filter((label) => isSuspect.get(label))
         .map((label) => ({
@@ -227,15 +224,15 @@ export class TrafficTable {
         table.set(label, cell);
         slot[used]++;
       }
+      // An ejected instance gets no calls that could fail, which is no recovery.
+      if (errors > 0 || row.ejected) cell.incident ??= this.#joinIncident(name, by, label, nowMs);
+      cell.incident?.add(counts, nowMs);
       cell.add(counts).reports++;
       if (by === 'instance' && label !== null && calls > 0) cell.unlistedUrl = row.unlistedUrl;
       if (row.avoided && by === 'instance') {
         cell.avoided = row.avoided;
         cell.avoidances++;
       }
-      // An ejected instance gets no calls that could fail, which is no recovery.
-      if (errors > 0 || row.ejected)
-        cell.failingSince ??= this.#findIncident(name, by, label) ?? new Date(nowMs).toISOString();
     };
     if (lane) {
       if (instance || cells.lane.size < LANE_LABELS_MAX) count('lane', `${lane} ${instance} ${caller}`);
@@ -254,11 +251,17 @@ export class TrafficTable {
     return true;
   }
 
-  /** Returns the time since which the slots before this one have been failing, if one has failed within the last minute. */
-  #findIncident(name: string, by: Kind, label: Label): string | undefined {
-    return this.#listCells(name, by, label)
-      .slice(1, FAILING.slots)
-      .find((cell) => cell?.failingSince && cell.errors >= FAILING.share * cell.calls)?.failingSince;
+  /** Continues the incident of a slot that has failed within the last minute, or else begins a new one. */
+  #joinIncident(name: string, by: Kind, label: Label, nowMs: number): Incident {
+    const cells = this.#listCells(name, by, label).slice(0, FAILING.slots);
+    const { incident } =
+      cells.find((cell) => cell?.incident && cell.errors >= FAILING.share * cell.calls) ?? {};
+    if (!incident) return new Incident(nowMs, this.intervalMs ?? 0);
+
+    // The calls since its last slot count too.
+    const lastAge = cells.findIndex((cell) => cell?.incident === incident);
+    for (const cell of cells.slice(0, lastAge)) if (cell) incident.add(cell, nowMs);
+    return incident;
   }
 
   /** Lists the cells of a row by their age in slots. */

@@ -9,6 +9,9 @@ import type {
 } from '@muster/contract';
 import { isRunning, isServing } from '../instance/serving.ts';
 
+/** Up to this share of the calls may fail in a healthy service. */
+export const TOLERATED_ERROR_SHARE = 0.05;
+
 /** A state in a word or two, with its colour. The console, `musterd ctl service status` and the alerts all show these states. */
 export type Condition = { readonly tone: 'good' | 'warn' | 'bad' | 'neutral'; readonly state: string };
 
@@ -49,6 +52,7 @@ export function classifyService(summary: ServiceSummary | undefined, evidence: E
   if (serving === 0)
     return { tone: instances || calls || evidence.hasCallers ? 'warn' : 'neutral', state: 'on fallback' };
   if (!evidence.isComplete) return { tone: 'neutral', state: 'unknown' };
+  if (hasManyErrors(evidence.traffic)) return { tone: 'neutral', state: 'recent errors' };
   if (isPlainTcp(evidence.traffic)) return { tone: 'neutral', state: 'reachable' };
   return calls ? { tone: 'good', state: 'healthy' } : { tone: 'neutral', state: 'no reports' };
 }
@@ -67,8 +71,12 @@ export function classifyInstance(instance: Instance, { traffic, isComplete }: Ev
   if (health === 'warning') return { tone: 'warn', state: health };
 
   const areErrorsKnown = isComplete && !isPlainTcp(traffic) && !instance.url?.startsWith('tcp:');
-  return { tone: areErrorsKnown ? 'good' : 'neutral', state: 'serving' };
+  return { tone: areErrorsKnown && !hasManyErrors(traffic) ? 'good' : 'neutral', state: 'serving' };
 }
+
+/** Errors that have ended, or are too few to prove a failure, are still no sign of health. */
+const hasManyErrors = ({ calls = 0, errors = 0 }: Evidence['traffic'] = {}): boolean =>
+  errors > TOLERATED_ERROR_SHARE * calls;
 
 /** Whether a row counts connections of plain TCP. Its `errors` then lack whatever the server has refused in its own protocol. */
 export const isPlainTcp = (traffic: Evidence['traffic']): boolean => Boolean(traffic?.statuses?.connected);
@@ -87,7 +95,8 @@ export function describeProblem({ by, label, failingShare, avoided, unlistedUrl 
   if (unlistedUrl && !failingShare)
     return `Instance ${label} has got calls at ${unlistedUrl} while it was not listed`;
 
-  const failure = failingShare && `has failed ${Math.round(100 * failingShare)}\u00a0% of its calls`;
+  const failure =
+    failingShare && `has failed ${Math.round(100 * failingShare) || 'under 1'}\u00a0% of its calls`;
   return `${SUBJECTS[by]} ${label || '(none)'} ${failure || `is ${avoided}`}`;
 }
 

@@ -122,6 +122,8 @@ async function assessServices(
     const cause = state === 'unavailable' ? (crash ?? findOutageStart(events)) : crash;
     const reasons = traffic?.problems?.map(describeProblem) ?? [];
     if (cause?.reason) reasons.push(`Instance ${cause.instance}: ${cause.reason}`);
+    if (traffic && state === 'recent errors')
+      reasons.push(`${traffic.errors} of ${traffic.calls} calls failed`);
     if (traffic && state === 'reachable') reasons.push(describeConnections(traffic));
 
     const change = latestChanges.get(name);
