@@ -133,7 +133,14 @@ export {
   passedBound,
 } from './json/json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json/json-codec.ts';
-export { isQueueEntry, leaseInKey, parseLockKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
+export {
+  CTL_LOCK_HOLDER,
+  isQueueEntry,
+  leaseInKey,
+  parseLockKey,
+  SEMAPHORE_PLACES,
+  SEMAPHORE_QUEUE,
+} from './lock-keys.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export {

@@ -53,3 +53,6 @@ export function parseLockKey(
   const place = kind === SEMAPHORE_PLACES ? Number(entry.key.slice(slash + kind.length)) : undefined;
   return { name, isSemaphore: kind !== undefined, place };
 }
+
+/** The value of a key of `musterd ctl lock` begins with this. Like etcd's clients, that command waits for every older key with its prefix. */
+export const CTL_LOCK_HOLDER = 'musterd ctl lock';

@@ -1,5 +1,5 @@
 import { assert, EMPTY_BYTES, IntegerMap, keyAfter, mark, prefixEnd, type Steps } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { idToHex, KvError } from '@muster/contract';
 import type { Bounds, Engine } from '../storage/engine.ts';
 import { PAIR_BYTES } from '../storage/read-memory.ts';
 import {
@@ -194,12 +194,13 @@ export class LeaseTable {
       const detail = `a TTL of ${ttlSeconds} s exceeds the maximum of ${MAX_LEASE_TTL_SECONDS} s`;
       throw new KvError('LEASE_TTL_TOO_LARGE', { detail });
     }
-    if (this.#leases.has(id)) throw new KvError('LEASE_EXISTS', { detail: `lease ${id} is already granted` });
+    if (this.#leases.has(id))
+      throw new KvError('LEASE_EXISTS', { detail: `lease ${idToHex(id)} is already granted` });
   }
 
   checkExists(id: bigint, incarnation?: number): void {
     if (!this.#find(id, incarnation))
-      throw new KvError('LEASE_NOT_FOUND', { detail: `there is no lease ${id}` });
+      throw new KvError('LEASE_NOT_FOUND', { detail: `there is no lease ${idToHex(id)}` });
   }
 
   #find(id: bigint, incarnation: number | undefined): Lease | undefined {
@@ -232,7 +233,8 @@ export class LeaseTable {
 
   checkUnused(id: bigint): void {
     this.checkExists(id);
-    if (!this.isUnused(id)) throw new KvError('CONFLICT', { detail: `keys are attached to lease ${id}` });
+    if (!this.isUnused(id))
+      throw new KvError('CONFLICT', { detail: `keys are attached to lease ${idToHex(id)}` });
   }
 
   grant(id: bigint, ttlSeconds: number, incarnation?: number): Lease {

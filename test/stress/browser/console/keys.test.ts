@@ -246,7 +246,7 @@ async function locks(): Promise<void> {
   const waiter = spawn(MUSTERCTL, [`--endpoints=${world.cluster.endpoints[0]}`, 'lock', 'shop/invoice']);
   const other = connect({ endpoints: world.cluster.endpoints });
   try {
-    await row(/Waiter 1 no value/).waitFor();
+    await row(/Waiter 1 musterd ctl lock on/).waitFor();
     other.lock('shop/invoice', { value: 'worker 7' }).catch(() => {});
     await row(/Waiter 2 worker 7/).waitFor();
     await muster.semaphore('exports', { places: 2 });
@@ -257,7 +257,7 @@ async function locks(): Promise<void> {
       .getByRole('button', { name: 'Revoke' })
       .click();
     await pasteIntoShell();
-    await row(/Holder no value/).waitFor();
+    await row(/Holder musterd ctl lock on/).waitFor();
     await row(/Waiter 1 worker 7/).waitFor();
     if (!held.signal.aborted) await once(held.signal, 'abort');
   } finally {

@@ -1,10 +1,19 @@
-import { rawBytes } from '@muster/base';
+import { hostname } from 'node:os';
+import { basename } from 'node:path';
+import { rawBytes, utf8 } from '@muster/base';
+import { CTL_LOCK_HOLDER } from '@muster/contract';
 import { acquire } from '../../client/mutex.ts';
 import { int } from '../../flags/flag.ts';
 import { verb } from '../../parser/command.ts';
 import { runProgram } from '../../process/child.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
+
+/** Names the holder as the SDK does. The program's arguments are left out, because they may hold secrets. */
+function describeHolder(program: string | undefined): string {
+  const running = program === undefined ? '' : ` for ${basename(program)}`;
+  return `${CTL_LOCK_HOLDER}${running} on ${hostname()}, process ${process.pid}, since ${new Date().toISOString()}`;
+}
 
 export const LOCK = verb({
   name: 'lock',
@@ -18,7 +27,11 @@ export const LOCK = verb({
       throw badArgs('lock takes a lock name argument and an optional command to execute');
     }
     const client = await call.connect();
-    const wanted = { name: rawBytes(name), value: new Uint8Array(), ttlSeconds: call.flags.ttl };
+    const wanted = {
+      name: rawBytes(name),
+      value: utf8(describeHolder(program[0])),
+      ttlSeconds: call.flags.ttl,
+    };
     const { session, won } = await acquire(client, wanted, call.signal);
     try {
       const { kv, header } = won;

@@ -1,5 +1,5 @@
 /** Turns the keys of locks into rows: each lock with its holders, and then its waiters in order. */
-import { parseLockKey } from '@muster/contract';
+import { CTL_LOCK_HOLDER, parseLockKey } from '@muster/contract';
 import type { KeyEntry } from '../../api/raw-names.ts';
 
 export type Contender = {
@@ -34,7 +34,8 @@ export function groupLocks(entries: readonly KeyEntry[]): { locks: Lock[]; other
     const { name, isSemaphore, place } = found;
     const id = `${isSemaphore} ${name}`;
     // etcd's clients write no value, and wait for every older key with their prefix.
-    const nested = !isSemaphore && entry.value === '' ? oldestBelow.get(name) : undefined;
+    const followsEtcd = entry.value === '' || entry.value.startsWith(CTL_LOCK_HOLDER);
+    const nested = !isSemaphore && followsEtcd ? oldestBelow.get(name) : undefined;
     const lock = locks.get(id) ?? { name, isSemaphore, nested, contenders: [], waiters: 0 };
     const isHolder = isSemaphore ? place !== undefined : !locks.has(id) && nested === undefined;
     lock.contenders.push({ entry, place, position: isHolder ? 0 : ++lock.waiters });
