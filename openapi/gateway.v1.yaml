@@ -1131,7 +1131,9 @@ paths:
           in: query
           description: |
             Words that must all occur, in any case, in an instance's service, id, address, version, zone, tags, metadata, status
-            or health. A word that begins with `service=`, `version=`, `zone=`, `origin=`, `host=` or `tag=` must match the whole value.
+            or health. A word such as `zone=a` or `zone="eu west"` compares one field exactly, and `zone=` finds the instances without
+            it. The fields are `service`, `id`, `version`, `zone`, `origin`, `lane`, `host`, `tag`, `status` and `health`, and any
+            other name is one of the metadata. Instances in lanes are found too, and come last.
           schema: { type: string, minLength: 1, maxLength: 256 }
           example: zone=eu-a
         - $ref: "#/components/parameters/consistency"
@@ -1377,6 +1379,7 @@ paths:
         "200":
           description: The rules
           headers:
+            ETag: { $ref: "#/components/headers/ETag" }
             X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
           content:
             application/json: { schema: { $ref: "#/components/schemas/Rules" } }
@@ -1398,8 +1401,11 @@ paths:
         An empty list of routes without `affinity` removes the rules. The request needs the permission to read and write the key
         `/muster/~rules/<namespace>/<service>`. While a rollout is running, the response is 409.
         `GET /v1/services/{name}/observers` tells when all callers have the rules.
+        `If-Match` with the `ETag` of the rules, or `If-None-Match: *` if they have none, makes the change conditional.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       requestBody:
@@ -1420,6 +1426,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "421": { $ref: "#/components/responses/Misdirected" }
@@ -1466,9 +1473,13 @@ paths:
       summary: Move a service's calls to a version in steps, and back if that does worse
       description: |
         The rollout replaces the route without conditions, and needs the same permission as a change of the rules. It may
-        begin before the version has instances. While another one is running, the response is 409.
+        begin before the version has instances, but another spelling of a registered version, such as `v2.4` for `2.4.0`, gets
+        400. While another one is running, the response is 409.
+        `If-Match` with the `ETag` of the rules, or `If-None-Match: *` if they have none, makes the change conditional.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       requestBody:
@@ -1489,6 +1500,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "421": { $ref: "#/components/responses/Misdirected" }
@@ -1504,8 +1516,11 @@ paths:
       summary: Promote a version, roll it back, or set its share by hand
       description: |
         Give either `state` or `share`. A rollout that has ended can still be given the other `state`.
+        `If-Match` with the `ETag` of the rules, or `If-None-Match: *` if they have none, makes the change conditional.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       requestBody:
@@ -1527,6 +1542,7 @@ paths:
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "421": { $ref: "#/components/responses/Misdirected" }
@@ -1687,6 +1703,10 @@ paths:
           description: Only these types.
           schema:
             { type: array, items: { $ref: "#/components/schemas/EventType" }, minItems: 1, maxItems: 16 }
+        - name: byOperator
+          in: query
+          description: Only overrides, rules, rollouts, configurations, and the removals and registrations that have an author.
+          schema: { type: boolean, default: false }
         - name: since
           in: query
           description: Only events of this last period, such as `1h` or `7d`, or from this time on, such as `2026-12-31T20:00:00Z`.
@@ -2260,7 +2280,7 @@ paths:
       summary: Return a layer to an earlier version
       description: |
         Without `version`, this ends a change that is under way, or else returns to the promoted version before the current
-        one. The value is offered to the readers, and has no trial.
+        one. The value is offered to the readers, and has no trial. `If-Match` works as for `PUT`, so it fails during a change.
       parameters:
         - $ref: "#/components/parameters/configNs"
         - $ref: "#/components/parameters/configLane"
@@ -2278,6 +2298,7 @@ paths:
         - $ref: "#/components/parameters/changeEvery"
         - $ref: "#/components/parameters/changeDryRun"
         - $ref: "#/components/parameters/changePrefer"
+        - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/attemptId"
       responses:
         "200": { $ref: "#/components/responses/ConfigChangeDone" }
@@ -2288,6 +2309,7 @@ paths:
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
         "421": { $ref: "#/components/responses/Misdirected" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
@@ -3862,7 +3884,7 @@ components:
             failingShare:
               {
                 type: number,
-                description: "With `failingSince`, the share of the latest calls that failed, up to 1",
+                description: "The share of the calls since `failingSince` that failed, up to 1",
               }
             avoided:
               { type: string, description: "Why callers have ejected or avoid this instance, while they do" }

@@ -202,7 +202,9 @@ export class Configs {
 
   /** Writes an earlier version again. Without a number, it ends the layer's open change, or else writes the promoted version before the current one. */
   async rollback(id: LayerId, number: number | undefined, options: ChangeOptions, call: CallOptions) {
-    const ended = number === undefined && (await this.#requests.rollBackOpen(id, options, call));
+    // A precondition does not hold during a change, which the write below reports.
+    const mayEndChange = number === undefined && !options.precondition;
+    const ended = mayEndChange && (await this.#requests.rollBackOpen(id, options, call));
     if (ended) return ended;
 
     return this.#requests.conclude(await this.#commands.rollback(id, number, options, call), options, call);

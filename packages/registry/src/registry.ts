@@ -300,10 +300,12 @@ export class Registry {
     return { header, listing: snapshot.at(new Set(addresses)) };
   }
 
-  /** Lists the first of a namespace's instances that have all words of the search. */
+  /** Lists the first of a namespace's instances that have all words of the search. Those in lanes come last. */
   async searchInstances(query: Omit<CatalogQuery, 'service'>, search: string, call: CallOptions) {
     const { header, snapshot } = await this.catalog.read({ ...query, service: '*' }, call);
-    return { header, listing: await this.context.inSlices(call, snapshot.search(search)) };
+    await this.routing.loading;
+    const steps = snapshot.search(search, this.routing.listLaneInstances(query.ns));
+    return { header, listing: await this.context.inSlices(call, steps) };
   }
 
   /**

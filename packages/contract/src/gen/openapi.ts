@@ -563,6 +563,7 @@ export interface paths {
          * @description An empty list of routes without `affinity` removes the rules. The request needs the permission to read and write the key
          *     `/muster/~rules/<namespace>/<service>`. While a rollout is running, the response is 409.
          *     `GET /v1/services/{name}/observers` tells when all callers have the rules.
+         *     `If-Match` with the `ETag` of the rules, or `If-None-Match: *` if they have none, makes the change conditional.
          */
         put: operations["putRules"];
         post?: never;
@@ -590,7 +591,9 @@ export interface paths {
         /**
          * Move a service's calls to a version in steps, and back if that does worse
          * @description The rollout replaces the route without conditions, and needs the same permission as a change of the rules. It may
-         *     begin before the version has instances. While another one is running, the response is 409.
+         *     begin before the version has instances, but another spelling of a registered version, such as `v2.4` for `2.4.0`, gets
+         *     400. While another one is running, the response is 409.
+         *     `If-Match` with the `ETag` of the rules, or `If-None-Match: *` if they have none, makes the change conditional.
          */
         post: operations["startRollout"];
         delete?: never;
@@ -599,6 +602,7 @@ export interface paths {
         /**
          * Promote a version, roll it back, or set its share by hand
          * @description Give either `state` or `share`. A rollout that has ended can still be given the other `state`.
+         *     `If-Match` with the `ETag` of the rules, or `If-None-Match: *` if they have none, makes the change conditional.
          */
         patch: operations["patchRollout"];
         trace?: never;
@@ -900,7 +904,7 @@ export interface paths {
         /**
          * Return a layer to an earlier version
          * @description Without `version`, this ends a change that is under way, or else returns to the promoted version before the current
-         *     one. The value is offered to the readers, and has no trial.
+         *     one. The value is offered to the readers, and has no trial. `If-Match` works as for `PUT`, so it fails during a change.
          */
         post: operations["rollBackConfig"];
         delete?: never;
@@ -1757,7 +1761,7 @@ export interface components {
              * @description Present while more than 5 % of the latest calls fail, whatever the window. It is the time at which that began.
              */
             failingSince?: string;
-            /** @description With `failingSince`, the share of the latest calls that failed, up to 1 */
+            /** @description The share of the calls since `failingSince` that failed, up to 1 */
             failingShare?: number;
             /** @description Why callers have ejected or avoid this instance, while they do */
             avoided?: string;
@@ -4387,7 +4391,9 @@ export interface operations {
                 url?: string[];
                 /**
                  * @description Words that must all occur, in any case, in an instance's service, id, address, version, zone, tags, metadata, status
-                 *     or health. A word that begins with `service=`, `version=`, `zone=`, `origin=`, `host=` or `tag=` must match the whole value.
+                 *     or health. A word such as `zone=a` or `zone="eu west"` compares one field exactly, and `zone=` finds the instances without
+                 *     it. The fields are `service`, `id`, `version`, `zone`, `origin`, `lane`, `host`, `tag`, `status` and `health`, and any
+                 *     other name is one of the metadata. Instances in lanes are found too, and come last.
                  * @example zone=eu-a
                  */
                 q?: string;
@@ -4698,6 +4704,7 @@ export interface operations {
             /** @description The rules */
             200: {
                 headers: {
+                    ETag: components["headers"]["ETag"];
                     "X-Store-Revision": components["headers"]["X-Store-Revision"];
                     [name: string]: unknown;
                 };
@@ -4724,6 +4731,10 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
             };
             header?: {
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
@@ -4772,6 +4783,7 @@ export interface operations {
             403: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
@@ -4832,6 +4844,10 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
             };
             header?: {
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
@@ -4874,6 +4890,7 @@ export interface operations {
             403: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
@@ -4892,6 +4909,10 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
             };
             header?: {
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
@@ -4930,6 +4951,7 @@ export interface operations {
             404: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
@@ -5130,6 +5152,8 @@ export interface operations {
                 instance?: components["schemas"]["InstanceId"];
                 /** @description Only these types. */
                 type?: components["schemas"]["EventType"][];
+                /** @description Only overrides, rules, rollouts, configurations, and the removals and registrations that have an author. */
+                byOperator?: boolean;
                 /** @description Only events of this last period, such as `1h` or `7d`, or from this time on, such as `2026-12-31T20:00:00Z`. */
                 since?: string;
                 /** @description The most events in a response. The default is 100. */
@@ -5915,6 +5939,8 @@ export interface operations {
                 "X-Timeout"?: components["parameters"]["timeout"];
                 /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
                 Prefer?: components["parameters"]["changePrefer"];
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
                 /**
                  * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
                  *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
@@ -5938,6 +5964,7 @@ export interface operations {
             404: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
             422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];

@@ -746,14 +746,21 @@ test('instances of all services are found by host and port', async () => {
   await ask('/v1/services/c/instances/4', putJson({ ...third, metadata: { zone: 'us' } }));
   for (const words of [
     '2.1',
-    'version=2.1.0 zone=eu',
+    'version=2.1.0 zone=EU',
     'tag=canary',
     '10.0.0.70:81',
     'service=c',
     'meta.zone=us',
   ])
     assert.deepEqual(await at(`q=${encodeURIComponent(words)}`), ['4'], words);
-  for (const words of ['version=2.1', 'zone=us', 'canary critical', 'undefined'])
+  for (const words of [
+    'version=2.1',
+    'zone=eu',
+    'service=c zone=',
+    'zone=us',
+    'canary critical',
+    'undefined',
+  ])
     assert.deepEqual(await at(`q=${encodeURIComponent(words)}`), [], words);
   assert.deepEqual(await at('q=host%3D10.0.0.7'), ['1']);
   for (const query of ['', 'url=10.0.0.7', 'q=a&url=http://a'])

@@ -92,9 +92,19 @@ export class Snapshot {
     return this.#list(`${limit} ${JSON.stringify(filter)}`, () => instanceMatcher(filter), limit);
   }
 
-  /** Lists the first instances that have all words of the search. */
-  search(search: string): Steps<Listing<Instance>> {
-    return this.#list(`search ${search}`, () => compileSearch(search), SEARCH_RESULTS_MAX);
+  /** Lists the first instances that have all words of the search, and then those among `inLanes`, which no snapshot holds. */
+  *search(search: string, inLanes: readonly Instance[]): Steps<Listing<Instance>> {
+    const matches = compileSearch(search);
+    const own = yield* this.#list(`search ${search}`, () => matches, SEARCH_RESULTS_MAX);
+    const others = own.more ? [] : inLanes.filter(matches);
+    if (others.length === 0) return own;
+
+    const room = SEARCH_RESULTS_MAX - own.entries.length;
+    const entries = others.slice(0, room).map((value) => {
+      const { modRevision } = value;
+      return { value, bytes: JSON.stringify(value).length, checksum: 0, modRevision };
+    });
+    return new Listing([...own.entries, ...entries], others.length > room);
   }
 
   *#list(

@@ -149,6 +149,34 @@ test('an override and a heartbeat give their reasons, and a reason ends with its
   );
 });
 
+test("a new weight leaves a drain's reason alone", async () => {
+  const { registry, register, read, wait } = await setup();
+  const name = toName('orders/a');
+  await register('orders/a');
+  await wait(registry.patchOverride(name, { status: 'draining', reason: 'bad disk' }, OWN));
+  const { instance } = await wait(registry.patchOverride(name, { weight: 2, reason: 'larger host' }, OWN));
+  assert.deepEqual(instance.override, { status: 'draining', weight: 2, reason: 'bad disk' });
+  assert.equal((await read()).events[0]?.reason, 'larger host');
+});
+
+test("byOperator lists shares, rollouts and removals, and nothing of an instance's own", async () => {
+  const { registry, register, read, wait } = await setup();
+  const service = { ns, service: 'orders' };
+  const call = { source: '10.0.0.9' };
+  const { lease } = await register('orders/a', { status: 'draining' });
+  await register('orders/b');
+  await wait(registry.rules.put(service, { routes: [{ to: [{ version: '1' }] }] }, call));
+  await wait(registry.rollouts.start(service, { version: '2' }, call));
+  await wait(registry.rollouts.patch(service, { state: 'rolled-back' }, call));
+  await wait(registry.deregister(toName('orders/a'), lease, call));
+  await wait(registry.deregister(toName('orders/b'), undefined, call));
+  const { events } = await read({ byOperator: true });
+  assert.deepEqual(
+    events.map(({ type, instance, address }) => [type, instance, address]).reverse(),
+    [['rules'], ['rollout'], ['rollout'], ['deregistered', 'b']].map(([type, id]) => [type, id, call.source]),
+  );
+});
+
 test('a reader sees only the services and configurations that it may read', async () => {
   const { cluster, member, register, publish, list } = await setup();
   const orders = '/muster/default/services/orders';

@@ -34,6 +34,7 @@ export type EventQuery = {
   readonly service?: string | undefined;
   readonly instance?: string | undefined;
   readonly type?: readonly EventType[] | undefined;
+  readonly byOperator?: boolean | undefined;
   /** Milliseconds since 1970. */
   readonly sinceMs?: number | undefined;
   readonly limit?: number | undefined;
@@ -154,6 +155,7 @@ export class Events {
     const accepts = (event: StoredEvent) =>
       (event.type === 'gap' || (isOfService(event) && (instance ?? event.instance) === event.instance)) &&
       (type?.includes(event.type) ?? true) &&
+      (!query.byOperator || isByOperator(event)) &&
       !hidden.has(findLayerKey(event) ?? '') &&
       Date.parse(event.time) >= sinceMs &&
       getPosition(event) > (after ?? '') &&
@@ -173,6 +175,10 @@ export class Events {
     };
   }
 }
+
+/** An instance's own changes have no author. The steps of a rollout count, because an operator has ordered them, and a gap may hide anything. */
+const isByOperator = ({ type, user, address }: StoredEvent): boolean =>
+  ['override', 'config', 'rules', 'rollout', 'gap'].includes(type) || (user ?? address) !== undefined;
 
 /** Finds the layers whose events are not shown: those that the client may not read, and those of other namespaces than `ns` and the default one. */
 async function findHiddenLayers(chunks: readonly Chunk[], ns: string, access: ReadAccess) {

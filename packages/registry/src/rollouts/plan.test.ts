@@ -24,3 +24,14 @@ test("a rollout's version is the canary until the rollout ends", () => {
   const canaries = [50, 0, 100].map((share) => planShare(routes, { ...(rollout as Rollout), share }).canary);
   assert.deepEqual([canary, ...canaries], ['2', '2', undefined, undefined]);
 });
+
+test('another spelling of a registered version is refused, and a version that is yet to come is not', () => {
+  const instances = ['1.9.0', '2.0.0', 'Blue'].map((version) => ({ version, tags: [], metadata: {} }));
+  const start = (version: string) =>
+    planStart([], { version }, instances as never, new Date(0).toISOString());
+  for (const version of ['v2.0.0', '2.0', '2,0,0', '2.0.0.'])
+    assert.throws(() => start(version), /2\.0\.0, as its instances spell it/);
+  assert.throws(() => start('blue'), /Blue/);
+  for (const version of ['2.0.0', '2.0.1', '20', '1.90'])
+    assert.equal(start(version).rollout?.version, version);
+});

@@ -45,6 +45,7 @@ export function planStart(
   } = start;
   checkValue('version', INSTANCE_FILTERS.version, version);
   if (version.startsWith('^')) throw new FieldError('version', `an exact version, got ${version}`);
+  refuseMisspelling(version, instances);
   checkValue('every', INSTANCE_FIELDS.warmup, every);
   checkValue('deadline', INSTANCE_FIELDS.warmup, deadline);
   for (const operation of accept) checkOperation(operation);
@@ -67,6 +68,21 @@ export function planStart(
     reason,
     changedAt: time,
   });
+}
+
+/** A rollout may begin before its version has instances, so only another spelling of a registered version is surely a mistake. */
+function refuseMisspelling(version: string, instances: readonly Instance[]): void {
+  const registered = new Set(instances.flatMap((instance) => instance.version ?? []));
+  if (registered.has(version)) return;
+  const meant = [...registered].find((other) => normalizeVersion(other) === normalizeVersion(version));
+  if (meant !== undefined)
+    throw new FieldError('version', `${meant}, as its instances spell it, got ${JSON.stringify(version)}`);
+}
+
+/** Drops the letter case, spaces, a leading `v` and trailing parts that are zero, and reads a comma as a dot. */
+function normalizeVersion(version: string): string {
+  const plain = version.toLowerCase().replace(/\s/g, '').replaceAll(',', '.');
+  return plain.replace(/^v(?=\d)/, '').replace(/(\.0?)+$/, '');
 }
 
 function listRollbacks(rollout: Rollout | undefined): string[] {

@@ -7,10 +7,17 @@ import { SCAN_LIMITS, type StoreContext, scan } from '@muster/store-access';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Session } from '../election/session.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
-import { explainRulesDenial, type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.ts';
+import {
+  explainRulesDenial,
+  type RulesStore,
+  type RulesWrite,
+  refuseIfRunning,
+  updateRules,
+} from '../routing/rules.ts';
 import type { RulesDocument } from '../routing/rules-document.ts';
 import { identify, type PeerQueries } from '../store/peer-queries.ts';
 import type { Report, TrafficTable } from '../traffic/traffic-table.ts';
+import type { Precondition } from '../writer/compare-and-set.ts';
 import { Analysis, type Findings } from './analysis.ts';
 import { measureCapacity } from './capacity.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
@@ -112,19 +119,24 @@ export class Rollouts {
   }
 
   /** Starts a rollout. Rejects with a `FieldError`, or with CONFLICT if another rollout is running. */
-  async start(name: ServiceId, start: RolloutStart, call: CallOptions) {
+  async start(name: ServiceId, start: RolloutStart, call: CallOptions, precondition?: Precondition) {
     const instances = await this.#listInstances(name, call).catch((error) => explainRulesDenial(error, name));
-    return this.#change(name, call, undefined, (before) => {
+    return this.#change(name, call, { precondition }, (before) => {
       refuseIfRunning(before);
       return planStart(before.routes, start, instances, this.#now(), before.rollout);
     });
   }
 
   /** Ends a rollout by hand, or begins a step with another share. Rejects with NOT_FOUND or CONFLICT. */
-  patch(name: ServiceId, { state, share, reason }: RolloutPatch, call: CallOptions) {
+  patch(
+    name: ServiceId,
+    { state, share, reason }: RolloutPatch,
+    call: CallOptions,
+    precondition?: Precondition,
+  ) {
     if ((state === undefined) === (share === undefined))
       throw new FieldError('state', 'either state or share');
-    return this.#change(name, call, reason, (before) => {
+    return this.#change(name, call, { reason, precondition }, (before) => {
       const rollout = requireRollout(name, before);
       if (rollout.state === state) return before;
       if (rollout.state !== 'running' && state === undefined)
@@ -146,10 +158,10 @@ export class Rollouts {
   async #change(
     name: ServiceId,
     call: CallOptions,
-    reason: string | undefined,
+    write: RulesWrite,
     change: (before: RulesDocument) => RulesDocument,
   ) {
-    const { header, document } = await updateRules(this.#host.context.api, name, call, change, { reason });
+    const { header, document } = await updateRules(this.#host.context.api, name, call, change, write);
     return { header, result: document.rollout as Rollout };
   }
 

@@ -14,31 +14,42 @@ import type { StoreContext } from '@muster/store-access';
 import type { Session } from '../election/session.ts';
 import { checkAccess } from '../store/instances.ts';
 import { ReadAccess } from '../store/read-access.ts';
-import { CAS_ATTEMPTS } from '../writer/compare-and-set.ts';
+import { CAS_ATTEMPTS, type Precondition } from '../writer/compare-and-set.ts';
 import type { RoutingTable } from './routing-table.ts';
 import { decodeRules, type RulesDocument } from './rules-document.ts';
 
 const NO_RULES: RulesDocument = { routes: [] };
 
-/** Replaces a document by what `change` makes of it, which keeps `affinity` unless it sets that. The server's own writes have no `author`. */
+/** What a client adds to its change of the rules. */
+export type RulesWrite = {
+  readonly reason?: string | undefined;
+  readonly precondition?: Precondition | undefined;
+};
+
+/** Replaces a document by what `change` makes of it, which keeps `affinity` unless it sets that. The server's own writes have no `write`. */
 export async function updateRules(
   api: EtcdApi,
   name: ServiceId,
   call: CallOptions,
   change: (before: RulesDocument) => RulesDocument,
-  author?: { readonly reason?: string | undefined },
+  write?: RulesWrite,
 ) {
   const key = toRulesKey(name);
   try {
     for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
       const { header, kvs } = await api.range({ key }, call);
+      write?.precondition?.({ header, kv: kvs[0] });
       const before = kvs[0] ? decodeRules(kvs[0].value) : NO_RULES;
       const { routes, ...rest } = change(before ?? NO_RULES);
       const document = { routes, affinity: before?.affinity, ...rest };
       // A rollout adds a route and targets, which may pass the limits.
       parseRules({ routes });
       if (JSON.stringify(document) === JSON.stringify(before)) return { header, document, isChanged: false };
-      const changedBy = author && { action: 'rules', replaces: kvs[0]?.modRevision ?? 0, ...author };
+      const changedBy = write && {
+        action: 'rules',
+        replaces: kvs[0]?.modRevision ?? 0,
+        reason: write.reason,
+      };
       const success: RequestOp[] = [
         { type: 'put', put: { key, value: utf8(JSON.stringify({ ...document, changedBy })) } },
       ];
@@ -87,18 +98,18 @@ export class RulesStore {
   /** Reads the rules and the rollout, for which the permission to read the service suffices. */
   async read(name: ServiceId, call: CallOptions) {
     await checkAccess(this.#context.api, { ...name, serializable: true }, call);
-    const { header, value } = await this.#readKey(toRulesKey(name), call);
-    return { header, document: (value && decodeRules(value)) ?? this.#keepValid(name, value) };
+    const { header, value, modRevision } = await this.#readKey(toRulesKey(name), call);
+    return { header, modRevision, document: (value && decodeRules(value)) ?? this.#keepValid(name, value) };
   }
 
   /** Replaces the rules. Rejects with a `FieldError` if `parseRules` does, and with CONFLICT while a rollout is running. */
-  async put(name: ServiceId, rules: Rules, call: CallOptions) {
+  async put(name: ServiceId, rules: Rules, call: CallOptions, precondition?: Precondition) {
     const result = parseRules(rules);
     const change = (before: RulesDocument) => {
       refuseIfRunning(before);
       return { affinity: undefined, ...result, rollout: before.rollout };
     };
-    const { header } = await updateRules(this.#context.api, name, call, change, {});
+    const { header } = await updateRules(this.#context.api, name, call, change, { precondition });
     return { header, result };
   }
 
@@ -142,6 +153,6 @@ export class RulesStore {
     const { header, kvs } = await this.#session
       .range({ key })
       .catch((error) => (isRefusal(error) ? this.#context.api.range({ key }, call) : Promise.reject(error)));
-    return { header, value: kvs[0]?.value };
+    return { header, value: kvs[0]?.value, modRevision: kvs[0]?.modRevision };
   }
 }

@@ -122,7 +122,10 @@ function mergePatch(before: InstanceOverride | undefined, patch: InstancePatch):
       'reason',
       'status, weight or tags with it, because the instance has no override yet',
     );
-  return Object.fromEntries(reason && fields.length > 0 ? [...fields, ['reason', reason]] : fields);
+  // The reason for a new weight or new tags goes into the event, and must not replace the reason for a drain.
+  const keepsReason = before?.status && patch.status === undefined && ('weight' in patch || 'tags' in patch);
+  const kept = (keepsReason && patch.reason && before.reason) || reason;
+  return Object.fromEntries(kept && fields.length > 0 ? [...fields, ['reason', kept]] : fields);
 }
 
 export async function undrain(change: Change): Promise<ResponseHeader> {

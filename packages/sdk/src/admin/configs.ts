@@ -206,7 +206,10 @@ export const configs = {
   },
 
   /** Returns to `version`. Without one, it ends a change under way, or else returns to the promoted version before the current one. */
-  rollback(layer: Layer, options: ChangeOptions & Version = {}): ApiRequest<ConfigRollout> {
+  rollback(
+    layer: Layer,
+    options: ChangeOptions & Version & Pick<Conditions, 'ifMatch'> = {},
+  ): ApiRequest<ConfigRollout> {
     return change({ method: 'POST', ...locate(layer, '/rollback', { version: options.version }) }, options);
   },
 };

@@ -104,6 +104,8 @@ type EventQuery = InNamespace & {
   instance?: string | undefined;
   /** Lists only events of these types. Default: all. */
   type?: readonly EventType[] | undefined;
+  /** Lists only what operators have changed: overrides, rules, rollouts, configurations and removals. Default: false. */
+  byOperator?: boolean | undefined;
   /** A period such as `1h` or `7d`, or a time such as `2026-12-31T20:00:00Z`. Default: all events that are kept. */
   since?: string | undefined;
   /** The largest number of events in the response, up to 1000. Default: 100. */

@@ -54,6 +54,7 @@ export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
     service: service || undefined,
     instance: flags.instance || undefined,
     type: flags.type as readonly EventType[],
+    byOperator: flags['by-operator'] || undefined,
   };
   const registry = await openRegistry(call);
   const events: RegistryEvent[] = [];

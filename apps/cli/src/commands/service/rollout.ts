@@ -1,7 +1,8 @@
 /** The commands of `rollout`. The servers run a rollout, so it goes on if the command ends. */
 
+import { printable } from '@muster/base';
 import type { Rollout, RolloutPatch, RolloutStart } from '@muster/contract';
-import { getRollout, patchRollout, startRollout } from '@muster/sdk/admin';
+import { getRollout, listServices, patchRollout, startRollout } from '@muster/sdk/admin';
 import { acceptsMore, checkValues, NAME_FIELDS } from '@muster/services';
 import { isOutage, isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
@@ -36,8 +37,19 @@ export const beginRollout: Run<typeof START_FLAGS> = async (call) => {
   const { every, deadline, accept } = call.flags;
   const start = { version, steps, every, deadline, ...(accept.length > 0 && { accept: [...accept] }) };
   const rollout = await startOrJoin(call, registry, service, start);
+  await warnIfOthersCompete(call, registry, service, version);
   return call.flags.wait ? follow(call, registry, service, rollout) : toView(rollout);
 };
+
+/** A rollout usually begins before its version runs. But beside two other versions, one of those may have been meant. */
+async function warnIfOthersCompete({ io }: Call, registry: RegistryClient, service: string, version: string) {
+  // The rollout has begun, so a failure here must not fail the command.
+  const listing = await registry.send(listServices()).catch(() => undefined);
+  const versions = Object.keys(listing?.body.services.find(({ name }) => name === service)?.versions ?? {});
+  if (versions.length < 2 || versions.includes(version)) return;
+  const known = printable(versions.join(', '));
+  io.err(`Warning: the rollout waits for an instance of ${version}. Those of ${service} have ${known}\n`);
+}
 
 /** Starts a rollout, or returns the running rollout of the same version. */
 async function startOrJoin(

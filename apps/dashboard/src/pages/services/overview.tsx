@@ -99,10 +99,10 @@ export function Overview() {
 }
 
 function ServiceTable(props: Services) {
-  const search = route.value.query.get('q')?.trim().toLowerCase() ?? '';
+  const search = route.value.query.get('q')?.trim() ?? '';
   const ns = namespace.value;
   const { services, traffic, isComplete } = useAssessed(ns, props.services, useCalls(ns).data);
-  const rows = services.filter(({ name }) => name.toLowerCase().includes(search));
+  const rows = services.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()));
   // The benchmark reads the time at which the rows were painted.
   useEffect(() => void performance.mark('services-shown'), []);
   if (services.length === 0) return <NoServices />;

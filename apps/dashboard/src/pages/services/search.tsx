@@ -1,7 +1,7 @@
 /** Finds instances of any service, such as the one behind an address in a caller's log. */
 
 import { hostAndPort, type Instance, type InstancesAtUrls } from '@muster/contract';
-import { compileSearch } from '@muster/services';
+import { compileSearch, toSearchWord } from '@muster/services';
 import { pause, usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { number } from '../../ui/format.ts';
@@ -21,10 +21,10 @@ const SEARCH_EVERY_MS = 5_000;
 const linkColumn = (title: string, read: (instance: Instance) => string | undefined): Column<Instance> => ({
   title,
   class: 'wide-only label',
-  cell: (instance) =>
-    read(instance) && (
-      <a href={hrefWith({ q: `${title.toLowerCase()}=${read(instance)}` })}>{read(instance)}</a>
-    ),
+  cell: (instance) => {
+    const value = read(instance);
+    return value && <a href={hrefWith({ q: toSearchWord(title.toLowerCase(), value) })}>{value}</a>;
+  },
 });
 
 const listColumns = (find: ReturnType<typeof useEvidence>): Column<Instance>[] => [

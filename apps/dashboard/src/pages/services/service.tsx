@@ -1,5 +1,5 @@
 import { hostAndPort, type Instance, type ServiceSummary } from '@muster/contract';
-import { compileSearch } from '@muster/services';
+import { compileSearch, toSearchWord } from '@muster/services';
 import { useMemo } from 'preact/hooks';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
@@ -174,7 +174,7 @@ function Spread({ instances }: { readonly instances: readonly Instance[] }) {
     return (
       <span class="badges">
         {counts.slice(0, VALUES_SHOWN).map(([value, count]) => (
-          <a key={value} class="chip" href={hrefWith({ q: `${field}=${value}` })}>
+          <a key={value} class="chip" href={hrefWith({ q: toSearchWord(field, value) })}>
             {value} <span class="muted">× {number(count)}</span>
           </a>
         ))}

@@ -58,8 +58,10 @@ export const CONFIG_CHANGE_HANDLERS = {
     );
   },
   rollBackConfig(context, request) {
+    const id = parseLayer(request);
+    const precondition = parsePrecondition(request, id);
     const run = (options: Options) =>
-      context.configs.rollback(parseLayer(request), request.query.version, options, request.call);
+      context.configs.rollback(id, request.query.version, { ...options, precondition }, request.call);
     // A rollback that ends a change under way answers with that change. Only one that asks for a trial can be rolled back itself.
     const hasTrial = (request.query.steps ?? request.query.every) !== undefined;
     const hasEndedChange = ({ state, layers }: ConfigRollout) =>

@@ -14,7 +14,7 @@ import {
   socketAddress,
 } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
-import type { InstanceQuery, Precondition, Registered } from '@muster/registry';
+import type { InstanceQuery, Registered } from '@muster/registry';
 import {
   checkValues,
   INSTANCE_FIELDS,
@@ -27,10 +27,10 @@ import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../http
 import { getRevision, type V1Context } from '../context/context.ts';
 import { formatCursor } from '../params/cursors.ts';
 import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
-import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
+import { json, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
 import { listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
-import { preconditionsHold, readPreconditions } from '../routing/preconditions.ts';
+import { readPrecondition } from '../routing/preconditions.ts';
 import type { Handlers, OperationId, V1Request } from '../routing/router.ts';
 import { parseLongPoll } from './wait-params.ts';
 
@@ -209,15 +209,6 @@ function respondWithListing(
 
 function instanceHeaders(context: V1Context, header: ResponseHeader, modRevision: number): ReplyHeaders {
   return storeHeaders(context, header).set('etag', keyEtag(context.getEpoch(header), modRevision));
-}
-
-function readPrecondition(context: V1Context, request: AnyRequest): Precondition | undefined {
-  const conditions = readPreconditions(request);
-  if (conditions === undefined) return undefined;
-  return ({ kv, header }) => {
-    if (!preconditionsHold(conditions, context.getEpoch(header), kv?.modRevision))
-      throw preconditionFailed(context, kv, header);
-  };
 }
 
 async function putInstance(
