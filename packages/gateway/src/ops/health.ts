@@ -29,8 +29,8 @@ async function read(api: EtcdApi, serializable: boolean, options: ProbeOptions):
   if (!serializable && options.isEnablingAuth?.())
     throw new KvError('UNAVAILABLE', { remote: ENABLING_AUTH });
   if (answer !== undefined || serializable) return;
-  // This call needs a quorum but no login. etcd before 3.5 lacks it, but there the denied read has already reached one.
-  await unless('UNIMPLEMENTED', api.authStatus(options));
+  // This call needs a quorum but no login. etcd lacks it or keeps it for root before 3.7, but denies a read only after it has reached one.
+  await permitted(unless('UNIMPLEMENTED', api.authStatus(options)));
 }
 
 /** Implements `/health`: checks the alarms, then the leader, then a read. */

@@ -1,6 +1,6 @@
 import { getClientAddress, LIMITS, Limiter, type Release } from '@muster/admission';
 import type { Configs } from '@muster/configs';
-import { formatEpoch, KvError, type MemberMetrics, permitted } from '@muster/contract';
+import { formatEpoch, KvError, type MemberMetrics, permitted, unless } from '@muster/contract';
 import type { Caller, CallOptions, ResponseHeader, StatusResult, WithHeader } from '@muster/kv';
 import type { QueryPeers, Registry } from '@muster/registry';
 import { StoreContext, type StoreOptions } from '@muster/store-access';
@@ -75,9 +75,17 @@ export class V1Context extends StoreContext {
   async epoch({ epoch: _, ...call }: CallOptions): Promise<string> {
     if (this.#last !== UNKNOWN) return this.#epochText;
     const asked = { ...this.leaderlessCall(call), internal: true };
-    // Some versions of etcd tell their status to root only.
-    const status = await permitted(this.api.status(asked));
-    return this.getEpoch((status ?? (await this.api.memberList({ linearizable: false }, asked))).header);
+    const header = await permitted(this.checkLogin(asked));
+    return this.getEpoch(header ?? (await this.api.memberList({ linearizable: false }, asked)).header);
+  }
+
+  /**
+   * Rejects unless the store accepts the login of `call`, and resolves with the store's position. `status` is the cheapest call that
+   * tells both. etcd 3.6.0 to 3.6.11 deny it to valid logins but root's, and answer them an empty transaction.
+   */
+  async checkLogin(call: CallOptions): Promise<ResponseHeader> {
+    const status = await unless('PERMISSION_DENIED', this.api.status(call));
+    return (status ?? (await this.api.txn({ compare: [], success: [], failure: [] }, call))).header;
   }
 
   /** Call this when the store may have been replaced. */

@@ -44,7 +44,7 @@ export async function logout(
   if (!call.token) throw new KvError('USER_EMPTY', { detail: NO_TOKEN });
   if (identities?.covers(call.token)) {
     // An invalid login gets the refusal that it gets everywhere.
-    await unless('PERMISSION_DENIED', context.api.status(call));
+    await context.checkLogin(call);
     throw new KvError('NOT_CAPABLE', { detail: NO_PASSWORD_LOGIN });
   }
   const ended = await unless('UNIMPLEMENTED', context.api.logout(call));
@@ -79,8 +79,7 @@ export async function getUser(
 ): Promise<Reply> {
   const call = context.leaderlessCall(request.call);
   await context.refuseScopedToken(call);
-  // Some versions of etcd tell their status to root only. The refusal still shows that the login is valid.
-  await unless('PERMISSION_DENIED', context.api.status(call));
+  await context.checkLogin(call);
   const body: CurrentUser = await findCurrentUser(deps, call).catch((error) =>
     KvError.from(error).code === 'PERMISSION_DENIED' ? Promise.reject(error) : {},
   );

@@ -5,7 +5,6 @@ import {
   KvError,
   type OpenApiOperations,
   parseDurationMs,
-  unless,
 } from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
@@ -121,7 +120,8 @@ export class V1Request<Op extends OperationId> {
 
   /** Reads a body of up to `limit` bytes. Rejects as `readBody` does, or with 401 if a long one has no valid login. */
   async bytes(limit = this.#context.limits.bodyBytes): Promise<Uint8Array> {
-    if (limit > ANONYMOUS_BYTES && this.#mayBeLong()) await this.#requireLogin();
+    if (limit > ANONYMOUS_BYTES && this.#mayBeLong())
+      await this.#context.checkLogin(this.#context.leaderlessCall(this.call));
     const { budget, clock } = this.#context;
     const body = await readBody(this.hono, { maxBytes: limit, budget, clock });
     this.#keep(body.length);
@@ -142,12 +142,6 @@ export class V1Request<Op extends OperationId> {
     return length === undefined
       ? this.header('content-type') !== undefined
       : Number(length) > ANONYMOUS_BYTES;
-  }
-
-  /** Only the store can check a token, and `status` is its cheapest call that does. */
-  async #requireLogin(): Promise<void> {
-    // Some versions of etcd tell their status to root only. The refusal still shows that the login is valid.
-    await unless('PERMISSION_DENIED', this.#context.api.status(this.#context.leaderlessCall(this.call)));
   }
 
   /** Resolves with `undefined` if an optional body is absent. */

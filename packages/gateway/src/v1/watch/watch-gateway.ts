@@ -75,7 +75,7 @@ export class WatchGateway {
     // This call fails before the stream starts if the caller is not logged in or the member is cut off. A watch of the
     // cluster's state is most useful on a cut-off member, so it needs no leader.
     const { call } = request;
-    const { header } = await this.#context.api.status(
+    const header = await this.#context.checkLogin(
       selection === 'cluster' ? this.#context.leaderlessCall(call) : { ...call, requireLeader: 'lasting' },
     );
     const epoch = this.#context.getEpoch(header);

@@ -240,7 +240,7 @@ export class WsSession {
     const context = this.#context;
     try {
       const caller = abortedWhen(this.#hooks.clientId, () => this.#ended());
-      const { header } = await context.api.status({ ...context.leaderlessCall(this.#call()), caller });
+      const header = await context.checkLogin({ ...context.leaderlessCall(this.#call()), caller });
       if (this.#ended()) return;
       this.#epoch = context.getEpoch(header);
       this.#newest = getRevision(header);
