@@ -113,6 +113,9 @@ const BY_CODE: readonly ErrorCode[] = [
 /** grpc-js reports RESOURCE_EXHAUSTED with these texts when a response is lost, which is after the call has run. */
 const RESPONSE_LOST = /^(Bandwidth exhausted|Received message)/;
 
+/** gRPC itself refuses a request that is more than 512 KiB above etcd's limit, and uses the code of a passing overload. */
+const NOT_RECEIVED = /^grpc: received message (?:after decompression )?larger than max/;
+
 /** gRPC calls this an internal error. But this client encodes correctly, so the content of the request was refused. */
 const NOT_DECODED = 'grpc: error unmarshalling request: ';
 
@@ -124,6 +127,8 @@ export function fromGrpcStatus(code: number, text: string, cause?: unknown): KvE
   if (code === GrpcCode.DEADLINE_EXCEEDED) return new KvError('DEADLINE', { detail: text });
   if (code === GrpcCode.RESOURCE_EXHAUSTED && RESPONSE_LOST.test(text))
     return new KvError('RESPONSE_DROPPED', { detail: text, cause });
+  if (code === GrpcCode.RESOURCE_EXHAUSTED && NOT_RECEIVED.test(text))
+    return new KvError('REQUEST_TOO_LARGE', { remote: { code, text } });
   if (code === GrpcCode.INTERNAL && text.startsWith(NOT_DECODED))
     return new KvError('BAD_REQUEST', { detail: text, remote: { code: GrpcCode.INVALID_ARGUMENT, text } });
   const row = text.startsWith(DISK_FULL_PREFIX) ? 'DISK_FULL' : (known?.code ?? BY_CODE[code] ?? 'INTERNAL');

@@ -15,13 +15,14 @@ export class CallSender {
   readonly tokens: TokenProvider;
   readonly clock: Clock;
   readonly prng: Prng;
-  readonly #trials = new TokenVerifier();
+  readonly verifier: TokenVerifier;
 
   constructor(balancer: Balancer, tokens: TokenProvider, clock: Clock, prng: Prng) {
     this.balancer = balancer;
     this.tokens = tokens;
     this.clock = clock;
     this.prng = prng;
+    this.verifier = new TokenVerifier(clock);
   }
 
   /** Rejects with a `KvError`. */
@@ -72,7 +73,7 @@ export class CallSender {
           signal: options?.signal,
           caller: options?.caller,
         };
-        const trial = options?.token ? this.#trials.before(channel, sending) : undefined;
+        const trial = this.verifier.before(channel, sending, !options?.token);
         if (trial) sending.timeoutMs = await trial.then(leftMs);
         const answer = await call(channel, sending);
         channel.succeeded();

@@ -22,6 +22,8 @@ export const CLIENT_LIMITS = {
   stallGraceMs: 300,
   /** After that no endpoint is left in this way for so long, because a flood would follow to each member in turn. */
   stallPauseMs: 10_000,
+  /** If etcd is silent about a simple token for this long, and again after it has caught up, the token is from before a restore. */
+  tokenSilenceMs: 300,
   /** This many tokens, of at most this length, are remembered for each connection as having been verified by etcd. */
   verifiedTokensMax: 4_096,
   verifiedTokenCharsMax: 2_048,

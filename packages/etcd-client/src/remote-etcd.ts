@@ -8,6 +8,7 @@ import { CertificateProvider } from './certificate-provider.ts';
 import { EndpointChannel } from './channel.ts';
 import { isSecure, parseEndpoint } from './endpoint.ts';
 import { EndpointHealthChecker, refusedConnections } from './endpoint-health.ts';
+import { isGrpcProxy } from './grpc-proxy.ts';
 import { KeepAlives } from './lease-keep-alives.ts';
 import type { ClientTls, ConnectOptions } from './options.ts';
 import { remoteApi, remoteConcurrency } from './remote-api.ts';
@@ -75,6 +76,13 @@ export class RemoteEtcd {
   /** Whether a connection to any of them is open. */
   get connected(): boolean {
     return this.#main.balancer.channels.some(({ ready }) => ready);
+  }
+
+  /** Resolves with a connected endpoint that is `etcd grpc-proxy`, if there is one. */
+  async findGrpcProxy(): Promise<string | undefined> {
+    const { channels } = this.#main.balancer;
+    const verdicts = await Promise.all(channels.map(isGrpcProxy));
+    return channels[verdicts.indexOf(true)]?.endpoint.url;
   }
 
   /** Streams a range's result in parts; only the last has a header. etcd has this call since 3.7. */

@@ -10,15 +10,15 @@ import { connectEtcd } from './remote-etcd.ts';
 const caller = { connection: {}, aborted: false };
 const pair = { key: Uint8Array.of(1), value: Uint8Array.of(1) };
 
-/** Stands in for a server that answers every call, except those with the token `slow`. */
-async function serve(t: TestContext, metadata = {}) {
+/** Stands in for a server that answers every call, except those with a token that contains `slow`. Without a quorum, it answers none. */
+async function serve(t: TestContext, metadata = {}, hasQuorum = true) {
   const calls: string[] = [];
   const sessions: Http2Session[] = [];
   const server = createServer().on('session', (session) => sessions.push(session));
   server.on('stream', (stream: ServerHttp2Stream, { ':path': path = '', token }) => {
     calls.push(`${path.split('/').at(-1)} ${token}`);
     stream.on('error', () => {}).resume();
-    if (token === 'slow') return;
+    if (!hasQuorum || token?.includes('slow')) return;
     stream.respond({ 'content-type': 'application/grpc', ...metadata }, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
     const body = encode(METHODS.leaseRevoke.response, { header: NO_HEADER });
@@ -54,4 +54,22 @@ test('each token is tried once at etcd, and none at a member that has shown an e
     for (const token of ['a', 'a', 'b']) await api.put(pair, { caller, token });
     assert.deepEqual(calls, expected);
   }
+});
+
+test('a simple token is invalid if a member that has caught up still waits for it, but not at one that is cut off', async (t) => {
+  const [restored, cutOff] = [await serve(t), await serve(t, {}, false)];
+  await Promise.all([
+    assert.rejects(restored.api.put(pair, { caller, token: 'slow.3000' }), { code: 'INVALID_AUTH_TOKEN' }),
+    assert.rejects(cutOff.api.put(pair, { caller, token: 'slow.3000' }), { code: 'DEADLINE' }),
+  ]);
+  assert.deepEqual(restored.calls, ['Range slow.3000', 'Range undefined']);
+});
+
+test('calls that have no permits share the trial of a simple token', async (t) => {
+  const { api, calls } = await serve(t);
+  await Promise.all([1, 2, 3].map(() => api.put(pair, { token: 'a.7' })));
+  assert.deepEqual(
+    calls.filter((call) => call.endsWith('a.7')),
+    ['Range a.7', 'Put a.7', 'Put a.7', 'Put a.7'],
+  );
 });

@@ -1,4 +1,4 @@
-import { addRecent } from '@muster/base';
+import { addRecent, type Clock, waitAtMost } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import { CallFailure } from './call-failure.ts';
@@ -6,49 +6,111 @@ import { type EndpointChannel, PROBE, type Sending } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 
 const LOCAL_PROBE = { ...PROBE, serializable: true } as const;
+/** etcd's default kind of token ends in the index of the login's log entry. */
+const SIMPLE_TOKEN = /^[^.]*\.\d+$/;
+const FROM_ANOTHER_LOG = new CallFailure(GrpcCode.UNAUTHENTICATED, ERRORS.INVALID_AUTH_TOKEN.text, true);
+
+type KnownTokens = {
+  /** The channel's connection that this is about. */
+  readonly connection: number;
+  /** The tokens that the member has accepted. */
+  readonly verified: Set<string>;
+  /** The shared trials that are under way. */
+  readonly trials: Map<string, Promise<void>>;
+};
 
 /**
- * etcd has no time limit for verifying a token, and a gateway's call keeps its permit meanwhile. So a client's token
- * that is new to a connection is first tried on a read that has a short deadline. Muster's members need no such care.
+ * etcd has no time limit for verifying a token. It waits until it has applied the index in a simple token, which after a
+ * restore can take for ever, and a gateway's call keeps its permit meanwhile. So a token that is new to a connection is
+ * first tried on a read that has a short deadline. Muster's members need no such care.
  */
 export class TokenVerifier {
-  readonly #verified = new WeakMap<
-    EndpointChannel,
-    { readonly connection: number; readonly tokens: Set<string> }
-  >();
+  readonly #clock: Clock;
+  readonly #known = new WeakMap<EndpointChannel, KnownTokens>();
 
-  /** Returns a promise only if the call has to wait. It rejects with a `CallFailure` of a call that was not sent. */
-  before(channel: EndpointChannel, sending: Sending): Promise<void> | undefined {
-    const { token, caller } = sending;
-    if (!token || caller === undefined || channel.hasEpoch) return undefined;
-    let verified = this.#verified.get(channel);
-    if (verified?.connection !== channel.connection) {
-      verified = { connection: channel.connection, tokens: new Set() };
-      this.#verified.set(channel, verified);
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Returns a promise only if the call has to wait. It rejects with a `CallFailure` of a call that was not sent. `isOwn` says that the
+   * token is this client's, and not that of a gateway's caller.
+   */
+  before(channel: EndpointChannel, sending: Sending, isOwn: boolean): Promise<void> | undefined {
+    const { token, caller, timeoutMs = Infinity } = sending;
+    if (!token || channel.hasEpoch) return undefined;
+    const known = this.#getKnown(channel);
+    if (known.verified.has(token)) return undefined;
+    if (!isOwn && caller !== undefined) return this.#verify(channel, sending, known);
+    if (!SIMPLE_TOKEN.test(token)) return undefined;
+
+    // Such calls have no permits, and thousands may begin at once. They share one trial, and go on if that is only slow.
+    let trial = known.trials.get(token);
+    if (trial === undefined) {
+      trial = this.#verify(channel, { token }, known)
+        .catch((failure: CallFailure) =>
+          failure.code === GrpcCode.DEADLINE_EXCEEDED ? undefined : Promise.reject(failure),
+        )
+        .finally(() => known.trials.delete(token));
+      known.trials.set(token, trial);
     }
-    const { tokens } = verified;
-    if (tokens.has(token)) return undefined;
-    return isAccepted(channel, sending).then((accepted) => {
-      if (!accepted || token.length > CLIENT_LIMITS.verifiedTokenCharsMax) return;
-      addRecent(tokens, token, CLIENT_LIMITS.verifiedTokensMax);
-    });
+    return timeoutMs < CLIENT_LIMITS.checkTimeoutMs ? waitAtMost(this.#clock, timeoutMs, trial) : trial;
+  }
+
+  #getKnown(channel: EndpointChannel): KnownTokens {
+    let known = this.#known.get(channel);
+    if (known?.connection !== channel.connection) {
+      known = { connection: channel.connection, verified: new Set(), trials: new Map() };
+      this.#known.set(channel, known);
+    }
+    return known;
+  }
+
+  async #verify(channel: EndpointChannel, sending: Sending, { verified }: KnownTokens): Promise<void> {
+    const { token = '' } = sending;
+    if ((await this.#isAccepted(channel, sending)) && token.length <= CLIENT_LIMITS.verifiedTokenCharsMax)
+      addRecent(verified, token, CLIENT_LIMITS.verifiedTokensMax);
+  }
+
+  /** The real call gets its own refusal. An invalid token is not remembered, so that a flood of them displaces no other. */
+  async #isAccepted(channel: EndpointChannel, sending: Sending): Promise<boolean> {
+    const timeoutMs = Math.min(sending.timeoutMs ?? Infinity, CLIENT_LIMITS.checkTimeoutMs);
+    const tryToken = (left: Sending) => this.#try(channel, { ...left, caller: undefined });
+    try {
+      await channel.withPermit(METHODS.range, LOCAL_PROBE, { ...sending, timeoutMs }, tryToken);
+      return true;
+    } catch (thrown) {
+      if (!(thrown instanceof CallFailure) || thrown === FROM_ANOTHER_LOG) throw thrown;
+      const { code, message } = thrown;
+      if (code === GrpcCode.DEADLINE_EXCEEDED) {
+        const text = `${channel.endpoint.url} did not verify the token within ${timeoutMs} ms: try again, or log in again`;
+        throw new CallFailure(code, text, true);
+      }
+      if (thrown.unavailable || code === GrpcCode.CANCELLED) throw new CallFailure(code, message, true);
+      return message === ERRORS.PERMISSION_DENIED.text;
+    }
+  }
+
+  /** Reads with the token. A member that has applied every login and still waits will not find this one. */
+  async #try(channel: EndpointChannel, sending: Sending): Promise<unknown> {
+    const read = channel.unary(METHODS.range, LOCAL_PROBE, sending);
+    if (!SIMPLE_TOKEN.test(sending.token ?? '')) return read;
+
+    const isSilent = async () => !(await waitAtMost(this.#clock, CLIENT_LIMITS.tokenSilenceMs, read));
+    const isForeign =
+      (await isSilent()) &&
+      (await Promise.race([hasCaughtUp(channel, sending), read.then(() => false)])) &&
+      (await isSilent());
+    if (isForeign && !channel.hasEpoch) throw FROM_ANOTHER_LOG;
+    return read;
   }
 }
 
-/** The real call gets its own refusal. An invalid token is not remembered, so that a flood of them displaces no other. */
-async function isAccepted(channel: EndpointChannel, sending: Sending): Promise<boolean> {
-  const timeoutMs = Math.min(sending.timeoutMs ?? Infinity, CLIENT_LIMITS.checkTimeoutMs);
-  try {
-    await channel.unary(METHODS.range, LOCAL_PROBE, { ...sending, timeoutMs });
-    return true;
-  } catch (thrown) {
-    if (!(thrown instanceof CallFailure)) throw thrown;
-    const { code, message } = thrown;
-    if (code === GrpcCode.DEADLINE_EXCEEDED) {
-      const text = `${channel.endpoint.url} did not verify the token within ${timeoutMs} ms: try again, or log in again`;
-      throw new CallFailure(code, text, true);
-    }
-    if (thrown.unavailable || code === GrpcCode.CANCELLED) throw new CallFailure(code, message, true);
-    return message === ERRORS.PERMISSION_DENIED.text;
-  }
+/** etcd refuses a linearizable read without a login only after it has caught up for it. */
+function hasCaughtUp(channel: EndpointChannel, { timeoutMs, signal }: Sending): Promise<boolean> {
+  return channel.unary(METHODS.range, PROBE, { timeoutMs, signal }).then(
+    () => true,
+    ({ message }: CallFailure) =>
+      message === ERRORS.USER_EMPTY.text || message === ERRORS.PERMISSION_DENIED.text,
+  );
 }

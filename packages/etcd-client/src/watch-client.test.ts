@@ -38,6 +38,7 @@ function silentClient(limiter = new Limiter({}), options: Partial<ConnectOptions
     prng: new Prng('watches'),
     clock,
     balancer: { ready: () => channel },
+    verifier: { before() {} },
     tokens: { get: () => undefined, renewable: () => false },
   };
   const client = new WatchClient(sender as never, options);

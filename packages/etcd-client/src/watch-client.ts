@@ -252,6 +252,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
         requireLeader: Boolean(this.#options.requireLeader),
         calls: this.#options.calls,
       };
+      await this.#sender.verifier.before(channel, { ...sending, caller: this.#opener }, !this.#options.token);
       await this.#startWithPermit(channel, sending);
       this.#opening = false;
     } catch (thrown) {
@@ -337,6 +338,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     const passing =
       failure.unavailable ||
       failure.code === GrpcCode.INTERNAL ||
+      failure.code === GrpcCode.DEADLINE_EXCEEDED ||
       (failure.byLearner && this.#sender.balancer.size > 1);
     const now = this.#sender.clock.nowMs();
     const awaitsMembers = !lasting || this.#client.settings.watchesAwaitMembers;
@@ -434,15 +436,16 @@ class WatchGroup implements WatchOwner, WatchStreams {
 
 /**
  * Releases before 3.4.25 and 3.5.8 answer a request for progress while watchers still read history
- * (docs/internals/etcd-behaviour.md#watches). A server that does not say its version is not trusted.
+ * (docs/internals/etcd-behaviour.md#watches). A server that does not say its version is not trusted, unless it keeps
+ * that for root, as only releases of 3.6 do.
  */
 async function trustsProgress(channel: EndpointChannel, sending: Sending): Promise<boolean> {
   try {
     const timeoutMs = CLIENT_LIMITS.dialTimeoutMs;
     const { version } = await channel.unary(METHODS.status, {}, { ...sending, timeoutMs });
     return reportsProgressReliably(version);
-  } catch {
-    return false;
+  } catch (thrown) {
+    return asFailure(thrown).code === GrpcCode.PERMISSION_DENIED;
   }
 }
 
