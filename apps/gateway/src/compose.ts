@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { isLoopback, KvError } from '@muster/contract';
+import { isLoopback, KvError, unless } from '@muster/contract';
 import { assembleServer, createRuntime, type Runtime } from '@muster/daemon/assemble-server';
 import { misused } from '@muster/daemon/command-line';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
@@ -15,6 +15,7 @@ import { type CallOptions, type ConcurrencyApi, createConcurrency, type EtcdApi 
 import { EtcdAccounts } from './etcd-accounts.ts';
 import { EtcdIssuers } from './etcd-issuers.ts';
 import { type FlagValues, wantsTls } from './flags.ts';
+import { withKeyLeases } from './key-leases.ts';
 import { countsFor, Upstream } from './upstream.ts';
 import { withClusterLimits } from './upstream-limits.ts';
 
@@ -126,12 +127,23 @@ function findPeerAddress(values: FlagValues): string {
 
 function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
   const { remote, tokenRemote, user } = upstream;
-  const clients = withClusterLimits(remote.api, clock);
-  const own = tokenRemote === remote ? clients : withClusterLimits(tokenRemote.api, clock);
+  const adapt = (api: EtcdApi) => withKeyLeases(withClusterLimits(api, clock), () => upstream.omitsLeases);
+  const clients = adapt(remote.api);
+  const own = tokenRemote === remote ? clients : adapt(tokenRemote.api);
   const issuers = new EtcdIssuers(own, clients, user, policy.tokenSecret, clock);
   const accounts = new EtcdAccounts(issuers, clock, () => upstream.isMuster);
   const identities = new Identities(accounts, { clock, log, tokenFiles: policy.tokenFiles });
-  return { store: clients, ownApi: own, issuers, accounts, identities };
+  return { store: withStatusForAll(clients, own), ownApi: own, issuers, accounts, identities };
+}
+
+/** etcd 3.6.0 to 3.6.11 deny their status to valid logins but root's. Other releases tell it to them, and so does the gateway if `own` is root. */
+function withStatusForAll(api: EtcdApi, own: EtcdApi): EtcdApi {
+  if (own === api) return api;
+  const status: EtcdApi['status'] = async (options = {}) => {
+    const { token: _, ...ownOptions } = options;
+    return (await unless('PERMISSION_DENIED', api.status(options))) ?? own.status(ownOptions);
+  };
+  return { ...api, status };
 }
 
 /** Returns the cluster's locks and elections, and those built on `api` for the logins that the cluster does not know. */

@@ -5,6 +5,7 @@ import type { Clock, Timer } from '@muster/base';
 import { isAuthError, KvError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { fetchPage } from '@muster/daemon/http-client';
+import { failStart } from '@muster/daemon/lifecycle';
 import type { Logger } from '@muster/daemon/logger';
 import { CLIENT_LIMITS, type ClientTls, connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { VersionInfo } from '@muster/gateway';
@@ -28,6 +29,7 @@ const UNKNOWN = '0.0.0';
  */
 const LOSES_DELETIONS = /^3\.(?:[0-3]\.|4\.(?:[12]?\d|3[0-3])\b|5\.(?:\d|1[0-5])\b)/;
 const CHECKS_FEWER_PERMISSIONS = /^3\.[0-5]\./;
+const TELLS_LEASES = /^3\.[0-6]\./;
 
 /** How many watches, and how many tokens with streams, fit a heap of `mib`. These limits have no flags. */
 export const countsFor = (mib: number) => ({
@@ -115,6 +117,11 @@ export class Upstream {
     return this.#version;
   }
 
+  /** Whether a range with `keysOnly` may lack the leases, as it does since etcd 3.7. */
+  get omitsLeases(): boolean {
+    return !this.isMuster && !TELLS_LEASES.test(this.#version.server);
+  }
+
   /** The endpoints in use, each with a scheme. */
   get memberUrls(): string[] {
     return this.remote.endpoints.map((url) => (/^(https?|unixs?):/i.test(url) ? url : `http://${url}`));
@@ -191,9 +198,25 @@ export class Upstream {
         this.#log.warn({ error: (error as Error).message }, 'the cluster is unreachable');
       this.#reachable = isAuthError(error);
     }
+    await this.#refuseGrpcProxy();
     if (this.#closed) return;
     if (this.#reachable && this.#tokenPems.cert) void this.#checkTokenCertificate(call);
     this.#timer = this.#clock.schedule(LOOK_MS, () => void this.poll());
+  }
+
+  /**
+   * `etcd grpc-proxy` answers serializable reads from a cache that checks no login and misses the end of leases, confirms watches
+   * without their position, and drops requests for progress. A gateway behind it would answer wrongly, so this ends that gateway.
+   */
+  async #refuseGrpcProxy(): Promise<void> {
+    const url = await this.remote.findGrpcProxy();
+    if (url === undefined) return;
+    failStart(
+      misused(
+        `--endpoints: ${url} is etcd's grpc-proxy, which answers from a cache and does not report the progress of watches: ` +
+          'name the members behind it, since the gateway shares connections and watches itself',
+      ),
+    );
   }
 
   /** Unlike the status, `/version` needs no login. Rejects if no member tells its version. */
