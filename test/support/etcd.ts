@@ -42,9 +42,9 @@ export async function startEtcd(program: string, flags: readonly string[] = []):
   };
 }
 
-/** Resolves when the server at `url` serves linearizable requests. */
+/** Resolves when the server at `url` serves linearizable requests. etcd asks for a login only after it has reached a quorum. */
 export async function healthy(url: string): Promise<void> {
   const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body: '{"key":"AA=="}' });
-  await response.arrayBuffer();
-  if (response.status !== 200) throw new Error(`${url}: HTTP ${response.status}`);
+  const needsLogin = (await response.text()).includes('user name is empty');
+  if (response.status !== 200 && !needsLogin) throw new Error(`${url}: HTTP ${response.status}`);
 }

@@ -36,7 +36,13 @@ const PROGRAMS = {
     'GOBIN="$1.bin" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && mv "$1.bin/h2spec" "$1" && rmdir "$1.bin"',
 } as const;
 
-type Name = keyof typeof PROGRAMS;
+/** Only the stress tier needs these, and builds them itself. */
+const OLDER_ETCDS = {
+  'etcd-3.5.37': 'test/tools/foreign/etcd-newest.sh 3.5.37 "$1"',
+  'etcd-3.6.8': 'test/tools/foreign/etcd-newest.sh 3.6.8 "$1"',
+} as const;
+
+type Name = keyof typeof PROGRAMS | keyof typeof OLDER_ETCDS;
 
 /** A change to these files makes a program out of date. The others have a version in their names. */
 const SOURCES: Partial<Record<Name, readonly string[]>> = {
@@ -58,20 +64,24 @@ export function goProgram(name: Name): string | undefined {
   return existsSync(path) ? path : missing(name);
 }
 
-/** Builds the programs that are not there yet, which takes minutes. Rejects if Go is missing or a build fails. */
-export async function buildGoPrograms(): Promise<void> {
+/** Builds a program unless it is there, which takes minutes. Rejects if Go is missing or the build fails. */
+export async function buildGoProgram(name: Name): Promise<void> {
+  const path = locate(name);
+  if (existsSync(path)) return;
+  if (spawnSync('go', ['version']).status !== 0)
+    throw new Error(`${name} is built with Go: install Go, and try again.`);
+  console.log(`Building ${name} with Go...`);
   mkdirSync(CACHE, { recursive: true });
-  for (const [name, build] of Object.entries(PROGRAMS)) {
-    const path = locate(name as Name);
-    if (existsSync(path)) continue;
-    if (spawnSync('go', ['version']).status !== 0)
-      throw new Error(`${name} is built with Go: install Go, and try again.`);
-    console.log(`Building ${name} with Go...`);
-    // An interrupted build must not leave a partial program.
-    await promisify(execFile)('sh', ['-c', build, 'sh', `${path}.new`], {
-      cwd: ROOT,
-      env: { ...process.env, ...QUICK_BUILD },
-    });
-    renameSync(`${path}.new`, path);
-  }
+  const build = { ...PROGRAMS, ...OLDER_ETCDS }[name];
+  // An interrupted build must not leave a partial program.
+  await promisify(execFile)('sh', ['-c', build, 'sh', `${path}.new`], {
+    cwd: ROOT,
+    env: { ...process.env, ...QUICK_BUILD },
+  });
+  renameSync(`${path}.new`, path);
+}
+
+/** Builds what the system and interop tiers need. */
+export async function buildGoPrograms(): Promise<void> {
+  for (const name of Object.keys(PROGRAMS)) await buildGoProgram(name as Name);
 }

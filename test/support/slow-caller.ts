@@ -13,8 +13,8 @@ export async function slowCaller(endpoint: string, service: string, client: stri
     if (frame.t === 'snap') send({ t: 'ack', id: 's', rev: (acknowledged = rev) });
   });
   await once(socket, 'open');
-  send({ t: 'hello', v: 1, client });
   if (token) send({ t: 'auth', token });
+  send({ t: 'hello', v: 1, client });
   send({ t: 'sub', id: 's', sel: { service: { name: service, calls: true } }, snapshot: true });
   /** Waits for a change, if none has come yet. */
   const acknowledge = async () => {

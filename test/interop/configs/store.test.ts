@@ -5,11 +5,10 @@ import { toSpan, utf8Text } from '@muster/base';
 import type { ConfigHistory, ConfigRollout } from '@muster/contract';
 import { connectEtcd } from '@muster/etcd-client';
 import type { WatchResponse } from '@muster/kv';
-import { debianProgram } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { base64, putKey } from '../../support/etcd-json.ts';
+import { ETCD, ETCD_RELEASE } from '../../support/etcd-releases.ts';
 import { makeGateway } from '../../support/gateway.ts';
-import { goProgram } from '../../support/go.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { callRest, readEvents } from '../../support/reports.ts';
@@ -222,8 +221,7 @@ async function testFormerLogin(store: string): Promise<void> {
 for (const { title, program, hasGateway, isEtcd } of [
   { title: 'on a member', hasGateway: false },
   { title: 'in front of a member', hasGateway: true },
-  { title: 'in front of etcd 3.4', hasGateway: true, isEtcd: true, program: debianProgram('etcd') },
-  { title: 'in front of etcd 3.7.5', hasGateway: true, isEtcd: true, program: goProgram('etcd-3.7.5') },
+  { title: `in front of etcd ${ETCD_RELEASE}`, hasGateway: true, isEtcd: true, program: ETCD },
 ])
   describe(`configurations ${title}`, { skip: isEtcd && program === undefined }, () => {
     let store: Awaited<ReturnType<typeof startStore>>;

@@ -7,8 +7,8 @@ import { connect as connectTls } from 'node:tls';
 import type { LoginResult, ObserverList } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import { createGatewayClient } from '../../../packages/daemon/src/gateway-port.ts';
-import { debianProgram } from '../../support/debian.ts';
 import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
+import { ETCD } from '../../support/etcd-releases.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { addInstance } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -19,7 +19,6 @@ import { addUsers, PASSWORD } from '../../support/users.ts';
 
 type Gateway = ReturnType<typeof makeGateway>;
 
-const program = debianProgram('etcd');
 const INSTANCE = { url: 'http://10.0.0.1', ttl: '10m' } as const;
 const ELECTION = { key: btoa('/muster-secrets/gateways/'), range_end: btoa('/muster-secrets/gateways0') };
 
@@ -43,7 +42,7 @@ async function listEntries(): Promise<{ address: string; publicKey: string }[]> 
 }
 
 async function startAll(): Promise<void> {
-  etcd = await startEtcd(program as string, ['--bcrypt-cost=4']);
+  etcd = await startEtcd(ETCD as string, ['--bcrypt-cost=4']);
   await addUsers(etcd.url, 'READWRITE', '/muster/');
   const ports = await freePorts(6);
   peerPorts = ports.splice(3);
@@ -180,7 +179,7 @@ async function killElected(): Promise<void> {
   await callThrough(gateways, 'after');
 }
 
-describe('three gateways before etcd', { skip: program === undefined }, () => {
+describe('three gateways before etcd', { skip: ETCD === undefined }, () => {
   before(startAll);
   after(async () => {
     await Promise.all(gateways?.map((gateway) => gateway.stop('SIGKILL')) ?? []);

@@ -7,17 +7,16 @@ import { connectEtcd } from '@muster/etcd-client';
 import type { WatchResponse } from '@muster/kv';
 import type { TestCluster } from '../../suites/sdk/cluster.ts';
 import { CutProxy } from '../../support/cut-proxy.ts';
-import { debianProgram } from '../../support/debian.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
+import { ETCD } from '../../support/etcd-releases.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { IS_STRESS, SEED } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
-const program = debianProgram('etcd');
-const skip = program === undefined ? 'the etcd-server package of Debian is missing' : false;
+const skip = ETCD === undefined;
 
-describe('etcd', { skip }, () => suite(() => startEtcdCluster(program as string, 3)));
+describe('etcd', { skip }, () => suite(() => startEtcdCluster(ETCD as string, 3)));
 if (IS_STRESS) describe('Muster', () => suite(() => startMuster(3)));
 
 /** Collects what a watch is told. */

@@ -10,9 +10,10 @@ import { Agent, fetch as tlsFetch } from 'undici';
 import { WebSocket } from 'ws';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
-import { debianProgram } from '../../support/debian.ts';
+import { debianProgram, skipWithout } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
+import { ETCD } from '../../support/etcd-releases.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -20,14 +21,13 @@ import { GATEWAY } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
 import { addUser } from '../../support/users.ts';
 
-const program = debianProgram('etcd');
 const options = {
-  skip: program === undefined ? 'the etcd-server package of Debian is missing' : false,
+  skip: ETCD === undefined,
   timeout: 60_000,
 } as const;
 
 test('with users: its own for who brings no token, the caller otherwise', options, async () => {
-  const etcd = await startEtcd(program as string, ['--bcrypt-cost=4']);
+  const etcd = await startEtcd(ETCD as string, ['--bcrypt-cost=4']);
   const [portOwn, portOpen, portUnsafe, portRoot] = await freePorts(4);
   const lendsRoot = makeGateway(portRoot as number, [etcd.url], ['--user=root:r']);
   const own = makeGateway(portOwn as number, [etcd.url], ['--user=root:r', '--allow-anonymous-admin']);
@@ -70,7 +70,7 @@ test(
   'a key with a ttl keeps its lease, and no lease is ended that an etcd cannot look at',
   options,
   async () => {
-    const etcd = await startEtcd(program as string);
+    const etcd = await startEtcd(ETCD as string);
     const [port] = await freePorts(1);
     const gateway = makeGateway(port as number, [etcd.url]);
     const remote = connectEtcd({ endpoints: [etcd.url] });
@@ -96,7 +96,7 @@ test(
 );
 
 test('without its cluster: unhealthy, then healthy again; stopped in order', options, async () => {
-  const etcd = await startEtcdCluster(program as string, 1);
+  const etcd = await startEtcdCluster(ETCD as string, 1);
   const [member] = etcd.members;
   const [port] = await freePorts(1);
   const gateway = makeGateway(port as number, etcd.endpoints, ['--dial-timeout=300ms']);
@@ -133,7 +133,7 @@ test('without its cluster: unhealthy, then healthy again; stopped in order', opt
 });
 
 test('a gateway with few sockets does not put off its restart for seconds', options, async (t) => {
-  const etcd = await startEtcd(program as string);
+  const etcd = await startEtcd(ETCD as string);
   const [port] = await freePorts(1);
   const gateway = makeGateway(port as number, [etcd.url], []);
   t.after(() => gateway.stop('SIGKILL').then(() => etcd.stop()));
@@ -151,7 +151,7 @@ test('a gateway with few sockets does not put off its restart for seconds', opti
 });
 
 test('over TLS on its own port; flags that do not fit are refused', options, async () => {
-  const etcd = await startEtcd(program as string);
+  const etcd = await startEtcd(ETCD as string);
   const ca = new CertificateAuthority();
   const server = ca.issue({ name: 'gateway' });
   const client = ca.issue({ name: 'client', usage: 'clientAuth' });
@@ -226,8 +226,10 @@ test('a certificate that --client-crl-file revokes is refused, as at a member', 
   assert.match(unchecked.output, /--client-crl-file requires --trusted-ca-file/);
 });
 
-test('a deletion is not skipped if an old etcd is compacted at exactly its revision', options, async (t) => {
-  const etcd = await startEtcd(program as string);
+test('a deletion is not skipped if an old etcd is compacted at exactly its revision', {
+  skip: skipWithout('etcd'),
+}, async (t) => {
+  const etcd = await startEtcd(debianProgram('etcd') as string);
   const [port] = await freePorts(1);
   const gateway = makeGateway(port as number, [etcd.url]);
   const remote = connectEtcd({ endpoints: [etcd.url] });

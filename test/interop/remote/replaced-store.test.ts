@@ -2,18 +2,16 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { connect } from '@muster/sdk';
-import { debianProgram } from '../../support/debian.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
+import { ETCD } from '../../support/etcd-releases.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { freePorts } from '../../support/ports.ts';
 import { assertForeignCursors, keepPositions } from '../../support/positions.ts';
 
-const etcd = debianProgram('etcd');
-
 test('before an etcd, which has no epoch, a position ahead of the store is a gap', {
-  skip: etcd === undefined ? 'the etcd-server package of Debian is missing' : false,
+  skip: ETCD === undefined,
 }, async () => {
-  const cluster = await startEtcdCluster(etcd as string, 1);
+  const cluster = await startEtcdCluster(ETCD as string, 1);
   const [member] = cluster.members;
   const [port] = (await freePorts(1)) as [number];
   const gateway = makeGateway(port, cluster.endpoints);

@@ -10,12 +10,11 @@ import type { WatchResponse } from '@muster/kv';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
-import { debianProgram } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
+import { ETCD } from '../../support/etcd-releases.ts';
 import { freePorts } from '../../support/ports.ts';
 
-const program = debianProgram('etcd');
-const skip = program === undefined ? 'the etcd-server package of Debian is missing' : false;
+const skip = ETCD === undefined;
 const refused = (code: string) => (error: unknown) => error instanceof KvError && error.code === code;
 
 /** Resolves with the first response that `wanted` accepts. */
@@ -35,7 +34,7 @@ test('a user is authenticated when it is asked for, again when its token is too 
   skip,
 }, async () => {
   // Simple tokens of one second: they run out while the test goes on.
-  const etcd = await startEtcd(program as string, ['--auth-token-ttl=1', '--bcrypt-cost=4']);
+  const etcd = await startEtcd(ETCD as string, ['--auth-token-ttl=1', '--bcrypt-cost=4']);
   const open = connectEtcd({ endpoints: [etcd.url] });
   const endpoints = [etcd.url];
   const root = connectEtcd({ endpoints, credentials: { name: 'root', password: 'r' } });
@@ -106,7 +105,7 @@ test('over TLS: with the right certificates, and with none of the wrong ones', {
   const [port, peerPort] = await freePorts(2);
   const url = `https://127.0.0.1:${port}`;
   const peer = `http://127.0.0.1:${peerPort}`;
-  const etcd = new Child(program as string, [
+  const etcd = new Child(ETCD as string, [
     '--name=one',
     `--data-dir=${join(temporaryDirectory('etcd-tls'), 'data')}`,
     `--listen-client-urls=${url}`,

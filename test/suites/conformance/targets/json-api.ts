@@ -47,6 +47,7 @@ import {
 import { HttpWatch, SocketWatch } from './json-watch.ts';
 
 const CALL_TIMEOUT_MS = 20_000;
+const OPERATORS_CALLS = /^maintenance\/|^kv\/compaction$/;
 
 /**
  * `EtcdApi` over the JSON gateway of any etcd v3 server. Watches go over chunked HTTP or over a WebSocket; over HTTP
@@ -56,8 +57,15 @@ export class JsonApi implements CoreApi {
   readonly #url: string;
   readonly #agent = new Agent({ connections: 64, pipelining: 1 });
   readonly #watchOver: 'http' | 'websocket';
+  readonly #rootToken: string | undefined;
 
-  constructor(options: { readonly url: string; readonly watchOver: 'http' | 'websocket' }) {
+  /** `rootToken` goes with the calls that are an operator's business, and no token with the others. */
+  constructor(options: {
+    readonly url: string;
+    readonly watchOver: 'http' | 'websocket';
+    readonly rootToken?: string;
+  }) {
+    this.#rootToken = options.rootToken;
     this.#url = options.url;
     this.#watchOver = options.watchOver;
   }
@@ -212,10 +220,11 @@ export class JsonApi implements CoreApi {
     decode: (json: Json) => T,
     options: CallOptions = {},
   ): Promise<WithHeader<T>> {
+    const authorization = OPERATORS_CALLS.test(path) ? this.#rootToken : undefined;
     const response = await httpRequest(`${this.#url}/v3/${path}`, {
       method: 'POST',
       body: JSON.stringify(body),
-      headers: { 'content-type': 'application/json' },
+      headers: { 'content-type': 'application/json', authorization },
       dispatcher: this.#agent,
       headersTimeout: options.timeoutMs ?? CALL_TIMEOUT_MS,
       bodyTimeout: options.timeoutMs ?? CALL_TIMEOUT_MS,
