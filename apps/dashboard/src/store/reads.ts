@@ -26,7 +26,7 @@ export function readableRanges(prefix: string): readonly KeyRange[] {
 }
 
 /** Resolves with `undefined` if the key did not exist at that revision, by default now. Rejects with `COMPACTED`. */
-export async function readKey(key: string, signal: AbortSignal, at?: number): Promise<KeyEntry | undefined> {
+export async function readKey(key: string, signal?: AbortSignal, at?: number): Promise<KeyEntry | undefined> {
   // A range of one key, because browsers log every 404 as an error.
   const query = { ...rangeParams(keyRange(key)), at };
   return (await json<KeyPage>({ path: '/v1/kv', query }, signal)).items.map(toKeyEntry)[0];

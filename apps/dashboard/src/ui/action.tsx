@@ -1,12 +1,13 @@
 /** Every change that the console makes is an HTTP request, which the person can also copy. */
 
-import type { ApiRequest } from '@muster/sdk/admin';
+import { type ApiRequest, encodeQuery } from '@muster/sdk/admin';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { toCurlCommand } from '../api/curl.ts';
 import { getErrorMessage } from '../api/errors.ts';
+import { type GuardedRequest, sendGuarded } from '../api/guard.ts';
 import { refresh } from '../api/resource.ts';
-import { call, session } from '../api/session.ts';
+import { session } from '../api/session.ts';
 import { Dialog } from './dialog.tsx';
 import { number } from './format.ts';
 import { Notice } from './states.tsx';
@@ -15,7 +16,7 @@ import { Notice } from './states.tsx';
 const PARALLEL_REQUESTS = 3;
 const FAILURES_SHOWN = 3;
 
-type Requests = ApiRequest | ApiRequest[];
+type Requests = GuardedRequest | GuardedRequest[];
 
 type ActionProps = {
   readonly title: string;
@@ -48,7 +49,7 @@ export function ActionDialog(props: ActionProps) {
     try {
       if (Array.isArray(request)) await sendAll(request, batch, () => setState({ isBusy: true }));
       else {
-        const { body } = await call(request);
+        const { body } = await sendGuarded(request);
         onDone?.(body);
       }
       onClose();
@@ -75,18 +76,24 @@ export function ActionDialog(props: ActionProps) {
   );
 }
 
-/** `done` has the paths of the requests that have succeeded, so that a second try sends only the rest. */
+/** `done` has the URLs of the requests that have succeeded, so that a second try sends only the rest. */
 type Batch = { readonly done: Set<string>; isClosed: boolean };
 
+const toUrl = ({ path, query }: ApiRequest): string => path + encodeQuery(query);
+
 /** Goes on after a failure, and then rejects with a summary. It stops when the dialog is closed. */
-async function sendAll(requests: readonly ApiRequest[], batch: Batch, onProgress: () => void): Promise<void> {
-  const queue = requests.filter(({ path }) => !batch.done.has(path)).values();
+async function sendAll(
+  requests: readonly GuardedRequest[],
+  batch: Batch,
+  onProgress: () => void,
+): Promise<void> {
+  const queue = requests.filter((request) => !batch.done.has(toUrl(request))).values();
   const failures: string[] = [];
   const work = async () => {
     for (const request of queue) {
       if (batch.isClosed) return;
-      await call(request).then(
-        () => batch.done.add(request.path),
+      await sendGuarded(request).then(
+        () => batch.done.add(toUrl(request)),
         (error) =>
           failures.push(`${decodeURIComponent(request.path.replace(/.*\//, ''))}: ${getErrorMessage(error)}`),
       );

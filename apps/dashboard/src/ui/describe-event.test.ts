@@ -26,5 +26,13 @@ test('an event is a sentence, whose colour is that of the state to which it has 
     word({ type: 'override', to: 'status=draining, weight=5' }),
     'warn: s/i was set to draining, weight 5',
   );
-  assert.equal(word({ type: 'override', from: 'weight=5' }), 'good: s/i had its override weight=5 cleared');
+  for (const [from, to, sentence] of [
+    ['weight=5', undefined, 'neutral: s/i got its own weight back'],
+    ['status=draining, weight=5', 'weight=5', 'good: s/i was resumed'],
+    ['status=draining, tags=a,b', undefined, 'good: s/i was resumed, and got its own tags back'],
+    ['weight=5', 'weight=5, status=draining', 'warn: s/i was set to draining'],
+    ['status=draining', 'status=draining, weight=5', 'neutral: s/i was set to weight 5'],
+    ['status=draining', 'status=draining', 'neutral: s/i got another reason for its override'],
+  ] as const)
+    assert.equal(word({ type: 'override', from, ...(to && { to }) }), sentence);
 });

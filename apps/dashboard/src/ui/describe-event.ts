@@ -57,11 +57,8 @@ export function wordEvent({
       return say(`went${before} to ${to}`, getStateTone(to));
     case 'updated':
       return say(`changed${before} to ${to ?? 'nothing'}`);
-    case 'override': {
-      if (to === undefined) return say(`had its override${from ? ` ${from}` : ''} cleared`, 'good');
-      const text = to.replace('status=', '').replace('weight=', 'weight ');
-      return say(`was set to ${text}`, getStateTone(/status=(\w+)/.exec(to)?.[1]));
-    }
+    case 'override':
+      return wordOverrideEvent(say, parseOverride(from), parseOverride(to));
     case 'config':
       return wordConfigEvent(say, { layer, state, to });
     case 'rules':
@@ -76,6 +73,36 @@ export function wordEvent({
     case 'gap':
       return say('are missing: the store was compacted while no server was recording', 'warn');
   }
+}
+
+type Override = { readonly [Field in 'status' | 'weight' | 'tags']?: string };
+
+/** Reads `status=draining, weight=2`. */
+function parseOverride(text = ''): Override {
+  const fields = text.split(/, (?=(?:status|weight|tags)=)/);
+  return Object.fromEntries(fields.map((field) => field.split(/=(.*)/s)));
+}
+
+/** An event has the whole override before and after, and only their difference is what the operator has done. */
+function wordOverrideEvent(
+  say: (predicate: string, tone?: Tone) => Wording,
+  from: Override,
+  to: Override,
+): Wording {
+  const changed = (['status', 'weight', 'tags'] as const).filter((field) => from[field] !== to[field]);
+  const values = changed.flatMap((field) => {
+    if (to[field] === undefined) return [];
+    return field === 'status' ? to.status : `${field} ${to[field] || 'none'}`;
+  });
+  const cleared = changed.filter((field) => field !== 'status' && to[field] === undefined);
+  const isResumed = changed.includes('status') && to.status === undefined;
+  const deeds = [
+    isResumed && 'was resumed',
+    values.length > 0 && `was set to ${values.join(', ')}`,
+    cleared.length > 0 && `got its own ${cleared.join(' and ')} back`,
+  ];
+  const tone = isResumed ? 'good' : getStateTone(changed.includes('status') ? to.status : undefined);
+  return say(deeds.filter(Boolean).join(', and ') || 'got another reason for its override', tone);
 }
 
 function wordConfigEvent(

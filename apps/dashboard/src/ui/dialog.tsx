@@ -1,5 +1,6 @@
 import type { ComponentChildren, ComponentProps } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { mayDiscardText } from './unsaved.ts';
 
 type DialogProps = {
   readonly title: string;
@@ -19,9 +20,13 @@ export function Dialog({ title, onSubmit, onClose, children }: DialogProps) {
     return () => dialog?.close();
   }, []);
   const hasText = useRef(false);
-  // One stray Escape must not discard an edited value. The browser obeys a second one.
+  // One stray Escape must not discard an edited value. The browser obeys a second one, and then the person is asked.
   const keepText = (event: Event) => hasText.current && event.preventDefault();
-  const closed = () => (onClose ? onClose() : ref.current?.showModal());
+  const closed = () => {
+    const wouldLoseText = ref.current?.querySelector('textarea');
+    if (onClose && (!wouldLoseText || mayDiscardText())) onClose();
+    else ref.current?.showModal();
+  };
   return (
     <dialog ref={ref} aria-labelledby={id} onClose={closed} onCancel={keepText}>
       <form
@@ -46,6 +51,21 @@ export function Field({ label, onText, ...input }: FieldProps) {
     <label class="field">
       {label}
       <input {...input} onInput={(event) => onText?.(event.currentTarget.value)} />
+    </label>
+  );
+}
+
+type CheckboxProps = {
+  readonly text: ComponentChildren;
+  readonly isOn: boolean;
+  readonly onChange: (isOn: boolean) => void;
+};
+
+export function Checkbox({ text, isOn, onChange }: CheckboxProps) {
+  return (
+    <label>
+      <input type="checkbox" checked={isOn} onChange={(event) => onChange(event.currentTarget.checked)} />{' '}
+      {text}
     </label>
   );
 }

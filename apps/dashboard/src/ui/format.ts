@@ -26,3 +26,12 @@ export const percent = (share: number): string =>
 
 /** Returns `20:41:03` in the reader's time zone, for seconds since 1970. */
 export const clockTime = (seconds: number): string => new Date(seconds * 1000).toLocaleTimeString('en-GB');
+
+const NAMES_SHOWN = 3;
+const LIST = new Intl.ListFormat('en-GB');
+
+/** Returns `a, b, c and 5 more`. */
+export function listSome(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN;
+  return LIST.format(more > 1 ? [...names.slice(0, NAMES_SHOWN), `${more} more`] : names);
+}

@@ -3,10 +3,13 @@ import { orElse } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { encodeQuery, type Query } from '@muster/sdk/admin';
 import { computed, signal } from '@preact/signals';
+import { mayDiscardText } from './unsaved.ts';
 
 const hash = signal(location.hash);
-addEventListener('hashchange', () => {
-  hash.value = location.hash;
+addEventListener('hashchange', ({ oldURL }) => {
+  // The event cannot be cancelled, so the view stays and gets its URL back.
+  if (mayDiscardText()) hash.value = location.hash;
+  else history.pushState(null, '', oldURL);
 });
 
 /** `#/services/orders?q=a` has the segments `services` and `orders`, and the query `q=a`. */

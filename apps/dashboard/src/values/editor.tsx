@@ -3,6 +3,7 @@ import type { TxnResultResource } from '@muster/contract';
 import type { ComponentChildren } from 'preact';
 import { useId, useMemo, useState } from 'preact/hooks';
 import { Notice } from '../ui/states.tsx';
+import { useUnsavedText } from '../ui/unsaved.ts';
 import { createDraft, type Draft, isText, valueOfDraft } from './draft.ts';
 import { indentedJson } from './json-text.ts';
 import { Differences } from './value.tsx';
@@ -20,6 +21,7 @@ export function Editor({ draft, original, onChange, offersHex }: EditorProps) {
   const isHex = draft.encoding === 'hex';
   const value = useMemo(() => valueOfDraft(draft, original), [draft, original]);
   const indented = useMemo(() => (isHex ? undefined : indentedJson(draft.typed)), [draft]);
+  useUnsavedText(value !== original);
   // A text area would lose carriage returns that only the hex has.
   const canConvert =
     typeof value === 'string' &&
@@ -59,19 +61,30 @@ export function Editor({ draft, original, onChange, offersHex }: EditorProps) {
 
 type Stored = { readonly epoch: string; readonly found: { readonly modRevision: number } | undefined };
 
-/**
- * Returns the state that a dialog's request must compare with, and a notice if the store has moved on from it.
- * `whoDid` words that change, such as `Somebody else has deleted this key`. `verb` is the dialog's, such as `Save`.
- */
+/** What a dialog is about to do to a stored value. */
+type Intent<State> = {
+  /** The label of the dialog's button, such as `Save`. */
+  readonly verb: string;
+  /** Returns the value in a state, or `undefined` if there is none. */
+  readonly getText: (state: State) => string | undefined;
+  /** Words the change since `seen`, such as `Somebody else has deleted this key`. */
+  readonly whoDid: (seen: State) => string;
+  /** Whether the store has what the dialog writes. That is no conflict: its own write shows before the response comes. */
+  readonly isDone: boolean;
+};
+
+/** Returns the state that a dialog's request must compare with, and a notice if the store has moved on from it. */
 export function useSeen<State extends Stored>(
   now: State,
-  verb: string,
-  getText: (state: State) => string | undefined,
-  whoDid: (seen: State) => string,
+  { verb, getText, whoDid, isDone }: Intent<State>,
 ): readonly [seen: State, conflict: ComponentChildren] {
   const [seen, setSeen] = useState(now);
   // A configuration that was created and deleted again has the same revision, 0, but may have gained versions.
   if (seen.epoch === now.epoch && seen.found?.modRevision === now.found?.modRevision) return [now, undefined];
+  if (isDone) {
+    setSeen(now);
+    return [now, undefined];
+  }
   const cause = seen.epoch === now.epoch ? whoDid(seen) : 'The store was wiped or restored';
   // A submit button would be the form's first, which Enter presses.
   const accept = (form: HTMLFormElement | null) => {
@@ -83,7 +96,7 @@ export function useSeen<State extends Stored>(
     <Notice tone="warn">
       <div class="conflict">
         <p>
-          <strong>{cause} in the meantime.</strong> This is their change, which yours would replace:
+          <strong>{cause} in the meantime.</strong> This is that change, which yours would replace:
         </p>
         <Differences before={getText(seen) ?? ''} after={getText(now) ?? ''} />
         <button type="button" class="accept" onClick={(event) => accept(event.currentTarget.form)}>
@@ -98,5 +111,5 @@ export function useSeen<State extends Stored>(
 /** Throws if the comparison of a transaction has failed, which HTTP reports as a success. */
 export function requireSucceeded(body: unknown): void {
   const { succeeded } = body as TxnResultResource;
-  if (!succeeded) throw new Error('Conflict: nothing was written, because somebody else has written first.');
+  if (!succeeded) throw new Error('Conflict: nothing was written, because the key has changed meanwhile.');
 }

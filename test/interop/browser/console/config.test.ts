@@ -5,18 +5,14 @@ import type { ConfigHistory } from '@muster/contract';
 import type { Page } from 'playwright-core';
 import { listPageSizes, startReaders } from '../../../support/config-commands.ts';
 import { until } from '../../../support/until.ts';
-import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
+import { type Console, checkView, drive, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 
 let world: Console;
 let page: Page;
 
-const go = (hash: string) => page.evaluate((to) => location.assign(location.pathname + to), hash);
-const button = (name: string) => page.getByRole('button', { name, exact: true });
-const dialog = () => page.getByRole('dialog');
-const editor = () => dialog().locator('textarea');
-const card = (name: string) => page.getByRole('region', { name, exact: true });
+const { go, button, dialog, editor, card, submit } = drive(() => page);
 const row = (table: string, name: string | RegExp) =>
   page.getByRole('table', { name: table, exact: true }).getByRole('row', { name });
 
@@ -24,11 +20,6 @@ const set = (name: string, text: string, query = '') =>
   world.admin.call('PUT', `/v1/configs/${encodeURIComponent(name)}?format=yaml${query}`, text);
 const get = (name: string, query = '') =>
   world.admin.call('GET', `/v1/configs/${encodeURIComponent(name)}${query}`);
-
-async function submit(verb: string): Promise<void> {
-  await dialog().getByRole('button', { name: verb, exact: true }).click();
-  await dialog().waitFor({ state: 'detached' });
-}
 
 describe('configurations in the console', NEEDS_CHROMIUM, () => {
   before(async () => {

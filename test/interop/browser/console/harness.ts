@@ -46,7 +46,10 @@ export async function startConsole(size: number, flags: readonly string[] = []) 
       const { user, server = cluster.endpoints[0], ...context } = options;
       const page = await browser.newPage({ viewport: DESKTOP, ...context });
       page.on('pageerror', (error) => faults.push(error.stack ?? error.message));
-      page.on('dialog', (dialog) => faults.push(`a script ran: ${dialog.message()}`));
+      page.on('dialog', (dialog) => {
+        // The console itself asks only before it discards text, and a test that expects this answers it.
+        if (dialog.type() === 'alert') faults.push(`a script ran: ${dialog.message()}`);
+      });
       page.on('console', (message) => {
         if (message.text().includes('Content Security Policy')) faults.push(message.text());
       });
@@ -63,6 +66,26 @@ export async function startConsole(size: number, flags: readonly string[] = []) 
       await browser.close();
       await cluster.close();
       assert.deepEqual(faults, []);
+    },
+  };
+}
+
+/** Returns the steps that tests take on one page. `getPage` is asked at each step, so the page may be opened later. */
+export function drive(getPage: () => Page) {
+  const dialog = () => getPage().getByRole('dialog');
+  const press = (name: string) => dialog().getByRole('button', { name, exact: true }).click();
+  return {
+    dialog,
+    /** Clicks a button of the dialog. */
+    press,
+    go: (hash: string) => getPage().evaluate((to) => location.assign(location.pathname + to), hash),
+    button: (name: string) => getPage().getByRole('button', { name, exact: true }),
+    editor: () => dialog().locator('textarea'),
+    card: (name: string) => getPage().getByRole('region', { name, exact: true }),
+    /** Clicks a button of the dialog, and waits until that has closed. */
+    async submit(name: string): Promise<void> {
+      await press(name);
+      await dialog().waitFor({ state: 'detached' });
     },
   };
 }

@@ -7,19 +7,18 @@ import { label } from '../../api/raw-names.ts';
 import { useLoaded } from '../../api/resource.ts';
 import { json, userName } from '../../api/session.ts';
 import { ActionDialog } from '../../ui/action.tsx';
-import { Field } from '../../ui/dialog.tsx';
+import { Checkbox, Field } from '../../ui/dialog.tsx';
 import { Notice } from '../../ui/states.tsx';
 import { createDraft, valueOfDraft } from '../../values/draft.ts';
 import { Editor, useSeen } from '../../values/editor.tsx';
+import { nameWriter, rememberOwnWrite } from '../../values/own-write.ts';
 import { Comparison } from './history.tsx';
-import { getText, isSameLayer, type Layer, nameLayer, type SourceState } from './layer.ts';
+import { getText, isSameLayer, type Layer, loadSource, nameLayer, type SourceState } from './layer.ts';
 
 const STORED_AUTHOR = 'muster-author';
 
-type Props = { readonly layer: Layer; readonly onClose: () => void };
-
 /** `now` follows the store while the dialog is open. */
-type WriteProps = Props & { readonly now: SourceState };
+type WriteProps = { readonly layer: Layer; readonly now: SourceState; readonly onClose: () => void };
 
 /** Returns the note and the author of a change, and the fields that ask for them. */
 function useNote() {
@@ -43,54 +42,44 @@ function useNote() {
   return [{ by, note: note.trim() || undefined }, fields] as const;
 }
 
-/** Returns the condition under which a write replaces only what the person has seen, and a notice if somebody else was faster. */
-function useCondition(now: SourceState, verb: string) {
+/**
+ * Returns the condition under which a write replaces only what the person has seen, and a notice if somebody else was faster.
+ * `isDone` says that the layer is as the dialog would leave it.
+ */
+function useCondition({ layer, now }: WriteProps, verb: string, isDone: boolean) {
   const source = typeof now === 'object' ? now : undefined;
   const state = { epoch: '', found: source && { ...source, modRevision: source.version } };
   const whoDid = () =>
-    `Somebody else has ${source ? `written version ${source.version}` : 'deleted this layer'}`;
-  const [{ found }, conflict] = useSeen(state, verb, (seen) => seen.found?.text, whoDid);
+    source
+      ? `${nameWriter(nameLayer(layer), source.version)} written version ${source.version}`
+      : 'This layer was deleted';
+  const [{ found }, conflict] = useSeen(state, { verb, whoDid, isDone, getText: (seen) => seen.found?.text });
 
   if (now === 'hidden') return [{}, undefined] as const;
   return [found ? { ifMatch: found.etag } : ({ ifNoneMatch: '*' } as const), conflict] as const;
 }
 
-function Checkbox(props: {
-  readonly text: string;
-  readonly isOn: boolean;
-  readonly onChange: (isOn: boolean) => void;
-}) {
-  return (
-    <label>
-      <input
-        type="checkbox"
-        checked={props.isOn}
-        onChange={(event) => props.onChange(event.currentTarget.checked)}
-      />{' '}
-      {props.text}
-    </label>
-  );
+/** A version with a trial becomes the layer's text long after its dialog has closed. */
+function rememberVersion(layer: Layer, body: unknown): void {
+  const [written] = (body as ConfigRollout).layers;
+  if (written) rememberOwnWrite(nameLayer(layer), written.version);
 }
 
-export function EditLayer({
-  layer,
-  now,
-  known,
-  onClose,
-}: WriteProps & { readonly known: ConfigSummary | null | undefined }) {
+export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | null | undefined }) {
+  const { layer, now, known, onClose } = props;
   const [original] = useState(getText(now) ?? '');
   const [draft, setDraft] = useState(() => createDraft(original));
   const [chosenFormat, setFormat] = useState(typeof now === 'object' ? now.format : undefined);
   const [secret, setSecret] = useState(false);
   const [skipsTrial, setSkipsTrial] = useState(false);
   const [said, noteFields] = useNote();
-  const [condition, conflict] = useCondition(now, 'Save');
+  const text = valueOfDraft(draft, original);
+  const [condition, conflict] = useCondition(props, 'Save', getText(now) === text);
 
   const layers = known?.layers ?? [];
   const format =
     chosenFormat ?? (layers.find((other) => isSameLayer(other, layer)) ?? layers[0])?.format ?? 'yaml';
   const request = () => {
-    const text = valueOfDraft(draft, original);
     if (text instanceof Error) return text;
     if (text.trim() === '') return new Error('The text is empty.');
     const options = { ...said, ...condition, now: skipsTrial || undefined };
@@ -101,6 +90,7 @@ export function EditLayer({
       title={`${now === 'missing' ? 'Create' : 'Edit'} ${label(nameLayer(layer))}`}
       verb="Save"
       request={request}
+      onDone={(body) => rememberVersion(layer, body)}
       onClose={onClose}
     >
       {now === 'hidden' && (
@@ -123,9 +113,10 @@ export function EditLayer({
   );
 }
 
-export function DeleteLayer({ layer, now, onClose }: WriteProps) {
+export function DeleteLayer(props: WriteProps) {
+  const { layer, now, onClose } = props;
   const [said, noteFields] = useNote();
-  const [condition, conflict] = useCondition(now, 'Delete');
+  const [condition, conflict] = useCondition(props, 'Delete', now === 'missing');
   return (
     <ActionDialog
       title={`Delete ${label(nameLayer(layer))}`}
@@ -142,26 +133,38 @@ export function DeleteLayer({ layer, now, onClose }: WriteProps) {
 }
 
 /** Without `version` the server says where a rollback leads, and the request then names what the person has seen. */
-export function RollBack({ layer, version, onClose }: Props & { readonly version?: number }) {
+export function RollBack(props: WriteProps & { readonly version?: number }) {
+  const { layer, now, version, onClose } = props;
   const [said, noteFields] = useNote();
   const plan = useLoaded((signal) => json(configs.rollback(layer, { version, dryRun: true }), signal), []);
   const planned: ConfigRollout['layers'][number] | undefined = plan.data?.layers[0];
   const target = version ?? planned?.restores;
+  const loadTarget = async (signal: AbortSignal) =>
+    target && getText(await loadSource(layer, signal, target));
+  const targetText = useLoaded(loadTarget, [target]).data;
+  const isDone = targetText !== undefined && getText(now) === targetText;
+  const [condition, conflict] = useCondition(props, 'Roll back', isDone);
+  // No condition holds during a change, and the person is told that this one ends.
+  const endsChange = Boolean(plan.data?.replaces?.length);
+  const ifMatch = !endsChange && 'ifMatch' in condition ? condition.ifMatch : undefined;
 
   const request =
     target === undefined
       ? new Error('There is no version to go back to.')
-      : configs.rollback(layer, { ...said, version: target });
+      : configs.rollback(layer, { ...said, version: target, ifMatch });
   return (
     <ActionDialog
       title={`Roll ${label(nameLayer(layer))} back${target === undefined ? '' : ` to version ${target}`}`}
       verb="Roll back"
       request={request}
+      onDone={(body) => rememberVersion(layer, body)}
       onClose={onClose}
     >
       {plan.error !== undefined && <Notice tone="bad">{getErrorMessage(plan.error)}</Notice>}
       <p>This makes a new version with these changes. Readers check it, and then all take it at once.</p>
       {planned && target !== undefined && <Comparison layer={layer} from={planned.before ?? 0} to={target} />}
+      {endsChange && <Notice tone="warn">This also ends the change that is under way.</Notice>}
+      {conflict}
       {noteFields}
     </ActionDialog>
   );

@@ -94,8 +94,10 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
           onClose={() => setQuery({ edit: undefined })}
         />
       )}
-      {dialog === 'rollback' && <RollBack layer={layer} onClose={close} />}
-      {typeof dialog === 'number' && <RollBack layer={layer} version={dialog} onClose={close} />}
+      {dialog === 'rollback' && source.data && <RollBack layer={layer} now={source.data} onClose={close} />}
+      {typeof dialog === 'number' && source.data && (
+        <RollBack layer={layer} now={source.data} version={dialog} onClose={close} />
+      )}
       {dialog === 'delete' && source.data && <DeleteLayer layer={layer} now={source.data} onClose={close} />}
       {dialog === 'layer' && <NewLayer name={layer.name} onClose={close} />}
     </>

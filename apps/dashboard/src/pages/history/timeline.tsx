@@ -15,9 +15,12 @@ const WAIT_SECONDS = 20;
 /** A busy registry is asked at most this often. */
 const RELOAD_MS = 500;
 
+/** This choice is no list of types, because a removal has the type of any other departure. */
+const BY_OPERATOR = 'operators';
+
 const TYPES = {
   '': 'All events',
-  'override,config': 'Changes by operators',
+  [BY_OPERATOR]: 'Changes by operators',
   'health,status': 'Health and status',
   'registered,updated': 'Arrivals and updates',
   'deregistered,expired': 'Departures',
@@ -36,7 +39,9 @@ export function Timeline({ ns, service }: { readonly ns: string; readonly servic
   const [type, since, before] = ['type', 'since', 'before'].map(
     (name) => route.value.query.get(name) || undefined,
   );
-  const query = { ns, service, type: type?.split(',') as EventType[] | undefined, since };
+  const filter =
+    type === BY_OPERATOR ? { byOperator: true } : { type: type?.split(',') as EventType[] | undefined };
+  const query = { ns, service, ...filter, since };
   const load = async (signal: AbortSignal, previous: EventPage | undefined) => {
     // Reading the page again, rather than adding to it, keeps it bounded and drops what has left the period.
     if (previous) {

@@ -16,7 +16,7 @@ type Props = {
   readonly epoch: string;
   readonly current: KeyEntry | undefined;
   /** Without it the user may not write. */
-  readonly onRestore: ((value: string) => void) | undefined;
+  readonly onRestore: ((entry: KeyEntry) => void) | undefined;
 };
 
 export function HistoryCard({ name, epoch, current, onRestore }: Props) {
@@ -54,7 +54,7 @@ export function HistoryCard({ name, epoch, current, onRestore }: Props) {
     value: entry?.value,
     before: writes[i + 1]?.entry?.value,
     action: entry && onRestore && entry.value !== current?.value && (
-      <button type="button" onClick={() => onRestore(entry.value)}>
+      <button type="button" onClick={() => onRestore(entry)}>
         Restore
       </button>
     ),

@@ -16,20 +16,20 @@ import { HistoryCard } from './history-card.tsx';
 import { DeleteKey, EditKey } from './key-dialogs.tsx';
 import { buildTrail } from './trail.ts';
 
-type Open = { readonly dialog: 'edit'; readonly value: string } | { readonly dialog: 'delete' };
+type Open = { readonly dialog: 'edit'; readonly from: KeyEntry | undefined } | { readonly dialog: 'delete' };
 
 export function KeyPage({ name }: { readonly name: string }) {
   const read = useKeys([keyRange(name)], (signal) => readKey(name, signal), [name]);
   const [open, setOpen] = useState<Open>();
   const now = read.data;
   const mayWrite = may('write', { key: name });
-  const edit = (value: string) => setOpen({ dialog: 'edit', value });
+  const edit = (from: KeyEntry | undefined) => setOpen({ dialog: 'edit', from });
   const close = () => setOpen(undefined);
   return (
     <>
       <PageTitle title={label(name)} trail={buildTrail(`${name}/`)}>
         {now && mayWrite && (
-          <button type="button" class="primary" onClick={() => edit(now.found?.value ?? '')}>
+          <button type="button" class="primary" onClick={() => edit(now.found)}>
             {now.found ? 'Edit' : 'Create'}
           </button>
         )}
@@ -61,7 +61,7 @@ export function KeyPage({ name }: { readonly name: string }) {
           </div>
         )}
       </Loaded>
-      {now && open?.dialog === 'edit' && <EditKey name={name} now={now} value={open.value} onClose={close} />}
+      {now && open?.dialog === 'edit' && <EditKey name={name} now={now} from={open.from} onClose={close} />}
       {now && open?.dialog === 'delete' && <DeleteKey name={name} now={now} onClose={close} />}
     </>
   );

@@ -1,11 +1,12 @@
 import { useMemo, useState } from 'preact/hooks';
 import { status } from '../../api/connection.ts';
+import { type GuardedRequest, outdated } from '../../api/guard.ts';
 import { INFINITY, prefixRange, toBound, within } from '../../api/key-ranges.ts';
 import { may } from '../../api/permissions.ts';
 import { type KeyEntry, label, rawOfParams, rawParam } from '../../api/raw-names.ts';
 import { useLive } from '../../api/resource.ts';
 import { Pager, pageStart } from '../../store/pager.tsx';
-import { readableRanges } from '../../store/reads.ts';
+import { readableRanges, readKey } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { count } from '../../ui/format.ts';
 import { Card, PageTitle } from '../../ui/layout.tsx';
@@ -27,6 +28,16 @@ function buildRanges(prefix: string, start = '') {
     ...within(readable, { start: '', end: REGISTRY.start }),
     ...within(readable, { start: REGISTRY.end, end: INFINITY }),
   ];
+}
+
+/** A holder that has let go of the lock may still have other keys on its lease. */
+function buildRevocation({ key, leaseId, createRevision }: KeyEntry): GuardedRequest {
+  const guard = async () => {
+    const now = await readKey(key);
+    if (now?.createRevision === createRevision && now.leaseId === leaseId) return {};
+    throw outdated('Its holder has released it meanwhile');
+  };
+  return { method: 'DELETE', path: `/v1/leases/${leaseId}`, guard };
 }
 
 /** `#/locks?q=…` searches a prefix, and `#/locks?name=…` shows one lock with all its waiters. */
@@ -61,7 +72,7 @@ export function LocksPage() {
           title={`Revoke the lease of ${label(revoked.key)}`}
           verb="Revoke"
           isDangerous
-          request={{ method: 'DELETE', path: `/v1/leases/${revoked.leaseId}` }}
+          request={buildRevocation(revoked)}
           onClose={() => setRevoked(undefined)}
         >
           <p>

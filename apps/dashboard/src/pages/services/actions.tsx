@@ -1,15 +1,23 @@
 /** What an operator can do to an instance. */
 import type { Instance, InstancePatch, ServiceSummary } from '@muster/contract';
-import { type ApiRequest, deregisterInstance, overrideInstance } from '@muster/sdk/admin';
-import { isServing, servicesPrefix } from '@muster/services';
+import { deregisterInstance, overrideInstance } from '@muster/sdk/admin';
+import { isServing, servicesPrefix, toLaneNamespace } from '@muster/services';
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
+import type { GuardedRequest } from '../../api/guard.ts';
 import { may } from '../../api/permissions.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { Field } from '../../ui/dialog.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { countCallable } from './condition.ts';
+import {
+  findNewRegistration,
+  findStatusChange,
+  findWeightChange,
+  guardInstance,
+  nameInstance,
+} from './guards.ts';
 
 type Action = 'Drain' | 'Resume' | 'Maintenance' | 'Weight' | 'Remove';
 
@@ -33,8 +41,8 @@ const close = () => {
 export const mayChange = (service: string): boolean =>
   may('write', { prefix: servicesPrefix(namespace.value, service) });
 
-export const mayChangeInstance = ({ service, id }: Instance): boolean =>
-  may('write', { prefix: servicesPrefix(namespace.value, service) + id });
+export const mayChangeInstance = ({ service, id, lane }: Instance): boolean =>
+  may('write', { prefix: servicesPrefix(toLaneNamespace(namespace.value, lane), service) + id });
 
 export const ReasonField = (props: { readonly value: string; readonly onText: (text: string) => void }) => (
   <Field label="Reason, for your colleagues" placeholder="optional" maxLength={500} {...props} />
@@ -89,6 +97,7 @@ type InstanceDialogProps = {
 function InstanceDialog({ action, instance, service }: InstanceDialogProps) {
   const [weight, setWeight] = useState(String(instance.weight));
   const [reason, setReason] = useState('');
+  const status = instance.override?.status;
   const callable = countCallable(service);
   const isLast =
     (instance.cluster ? callable : service.serving) === 1 &&
@@ -109,6 +118,18 @@ function InstanceDialog({ action, instance, service }: InstanceDialogProps) {
           instance.origin &&
           ` The importer restores it while ${instance.origin} has it.`}
       </p>
+      {action !== 'Weight' && status && (
+        <p>
+          It was set to {status}
+          {instance.override?.reason ? (
+            <>
+              : <q>{instance.override.reason}</q>
+            </>
+          ) : (
+            '.'
+          )}
+        </p>
+      )}
       {action === 'Weight' && (
         <Field
           label="Weight, or nothing for the instance's own"
@@ -133,9 +154,13 @@ function buildRequest(
   instance: Instance,
   weight: string,
   reason: string,
-): ApiRequest | Error {
-  const target = { ...instance, ns: namespace.value };
-  if (action === 'Remove') return deregisterInstance(target);
+): GuardedRequest | Error {
+  const target = nameInstance(instance);
+  if (action === 'Remove')
+    return {
+      ...deregisterInstance(target),
+      guard: guardInstance(instance, findNewRegistration, findStatusChange),
+    };
   if (action === 'Weight' && !Number.isFinite(Number(weight)))
     return new Error('The weight must be a number, such as 2 or 0.5.');
   const patches = {
@@ -144,5 +169,6 @@ function buildRequest(
     Resume: { status: null },
     Weight: { weight: weight === '' ? null : Number(weight) },
   } satisfies Record<string, InstancePatch>;
-  return overrideInstance(target, { ...patches[action], ...(reason && { reason }) });
+  const guard = guardInstance(instance, action === 'Weight' ? findWeightChange : findStatusChange);
+  return { ...overrideInstance(target, { ...patches[action], ...(reason && { reason }) }), guard };
 }

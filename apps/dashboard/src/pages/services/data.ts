@@ -188,7 +188,10 @@ export function useEvidence(ns: string, service?: string) {
   return useMemo(() => {
     const rows = new Map(data?.rows.map((row) => [`${row.service}/${row.instance}`, row]));
     const isComplete = data?.unknown.length === 0;
-    return ({ service, id }: Instance) => ({ traffic: rows.get(`${service}/${id}`), isComplete });
+    return ({ service, id, lane }: Instance) =>
+      lane
+        ? { traffic: undefined, isComplete: false }
+        : { traffic: rows.get(`${service}/${id}`), isComplete };
   }, [data]);
 }
 

@@ -1,9 +1,10 @@
 import type { Lanes as LaneList } from '@muster/contract';
 import { listLanes } from '@muster/sdk/admin';
+import { compileSearch } from '@muster/services';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { Card } from '../../ui/layout.tsx';
-import { namespace } from '../../ui/location.ts';
+import { namespace, route } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { formatAddress } from './condition.ts';
@@ -25,12 +26,19 @@ const COLUMNS: readonly Column<LaneList['instances'][number]>[] = [
 export function Lanes({ service }: { readonly service: string }) {
   const ns = namespace.value;
   const { data } = usePolled((signal) => json(listLanes({ ns, traffic: true }), signal), [ns], POLL_MS);
-  const rows = data?.instances.filter((instance) => instance.service === service) ?? [];
-  if (rows.length === 0) return null;
+  const own = data?.instances.filter((instance) => instance.service === service) ?? [];
+  if (own.length === 0) return null;
+  const rows = own.filter(compileSearch(route.value.query.get('q') ?? ''));
   return (
     <Card title="Lanes">
       {!data?.allowed && <Notice tone="warn">Lanes are off in this namespace, so these get no calls.</Notice>}
-      <Table label="Lanes" columns={COLUMNS} rows={rows} getKey={({ lane, id }) => `${lane}/${id}`} />
+      <Table
+        label="Lanes"
+        columns={COLUMNS}
+        rows={rows}
+        getKey={({ lane, id }) => `${lane}/${id}`}
+        empty="No instance in a lane matches the filter"
+      />
     </Card>
   );
 }

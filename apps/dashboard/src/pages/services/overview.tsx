@@ -105,7 +105,7 @@ function ServiceTable(props: Services) {
   const rows = services.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()));
   // The benchmark reads the time at which the rows were painted.
   useEffect(() => void performance.mark('services-shown'), []);
-  if (services.length === 0) return <NoServices />;
+  if (services.length === 0 && !search) return <NoServices />;
   return (
     <div class="stack">
       <Totals services={services} isComplete={isComplete} />

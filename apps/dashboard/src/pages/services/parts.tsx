@@ -13,10 +13,13 @@ import { formatAddress, listFindings } from './condition.ts';
 import { selectRecentEvents } from './recent-events.ts';
 import type { AssessedService } from './trouble.ts';
 
+/** An instance in a lane has no page, and is listed on that of its service. */
 export function InstanceName({ instance }: { readonly instance: Instance }) {
+  const { service, id, lane } = instance;
   return (
     <>
-      <a href={href(['services', instance.service, instance.id])}>{instance.id}</a>
+      <a href={href(lane ? ['services', service] : ['services', service, id])}>{id}</a>
+      {lane && <span class="detail">in the lane {lane}</span>}
       <span class="detail mono">{formatAddress(instance)}</span>
     </>
   );

@@ -8,6 +8,7 @@ import {
   findCatchAll,
   isServing,
   preferLocal,
+  type ServiceId,
   type Shares,
 } from '@muster/services';
 import { getErrorStatus } from '../../api/errors.ts';
@@ -17,16 +18,19 @@ import { json } from '../../api/session.ts';
 export type Routing = Rules & { readonly rollout?: Rollout | undefined };
 
 export function useRouting(ns: string, service: string): Resource<Routing> {
-  const load = async (signal: AbortSignal): Promise<Routing> => {
-    const rules = await json(getRules({ ns, service }), signal);
-    // A rollout always leaves a route behind.
-    if (rules.routes.length === 0) return rules;
-    const rollout = await json(getRollout({ ns, service }), signal).catch((error) =>
-      getErrorStatus(error) === 404 ? undefined : Promise.reject(error),
-    );
-    return { ...rules, rollout };
-  };
+  const name = { ns, service };
+  const load = async (signal: AbortSignal) => addRollout(name, await json(getRules(name), signal), signal);
   return usePolled(load, [ns, service]);
+}
+
+/** Reads the latest rollout of the service that has these rules. */
+export async function addRollout(name: ServiceId, rules: Rules, signal?: AbortSignal): Promise<Routing> {
+  // A rollout always leaves a route behind.
+  if (rules.routes.length === 0) return rules;
+  const rollout = await json(getRollout(name), signal).catch((error) =>
+    getErrorStatus(error) === 404 ? undefined : Promise.reject(error),
+  );
+  return { ...rules, rollout };
 }
 
 /** Returns the instances that get the calls which no route with a condition takes, each with its relative weight. */

@@ -1,6 +1,7 @@
 /** Finds instances of any service, such as the one behind an address in a caller's log. */
 
 import { hostAndPort, type Instance, type InstancesAtUrls } from '@muster/contract';
+import { listLanes } from '@muster/sdk/admin';
 import { compileSearch, toSearchWord } from '@muster/services';
 import { pause, usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
@@ -43,15 +44,19 @@ const listColumns = (find: ReturnType<typeof useEvidence>): Column<Instance>[] =
 export function FoundInstances({ search, services, instances: all }: Services & { readonly search: string }) {
   const query = { ns: namespace.value, q: search };
   const load = async (signal: AbortSignal): Promise<Omit<InstancesAtUrls, 'revision'>> => {
-    if (all) return { instances: all.filter(compileSearch(search)) };
     await pause(TYPING_MS, signal);
-    return json<InstancesAtUrls>({ path: '/v1/instances', query }, signal);
+    if (!all) return json<InstancesAtUrls>({ path: '/v1/instances', query }, signal);
+    const inLanes = await json(listLanes({ ns: query.ns }), signal).catch(() => ({ instances: [] }));
+    return { instances: [...all, ...inLanes.instances].filter(compileSearch(search)) };
   };
   const find = useEvidence(query.ns);
   const found = usePolled(load, [query.ns, search], SEARCH_EVERY_MS, [all]);
   const { instances = [], more } = found.data ?? {};
   return (
-    <Card title="Instances" aside={!more && <BulkActions instances={instances} services={services} />}>
+    <Card
+      title="Instances"
+      aside={!more && <BulkActions search={search} instances={instances} services={services} />}
+    >
       <Loaded resource={found} what="the instances of all services">
         {() => (
           <>
@@ -66,7 +71,7 @@ export function FoundInstances({ search, services, instances: all }: Services & 
               label="Instances"
               columns={listColumns(find)}
               rows={instances}
-              getKey={({ service, id }) => `${service}/${id}`}
+              getKey={({ service, id, lane }) => `${service}/${id}/${lane}`}
               empty="No instance matches the search"
             />
           </>

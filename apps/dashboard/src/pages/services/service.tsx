@@ -145,7 +145,7 @@ function Instances({ summary, instances }: InstancesProps) {
   ];
   const controls = (
     <>
-      {search && <BulkActions instances={rows} services={[summary]} />}
+      {search && <BulkActions search={search} instances={rows} services={[summary]} />}
       <Filter label="Filter the instances" />
     </>
   );

@@ -5,7 +5,7 @@ import { getErrorMessage } from '../../api/errors.ts';
 import type { Resource } from '../../api/resource.ts';
 import { Chart, FRACTIONS } from '../../ui/chart.tsx';
 import { wordEvent } from '../../ui/describe-event.ts';
-import { clockTime, duration, milliseconds, percent, rounded } from '../../ui/format.ts';
+import { clockTime, duration, listSome, milliseconds, percent, rounded } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
@@ -15,8 +15,6 @@ import type { AssessedService, RatedRow } from './trouble.ts';
 
 const SLOT_SECONDS = 10;
 const LINES_MAX = 7;
-const NAMES_SHOWN = 3;
-const LIST = new Intl.ListFormat('en-GB');
 
 /** Errors that are too few to count as a failure still get a colour. */
 export function showErrors(row: TrafficRow) {
@@ -128,11 +126,6 @@ export function Operations({ service }: { readonly service: string }) {
       <Table label="Operations" columns={OPERATION_COLUMNS} rows={rows} getKey={nameOperation} pageSize={8} />
     </Card>
   );
-}
-
-function listSome(names: readonly string[]): string {
-  const more = names.length - NAMES_SHOWN;
-  return LIST.format(more > 1 ? [...names.slice(0, NAMES_SHOWN), `${more} more`] : names);
 }
 
 const nameLine = ({ version, noInstance }: TrafficRow): string =>

@@ -1,26 +1,28 @@
 /** What an operator can do to the shares of a service's versions. */
 
-import type { Instance, Rollout } from '@muster/contract';
+import type { Instance } from '@muster/contract';
 import { patchRollout, putRules, startRollout } from '@muster/sdk/admin';
 import { clearShares, describeRoutes, setVersionShare } from '@muster/services';
 import { useState } from 'preact/hooks';
 import { ActionDialog } from '../../ui/action.tsx';
-import { Field } from '../../ui/dialog.tsx';
-import { percent } from '../../ui/format.ts';
+import { Checkbox, Field } from '../../ui/dialog.tsx';
+import { listSome, percent } from '../../ui/format.ts';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { ReasonField } from './actions.tsx';
+import { countBy } from './condition.ts';
+import { findRolloutChange, findRulesChange, guardRouting } from './guards.ts';
 import { computeVersionShares, type Routing } from './routing.ts';
 
-/** `rollout` is the one that the operator saw when the dialog opened. */
+/** `seen` is what the operator saw when the dialog opened. */
 export type Change = {
   readonly action: 'Start' | 'Set the share' | 'Clear the shares' | 'Promote' | 'Roll back';
   readonly version: string;
   readonly share: number;
-  readonly rollout: Rollout | undefined;
+  readonly seen: Routing;
 };
 
-type DialogProps = Routing & {
+type DialogProps = {
   readonly service: string;
   readonly instances: readonly Instance[];
   readonly change: Change;
@@ -33,29 +35,80 @@ export function ChangeDialog(props: DialogProps) {
   return <ShareDialog {...props} />;
 }
 
-function StartDialog({ service, change, onClose }: DialogProps) {
-  const [version, setVersion] = useState(change.version);
+/** Returns the version to roll out, or why there is none yet, and the fields that ask for it. */
+function useNewVersion(instances: readonly Instance[], suggested: string) {
+  const known = countBy(instances, ({ version }) => version).map(([name]) => name);
+  const isOnly = (name: string) => instances.every(({ version }) => version === name);
+  const [typed, setTyped] = useState(isOnly(suggested) ? '' : suggested);
+  const [confirmed, confirm] = useState<string>();
+  const version = typed.trim();
+  const isUnknown = version !== '' && !known.includes(version);
+  const fields = (
+    <>
+      <Field
+        label="Version"
+        required
+        autocomplete="off"
+        list="known-versions"
+        value={typed}
+        onText={setTyped}
+      />
+      <datalist id="known-versions">
+        {known.map((name) => (
+          <option key={name} value={name} />
+        ))}
+      </datalist>
+      {isUnknown && (
+        <Notice tone="warn">
+          <p>
+            No instance has the version {version}.{known.length > 0 && ` They have ${listSome(known)}.`}
+          </p>
+          <Checkbox
+            text="Its instances start later"
+            isOn={confirmed === version}
+            onChange={(isOn) => confirm(isOn ? version : undefined)}
+          />
+        </Notice>
+      )}
+    </>
+  );
+
+  if (isUnknown && confirmed !== version)
+    return [new Error('Correct the version, or confirm that its instances start later.'), fields] as const;
+  if (instances.length > 0 && isOnly(version))
+    return [new Error(`All instances have ${version} already. Type the next version.`), fields] as const;
+  return [version, fields] as const;
+}
+
+function StartDialog({ service, instances, change, onClose }: DialogProps) {
+  const [version, versionFields] = useNewVersion(instances, change.version);
   const [steps, setSteps] = useState('5, 25, 50');
   const [every, setEvery] = useState('1m');
   const [deadline, setDeadline] = useState('10m');
   const [accepted, setAccepted] = useState('');
   const accept = accepted.split(',').flatMap((operation) => operation.trim() || []);
   const body = {
-    version: version.trim(),
     steps: steps.split(',').map(Number),
     every: every.trim(),
     ...(accept.length > 0 && { accept }),
   };
-  const request = body.steps.every(Number.isFinite)
-    ? startRollout({ ns: namespace.value, service }, { ...body, deadline: deadline.trim() })
-    : new Error('The steps must be numbers with commas between them, such as 5, 25, 50.');
+  const request = () => {
+    if (version instanceof Error) return version;
+    if (!body.steps.every(Number.isFinite))
+      return new Error('The steps must be numbers with commas between them, such as 5, 25, 50.');
+    const start = startRollout(
+      { ns: namespace.value, service },
+      { version, ...body, deadline: deadline.trim() },
+    );
+    return { ...start, guard: guardRouting(service, change.seen, findRulesChange) };
+  };
   return (
     <ActionDialog title={`Start a rollout of ${service}`} verb="Start" request={request} onClose={onClose}>
       <p>
         The version gets each of these shares in turn, and then all calls. It is rolled back if it fails more
         often than the others, answers differently, or is slower.
       </p>
-      <Field label="Version" required value={version} onText={setVersion} />
+      {versionFields}
       <Field label="Steps, in per cent" required value={steps} onText={setSteps} />
       <Field label="Least duration of a step" required value={every} onText={setEvery} />
       <Field label="Deadline of a step that waits" required value={deadline} onText={setDeadline} />
@@ -70,9 +123,9 @@ function StartDialog({ service, change, onClose }: DialogProps) {
 }
 
 /** Promoting and rolling back are the two ends of a rollout's share. */
-function ShareDialog({ service, instances, routes, affinity, rollout, change, onClose }: DialogProps) {
+function ShareDialog({ service, instances, change, onClose }: DialogProps) {
   const [reason, setReason] = useState('');
-  const seen = change.rollout;
+  const { routes, affinity, rollout: seen } = change.seen;
   const ofRollout = change.action !== 'Set the share' || seen?.state === 'running' ? seen : undefined;
   const { version } = ofRollout ?? change;
   const share = { Promote: 100, 'Roll back': 0 }[change.action as string] ?? change.share;
@@ -84,16 +137,13 @@ function ShareDialog({ service, instances, routes, affinity, rollout, change, on
   const request = ofRollout
     ? patchRollout(name, { ...(state ? { state } : { share }), ...(reason && { reason }) })
     : putRules(name, { ...next, ...(affinity && { affinity }) });
-  // A click that was meant for a running rollout must not undo its rollback.
-  const isOutdated = rollout?.state !== seen?.state || rollout?.startedAt !== seen?.startedAt;
+  const guard = guardRouting(service, change.seen, ofRollout ? findRolloutChange : findRulesChange);
   return (
     <ActionDialog
       title={verb === 'Set the share' ? `Give ${version} a share of ${share} %` : `${verb} ${version}`}
       verb={verb}
       isDangerous={verb === 'Roll back'}
-      request={
-        isOutdated ? new Error('The rollout has changed meanwhile. Cancel, and look at it again.') : request
-      }
+      request={{ ...request, guard }}
       onClose={onClose}
     >
       <p>
@@ -111,7 +161,8 @@ function ShareDialog({ service, instances, routes, affinity, rollout, change, on
   );
 }
 
-function ClearDialog({ service, routes, affinity, onClose }: DialogProps) {
+function ClearDialog({ service, change, onClose }: DialogProps) {
+  const { routes, affinity } = change.seen;
   const next = clearShares(routes);
   const request = putRules({ ns: namespace.value, service }, { ...next, ...(affinity && { affinity }) });
   return (
@@ -119,7 +170,7 @@ function ClearDialog({ service, routes, affinity, onClose }: DialogProps) {
       title={`Clear the shares of ${service}`}
       verb="Clear the shares"
       isDangerous
-      request={request}
+      request={{ ...request, guard: guardRouting(service, change.seen, findRulesChange) }}
       onClose={onClose}
     >
       <p>

@@ -1,7 +1,14 @@
 /** Compares a service's versions, and shows how its rules and its rollout divide the calls among them. */
 
 import type { Instance, Rollout } from '@muster/contract';
-import { describeRoutes, isCatchAll, isServing, preferLocal, splitCatchAll } from '@muster/services';
+import {
+  describeRoutes,
+  hasAddress,
+  isCatchAll,
+  isServing,
+  preferLocal,
+  splitCatchAll,
+} from '@muster/services';
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { may } from '../../api/permissions.ts';
@@ -21,7 +28,12 @@ const TONES = { running: 'warn', promoted: 'good', 'rolled-back': 'bad' } as con
 
 type VersionsProps = { readonly service: string; readonly instances: readonly Instance[] };
 
-/** It shows nothing for a service with one version and no rules. Remote instances count only while they get calls. */
+function mayChangeRules(service: string): boolean {
+  const key = `/muster/~rules/${namespace.value}/${service}`;
+  return may('read', { key }) && may('write', { key });
+}
+
+/** With one version and no rules, it only offers a rollout. Remote instances count only while they get calls. */
 export function Versions(props: VersionsProps) {
   const resource = useRouting(namespace.value, props.service);
   const instances = useMemo(() => {
@@ -29,7 +41,8 @@ export function Versions(props: VersionsProps) {
     return props.instances.filter((instance) => !instance.cluster || called.has(instance));
   }, [resource.data, props.instances]);
   const versions = [...new Set(instances.map(({ version = '' }) => version))];
-  if (versions.length < 2 && !resource.data?.routes.length && !resource.data?.affinity) return null;
+  const mayStart = resource.data && mayChangeRules(props.service) && instances.some(hasAddress);
+  if (isUndivided(versions, resource.data) && !mayStart) return null;
   versions.sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   return (
     <Loaded resource={resource} what="the traffic rules">
@@ -37,6 +50,9 @@ export function Versions(props: VersionsProps) {
     </Loaded>
   );
 }
+
+const isUndivided = (versions: readonly string[], routing: Routing | undefined): boolean =>
+  versions.length < 2 && !routing?.routes.length && !routing?.affinity;
 
 type CardProps = VersionsProps & Routing & { readonly versions: readonly string[] };
 
@@ -47,7 +63,7 @@ function chooseVersion({ routes, canary }: Routing, versions: readonly string[],
 }
 
 function VersionsCard(props: CardProps) {
-  const { service, instances, routes, canary, rollout } = props;
+  const { service, instances, routes, affinity, canary, rollout } = props;
   // The slider and a rollout divide the calls that stay in this cluster.
   const local = useMemo(() => preferLocal(instances), [instances]);
   const versions = props.versions.filter((name) => local.some(({ version = '' }) => version === name));
@@ -59,10 +75,10 @@ function VersionsCard(props: CardProps) {
   const version = running?.version ?? chooseVersion(props, versions, chosen);
   const present = running?.share ?? Math.round(100 * (shares.get(version) ?? 0));
   const share = draft ?? present;
-  const key = `/muster/~rules/${namespace.value}/${service}`;
-  const mayChange = may('read', { key }) && may('write', { key });
+  const mayChange = mayChangeRules(service);
+  const open = (action: Change['action']) => setChange({ action, version, share, seen: props });
   const offer = (action: Change['action'], label: string = action) => (
-    <button type="button" onClick={() => setChange({ action, version, share, rollout })}>
+    <button type="button" onClick={() => open(action)}>
       {label}
     </button>
   );
@@ -104,15 +120,15 @@ function VersionsCard(props: CardProps) {
             type="button"
             class={share === present ? undefined : 'primary'}
             disabled={share === present}
-            onClick={() => setChange({ action: 'Set the share', version, share, rollout })}
+            onClick={() => open('Set the share')}
           >
             Apply
           </button>
         </div>
       )}
-      {(routes.length > 0 || props.affinity) && <RoutingFacts {...props} />}
+      {(routes.length > 0 || affinity) && <RoutingFacts {...props} />}
       <Comparison {...props} version={version} />
-      {change && <ChangeDialog {...props} instances={local} change={change} onClose={close} />}
+      {change && <ChangeDialog service={service} instances={local} change={change} onClose={close} />}
     </Card>
   );
 }
@@ -143,8 +159,15 @@ function listRolloutFacts({ version, state, share, steps, every, reason, changed
 
 type ComparisonProps = CardProps & { readonly version: string };
 
+function Comparison(props: ComparisonProps) {
+  if (!isUndivided(props.versions, props)) return <ComparisonTable {...props} />;
+  return (
+    <p class="body muted">Start a rollout before the next version, so that it gets its calls in steps.</p>
+  );
+}
+
 /** `version` is the last column, after the others with the largest shares. */
-function Comparison({ service, instances, versions, version, routes, canary }: ComparisonProps) {
+function ComparisonTable({ service, instances, versions, version, routes, canary }: ComparisonProps) {
   const traffic = useTraffic(namespace.value, 'version', service).data?.rows ?? [];
   const total = traffic.reduce((sum, { calls }) => sum + calls, 0);
   const shares = useMemo(
