@@ -116,13 +116,13 @@ async function bulkResume(): Promise<void> {
   await button('Resume 3 instances').click();
   assert.equal(
     await dialog()
-      .getByLabel('c1, drained by root')
+      .getByLabel(/c1, drained .* by root/)
       .isChecked(),
     false,
   );
   assert.equal(
     await dialog()
-      .getByLabel('c2 and c3, drained by ann')
+      .getByLabel(/c2 and c3, drained .* by ann/)
       .isChecked(),
     true,
   );

@@ -199,8 +199,9 @@ function DrainSummary({ instances, event, reason }: Drain) {
   const author = event?.user ?? (event?.address && `somebody at ${event.address}`);
   return (
     <>
-      <strong>{listSome(instances.map(nameInLane).sort())}</strong>, drained{author && ` by ${author}`}
+      <strong>{listSome(instances.map(nameInLane).sort())}</strong>, drained
       {event && ` ${duration(Math.max(0, Date.now() - Date.parse(event.time)))} ago`}
+      {author && ` by ${author}`}
       {reason ? (
         <>
           : <q>{reason}</q>
