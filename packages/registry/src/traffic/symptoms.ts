@@ -13,25 +13,25 @@ const PROBLEMS_MAX = 3;
 
 export type Symptoms = Omit<TrafficProblem, 'by' | 'label'>;
 
-type Tally = { calls: number; errors: number };
+type CallCounts = { calls: number; errors: number };
 
 /** Counts the calls of one row from its first error on, over any number of slots. */
 export class Incident {
   readonly since: string;
   /** Each caller's first report also has calls from before the first error. Those reports have all come by this time. */
   readonly #settledAtMs: number;
-  readonly #first: Tally = { calls: 0, errors: 0 };
-  readonly #later: Tally = { calls: 0, errors: 0 };
+  readonly #first: CallCounts = { calls: 0, errors: 0 };
+  readonly #later: CallCounts = { calls: 0, errors: 0 };
 
   constructor(nowMs: number, reportIntervalMs: number) {
     this.since = new Date(nowMs).toISOString();
     this.#settledAtMs = nowMs + reportIntervalMs;
   }
 
-  add({ calls, errors }: Readonly<Tally>, nowMs: number): void {
-    const tally = nowMs < this.#settledAtMs ? this.#first : this.#later;
-    tally.calls += calls;
-    tally.errors += errors;
+  add({ calls, errors }: Readonly<CallCounts>, nowMs: number): void {
+    const counts = nowMs < this.#settledAtMs ? this.#first : this.#later;
+    counts.calls += calls;
+    counts.errors += errors;
   }
 
   /** Returns the share of the calls that have failed. `goodCalls` are those of newer slots, which had no error. */

@@ -1,8 +1,8 @@
 /** Traffic rules, rollouts and lanes. */
 import { keyEtag } from '../params/etags.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
-import { readPrecondition } from '../routing/preconditions.ts';
 import type { Handlers, OperationId, V1Request } from '../routing/router.ts';
+import { readPrecondition } from './registry-precondition.ts';
 import { encode } from './reports.ts';
 
 const parseServiceId = (request: Pick<V1Request<OperationId>, 'ns' | 'path'>) => ({

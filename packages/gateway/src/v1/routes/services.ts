@@ -30,8 +30,8 @@ import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
 import { listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
-import { readPrecondition } from '../routing/preconditions.ts';
 import type { Handlers, OperationId, V1Request } from '../routing/router.ts';
+import { readPrecondition } from './registry-precondition.ts';
 import { parseLongPoll } from './wait-params.ts';
 
 export const SERVICE_HANDLERS = {

@@ -1,11 +1,8 @@
 /** Preconditions on writes (RFC 9110 section 13.1). Each one is either evaluated or refused. */
 
-import type { Precondition } from '@muster/registry';
 import { badRequest } from '../../http/problem-details.ts';
-import type { V1Context } from '../context/context.ts';
 import type { Operation } from '../openapi/document.ts';
 import { type EtagList, matchRevisions, parseEtags } from '../params/etags.ts';
-import { preconditionFailed } from '../responses/json-response.ts';
 
 const HEADERS = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].map((name) => ({
   name,
@@ -41,18 +38,8 @@ export function readPreconditions(request: HasHeaders): Preconditions | undefine
   return match || none ? { match, none } : undefined;
 }
 
-/** Returns the check with which the registry evaluates a request's preconditions against the key that it is about to write. */
-export function readPrecondition(context: V1Context, request: HasHeaders): Precondition | undefined {
-  const conditions = readPreconditions(request);
-  if (conditions === undefined) return undefined;
-  return ({ kv, header }) => {
-    if (!preconditionsHold(conditions, context.getEpoch(header), kv?.modRevision))
-      throw preconditionFailed(context, kv, header);
-  };
-}
-
 /** Evaluates preconditions against a key. `modRevision` is `undefined` if the key does not exist. */
-function preconditionsHold(
+export function preconditionsHold(
   { match, none }: Preconditions,
   epoch: string,
   modRevision: number | undefined,
