@@ -53,6 +53,9 @@ importers:
       '@muster/etcd-client':
         specifier: workspace:*
         version: link:../../packages/etcd-client
+      '@muster/files':
+        specifier: workspace:*
+        version: link:../../packages/files
       '@muster/http-server':
         specifier: workspace:*
         version: link:../../packages/http-server
@@ -74,9 +77,6 @@ importers:
       diff:
         specifier: ^10.0.1
         version: 10.0.1
-      yaml:
-        specifier: ^2.9.1
-        version: 2.9.1
 
   apps/dashboard:
     dependencies:
@@ -211,6 +211,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract
+      '@muster/files':
+        specifier: workspace:*
+        version: link:../../packages/files
       '@muster/gateway-app':
         specifier: workspace:*
         version: link:../gateway
@@ -247,13 +250,13 @@ importers:
       undici:
         specifier: ^7.30.5
         version: 7.30.5
-      yaml:
-        specifier: ^2.9.1
-        version: 2.9.1
     devDependencies:
       '@types/node':
         specifier: ^26.6.13
         version: 26.6.13
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
 
   apps/server:
     dependencies:
@@ -278,6 +281,9 @@ importers:
       '@muster/etcd-client':
         specifier: workspace:*
         version: link:../../packages/etcd-client
+      '@muster/files':
+        specifier: workspace:*
+        version: link:../../packages/files
       '@muster/gateway':
         specifier: workspace:*
         version: link:../../packages/gateway
@@ -323,9 +329,6 @@ importers:
       reflect-metadata:
         specifier: ^0.2.2
         version: 0.2.2
-      yaml:
-        specifier: ^2.9.1
-        version: 2.9.1
 
   openapi:
     devDependencies:
@@ -422,6 +425,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/files':
+        specifier: workspace:*
+        version: link:../files
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
@@ -437,9 +443,6 @@ importers:
       dot-properties:
         specifier: ^1.1.2
         version: 1.1.2
-      js-yaml:
-        specifier: ^5.7.1
-        version: 5.7.1
       jsonc-parser:
         specifier: ^3.3.1
         version: 3.3.1
@@ -591,6 +594,18 @@ importers:
         specifier: workspace:*
         version: link:../process
 
+  packages/files:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      js-yaml:
+        specifier: ^5.7.1
+        version: 5.7.1
+
   packages/gateway:
     dependencies:
       '@hono/node-server':
@@ -614,6 +629,9 @@ importers:
       '@muster/etcd':
         specifier: workspace:*
         version: link:../etcd
+      '@muster/files':
+        specifier: workspace:*
+        version: link:../files
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
@@ -842,6 +860,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/files':
+        specifier: workspace:*
+        version: link:../files
       '@muster/probes':
         specifier: workspace:*
         version: link:../probes

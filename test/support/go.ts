@@ -21,6 +21,7 @@ export const QUICK_BUILD = {
 const PROGRAMS = {
   'etcd-3.7.5': 'test/tools/foreign/etcd-newest.sh 3.7.5 "$1"',
   'etcdctl-3.7.5': 'test/tools/foreign/etcd-newest.sh 3.7.5 "$1" etcdctl',
+  'etcd-config-3.7.5': 'test/tools/foreign/etcd-config/build.sh 3.7.5 "$1"',
   'etcd-client-3.5.0': 'test/tools/foreign/go-clients/build.sh 3.5.0 "$1"',
   // etcd 3.7.5 uses this release too, so Go has compiled a part of it already.
   'grpc-xds-1.83.2': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1"',
@@ -47,6 +48,7 @@ type Name = keyof typeof PROGRAMS | keyof typeof OLDER_ETCDS;
 /** A change to these files makes a program out of date. The others have a version in their names. */
 const SOURCES: Partial<Record<Name, readonly string[]>> = {
   'grpc-xds-1.83.2': ['test/tools/foreign/xds-client/main.go'],
+  'etcd-config-3.7.5': ['test/tools/foreign/etcd-config/main.go'],
   'proxy-caller': ['test/tools/foreign/proxy-clients/main.go'],
   'proxy-server': ['test/tools/foreign/proxy-servers/main.go'],
   'shop-orders': ['main.go', 'go.mod', 'go.sum'].map((file) => `apps/examples/polyglot-shop/orders/${file}`),

@@ -24,3 +24,4 @@ export {
   isGroup,
 } from './parser/tree.ts';
 export { Exit, Failure } from './process/failure.ts';
+export { readInputFile } from './process/input-file.ts';

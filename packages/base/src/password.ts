@@ -8,7 +8,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export function readPassword(
   env: Environment,
   name: string,
-  read: (path: string, encoding: 'utf8') => string,
+  read: (path: string) => string,
   refusal: (message: string, cause?: unknown) => Error,
 ): string | undefined {
   const variable = `${name}_FILE`;
@@ -16,7 +16,7 @@ export function readPassword(
   if (env[name] || !path) return env[name] || undefined;
   let text: string;
   try {
-    text = read(path, 'utf8');
+    text = read(path);
   } catch (cause) {
     throw refusal(`${variable}: ${(cause as Error).message}`, cause);
   }

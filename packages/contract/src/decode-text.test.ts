@@ -13,14 +13,16 @@ test('Windows-1252 is named, with its first line', () => {
   const bytes = Buffer.concat([Buffer.from('a: ü\uFFFD\r\n\r\n'), Buffer.from('b: café\nc: é', 'latin1')]);
   assert.throws(() => decodeText(bytes), {
     name: 'EncodingError',
-    message: 'line 3 is not UTF-8, and may be Windows-1252: save the text as UTF-8',
+    message: 'the text is not UTF-8 (line 3 may be Windows-1252): save it as UTF-8',
   });
 });
 
 test('UTF-16 is named in both byte orders, with or without its mark', () => {
   for (const text of ['\uFEFF{"a":1}', '{"a":1}']) {
     for (const bytes of [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
-      assert.throws(() => decodeText(bytes), { message: 'the text is in UTF-16: save it as UTF-8' });
+      assert.throws(() => decodeText(bytes), {
+        message: 'the text is not UTF-8 (it is UTF-16): save it as UTF-8',
+      });
   }
   assert.throws(() => decodeText(Uint8Array.of(0xff, 0xfe, 0, 0, 0x31, 0, 0, 0)), /UTF-32/);
 });

@@ -7,21 +7,21 @@ const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const LENIENT_UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
 const LINE_FEED = 0x0a;
 
-/** Decodes a file that a person has saved, and drops its byte order mark. Throws an `EncodingError`. */
-export function decodeText(bytes: Uint8Array): string {
-  return dropByteOrderMark(decodeVerbatim(bytes));
+/** Decodes a file that a person has saved, and drops its byte order mark. Throws an `EncodingError` that begins with `name`. */
+export function decodeText(bytes: Uint8Array, name?: string): string {
+  return dropByteOrderMark(decodeVerbatim(bytes, name));
 }
 
 /** Works like `decodeText`, but keeps a byte order mark, so that the text encodes to the same bytes. */
-export function decodeVerbatim(bytes: Uint8Array): string {
+export function decodeVerbatim(bytes: Uint8Array, name = 'the text'): string {
+  const refuse = (sign: string) => new EncodingError(`${name} is not UTF-8 (${sign}): save it as UTF-8`);
   const wide = findWideEncoding(bytes);
-  if (wide) throw new EncodingError(`the text is in ${wide}: save it as UTF-8`);
+  if (wide) throw refuse(`it is ${wide}`);
 
   try {
     return UTF8.decode(bytes);
   } catch {
-    const line = findInvalidLine(bytes);
-    throw new EncodingError(`line ${line} is not UTF-8, and may be Windows-1252: save the text as UTF-8`);
+    throw refuse(`line ${findInvalidLine(bytes)} may be Windows-1252`);
   }
 }
 

@@ -48,6 +48,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/admission': { values: ['base', 'contract'], types: [] },
   'packages/process': { values: ['base'], types: [] },
   'packages/services': { values: ['base', 'contract'], types: [] },
+  'packages/files': { values: ['base', 'contract'], types: [] },
   'packages/raft': { values: ['base'], types: [] },
   'packages/kv': { values: ['base', 'admission', 'contract'], types: [] },
   'packages/member': { values: ['base', 'admission', 'contract', 'raft', 'kv'], types: [] },
@@ -81,7 +82,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: ['kv'],
   },
   'packages/configs': {
-    values: ['base', 'admission', 'contract', 'etcd', 'registry', 'services', 'store-access'],
+    values: ['base', 'admission', 'contract', 'etcd', 'files', 'registry', 'services', 'store-access'],
     types: ['kv'],
   },
   // The adapters and the gateway are given a Registry, and can reach nothing else of that package.
@@ -90,11 +91,24 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: ['registry'],
   },
   'packages/gateway': {
-    values: ['base', 'admission', 'contract', 'etcd', 'adapters', 'configs', 'services', 'store-access'],
+    values: [
+      'base',
+      'admission',
+      'contract',
+      'etcd',
+      'adapters',
+      'configs',
+      'files',
+      'services',
+      'store-access',
+    ],
     types: ['kv', 'registry'],
   },
   'packages/calls': { values: ['base', 'contract', 'http2', 'services'], types: [] },
-  'packages/sdk': { values: ['base', 'admission', 'contract', 'calls', 'services', 'probes'], types: [] },
+  'packages/sdk': {
+    values: ['base', 'admission', 'contract', 'calls', 'files', 'services', 'probes'],
+    types: [],
+  },
   'packages/proxy': { values: ['base', 'contract', 'calls', 'sdk', 'http2', 'services'], types: [] },
   'packages/supervisor': { values: ['base', 'contract'], types: [] },
   'packages/sign-in': { values: [], types: [] },
@@ -110,6 +124,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
       'disk',
       'etcd',
       'etcd-client',
+      'files',
       'peer',
       'gateway',
       'http-server',
@@ -140,6 +155,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
       'calls',
       'cli',
       'contract',
+      'files',
       'gateway-app',
       'proxy',
       'sdk',
@@ -155,7 +171,18 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
   'apps/cli': {
-    values: ['base', 'contract', 'etcd', 'etcd-client', 'disk', 'sdk', 'services', 'process', 'store-access'],
+    values: [
+      'base',
+      'contract',
+      'etcd',
+      'etcd-client',
+      'disk',
+      'files',
+      'sdk',
+      'services',
+      'process',
+      'store-access',
+    ],
     types: ['kv'],
   },
   'apps/dashboard': { values: ['sdk', 'base', 'contract', 'sign-in', 'services'], types: [] },
@@ -258,7 +285,7 @@ test('relative imports stay inside their workspace, and the SDK has undici, call
         if (!isTest(path) && path !== 'packages/daemon/src/version.ts')
           wrong.push(`${path} reaches out to ${from}`);
       }
-      const nodeOnly = /^(undici|node:|@muster\/(calls|probes))/.test(from);
+      const nodeOnly = /^(undici|node:|@muster\/(calls|files|probes))/.test(from);
       if (nodeOnly && own === 'packages/sdk' && !path.startsWith('packages/sdk/src/node/') && !isTest(path)) {
         wrong.push(`${path} imports ${from}`);
       }

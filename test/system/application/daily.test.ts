@@ -78,6 +78,25 @@ describe('musterd up', { concurrency: 3 }, () => {
     );
   });
 
+  test('a program with a port of its own, or with none, is given advice that works', async () => {
+    using project = await create('procfile');
+    const [port] = await freePorts(1);
+    const web = { command: `PORT=${port} ${COMMAND}` };
+    const worker = { command: 'sleep 600' };
+    project.write({ web, worker });
+    const up = project.spawn('up', ...project.portFlags);
+    const [advice] = await awaitOutput(up, /worker is not registered yet.*\n/);
+    assert.match(advice, /give its service `port: NUMBER`.* give it `register: false`/);
+    assert.doesNotMatch(advice, /--port/);
+
+    project.write({ web: { ...web, port }, worker: { ...worker, register: false } });
+    await Promise.all([
+      expectCommand(project, 'restart web', 0, /web is restarted/),
+      expectCommand(project, 'restart worker', 0, /worker is restarted/),
+    ]);
+    assert.ok((await project.get('web')).pid);
+  });
+
   test('keeps the good version if the new one only opens its port, answers 503, or fails after two seconds', async () => {
     using project = await create('broken');
     // Like `esbuild --watch`, this worker would quit if its input were closed.

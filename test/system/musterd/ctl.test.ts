@@ -5,7 +5,7 @@ import { MUSTERD } from '../../support/programs.ts';
 
 it('says what is wrong with the file of a password', () => {
   for (const [file, expected] of [
-    ['/none', /^MUSTER_PASSWORD_FILE: ENOENT/],
+    ['/none', /^MUSTER_PASSWORD_FILE: cannot read \/none: no such file/],
     ['/dev/null', /^MUSTER_PASSWORD_FILE: \/dev\/null is empty: expected a password$/m],
   ] as const) {
     const env = { ...process.env, MUSTER_USER: 'ann', MUSTER_PASSWORD_FILE: file };

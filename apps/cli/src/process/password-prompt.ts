@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream';
 import { Collector } from '@muster/base';
 import { Failure } from './failure.ts';
+import { decodeInput } from './input-file.ts';
 import type { Io } from './io.ts';
 
 /** Reads a line without echo, or the next line of piped input. The prompt goes to stdout, as in etcdctl. */
@@ -33,7 +34,7 @@ export async function firstLine({ stdin }: Io): Promise<string> {
     if (end + 1 < chunk.length) stdin.unshift(chunk.subarray(end + 1));
     break;
   }
-  return Buffer.from(text.bytes).toString().replace(/\r$/, '');
+  return decodeInput(text.bytes).replace(/\r$/, '');
 }
 
 async function typed(terminal: NodeJS.ReadStream): Promise<string> {

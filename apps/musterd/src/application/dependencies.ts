@@ -5,11 +5,13 @@ import { checkMembers, parseBoolean, refuse, suggest } from './mistakes.ts';
 
 export const CONDITIONS = ['service_started', 'service_healthy', 'service_completed_successfully'] as const;
 
+export type Condition = Dependency['condition'];
+
 /** The dependencies of each service in the file, by its key. */
 export type DependencyGraph = ReadonlyMap<string, readonly Dependency[]>;
 
 /** Reads a list of keys, or keys with their conditions. `keys` are those of the file. Throws a `FieldError`. */
-export function readDependencies(written: unknown, keys: readonly string[]): Dependency[] {
+export function readDependencies(written: unknown, keys: ReadonlySet<string>): Dependency[] {
   if (written === undefined) return [];
   if (isMap(written))
     return Object.entries(written).map(([key, options]) => readDependency(key, options, keys));
@@ -20,9 +22,9 @@ export function readDependencies(written: unknown, keys: readonly string[]): Dep
   return items.map((key) => readDependency(key as string, {}, keys));
 }
 
-function readDependency(key: string, options: unknown, keys: readonly string[]): Dependency {
+function readDependency(key: string, options: unknown, keys: ReadonlySet<string>): Dependency {
   const field = `depends_on.${key}`;
-  if (!keys.includes(key)) refuse(field, `the file has no service ${key}: ${suggest(key, keys)}`);
+  if (!keys.has(key)) refuse(field, `the file has no service ${key}: ${suggest(key, [...keys])}`);
   if (!isMap(options)) refuse(field, 'expected a condition, as in { condition: service_healthy }');
   checkMembers(field, options, ['condition', 'required', 'restart']);
 
@@ -38,20 +40,40 @@ function readDependency(key: string, options: unknown, keys: readonly string[]):
   };
 }
 
-/** Throws a `FieldError` if a service depends on itself, directly or not. */
-export function checkNoCycle(graph: DependencyGraph, key: string): void {
-  const paths = new Map([[key, [key]]]);
-  // Iterating over a map also visits what is added meanwhile.
-  for (const [reached, path] of paths) {
-    for (const { key: next } of graph.get(reached) ?? []) {
-      if (next === key) {
-        const advice =
-          'Remove one of these dependencies. A call needs none, because it waits for a service that is starting';
-        refuse('depends_on', `there is a cycle: ${[...path, key].join(' -> ')}. ${advice}`);
-      }
-      if (!paths.has(next)) paths.set(next, [...path, next]);
+/** Returns cycles that share no service, and at least one if there is any. A cycle ends with the key with which it begins. */
+export function listCycles(graph: DependencyGraph): string[][] {
+  const cycles: string[][] = [];
+  const visited = new Set<string>();
+  // The search has a stack of its own, because a chain of services may be longer than that of calls.
+  const stack: { readonly key: string; readonly rest: Iterator<Dependency, undefined> }[] = [];
+  const depths = new Map<string, number>();
+  const enter = (key: string) => {
+    visited.add(key);
+    depths.set(key, stack.length);
+    stack.push({ key, rest: (graph.get(key) ?? []).values() });
+  };
+
+  for (const start of [...graph.keys()].reverse()) {
+    if (!visited.has(start)) enter(start);
+    for (let top = stack.at(-1); top; top = stack.at(-1)) {
+      const next = top.rest.next().value?.key;
+      if (next === undefined) {
+        depths.delete(top.key);
+        stack.pop();
+      } else if (depths.has(next)) {
+        cycles.push([...stack.slice(depths.get(next)).map(({ key }) => key), next]);
+        stack.length = 0;
+        depths.clear();
+      } else if (!visited.has(next)) enter(next);
     }
   }
+  return cycles.reverse();
+}
+
+export function refuseCycle(cycle: readonly string[]): never {
+  const advice =
+    'Remove one of these dependencies. A call needs none, because it waits for a service that is starting';
+  refuse('depends_on', `there is a cycle: ${cycle.join(' -> ')}. ${advice}`);
 }
 
 /** Returns the keys together with all that they depend on, directly or not. */
@@ -61,11 +83,12 @@ export function addDependencies(graph: DependencyGraph, keys: readonly string[])
   return [...needed];
 }
 
-/** Tells whether any service waits for `key` to meet a condition. */
-export function isAwaited(graph: DependencyGraph, key: string, condition: Dependency['condition']): boolean {
-  return [...graph.values()]
-    .flat()
-    .some((dependency) => dependency.key === key && dependency.condition === condition);
+/** Returns the conditions for which any service waits, by the key of the service that is to meet them. */
+export function listAwaited(graph: DependencyGraph): ReadonlyMap<string, ReadonlySet<Condition>> {
+  const awaited = new Map<string, Set<Condition>>();
+  for (const { key, condition } of [...graph.values()].flat())
+    awaited.set(key, (awaited.get(key) ?? new Set<Condition>()).add(condition));
+  return awaited;
 }
 
 /** Puts each key after those that it depends on, and otherwise keeps the order. The graph has no cycle. */

@@ -3,7 +3,8 @@ import { checkValue, type Field, isMap, NAME_FIELDS, parseFieldTexts } from '@mu
 import type { CommandLine } from '@muster/supervisor';
 import { expand, type Scope } from '../supervisor/references.ts';
 import { RUN_FIELDS } from '../supervisor/run-options.ts';
-import { refuse, suggest } from './mistakes.ts';
+import { FIELD_ADVICE } from './compose-advice.ts';
+import { checkEach, refuse, spellBoolean, suggest } from './mistakes.ts';
 
 const isText = (value: unknown) => typeof value === 'string' && value.trim() !== '';
 export const areTexts = (value: unknown): value is string[] =>
@@ -75,16 +76,6 @@ export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
   ...RUN_FIELDS,
 };
 
-/** Compose's words for which the file has another word, or none. */
-const ADVICE = new Map([
-  ['working_dir', 'did you mean directory?'],
-  ['deploy', 'did you mean replicas, or update_order?'],
-  ['ports', 'did you mean port? Other services need none, because they use a reference to this one'],
-  ['image', '`up` runs no containers, so give the command that starts the program'],
-  ['allowedOrigins', 'it holds for the whole proxy, so put it at the top of the file, beside services'],
-  ['env', 'did you mean environment?'],
-]);
-
 /** The checked values of `SERVICE_FIELDS`, which explains each. Those of `RUN_FIELDS` are among them. */
 export type ServiceValues = Record<string, unknown> & {
   readonly command: CommandLine;
@@ -100,27 +91,27 @@ export type ServiceValues = Record<string, unknown> & {
   readonly name?: string;
 };
 
-/** Throws a `FieldError` for the first unknown field or bad value. */
+/** Throws for all unknown fields and bad values together. */
 export function readValues(fields: unknown, scope: Scope): ServiceValues {
   if (!isMap(fields)) refuse('', 'expected the fields of a service, such as command');
 
   const values: Record<string, unknown> = {};
-  for (const [name, written] of Object.entries(fields)) {
-    if (name.startsWith('x-')) continue;
+  const names = Object.keys(fields).filter((name) => !name.startsWith('x-'));
+  checkEach([...new Set([...names, 'command'])], (name) => {
+    if (!Object.hasOwn(fields, name)) refuse(name, 'expected the command that starts the program');
+
     const field = findField(name);
-    const value = convertValue(name, field, written, scope);
+    const value = convertValue(name, field, fields[name], scope);
     const isHealthPath = name === 'health' && String(value).startsWith('/');
     if (!isHealthPath) checkValue(name, field, value);
     values[name] = value;
-  }
-
-  if (values.command === undefined) refuse('command', 'expected the command that starts the program');
+  });
   return values as ServiceValues;
 }
 
 function findField(name: string): Field {
   if (Object.hasOwn(SERVICE_FIELDS, name)) return SERVICE_FIELDS[name] as Field;
-  const advice = ADVICE.get(name) ?? suggest(name, Object.keys(SERVICE_FIELDS));
+  const advice = FIELD_ADVICE.get(name) ?? suggest(name, Object.keys(SERVICE_FIELDS));
   refuse(name, `there is no such field: ${advice}`);
 }
 
@@ -133,8 +124,14 @@ function convertValue(name: string, field: Field, value: unknown, scope: Scope):
   if (name === 'healthcheck') return isMap(value) ? convertHealthcheck(value, scope) : value;
 
   const expanded = mapTexts(value, (text) => expand(name, text, scope));
-  if (typeof expanded === 'string') return parseFieldTexts(field, [expanded]);
+  if (typeof expanded === 'string') return parseFieldTexts(field, [spellWord(name, field, expanded)]);
   return field.type === 'check' && isMap(expanded) ? convertCheck(field, expanded) : expanded;
+}
+
+/** A switch, and a word of which there are only a few, may be written in any case. */
+function spellWord(name: string, field: Field, text: string): string {
+  if (name === 'register' || field.type === 'boolean') return spellBoolean(text.toLowerCase());
+  return ['restart', 'update_order', 'scheme'].includes(name) ? text.toLowerCase() : text;
 }
 
 /** A name without a value gets `null`. The mistakes are told here, because `checkValue` would show the values. */
@@ -162,7 +159,9 @@ function convertHealthcheck({ test, ...others }: Record<string, unknown>, scope:
 
 /** The members of a check may be numbers and booleans, but its headers stay texts. */
 function convertCheck(field: Field, { headers, ...others }: Record<string, unknown>): unknown {
-  const converted = mapTexts(others, (text) => parseFieldTexts({ ...field, type: 'number' }, [text]));
+  const converted = mapTexts(others, (text) =>
+    parseFieldTexts({ ...field, type: 'number' }, [spellBoolean(text)]),
+  );
   return Object.assign({}, converted, headers && { headers });
 }
 

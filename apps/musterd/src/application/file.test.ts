@@ -40,7 +40,7 @@ test('a mistake is told with its line, its cause and a near name', () => {
     ['weight: heavy', /:4: services.cart.weight: expected a number .*, got "heavy"$/],
     ['check:\n  http: /\n  interval: soon', /:6: services.cart.check.interval: expected/],
     ['directory: nowhere', /:4: services.cart.directory: there is no folder .*nowhere$/],
-    ['env_file: none', /:4: .* cannot read .*none$/],
+    ['env_file: none', /:4: .* cannot read none: no such file or directory$/],
     ['port: 80\nreplicas: 2', /:5: .* instances cannot share one port/],
     [
       'environment:\n  A: b\n  AT: %{crat.url}',
@@ -53,7 +53,7 @@ test('a mistake is told with its line, its cause and a near name', () => {
     ['environment:\n  A: %{UNSET}', /:5: .* expected a variable that is set, got \$\{UNSET\}/],
     ['environment:\n  A: [b]', /:4: .* expected names with values/],
     ['tags: [a', /yaml:\d: /],
-    ['command: twice', /:4: Map keys must be unique/],
+    ['command: twice', /:4: the name "command" is repeated/],
   ] as const)
     assert.throws(() => readCart(fields), { message: problem, exitCode: 2 }, fields);
   assert.throws(

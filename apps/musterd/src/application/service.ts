@@ -6,7 +6,6 @@ import { checkValue, FieldError, NAME_FIELDS } from '@muster/services';
 import type { Environment, ServiceKind, ServiceSpec } from '@muster/supervisor';
 import { listConfigCommands } from '../supervisor/launch.ts';
 import {
-  createScope,
   escapeDollars,
   expand,
   listVariables,
@@ -15,11 +14,11 @@ import {
 } from '../supervisor/references.ts';
 import { buildSpec, RUN_FIELDS } from '../supervisor/run-options.ts';
 import { readConfigs } from './configs.ts';
-import { type DependencyGraph, isAwaited } from './dependencies.ts';
+import type { Condition, DependencyGraph } from './dependencies.ts';
 import { readValues, type ServiceValues } from './fields.ts';
 import { readHealthcheck } from './healthcheck.ts';
 import { refuse } from './mistakes.ts';
-import { listTexts, readServiceVariables, refuseVariable, type Variables } from './variables.ts';
+import { listTexts, readServiceVariables, refuseVariable, selectTexts, type Variables } from './variables.ts';
 
 /** A service with any of these variables has a login of its own, and inherits none of them. */
 export const LOGIN_VARIABLE = /^MUSTER_(USER|CERT|KEY|(PASSWORD|TOKEN)(_FILE)?)$/;
@@ -46,16 +45,26 @@ export type DeclaredService = {
   readonly hasPortVariable: boolean;
 };
 
-/** Throws a `FieldError` for the first mistake. */
+/** What all services of a file have in common. */
+type Project = {
+  /** The dependencies of each service. */
+  readonly graph: DependencyGraph;
+  /** The conditions for which others wait, by the key of each service. */
+  readonly awaited: ReadonlyMap<string, ReadonlySet<Condition>>;
+  /** The variables of `.env`. */
+  readonly dotEnv: Variables;
+  /** Those and the variables of `up`. */
+  readonly scope: Scope;
+};
+
+/** Throws what `listFieldErrors` takes. */
 export function readService(
   key: string,
   fields: unknown,
   source: Source,
-  graph: DependencyGraph,
-  dotEnv: Variables,
+  { graph, awaited, dotEnv, scope }: Project,
 ): DeclaredService {
   checkValue('', NAME_FIELDS.name, key);
-  const scope = createScope(source.env, listTexts(dotEnv));
   const values = readValues(fields, scope);
   const directory = findDirectory(values, source);
   const variables = readServiceVariables(values, scope, source);
@@ -69,7 +78,7 @@ export function readService(
   const health = values.healthcheck && readHealthcheck(values.healthcheck);
   if (health && hasPortCheck(values))
     refuse('healthcheck', 'expected only one of healthcheck, check, and health with a path');
-  const kind = chooseKind(key, values, graph);
+  const kind = chooseKind(key, values, awaited.get(key));
   const configs = readConfigs(values.configs ?? [], scope);
 
   const configCommands = listConfigCommands({ configs }).map(([, command]) => command);
@@ -85,7 +94,7 @@ export function readService(
     directory,
     env,
     environment,
-    dotEnv: listTexts(new Map([...dotEnv].filter(([name]) => named.has(name)))),
+    dotEnv: selectTexts(dotEnv, named),
     configs,
     replicas: values.replicas ?? 1,
     restart: chooseRestart(values, kind),
@@ -121,9 +130,13 @@ function readPortVariable(variables: Variables, scope: Scope): number | undefine
   return Number(value);
 }
 
-function chooseKind(key: string, values: ServiceValues, graph: DependencyGraph): ServiceKind {
+function chooseKind(
+  key: string,
+  values: ServiceValues,
+  awaited: ReadonlySet<Condition> | undefined,
+): ServiceKind {
   const { register, restart } = values;
-  if (isAwaited(graph, key, 'service_completed_successfully')) {
+  if (awaited?.has('service_completed_successfully')) {
     const because = `because another service waits for ${key} to complete`;
     if (register && register !== 'false') refuse('register', `expected false, ${because}`);
     if (restart === 'always' || restart === 'unless-stopped')
@@ -133,8 +146,7 @@ function chooseKind(key: string, values: ServiceValues, graph: DependencyGraph):
 
   if (register === 'self') return 'self-registering';
   if (register !== 'false') return 'server';
-  const isMeantToStay =
-    values.healthcheck || hasPortCheck(values) || isAwaited(graph, key, 'service_healthy');
+  const isMeantToStay = values.healthcheck || hasPortCheck(values) || awaited?.has('service_healthy');
   return restart === 'no' && !isMeantToStay ? 'job' : 'worker';
 }
 

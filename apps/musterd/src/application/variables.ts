@@ -1,9 +1,10 @@
 /** Gathers variables from `.env`, `env_file` and `environment`, with the precedence that they have in Compose. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { parseEnvFile, parseRawEnvFile } from '@muster/configs/values';
+import { readTextFile, SourceText } from '@muster/files';
 import { FieldError, isMap } from '@muster/services';
 import {
   createScope,
@@ -18,6 +19,9 @@ import { checkMembers, parseBoolean, refuse } from './mistakes.ts';
 import type { Source } from './service.ts';
 
 export const ENV_FILE_MEMBERS = ['path', 'required', 'format'];
+
+/** Linux starts no program with a longer variable. Without a bound, each line could double the one before. */
+const ADDED_CHARS_MAX = 128 * 1024;
 
 export type Variable = {
   /** The value, whose placeholders are expanded for each instance. */
@@ -75,6 +79,12 @@ export function listTexts(variables: Variables): Record<string, string> {
   return Object.fromEntries([...variables].map(([name, { text }]) => [name, text]));
 }
 
+/** Works like `listTexts`, for those of the `names` that are variables. */
+export function selectTexts(variables: Variables, names: Iterable<string>): Record<string, string> {
+  const entries = [...names].map((name) => [name, variables.get(name)?.text]);
+  return Object.fromEntries(entries.filter(([, text]) => text !== undefined));
+}
+
 /** Throws a `FieldError` that says where the variable was set. */
 export function refuseVariable(name: string, { place }: Variable, problem: string): never {
   if (place) refuse('env_file', `${place}: ${name}: ${problem}`);
@@ -114,11 +124,19 @@ function readAssignments({ path, isRequired, isRaw }: EnvFile, source: Source) {
   const absolute = resolve(dirname(source.file), path);
   if (!isRequired && !existsSync(absolute)) return [];
 
-  const content = orElse(() => readFileSync(absolute, 'utf8'), undefined);
-  if (content === undefined) refuse('env_file', `cannot read ${path}`);
+  const content = readEnvText(absolute, path);
+  const lines = new SourceText(content);
+  const fail = (line: number, problem: string) =>
+    refuse('env_file', `${path}:${line}: ${lines.describeLine(line, problem).problem}`);
+  return (isRaw ? parseRawEnvFile : parseEnvFile)(content, fail, escapeDollars);
+}
 
-  const parse = isRaw ? parseRawEnvFile : parseEnvFile;
-  return parse(content, (line, problem) => refuse('env_file', `${path}:${line}: ${problem}`), escapeDollars);
+function readEnvText(absolute: string, path: string): string {
+  try {
+    return readTextFile(absolute, path);
+  } catch (error) {
+    refuse('env_file', (error as Error).message);
+  }
 }
 
 function interpolateLine(where: string, text: string, lookUp: Scope['lookUp'], { warn }: Source): Template {
@@ -133,7 +151,9 @@ function interpolateLine(where: string, text: string, lookUp: Scope['lookUp'], {
   };
 
   try {
-    return interpolate(where, text, { lookUp, onUnset });
+    const value = interpolate(where, text, { lookUp, onUnset });
+    if (value.length <= 2 * text.length + ADDED_CHARS_MAX) return value;
+    throw new FieldError(where, `placeholders that add at most ${ADDED_CHARS_MAX} characters`);
   } catch (error) {
     if (error instanceof FieldError && error.field === where) refuse('env_file', error.message);
     throw error;

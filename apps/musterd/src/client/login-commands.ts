@@ -1,11 +1,18 @@
 /** `musterd login` signs a person in through their browser, with a redirect to loopback (RFC 8252). `musterd logout` ends that. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { deferred, orElse, printableLines } from '@muster/base';
-import { bool, duration, Failure, type FlagValues, int, string } from '@muster/cli/command-line';
+import {
+  bool,
+  duration,
+  Failure,
+  type FlagValues,
+  int,
+  readInputFile,
+  string,
+} from '@muster/cli/command-line';
 import type { CurrentUser, IssuerList } from '@muster/contract';
 import { type Client, MusterError } from '@muster/sdk';
 import { send } from '@muster/sdk/admin';
@@ -189,7 +196,7 @@ async function logOut(flags: FlagValues<typeof REGISTRY_FLAGS>): Promise<void> {
 /** Ends the token that the variables name, whatever other credentials there are. */
 async function endToken(flags: FlagValues<typeof REGISTRY_FLAGS>): Promise<void> {
   const { MUSTER_TOKEN: given, MUSTER_TOKEN_FILE: file = '' } = process.env;
-  const token = given || (await readFile(file, 'utf8').catch(failLogout)).trim();
+  const token = given || readInputFile(file).trim();
   const registry = await openRegistry(flags, { auth: { token } });
   try {
     const foreign = describeForeign(registry);

@@ -150,6 +150,13 @@ export class ProgramProbe implements Probe {
   #describeClosedPort(hosts: readonly string[]): string {
     const { spec, launch } = this.#subject;
     const urls = hosts.map((host) => formatUrl(spec.scheme, host, launch.port)).join(' or ');
+    // Only a service of `muster.yaml` has a folder. There, `--port` would move the registry.
+    if (spec.directory !== undefined) {
+      const advice =
+        'If it has a port of its own, give its service `port: NUMBER`. If it opens none, give it `register: false`';
+      return `nothing answers at ${urls}. Does it listen on the port that PORT says? ${advice}`;
+    }
+
     const callsOthers = spec.upstreams.length > 0 || spec.setsProxy;
     const does = callsOthers ? 'That is fine if it only calls services. If not, does' : 'Does';
     const advice =

@@ -5,7 +5,8 @@ import { misused, parseValue, scanArguments } from '@muster/daemon/command-line'
 import { BadBoolean, parseBoolean } from '@muster/daemon/flag-values';
 import { StartRefused } from '@muster/process';
 import { formatVariable, REGISTRATION_FIELDS } from '@muster/services';
-import { readConfigFile } from './config-file.ts';
+import { badFile, readConfigFile, type Setting } from './config-file.ts';
+import { toFlagText } from './file-values.ts';
 import {
   FLAGS,
   type FlagName,
@@ -71,26 +72,37 @@ function finished(values: Record<string, unknown>, warnings: string[]): CommandL
 
 /** With a configuration file, all other flags and variables are ignored, as in etcd. */
 function readFile(path: string): CommandLine {
+  const file = readConfigFile(path);
   const warnings = [
     `Loading server configuration from ${JSON.stringify(path)}. Other configuration command line flags and environment variables will be ignored if provided.`,
+    ...file.warnings,
   ];
-  const values: Record<string, unknown> = {};
-  for (const [key, text] of readConfigFile(path)) {
-    const name = tableName(key);
-    if (name !== undefined) {
-      values[name] = parseValue(FLAGS[name], text, (shown, { message }) => {
-        const problem = `invalid value ${JSON.stringify(shown)} for ${key}: ${message}`;
-        return new StartRefused(`error verifying flags, ${path}: ${problem}`);
-      });
-    } else if (Object.hasOwn(REFUSED, key)) {
-      if (text !== '') throw refusedFor(`${path}: ${key}`, REFUSED[key] as string);
-    } else if (Object.hasOwn(IGNORED, key)) {
-      warnings.push(`${path}: ${key} has no effect here: ${IGNORED[key]}`);
-    } else {
-      warnings.push(`${path}: ${key} is not known${suggestion(key, '; did you mean ')}`);
-    }
+
+  // Unlike its flags, etcd's file may say where to listen without saying what to advertise.
+  const advertised = FLAGS['advertise-client-urls'];
+  const values: Record<string, unknown> = { 'advertise-client-urls': advertised.parse(advertised.fallback) };
+  for (const [written, setting] of file.settings) {
+    const name = tableName(written);
+    const where = `${path}: ${setting.key}`;
+    if (name !== undefined) values[name] = parseSetting(path, name, setting);
+    else if (Object.hasOwn(REFUSED, written)) throw refusedFor(where, REFUSED[written] as string);
+    else if (Object.hasOwn(IGNORED, written))
+      warnings.push(`${where} has no effect here: ${IGNORED[written]}`);
+    else warnings.push(`${where} is not known${suggestion(written, '; did you mean ')}`);
   }
   return finished(values, warnings);
+}
+
+function parseSetting(path: string, name: FlagName, { key, scalars, isList }: Setting): unknown {
+  if (!scalars) throw badFile(path, `${key} must be a text, a number, true or false, or a list of these`);
+
+  const texts = scalars.map((scalar) => toFlagText(name, scalar));
+  // A common name may have a comma in it.
+  if (name.endsWith('-allowed-cn') && isList) return texts;
+  return parseValue(FLAGS[name], texts.join(','), (shown, { message }) => {
+    const problem = `invalid value ${JSON.stringify(shown)} for ${key}: ${message}`;
+    return new StartRefused(`error verifying flags, ${path}: ${problem}`);
+  });
 }
 
 /** Resolves a current or former flag name to the current one. */

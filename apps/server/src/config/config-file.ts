@@ -1,20 +1,59 @@
-/** Reads `--config-file`. Its YAML keys are flag names, except for etcd's two TLS sections. */
+/** Reads `--config-file` as etcd does. Its keys are the names of flags, except in a few sections. */
 
-import { readFileSync } from 'node:fs';
-import { isObject } from '@muster/base';
-import { parseDuration, parsePositiveDuration } from '@muster/daemon/flag-values';
-import { parseDocument } from 'yaml';
-import { FLAGS, type FlagName } from './flag-table.ts';
+import { readTextFile, TextMistake, UnreadableFile } from '@muster/files';
+import {
+  type Dialect,
+  isNull,
+  parseYaml,
+  type Scalar,
+  type YamlDocument,
+  type YamlValue,
+} from '@muster/files/yaml';
+import type { FlagName } from './flag-table.ts';
 import { flagsRefused } from './help.ts';
 
-/** Maps the keys of `client-transport-security` and `peer-transport-security` to flags. */
-const SECURITY: Readonly<Record<string, Readonly<Record<string, FlagName>>>> = {
-  'client-transport-security': mapSecurityKeys('client', ''),
-  'peer-transport-security': {
-    ...mapSecurityKeys('peer', 'peer-'),
-    'skip-client-san-verification': 'peer-skip-client-san-verification',
-  },
+type Value = YamlValue<Scalar | null>;
+
+export type Setting = {
+  /** The key as it is written, after its section if it has one. */
+  readonly key: string;
+  /** The value, or the items of a list. It is `undefined` if the value has another shape. */
+  readonly scalars: readonly Scalar[] | undefined;
+  /** Whether the value is written as a list. */
+  readonly isList: boolean;
 };
+
+export type ConfigFile = {
+  /** The settings that have a value, by the names of their flags. */
+  readonly settings: ReadonlyMap<string, Setting>;
+  /** What etcd accepts too, but is probably a mistake. */
+  readonly warnings: readonly string[];
+};
+
+/** What a scalar means depends on its flag, and is decided later. */
+const DIALECT: Dialect<Scalar | null> = {
+  resolve(scalar, refuse) {
+    if (scalar.type === 'binary') refuse('the tag !!binary is not supported: write the text itself');
+    return isNull(scalar) ? null : scalar;
+  },
+  isLenient: true,
+};
+
+/** Maps the keys of each section to flags. etcd has no key for a list of revoked certificates, but takes the name of its Go field. */
+const SECTIONS = new Map<string, Readonly<Record<string, string>>>([
+  ['client-transport-security', mapSecurityKeys('client', '')],
+  [
+    'peer-transport-security',
+    {
+      ...mapSecurityKeys('peer', 'peer-'),
+      'skip-client-san-verification': 'peer-skip-client-san-verification',
+    },
+  ],
+  ['clienttlsinfo', { crlfile: 'client-crl-file' }],
+  ['peertlsinfo', { crlfile: 'peer-crl-file' }],
+  ['socket-options', { 'reuse-port': 'socket-reuse-port', 'reuse-address': 'socket-reuse-address' }],
+  ['discovery-config', { token: 'discovery-token' }],
+]);
 
 function mapSecurityKeys(port: 'client' | 'peer', prefix: '' | 'peer-'): Record<string, FlagName> {
   return {
@@ -33,65 +72,70 @@ function mapSecurityKeys(port: 'client' | 'peer', prefix: '' | 'peer-'): Record<
   };
 }
 
-/** Returns each key's value as flag text, omitting keys without a value. Throws `StartRefused`. */
-export function readConfigFile(path: string): ReadonlyMap<string, string> {
-  const texts = new Map<string, string>();
-  for (const [key, value] of Object.entries(readMap(path))) {
-    const inside = SECURITY[key];
-    if (inside === undefined) {
-      set(texts, path, key, key, value);
-    } else if (value !== null) {
-      if (!isObject(value)) throw badFile(path, `${key} must be a map`);
-      for (const [name, setting] of Object.entries(value)) {
-        // A mistyped key here could leave a port open. Ignoring the one exception loosens no check, so it only gets a warning.
-        if (setting && !Object.hasOwn(inside, name) && name !== 'skip-client-san-verification')
-          throw badFile(path, `${key}.${name} is not known: expected ${Object.keys(inside).join(', ')}`);
-        set(texts, path, `${key}.${name}`, inside[name] ?? `${key}.${name}`, setting);
-      }
-    }
+/** Throws `StartRefused`. */
+export function readConfigFile(path: string): ConfigFile {
+  const { root, warnings } = parseFile(path);
+  const members = root ?? new Map();
+  if (!(members instanceof Map)) throw badFile(path, 'expected a map of flags');
+
+  const settings = new Map<string, Setting>();
+  for (const { name, key, value } of listEntries(members).flatMap((entry) => readEntry(path, ...entry))) {
+    const setting = { key, scalars: listScalars(value), isList: Array.isArray(value) };
+    const earlier = settings.get(name) ?? setting;
+    // etcd ignores the case of a key. Among several spellings the last in the order of bytes wins.
+    if (earlier.key.toLowerCase() === key.toLowerCase()) {
+      if (key >= earlier.key) settings.set(name, setting);
+    } else if (isEmpty(earlier)) settings.set(name, setting);
+    else if (!isEmpty(setting)) throw badFile(path, `${key} is given twice, also as ${earlier.key}`);
   }
-  return texts;
+
+  return {
+    settings: new Map([...settings].filter(([, setting]) => !isEmpty(setting))),
+    warnings: warnings.map(({ message }) => `${path}: ${message}`),
+  };
 }
 
-function readMap(path: string): Readonly<Record<string, unknown>> {
-  let text: string;
+/** etcd's sample file leaves some values empty to mean the default. */
+function isEmpty({ scalars }: Setting): boolean {
+  return scalars?.every(({ text }) => text === '') ?? false;
+}
+
+function parseFile(path: string): YamlDocument<Scalar | null> {
   try {
-    text = readFileSync(path, 'utf8');
+    return parseYaml(readTextFile(path), DIALECT);
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw badFile(path, `open ${path}: ${code === 'ENOENT' ? 'no such file or directory' : code}`);
+    if (error instanceof UnreadableFile) throw flagsRefused(error.message);
+    throw error instanceof TextMistake ? badFile(path, error.message) : error;
   }
-  const document = parseDocument(text, { logLevel: 'error' });
-  const [problem] = [...document.errors, ...document.warnings];
-  if (problem !== undefined) throw badFile(path, problem.message.split('\n')[0] as string);
-  let value: unknown;
-  try {
-    value = document.toJS({ maxAliasCount: 0 });
-  } catch {
-    throw badFile(path, 'aliases (*name) are not taken');
-  }
-  if (value === null) return {};
-  if (!isObject(value)) throw badFile(path, 'expected a map of flags');
-  return value;
 }
 
-function set(texts: Map<string, string>, path: string, key: string, name: string, value: unknown): void {
-  if (value === null || value === undefined) return;
-  const scalars = Array.isArray(value) ? value : [value];
-  if (scalars.some((scalar) => !['string', 'number', 'boolean'].includes(typeof scalar))) {
-    throw badFile(path, `${key} must be a text, a number, true or false, or a list of these`);
-  }
-  const text = scalars.map((scalar) => toFlagText(name, scalar as string | number | boolean)).join(',');
-  if (texts.has(name)) throw badFile(path, `${key} is given twice`);
-  // etcd's sample file leaves some values empty to mean the default.
-  if (text !== '') texts.set(name, text);
+function listEntries(members: ReadonlyMap<string, Value>): [string, Value][] {
+  return [...members].filter(([, value]) => value !== null);
 }
 
-/** A duration without a unit is in nanoseconds, as in Go. */
-function toFlagText(name: string, value: string | number | boolean): string {
-  const parse: unknown = Object.hasOwn(FLAGS, name) ? FLAGS[name as FlagName].parse : undefined;
-  const isTime = parse === parseDuration || parse === parsePositiveDuration;
-  return typeof value === 'number' && isTime && value !== 0 ? `${value}ns` : String(value);
+/** Returns the one setting of a key, or those of a section, each with the name of its flag. */
+function readEntry(path: string, section: string, members: Value) {
+  const flags = SECTIONS.get(section.toLowerCase());
+  if (!flags) return [{ name: section.toLowerCase(), key: section, value: members }];
+  if (!(members instanceof Map)) throw badFile(path, `${section} must be a map`);
+
+  return listEntries(members).map(([member, value]) => {
+    const key = `${section}.${member}`;
+    const name = member.toLowerCase();
+    if (Object.hasOwn(flags, name)) return { name: flags[name] as string, key, value };
+
+    // A mistyped key of TLS could leave a port open. Ignoring the one exception loosens no check, so it only gets a warning.
+    const isOff = listScalars(value)?.every(({ text }) => /^(?:|0|false|no|off)$/i.test(text));
+    if (/security|tls/i.test(section) && !isOff && name !== 'skip-client-san-verification')
+      throw badFile(path, `${key} is not known: expected ${Object.keys(flags).join(', ')}`);
+    return { name: key, key, value };
+  });
 }
 
-const badFile = (path: string, why: string) => flagsRefused(`${path}: ${why}`);
+function listScalars(value: Value): Scalar[] | undefined {
+  const items = Array.isArray(value) ? value : [value];
+  const isScalar = (item: Value): item is Scalar => item !== null && 'text' in item;
+  return items.every(isScalar) ? items : undefined;
+}
+
+export const badFile = (path: string, why: string) => flagsRefused(`${path}: ${why}`);

@@ -206,7 +206,7 @@ const REFUSED: readonly (readonly [args: string, text: string, exit: 1 | 2])[] =
   ],
   [
     '--config-file=/nowhere/muster.yaml',
-    "error verifying flags, /nowhere/muster.yaml: open /nowhere/muster.yaml: no such file or directory. See 'muster-server --help'.",
+    "error verifying flags, cannot read /nowhere/muster.yaml: no such file or directory. See 'muster-server --help'.",
     1,
   ],
   [
@@ -557,14 +557,53 @@ heartbeat-intervall: 3
     assert.ok(read(secured("ca-file: '', skip-client-san-verification: false")));
   });
 
+  it('is read as YAML 1.1, and a repeated key or a second document only causes a warning', () => {
+    const path = file(`Strict-Reconfig-Check: no
+quota-backend-bytes: 8_000_000_000
+heartbeat-interval: 010
+grpc-keepalive-interval: 6e10
+snapshot-count: 18446744073709551615
+auth-token-ttl: 0
+listen-client-urls: http://127.0.0.1:2
+proxy: off
+name: first
+name: &name 007
+data-dir: *name
+---
+name: other`);
+    const line = readCommandLine([`--config-file=${path}`], {});
+    const { membership, quotaBytes, heartbeatMs, grpc, snapshotCount, auth, name, dataDir } =
+      buildConfig(line);
+    assert.deepEqual(
+      [
+        membership.strictReconfig,
+        quotaBytes,
+        heartbeatMs,
+        grpc.keepAlivePingMs,
+        snapshotCount,
+        auth.tokenTtlSeconds,
+      ],
+      [false, 8e9, 8, 60_000, Number.MAX_SAFE_INTEGER, 300],
+    );
+    assert.deepEqual([name, dataDir], ['007', '007']);
+    assert.match(
+      line.warnings.join('\n'),
+      /line 10: the name "name" is repeated\n.*line 13: a second document/,
+    );
+  });
+
+  it('must be UTF-8', () => {
+    const path = file('');
+    writeFileSync(path, 'name: m\u00fcnchen', 'latin1');
+    assert.match(refusal(`--config-file=${path}`).message, /muster.yaml is not UTF-8/);
+  });
+
   it('may be JSON, and is refused with a sentence that names the place', () => {
     assert.equal(read(`--config-file=${file('{"name": "json"}')}`).name, 'json');
     const why = (text: string) => refusal(`--config-file=${file(text)}`).message.split('muster.yaml: ')[1];
-    assert.match(why('name: &a x\ndata-dir: *a') ?? '', /^aliases \(\*name\) are not taken/);
-    assert.match(why('name: !!js/function x') ?? '', /^Unresolved tag/);
-    assert.match(why('---\nname: x\n---\nname: y') ?? '', /^Source contains multiple documents/);
+    assert.match(why('name: x\ncors: &a [*a]') ?? '', /^line 2: an alias is inside its own anchor/);
     assert.match(why('- a') ?? '', /^expected a map of flags/);
-    assert.match(why('name: [') ?? '', /Flow sequence/);
+    assert.match(why('name: [') ?? '', /^line 1: a quote or a bracket is not closed/);
     assert.match(why('name: {a: b}') ?? '', /^name must be a text, a number, true or false/);
     assert.match(why('peer-transport-security: x') ?? '', /^peer-transport-security must be a map/);
     assert.match(

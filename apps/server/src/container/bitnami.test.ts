@@ -24,7 +24,7 @@ test('a compose file for Bitnami’s image means the same here, or is refused by
     [{ ALLOW_NONE_AUTHENTICATION: 'no' }, /set ETCD_ROOT_PASSWORD$/],
     [{ ETCD_START_FROM_SNAPSHOT: 'yes' }, /ETCD_START_FROM_SNAPSHOT is not supported: .*snapshot restore/],
     [{ ETCD_ON_K8S: 'true' }, /ETCD_ON_K8S is not supported: .*chart/],
-    [{ ETCD_ROOT_PASSWORD_FILE: '/none' }, /ETCD_ROOT_PASSWORD_FILE: ENOENT/],
+    [{ ETCD_ROOT_PASSWORD_FILE: '/none' }, /ETCD_ROOT_PASSWORD_FILE: cannot read \/none: no such file/],
     // Without a password the registry would be open to everybody.
     [{ ETCD_ROOT_PASSWORD_FILE: '/dev/null' }, /ETCD_ROOT_PASSWORD_FILE: \/dev\/null is empty/],
     [{ ETCD_ROOT_PASSWORD: '' }, /ETCD_ROOT_PASSWORD is empty: .*ALLOW_NONE_AUTHENTICATION=yes/],

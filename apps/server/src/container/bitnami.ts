@@ -1,6 +1,7 @@
 /** Supports the variables and the volume of Bitnami's etcd image, so that existing deployments work. */
-import { readFileSync } from 'node:fs';
+
 import { PASSWORD_BYTES_MAX, readPassword } from '@muster/base';
+import { readTextFile } from '@muster/files';
 import { StartRefused } from '@muster/process';
 
 /** Bitnami's scripts implemented these. They are refused, because an operator would otherwise rely on them. */
@@ -24,7 +25,7 @@ export function takeBitnamiVariables(env: NodeJS.ProcessEnv): string | undefined
     if (isYes(env[name])) throw new StartRefused(`environment variable ${name} is not supported: ${instead}`);
     delete env[name];
   }
-  const password = readPassword(env, 'ETCD_ROOT_PASSWORD', readFileSync, (text) => new StartRefused(text));
+  const password = readPassword(env, 'ETCD_ROOT_PASSWORD', readTextFile, (text) => new StartRefused(text));
   const bytes = Buffer.byteLength(password ?? '');
   if (bytes > PASSWORD_BYTES_MAX) {
     throw new StartRefused(

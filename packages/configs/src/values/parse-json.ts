@@ -1,7 +1,8 @@
 import { JsonText } from '@muster/contract';
+import { describeRepeatedName } from '@muster/files';
 import { printParseErrorCode, visit } from 'jsonc-parser';
 import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from './limits.ts';
-import { describeRepeatedName, refuseAt } from './mistake.ts';
+import { refuseAt } from './mistake.ts';
 import type { Members, Tree } from './tree.ts';
 
 const CAUSES: Record<ReturnType<typeof printParseErrorCode>, string> = {

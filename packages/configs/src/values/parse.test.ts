@@ -156,12 +156,14 @@ test('nesting is refused beyond 100 levels', async () => {
 });
 
 test('a text or a value past a limit is refused, also if aliases make it so', async () => {
-  const doublings = Array.from({ length: 60 }, (_, i) => `- &a${i + 1} [*a${i}, *a${i}]`).join('\n');
+  const double = (length: number) =>
+    Array.from({ length }, (_, i) => `- &a${i + 1} [*a${i}, *a${i}]`).join('\n');
   const texts: readonly (readonly [ConfigFormat, string, RegExp])[] = [
     ['text', 'é'.repeat(600_000), /a configuration may have 1048576 bytes, and this one has 1200000/],
     ['text', '"'.repeat(700_000), /may have 1310720 bytes once it is written as JSON/],
-    ['yaml', `- &a0 x\n${doublings}`, /may have 200000 values/],
-    ['yaml', `- &a0 ${'x'.repeat(100_000)}\n${doublings}`, /may have 1310720 bytes/],
+    ['yaml', `- &a0 x\n${double(17)}`, /may have 200000 values/],
+    ['yaml', `- &a0 ${'x'.repeat(100_000)}\n${double(4)}`, /may have 1310720 bytes/],
+    ['yaml', `- &a0 x\n${double(60)}`, /line 19: the aliases up to here repeat too much/],
     ['yaml', `0x${'f'.repeat(1001)}`, /may have 1000 digits/],
     ['json', `{"${'x'.repeat(100_000)}":[${'1,'.repeat(1000)}]}`, /paths of all its values/],
   ];

@@ -1,10 +1,10 @@
 /** Finds an OIDC issuer's public keys (OpenID Connect Discovery 1.0, RFC 7517), and keeps them through its outages. */
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { type Clock, type Log, orElse, readAtMost, utf8Text } from '@muster/base';
 import { isLoopback, KvError, type OidcIssuer } from '@muster/contract';
+import { readTextFile } from '@muster/files';
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
 
 /** A key that the issuer withdraws is accepted for this long. */
@@ -124,7 +124,7 @@ export class IssuerKeys {
     if (!isSecure && !(isLoopback(url) && this.#issuer.url.startsWith('http://')))
       throw new Error(`${url} has no TLS: set jwksUrl to an https URL`);
     const tokenFile = this.#options.tokenFiles.get(this.#issuer.url);
-    const token = tokenFile && (await readFile(tokenFile, 'utf8')).trim();
+    const token = tokenFile && readTextFile(tokenFile).trim();
     // kube-apiserver answers 406 unless the type of a key set is accepted.
     const accept = 'application/json, application/jwk-set+json';
     const request = (isSecure ? getSecure : getPlain)(url, {

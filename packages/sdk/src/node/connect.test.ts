@@ -51,7 +51,7 @@ test('the environment says who asks, and whom to trust', () => {
   );
   assert.throws(
     () => readAuth({ MUSTER_USER: 'ann', MUSTER_PASSWORD_FILE: '/none' }),
-    /^MusterError: MUSTER_PASSWORD_FILE: ENOENT/,
+    /^MusterError: MUSTER_PASSWORD_FILE: cannot read .*: no such file/,
   );
   const file = join(temporaryDirectory('password'), 'ann');
   const fromFile = () => readAuth({ MUSTER_USER: 'ann', MUSTER_PASSWORD_FILE: file });

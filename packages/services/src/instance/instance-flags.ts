@@ -105,6 +105,6 @@ function splitItems(text: string, kind: keyof typeof SEPARATORS): string[] {
 }
 
 function parseScalar(text: string): unknown {
-  if (text === 'true' || text === 'false') return text === 'true';
+  if (/^(?:true|false)$/i.test(text)) return text.toLowerCase() === 'true';
   return /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text;
 }

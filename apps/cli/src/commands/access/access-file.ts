@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { nearest, orElse, prefixEnd, utf8 } from '@muster/base';
 import {
   BUILT_IN_ROLES,
@@ -41,7 +41,8 @@ import {
   toRulesKey,
 } from '@muster/services';
 import { refuseFile } from '../../process/failure.ts';
-import { isMap, parseYaml } from '../../process/yaml-file.ts';
+import { readInputFile } from '../../process/input-file.ts';
+import { isMap, parseYamlFile } from '../../process/yaml-file.ts';
 import { addLanes, isConfigPattern, permitConfigs, permitSecrets } from './config-permissions.ts';
 
 export type AccessFile = {
@@ -98,10 +99,15 @@ function permitCall(called: string): Permission {
   return permit('read', servicesPrefix(ns, name === '*' ? '' : name));
 }
 
+/** Throws a `Failure`. */
+export function readAccessFile(path: string): AccessFile {
+  return parseAccessFile(readInputFile(path), path, dirname(path));
+}
+
 /** Throws a `Failure` that lists what is wrong in the whole file. The files that it names are relative to `folder`. */
 export function parseAccessFile(text: string, file: string, folder: string): AccessFile {
   const reader = new Reader(folder);
-  const root = parseYaml(text, file);
+  const root = parseYamlFile(text, file);
   // An empty file would prune everything.
   if (!isMap(root))
     throw refuseFile(file, ['expected a map such as services: { orders: { calls: [payments] } }']);

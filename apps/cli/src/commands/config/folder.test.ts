@@ -82,8 +82,8 @@ test('all that is wrong is told at once, with the files', async (t) => {
     /orders\.yaml: .*orders\.json is orders in the namespace default too/,
     /orders copy\.yaml: expected a name/,
     /a\.json: expected a folder that is named as a namespace/,
-    /old\.properties: line 2 is not UTF-8, and may be Windows-1252/,
-    /wide\.json: the text is in UTF-16/,
+    /old\.properties: the text is not UTF-8 \(line 2 may be Windows-1252\)/,
+    /wide\.json: the text is not UTF-8 \(it is UTF-16\)/,
     /broken\.json: expected a file, a folder, or a link to one/,
     /loop: this link leads to a folder that contains it/,
   ])

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { ROOT, toRuleUser } from '@muster/contract';
-import { readInput } from '../../process/yaml-file.ts';
+import { readInput } from '../../process/input-file.ts';
 import { parseAccessFile } from '../access/access-file.ts';
 import { readState } from '../access/apply.ts';
 import { planAccess } from '../access/plan.ts';

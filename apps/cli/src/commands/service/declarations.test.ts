@@ -42,8 +42,11 @@ test('every wrong instance is named', () => {
 
 test('an empty file, a repeated id and a second document are refused', () => {
   assert.throws(() => parseDeclarations('', 'f'), /expected a map/);
-  assert.throws(() => parseDeclarations('services:\n  db:\n    a: {}\n    a: {}', 'f'), /unique at line 4/);
-  assert.throws(() => parseDeclarations('services: {}\n---\nservices: {}', 'f'), /multiple documents/);
+  assert.throws(
+    () => parseDeclarations('services:\n  db:\n    a: {}\n    a: {}', 'f'),
+    /line 4: the name "a" is repeated/,
+  );
+  assert.throws(() => parseDeclarations('services: {}\n---\nservices: {}', 'f'), /line 3: a second document/);
 });
 
 test('rules stand beside the instances, or alone if their service is named', () => {

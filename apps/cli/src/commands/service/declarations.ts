@@ -10,7 +10,7 @@ import {
   type Registration,
 } from '@muster/services';
 import { refuseFile } from '../../process/failure.ts';
-import { isMap, parseYaml } from '../../process/yaml-file.ts';
+import { isMap, parseYamlFile } from '../../process/yaml-file.ts';
 
 export type Declarations = {
   /** The registrations by service and id. A service may have none. */
@@ -23,7 +23,7 @@ const EXAMPLE = '{main: {address: 10.0.0.5, port: 6379, check: {tcp: true}}}';
 /** Throws a `Failure` that lists what is wrong in the whole file. With `only`, the file is the rules of that service. */
 export function parseDeclarations(text: string, file: string, only = ''): Declarations {
   const refuse = (problems: readonly string[]) => refuseFile(file, problems);
-  let root = parseYaml(text, file);
+  let root = parseYamlFile(text, file);
   if (only !== '') root = { rules: { [only]: root } };
   if (isMap(root) && 'routes' in root) throw refuse(['routes: name their service with --service']);
   const { services: declared = {}, rules: routed = {}, ...others } = isMap(root) ? root : {};

@@ -1,8 +1,8 @@
 /** What `musterd cluster restore` finds out and prepares before it replaces any data. */
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Environment } from '@muster/base';
-import { parseAccessFile } from '@muster/cli/access-file';
+import { readAccessFile } from '@muster/cli/access-file';
 import { Failure } from '@muster/cli/command-line';
 import {
   applyAccessOffline,
@@ -19,8 +19,7 @@ const FOUNDERS = ['root', 'admin'];
 export async function prepareBackup(path: string, scratch: string, accessFile: string) {
   if (accessFile !== '' && !existsSync(accessFile))
     throw new Failure(`nothing was changed: the access file ${accessFile} does not exist on this host`);
-  const access =
-    accessFile && parseAccessFile(readFileSync(accessFile, 'utf8'), accessFile, dirname(accessFile));
+  const access = accessFile && readAccessFile(accessFile);
 
   let undeclared: string[] = [];
   const info = await editBackup(path, scratch, async (machine) => {

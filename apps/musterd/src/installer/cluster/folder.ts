@@ -15,7 +15,7 @@ import {
 import { isIP } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Failure } from '@muster/cli/command-line';
+import { Failure, readInputFile } from '@muster/cli/command-line';
 import { findServerName, isServerName } from '@muster/contract';
 import {
   createAuthority,
@@ -127,7 +127,11 @@ export class ClusterFolder {
     const joining = { ETCD_INITIAL_CLUSTER: initialCluster, ETCD_INITIAL_CLUSTER_STATE: 'existing' };
     const removed = join(this.path, ADMIN, REMOVED_IDS);
     for (const path of hosts.map((host) => this.findHost(host)).filter(existsSync)) {
-      replaceFile(join(path, 'etcd.env'), setVariables(read(join(path, 'etcd.env')), joining), 0o644);
+      replaceFile(
+        join(path, 'etcd.env'),
+        setVariables(readInputFile(join(path, 'etcd.env')), joining),
+        0o644,
+      );
       if (existsSync(removed)) copyFileSync(removed, join(path, REMOVED_IDS));
     }
   }
@@ -183,8 +187,8 @@ export class ClusterFolder {
   /** Issues a certificate for each service of an access file that has none. People get none, so that no host gets theirs. */
   async issueServices(file: string): ReturnType<ClusterFolder['issueClient']> {
     if (!existsSync(file)) throw new Failure(`nothing was written: the access file ${file} does not exist`);
-    const { parseAccessFile } = await import('@muster/cli/access-file');
-    const names = [...parseAccessFile(read(file), file, dirname(file)).services.keys()];
+    const { readAccessFile } = await import('@muster/cli/access-file');
+    const names = [...readAccessFile(file).services.keys()];
     if (names.includes(ADMIN)) throw new Failure('rename the service admin: that is the administrator');
     for (const name of names) if (!existsSync(this.#findClient(name))) await this.issueClient(name);
     const path = this.#findClient('NAME');

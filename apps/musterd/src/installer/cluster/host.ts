@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import type { Environment } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { Failure, readInputFile } from '@muster/cli/command-line';
 import { REVOKED_KEYS, readRevokedKeys } from '@muster/server/revoked-keys';
 import { readJson } from '../../client/project.ts';
 import {
@@ -38,7 +38,7 @@ const POLLS_MAX = 300;
 
 const say = (text: string) => process.stdout.write(`${text}\n`);
 const readIfThere = (path: string) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : undefined);
-const readEnvironment = (path: string) => parseEnv(fs.readFileSync(path, 'utf8')) as Environment;
+const readEnvironment = (path: string) => parseEnv(readInputFile(path)) as Environment;
 const isActive = () => spawnSync('systemctl', ['is-active', 'muster']).status === 0;
 const listDataDirectories = ({ ETCD_DATA_DIR: data = '', ETCD_WAL_DIR: wal = '' }: Environment) =>
   [data, wal.startsWith(join(data, '/')) ? '' : wal].filter((path) => path !== '');

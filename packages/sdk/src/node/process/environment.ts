@@ -1,9 +1,11 @@
 /** Reads the credentials and certificates that `connect()` takes from the environment when it gets no `endpoints`. */
+
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { credentialsFrom, type Environment, readPassword, reloading } from '@muster/base';
+import { readTextFile } from '@muster/files';
 import { MusterError } from '../../core/errors.ts';
 import type { Auth } from '../../transport/login.ts';
 
@@ -30,7 +32,7 @@ function copyEnvironment(env: Environment): Environment {
  */
 export function readAuth(given: Environment): Auth | undefined {
   const env = copyEnvironment(given);
-  const secret = (name: string) => reloading(() => readPassword(env, name, readFileSync, wrong));
+  const secret = (name: string) => reloading(() => readPassword(env, name, readTextFile, wrong));
   const user = env.MUSTER_USER;
   const password = secret('MUSTER_PASSWORD');
   const token = secret('MUSTER_TOKEN');

@@ -102,7 +102,7 @@ test('a mistake is explained without showing a secret', async () => {
     ['token: [secret', /is not a kubeconfig/],
     [{}, /no current-context .*--context/],
     [makeConfig('a', { as: 'other' }), /"as" in a kubeconfig is not supported/],
-    [makeConfig('a', { 'client-key': 'absent' }), /cannot read .*absent: ENOENT/],
+    [makeConfig('a', { 'client-key': 'absent' }), /cannot read .*absent: no such file/],
     [makeConfig('a', { exec: { command: './absent', installHint: 'ask Ada' } }), /ENOENT.*ask Ada/],
     [runShell('echo expired >&2; exit 3'), /failed \(3\): expired$/],
     [runShell('echo secret'), /printed no ExecCredential/],

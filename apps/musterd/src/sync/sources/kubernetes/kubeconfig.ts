@@ -1,11 +1,12 @@
 /** Finds the API server and the login as kubectl does. */
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { abridged, orElse, withBrackets } from '@muster/base';
-import { parse } from 'yaml';
+import { readTextFile, TextMistake } from '@muster/files';
+import { CORE_DIALECT, parseYaml, toPlainValue } from '@muster/files/yaml';
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** Ignoring one of these would mean another route or another user than the file asks for. */
@@ -102,14 +103,7 @@ export class Kubeconfig {
 
   /** The first file that has a name decides what it means. */
   #findSections(): [cluster: Section, user: Section] {
-    const documents = this.#files.map((file) => {
-      const text = readText(file);
-      // The parser's message would quote the file, which holds secrets.
-      const content = orElse(() => parse(text, { merge: true, logLevel: 'error' }) ?? {}, undefined);
-      if (typeof content !== 'object')
-        throw new LoginError(`${file} is not a kubeconfig: check it with kubectl config view`);
-      return { ...content, folder: dirname(file) };
-    });
+    const documents = this.#files.map((file) => ({ ...readDocument(file), folder: dirname(file) }));
     const find = (kind: string, name: string | undefined): Section => {
       const all = documents.flatMap(({ folder, [`${kind}s`]: list }) =>
         [list ?? []].flat().map((entry) => ({ ...entry, folder })),
@@ -148,11 +142,24 @@ function readSetting(section: Section, name: string): string | undefined {
   return file ? readText(resolve(section.folder, String(file))) : undefined;
 }
 
+/** The file is read as kubectl reads it. */
+function readDocument(file: string) {
+  try {
+    const { root } = parseYaml(readText(file), { ...CORE_DIALECT, isLenient: true });
+    if (root instanceof Map || !root) return Object(toPlainValue(root));
+    throw new LoginError(`${file} is not a kubeconfig: check it with kubectl config view`);
+  } catch (error) {
+    throw error instanceof TextMistake
+      ? new LoginError(`${file} is not a kubeconfig: ${error.message}`)
+      : error;
+  }
+}
+
 function readText(file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return readTextFile(file);
   } catch (error) {
-    throw new LoginError(`cannot read ${file}: ${(error as NodeJS.ErrnoException).code}`);
+    throw new LoginError((error as Error).message);
   }
 }
 
