@@ -46,9 +46,16 @@ export function planChange(old: Replica): Batch[] {
   return [{ indexes: [old.index], old: [old], stopsFirst: mustStopFirst(old.spec, [old]) }];
 }
 
+/** Programs that have not opened the ports that they were given may listen on the one that the file names now. They get no calls. */
+export function mayHoldPort({ port }: ServiceSpec, old: readonly Replica[]): boolean {
+  const isUnreached = ({ spec, instance }: Replica) =>
+    spec.kind === 'server' && instance.isRunning && !instance.url;
+  return port !== undefined && old.length > 0 && old.every(isUnreached);
+}
+
 export function mustStopFirst(spec: ServiceSpec, old: readonly Replica[]): boolean {
   const sharesPort = spec.port !== undefined && old.some((replica) => replica.spec.port === spec.port);
-  if (sharesPort || sharesId(spec, old) || spec.kind === 'job') return true;
+  if (sharesPort || mayHoldPort(spec, old) || sharesId(spec, old) || spec.kind === 'job') return true;
   if (spec.updateOrder) return spec.updateOrder === 'stop-first';
 
   // A single instance that speaks no HTTP may be a database, which would lose data if it ran twice in one folder.

@@ -14,6 +14,7 @@ import {
   type Batch,
   changesVersion,
   decideJoining,
+  mayHoldPort,
   planChange,
   planRestart,
   type RestartOptions,
@@ -156,7 +157,7 @@ export class Restart {
 
     const old = this.#replicas.list(spec.key);
     const ownsPort = old.some((replica) => replica.spec.port === spec.port && replica.status !== 'stopped');
-    if (!ownsPort) await checkPortFree(this.#host, spec);
+    if (!ownsPort && !mayHoldPort(spec, old)) await checkPortFree(this.#host, spec);
 
     if (!this.#options.isCanary && !changesVersion(spec, old)) return;
     const rollout = await this.#host.registry.readRollout(spec);
