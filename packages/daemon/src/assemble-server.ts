@@ -123,6 +123,7 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
     registry: enterAt['gateway entry'],
     http: enterAt['compaction guard'],
     locks: enterAt.identities,
+    instances: enterAt.identities,
   };
 
   const registry: Registry = new Registry({
@@ -131,7 +132,9 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
     ...options,
     users: { api: apis.http, accounts: identities.accounts, identify: findUser },
     registrants,
+    identifyAuthor: identify,
     api: apis.registry,
+    writeApi: apis.instances,
     allowsLanes: runtime.policy.allowsLanes,
     isMember: isLeader !== undefined,
     publicKey: PUBLIC_KEY,

@@ -18,6 +18,7 @@ export {
   changesPermissions,
   decodeCommand,
   encodeCommand,
+  isAct,
   publishedMemberOf,
   revokedLease,
 } from './commands/command-codec.ts';

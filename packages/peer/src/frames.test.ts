@@ -123,7 +123,7 @@ describe('the handshake', () => {
     assert.equal(refusal({}), undefined);
     assert.match(
       refusal({ versionMin: 7, versionMax: 8 })?.reason ?? '',
-      /speaks peer protocol 7 to 8, this member speaks 1 to 1/,
+      /speaks peer protocol 7 to 8, this member speaks 1 to 2/,
     );
     assert.match(
       refusal({ clusterId: 6n })?.reason ?? '',

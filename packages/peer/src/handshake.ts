@@ -5,8 +5,11 @@ import type { NodeId } from '@muster/raft';
 import { buildFrame, createReader, FRAME, type Frame, MalformedFrame, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
-/** The newest and the oldest supported version of the peer protocol. Two members connect if their ranges overlap. */
-export const PROTOCOL_VERSION = 1;
+/**
+ * The newest and the oldest supported version of the peer protocol. Two members connect if their ranges overlap.
+ * Version 2 adds the command `act` to the log.
+ */
+export const PROTOCOL_VERSION = 2;
 export const PROTOCOL_VERSION_MIN = 1;
 
 export const MAGIC = 0x5253_554d; // "MUSR"

@@ -42,6 +42,7 @@ type State =
       readonly sinceMs: number;
       readonly queue: Queue;
       readonly processId: bigint;
+      readonly protocol: number;
     }
   | { readonly at: 'closed' };
 
@@ -111,6 +112,10 @@ export class Outbound {
   /** The process that answers at the peer's URL, if one does. */
   get processId(): bigint | undefined {
     return this.#state.at === 'up' ? this.#state.processId : undefined;
+  }
+
+  get protocol(): number | undefined {
+    return this.#state.at === 'up' ? this.#state.protocol : undefined;
   }
 
   get connectedForMs(): number | undefined {
@@ -317,7 +322,8 @@ export class Outbound {
     link.trust();
     const batch = new ByteWriter({ pooling: true });
     const queue: Queue = { bytes: 0, messages: 0, batch, batchMessages: 0, flushing: false };
-    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, processId: welcome.processId };
+    const { processId, version: protocol } = welcome;
+    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, processId, protocol };
     this.#problem = '';
     log.info({ peer: idText(this.peer), version: welcome.serverVersion }, 'connected to peer');
     this.#report('connected');

@@ -419,7 +419,7 @@ describe('the peer transport', () => {
       assert.deepEqual(info, {
         clusterId: 7n,
         versionMin: 1,
-        versionMax: 1,
+        versionMax: 2,
         serverVersion: '0.1.0',
         members,
         removed: [2n],

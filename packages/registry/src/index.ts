@@ -19,8 +19,8 @@ export {
 export { writeLoginIds } from './revocation/login-ids.ts';
 export type { Registrants } from './revocation/revocations.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
+export type { Precondition } from './store/conditions.ts';
 export type { Credentials } from './store/login.ts';
 export { describeUnknown, PeerQueries, type QueryPeers } from './store/peer-queries.ts';
 export type { VersionTotal } from './traffic/traffic-table.ts';
-export type { Precondition } from './writer/compare-and-set.ts';
 export type { Registered } from './writer/register.ts';

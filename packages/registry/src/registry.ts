@@ -27,22 +27,25 @@ import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.t
 import { findNamespaces } from './catalog/namespaces.ts';
 import { selectInstances } from './catalog/selection.ts';
 import { Session } from './election/session.ts';
+import { Audit, type AuditOptions } from './events/audit.ts';
 import { EVENT_LIMITS, type EventQuery, Events } from './events/events.ts';
 import type { EventLimits } from './events/recorder.ts';
 import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './feeds/service-feeds.ts';
-import { type Registrants, Revocations, toLoginId } from './revocation/revocations.ts';
+import { type Registrants, Revocations } from './revocation/revocations.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
 import { RoutingTable } from './routing/routing-table.ts';
 import { RulesStore } from './routing/rules.ts';
+import type { Precondition } from './store/conditions.ts';
 import { type CatalogQuery, checkAccess } from './store/instances.ts';
 import { PeerQueries } from './store/peer-queries.ts';
 import { type TrafficQuery, TrafficReader } from './traffic/traffic.ts';
 import { TrafficTable } from './traffic/traffic-table.ts';
 import { noProberWarning } from './writer/checks.ts';
-import type { Change, Precondition } from './writer/compare-and-set.ts';
+import type { Change, Writer } from './writer/compare-and-set.ts';
 import { deregister, deregisterIfListed } from './writer/deregister.ts';
 import { noSuchInstance } from './writer/errors.ts';
 import { loopbackWarning } from './writer/loopback-warning.ts';
+import { OverridePruner } from './writer/override-pruner.ts';
 import { clearOverride, patchOverride, undrain } from './writer/overrides.ts';
 import { heartbeat, register } from './writer/register.ts';
 
@@ -64,6 +67,10 @@ export type RegistryOptions = StoreOptions &
     readonly limits?: RegistryLimits;
     readonly users?: Users | undefined;
     readonly registrants?: Registrants | undefined;
+    /** Names the user who makes a call, for the `changedBy` of an instance. */
+    readonly identifyAuthor?: AuditOptions['identify'];
+    /** Writes instances, if `api` has the layers that inspect direct writes. It enters below them. */
+    readonly writeApi?: EtcdApi;
     /** Calls with the server's own permissions, if `api` cannot do that with `internal`. */
     readonly ownApi?: EtcdApi;
     /** Whether the store is in this process, so that a serializable read costs no round trip. */
@@ -118,9 +125,8 @@ export class Registry {
   readonly peerQueries: PeerQueries;
   /** Calls the store with the server's own permissions. */
   readonly session: Session;
-  readonly #registrants: Registrants | undefined;
+  readonly #writer: Writer;
   readonly #events: Events;
-  readonly #isMember: boolean;
   readonly #trafficReader: TrafficReader;
   readonly #callers: Callers;
   readonly #feeds: ServiceFeeds;
@@ -140,13 +146,12 @@ export class Registry {
     this.routing = table;
     this.rules = new RulesStore(context, session, table);
     this.revocations = new Revocations(context, session, table);
-    this.#registrants = options.registrants;
+    this.#writer = buildWriter(context, options, this.revocations);
     this.cache = new ServiceCache(context, this, options);
     this.observers = new Observers(context.clock, limits.observers, options.users);
     const { trafficRows, ...eventLimits } = { ...HISTORY_LIMITS, ...options };
     this.traffic = new TrafficTable(context.clock, trafficRows);
     this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);
-    this.#isMember = options.isMember ?? false;
     this.peerQueries = new PeerQueries(context.scheduler, options.queryPeers);
     this.peerQueries.addSingle('publicKey', function* () {
       yield;
@@ -177,17 +182,7 @@ export class Registry {
    * const { lease, ttlSeconds } = await registry.register(name, { url: 'http://10.0.0.7:8080' }, { token });
    */
   async register(name: InstanceId, fields: InstancePut, call: CallOptions, precondition?: Precondition) {
-    const hasLogin = async (loginId: string | undefined) => {
-      const own =
-        this.#registrants?.covers(call) && (await this.#registrants.identify(call, !fields.permanent));
-      return !own || toLoginId(own) === loginId;
-    };
-    const registered = await register(
-      this.#begin(name, call, precondition),
-      fields,
-      this.#isMember,
-      hasLogin,
-    );
+    const registered = await register(this.#begin(name, call, precondition), fields);
     await this.revocations.restoreInstance(name);
     return registered;
   }
@@ -433,11 +428,23 @@ export class Registry {
   #begin(name: InstanceId, call: CallOptions, precondition?: Precondition): Change {
     return {
       context: this.context,
-      catalog: this.catalog,
+      writer: this.#writer,
       name,
       key: instanceKey(name),
       call,
       precondition,
     };
   }
+}
+
+function buildWriter(context: StoreContext, options: RegistryOptions, revocations: Revocations): Writer {
+  const { clock, log } = context;
+  const { registrants, identifyAuthor: identify = async () => undefined } = options;
+  return {
+    store: { api: options.writeApi ?? options.api, log },
+    isMember: options.isMember ?? false,
+    audit: new Audit({ clock, log, identify }),
+    logins: registrants && { registrants, noteLogin: (...args) => revocations.noteLogin(...args) },
+    pruner: new OverridePruner(context),
+  };
 }

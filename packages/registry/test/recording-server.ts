@@ -1,6 +1,6 @@
 import { type Prng, utf8 } from '@muster/base';
 import { CONFIG_RECORDS_PREFIX } from '@muster/contract';
-import type { EtcdApi, RequestOp } from '@muster/kv';
+import type { CallOptions, EtcdApi, RequestOp } from '@muster/kv';
 import type { LocalApi } from '../../member/src/index.ts';
 import type { SimMember } from '../../member/test/sim-cluster.ts';
 import { auditWrites, Registry, type RegistryOptions } from '../src/index.ts';
@@ -14,13 +14,18 @@ export function startRecording(m: SimMember, prng: Prng, options: Partial<Regist
   const lines: object[] = [];
   const note = (fields: object, message: string) => void lines.push({ ...fields, message });
   const log = { debug() {}, info: note, warn: note };
-  const writes = auditWrites(store, {
-    clock,
-    log,
-    identify: (call) => store.asUser(call, (name) => name),
-  });
+  const identify = (call: CallOptions) => store.asUser(call, (name) => name);
+  const writes = auditWrites(store, { clock, log, identify });
   const api: EtcdApi = Object.setPrototypeOf(writes, store);
-  const registry = new Registry({ api, clock, prng, log, ...options });
+  const registry = new Registry({
+    api,
+    writeApi: store,
+    identifyAuthor: identify,
+    clock,
+    prng,
+    log,
+    ...options,
+  });
   registry.events.record(() => member?.isLeader ?? false);
   return { api, registry, lines };
 }

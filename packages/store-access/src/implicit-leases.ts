@@ -102,7 +102,11 @@ export async function readLeaseLocally(
 }
 
 /** Revokes a lease unless keys are attached. etcd cannot do that atomically, so there the lease is left to expire. */
-export async function revokeUnused(context: StoreContext, id: bigint, call: CallOptions): Promise<void> {
+export async function revokeUnused(
+  context: Pick<StoreContext, 'api' | 'log'>,
+  id: bigint,
+  call: CallOptions,
+): Promise<void> {
   try {
     await context.api.leaseRevokeUnused({ id }, { ...call, internal: true });
   } catch (error) {

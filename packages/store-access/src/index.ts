@@ -1,3 +1,4 @@
+export { type ActStore, performAct } from './acts.ts';
 export { toCancelError, withAdvice } from './errors.ts';
 export {
   implicitLeaseId,

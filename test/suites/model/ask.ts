@@ -48,7 +48,7 @@ async function txn(
   return { revision: header.revision as number, succeeded, results: responses.map(resultOf) };
 }
 
-function compareOf({ key, target, result, operand }: Compare): WireCompare {
+export function compareOf({ key, target, result, operand }: Compare): WireCompare {
   const about = { key: utf8(key), target, result };
   if (target === 'value') return { ...about, operand: { kind: 'value', bytes: utf8(String(operand)) } };
   if (target === 'lease') return { ...about, operand: { kind: 'lease', id: BigInt(operand) } };

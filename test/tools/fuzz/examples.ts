@@ -45,6 +45,16 @@ export function command(prng: Prng): Command {
     { type: 'put', put: { key, value, lease: 7n, prevKv: true } },
     { type: 'deleteRange', deleteRange: { key, rangeEnd: value } },
     { type: 'txn', txn: txn(prng, 2) },
+    {
+      type: 'act',
+      act: {
+        compare: txn(prng, 0).compare,
+        grant: { id, ttlSeconds: prng.int(-1, 2 ** 31) },
+        writes: [{ type: 'put', put: { key, value, lease: id } }],
+        thenDelete: key,
+        release: id,
+      },
+    },
     { type: 'compact', revision: prng.int(-5, 1000), physical: true },
     { type: 'leaseGrant', id, ttlSeconds: prng.int(-1, 2 ** 31) },
     { type: 'leaseCheckpoint', checkpoints: [{ id, remainingTtlSeconds: 5 }] },

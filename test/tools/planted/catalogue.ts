@@ -1,3 +1,4 @@
+import { ACTS } from './catalogue-acts.ts';
 import { DISK } from './catalogue-disk.ts';
 import { ELECTIONS } from './catalogue-elections.ts';
 import { LEASES } from './catalogue-leases.ts';
@@ -20,6 +21,7 @@ export const CATALOGUE: readonly Planted[] = [
   ...MEMBER,
   ...LEASES,
   ...STORE,
+  ...ACTS,
   ...WATCH,
   ...DISK,
 ];

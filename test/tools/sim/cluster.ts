@@ -6,6 +6,7 @@ import { isInstanceKey } from '@muster/services';
 import { SALT_BYTES } from '../../../packages/disk/src/wal/record.ts';
 import { simAuth } from '../../../packages/member/test/sim-auth.ts';
 import { slowScheduler } from '../../../packages/member/test/slow-scheduler.ts';
+import { PROTOCOL_VERSION } from '../../../packages/peer/src/handshake.ts';
 import { GroupInvariants } from '../../../packages/raft/test/invariants.ts';
 import { History } from './history.ts';
 import { SimNetwork } from './network.ts';
@@ -227,12 +228,14 @@ export class SimCluster {
     const { scheduler, network, settings } = this;
     const transport = new SimTransport({
       id: node.id,
+      protocol: node.startsOlder ? 1 : PROTOCOL_VERSION,
       process,
       network,
       scheduler,
       snapshots,
       snapshotsOf: (id) => this.node(id)?.life?.snapshots,
     });
+    node.startsOlder = false;
     const limits = settings.limits[node.lives % settings.limits.length] ?? {};
     let term = 0;
     const member = new Member({

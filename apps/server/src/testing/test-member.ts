@@ -2,6 +2,7 @@ import { get } from 'node:http';
 import { goDurationMs, utf8, utf8Text } from '@muster/base';
 import { DEFAULT_NAMESPACE, type InstancePut, KvError } from '@muster/contract';
 import { createLogger } from '@muster/daemon/logger';
+import type { CallOptions, RequestOp } from '@muster/kv';
 import type { LocalApi } from '@muster/member';
 import { instanceOfKey, servicesPrefix } from '@muster/services';
 import { type Server, startServer } from '../compose/server.ts';
@@ -146,16 +147,23 @@ export class TestMember {
 
   /** Refuses registrations of crashed instances, whose programs would otherwise register again. */
   #keepOut(api: LocalApi): void {
-    const txn = api.txn.bind(api);
-    api.txn = async (request, options) => {
-      for (const op of options?.internal ? [] : request.success) {
+    const check = (writes: readonly RequestOp[], options: CallOptions | undefined): void => {
+      for (const op of options?.internal ? [] : writes) {
         const name = op.type === 'put' ? parseInstanceName(utf8Text(op.put.key)) : undefined;
         if (name === undefined || !this.#crashed.has(name)) continue;
         throw new KvError('CONFLICT', {
           detail: `the test had ${name} crash: it is out until muster.heal()`,
         });
       }
+    };
+    const { txn, act } = api;
+    api.txn = async (request, options) => {
+      check(request.success, options);
       return txn(request, options);
+    };
+    api.act = async (request, options) => {
+      check(request.writes, options);
+      return act(request, options);
     };
   }
 

@@ -113,7 +113,7 @@ const revokeUnused = {
   parent: { ...Lease, typeName: 'muster.Lease' },
 };
 
-type Calls = Omit<EtcdApi, 'watch'> & ConcurrencyApi;
+type Calls = Omit<EtcdApi, 'watch' | 'act'> & ConcurrencyApi;
 type RequestOf<Args extends unknown[]> =
   Required<Args> extends [infer Request, CallOptions | undefined] ? Request : unknown;
 type ResponseOf<Result> = Result extends AsyncIterable<infer Item> ? Item : Awaited<Result>;

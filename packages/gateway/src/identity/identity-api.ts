@@ -238,7 +238,7 @@ function explain(
     new KvError('PERMISSION_DENIED', {
       detail: `${user} may not ${what}: the access file permits it with ${line}`,
     });
-  if (!['range', 'put', 'deleteRange', 'txn'].includes(method))
+  if (!['range', 'put', 'deleteRange', 'txn', 'act'].includes(method))
     return deny('administer the store', suggestUserLine('role: admin', user));
 
   const missing = listAccesses({ type: method, [method]: request } as RequestOp).filter(

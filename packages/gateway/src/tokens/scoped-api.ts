@@ -50,6 +50,9 @@ function checkScopes(layer: Layer, clock: Clock): Partial<EtcdApi> {
   return { ...calls, ...streams };
 }
 
+/** No protocol serves `act`, so the table of methods lacks it. */
+const ACT_ROW = ['act', { servedBy: 'api', takesRequest: true }] as const;
+
 /** Returns the unary calls of the API that `chooseApi` returns. A call whose token is covered goes to `intercept` instead. */
 export function interceptCalls(
   chooseApi: (options: CallOptions) => EtcdApi,
@@ -57,7 +60,7 @@ export function interceptCalls(
   intercept: (name: string, request: [unknown?], options: CallOptions, passOn: Call) => Promise<unknown>,
 ) {
   const calls: Record<string, unknown> = {};
-  for (const [name, { servedBy, takesRequest }] of METHOD_ROWS) {
+  for (const [name, { servedBy, takesRequest }] of [...METHOD_ROWS, ACT_ROW]) {
     // A login is decided by its password, and clients send their old token with it.
     if (servedBy !== 'api' || !(name in chooseApi({})) || name === 'authenticate') continue;
     // Calls are looked up when they are made, because the test kit replaces one.

@@ -105,7 +105,7 @@ test('a user learns no name of a service that it may not read', async () => {
         ? api.range(request, call)
         : Promise.reject(new KvError('PERMISSION_DENIED'));
     return new Proxy(api, {
-      get: (_, name) => (name === 'range' ? range : Reflect.get(api, name).bind(api)),
+      get: (_, name) => (name === 'range' ? range : Reflect.get(api, name)?.bind(api)),
     });
   };
   const server = await serve({ wrap, deps: { queryPeers: async () => [] } });

@@ -18,7 +18,7 @@ function gateway(isStatusForRoot: boolean) {
           return isStatusForRoot ? Promise.reject(new KvError('PERMISSION_DENIED')) : asUser(options);
         },
       };
-      return new Proxy<EtcdApi>(api, { get: (of, name) => instead[name] ?? Reflect.get(of, name).bind(of) });
+      return new Proxy<EtcdApi>(api, { get: (of, name) => instead[name] ?? Reflect.get(of, name)?.bind(of) });
     },
   });
   const put = (headers: Record<string, string>) => ask('/v1/kv/k', { method: 'PUT', body: 'v', headers });

@@ -17,7 +17,7 @@ const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
 /** Replaces some functions of the store. */
 const replacing = (calls: Partial<EtcdApi>) => (api: EtcdApi) =>
   new Proxy(api, {
-    get: (_, name: keyof EtcdApi) => calls[name] ?? api[name].bind(api),
+    get: (_, name: keyof EtcdApi) => calls[name] ?? api[name]?.bind(api),
   });
 
 /** Returns the body, which must come in several parts. */

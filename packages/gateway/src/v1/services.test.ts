@@ -342,7 +342,7 @@ test('an owner who may write the key of its instance alone does not get past wha
         return api.range(request);
       };
       return new Proxy(api, {
-        get: (of, name) => (name === 'range' ? range : Reflect.get(of, name).bind(of)),
+        get: (of, name) => (name === 'range' ? range : Reflect.get(of, name)?.bind(of)),
       });
     },
   });
@@ -412,6 +412,8 @@ test('the overrides of one service are listed without reading those of others', 
     await ask(`/v1/services/${service}/instances/a`, putJson({}));
     await ask(`/v1/services/${service}/instances/a`, putJson({ weight: 0 }, 'PATCH'));
   }
+  // The first read in a namespace loads it.
+  await ask('/v1/services');
   const range = t.mock.method(api, 'range');
   const { overrides } = await json<OverrideList>(ask('/v1/overrides?service=orders'));
   assert.deepEqual(
@@ -436,6 +438,21 @@ test('of instances that are gone for good so many overrides are kept, the newest
   // The last one was still there when it was set.
   assert.equal(ids.length, 102);
   assert.ok(ids.includes('stays') && ids.includes('x102') && !ids.includes('x0') && !ids.includes('x1'));
+});
+
+test('overrides list their service now and then, and read no other service', async (t) => {
+  const { ask, api, put, at } = registry();
+  await ask('/v1/services/other/instances/a', putJson({}));
+  for (let i = 0; i < 20; i++) await put(`x${i}`, {});
+  const range = t.mock.method(api, 'range');
+  for (let i = 0; i < 20; i++) await ask(at(`x${i}`), putJson({ weight: 2 }, 'PATCH'));
+  const listings = range.mock.calls
+    .map(({ arguments: [request] }) => request)
+    .filter((read) => read.rangeEnd);
+  assert.deepEqual(
+    listings.map(({ key, keysOnly }) => [utf8Text(key), keysOnly]),
+    [['/muster/default/services/orders/', true]],
+  );
 });
 
 test('one PATCH deletes only some of very many old overrides, so that it answers in time', async () => {

@@ -2,6 +2,8 @@ import type { ClientId } from '@muster/admission';
 import type { KvError } from '@muster/contract';
 import type { AuthApi, Origin } from './auth-api.ts';
 import type {
+  ActRequest,
+  ActResult,
   Alarm,
   AlarmType,
   DeleteRangeRequest,
@@ -27,6 +29,11 @@ export interface EtcdApi extends CoreApi, AuthApi, AdminApi {
    * revoke could delete a key attached in between. This is Muster's extension: against etcd it is UNIMPLEMENTED.
    */
   leaseRevokeUnused: UnaryCall<{ readonly id: bigint }>;
+  /**
+   * Performs an act in one log entry. Only a member of this process has it, and no protocol serves it. It does nothing and fails
+   * with UNIMPLEMENTED unless all members are known to read such entries. `performAct` of `@muster/store-access` works on any store.
+   */
+  act?: UnaryCall<ActRequest, ActResult>;
 }
 
 /** Data, leases, watches, and the status of the member and its cluster. */

@@ -93,6 +93,34 @@ export type TxnRequest = {
   readonly failure: readonly RequestOp[];
 };
 
+/** A put or a deletion of one key, which returns nothing. */
+export type KeyWrite =
+  | { readonly type: 'put'; readonly put: Pick<PutRequest, 'key' | 'value' | 'lease' | 'ignoreLease'> }
+  | { readonly type: 'deleteRange'; readonly deleteRange: { readonly key: Uint8Array } };
+
+/** What one log entry does in place of up to four of etcd's calls. The steps are in the order of the fields, and either all happen or none. */
+export type ActRequest = {
+  /** Unless these hold, nothing happens. Each names one key. */
+  readonly compare: readonly Omit<Compare, 'rangeEnd'>[];
+  /** A new lease, which the writes may use. */
+  readonly grant?: { readonly id: bigint; readonly ttlSeconds: number } | undefined;
+  /** A few writes of different keys, which make one revision. */
+  readonly writes: readonly KeyWrite[];
+  /** This key is deleted in a revision of its own, so that watchers first see what the writes have put there. */
+  readonly thenDelete?: Uint8Array | undefined;
+  /** This lease is revoked if it exists and has no keys left. */
+  readonly release?: bigint | undefined;
+};
+
+export type ActResult = {
+  /** The store's revision after the last step. */
+  readonly revision: number;
+  /** Whether the compares held. */
+  readonly succeeded: boolean;
+  /** The TTL of the new lease, or 0 if none was granted. */
+  readonly ttlSeconds: number;
+};
+
 /** In all results, `revision` is the one for etcd's response header. */
 export type RangeResult = {
   readonly revision: number;

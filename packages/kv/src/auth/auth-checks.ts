@@ -6,9 +6,10 @@
 import { hex, IntegerMap, mark, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError, suggestAccessLine } from '@muster/contract';
 import type { Identity, Origin } from '../api/auth-api.ts';
-import type { PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
+import type { ActRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';
+import { toTxn } from '../txn/act.ts';
 import type { AuthStore } from './auth-store.ts';
 import { ALL_PERMISSIONS, type KeyPermissions } from './key-permissions.ts';
 
@@ -81,6 +82,16 @@ export function checkTxn(auth: AuthStore, origin: Origin, leases: LeaseTable, tx
   if (permissions !== undefined) requireTxn(permissions, leases, txn);
 }
 
+/** The lease that an act grants has no keys yet, and the one that it releases has none left, so neither needs a permission. */
+function checkAct(auth: AuthStore, origin: Origin, leases: LeaseTable, act: ActRequest): void {
+  const permissions = permissionsOf(auth, origin);
+  if (permissions === undefined) return;
+
+  const checked = new IntegerMap<bigint, true>();
+  if (act.grant) checked.set(act.grant.id, true);
+  requireTxn(permissions, leases, toTxn(act), checked);
+}
+
 /** Throws if the origin is not permitted to run the command. Any kind that is not listed requires the root role. */
 export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable, command: Command): void {
   if (!auth.enabled || origin === 'internal') return;
@@ -92,6 +103,8 @@ export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable
     }
     case 'txn':
       return checkTxn(auth, origin, leases, command.txn);
+    case 'act':
+      return checkAct(auth, origin, leases, command.act);
     case 'leaseRevoke':
     case 'leaseRevokeUnused':
       return checkLease(auth, origin, leases, command.id);
@@ -164,7 +177,8 @@ type Access = {
 };
 
 /** Lists the permissions on keys that `requireOp` asks for, to explain a refusal. */
-export function listAccesses(op: RequestOp): Access[] {
+export function listAccesses(op: RequestOp | Extract<Command, { readonly type: 'act' }>): Access[] {
+  if (op.type === 'act') return listAccesses({ type: 'txn', txn: toTxn(op.act) });
   if (op.type === 'none') return [];
   if (op.type === 'range') return [{ ...op.range, type: 'read' }];
   if (op.type === 'txn') {

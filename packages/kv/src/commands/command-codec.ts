@@ -7,6 +7,7 @@ import { ByteReader, ByteWriter } from '@muster/base';
 import type { Identity, Origin } from '../api/auth-api.ts';
 import { AUTH_FIELDS, COMMAND_FIELDS, type Field } from './command-fields.ts';
 import type { AuthCommand, Command, RequestId } from './commands.ts';
+import { readRelease } from './request-codec.ts';
 
 const FORMAT = 1;
 /** Both lists are indexed by the number of a kind. */
@@ -59,16 +60,9 @@ export function decodeCommand(bytes: Uint8Array): {
   readonly origin: Origin;
 } {
   const reader = new ByteReader(bytes);
-  const format = reader.u8();
-  if (format !== FORMAT) throw reader.malformed(`a command of format ${format}`);
-  const tag = reader.u8();
-  const kind = KINDS[tag & KIND_BITS];
-  if (kind === undefined || (tag & OF_USER && tag & INTERNAL))
-    throw reader.malformed('a command of unknown kind');
-  const requestId = { member: reader.u64(), sequence: reader.varint() };
-  const origin = readOrigin(tag, reader);
-  const command: Record<string, unknown> = { type: kind };
-  for (const [name, field] of FIELDS[tag & KIND_BITS]!) {
+  const { kind, requestId, origin } = readHead(reader);
+  const command: Record<string, unknown> = { type: KINDS[kind] };
+  for (const [name, field] of FIELDS[kind]!) {
     const value = field.read(reader);
     if (value !== undefined) command[name] = value;
   }
@@ -76,24 +70,44 @@ export function decodeCommand(bytes: Uint8Array): {
   return { requestId, command: command as Command, origin };
 }
 
-/** Returns the lease that an encoded command revokes, if any. It decodes no other kind of command. */
+/** Reads all that comes before a command's own fields. `kind` is the number of its kind. */
+function readHead(reader: ByteReader) {
+  const format = reader.u8();
+  if (format !== FORMAT) throw reader.malformed(`a command of format ${format}`);
+  const tag = reader.u8();
+  const kind = tag & KIND_BITS;
+  if (kind >= KINDS.length || (tag & OF_USER && tag & INTERNAL))
+    throw reader.malformed('a command of unknown kind');
+  const requestId = { member: reader.u64(), sequence: reader.varint() };
+  return { kind, requestId, origin: readOrigin(tag, reader) };
+}
+
+const peekKind = (bytes: Uint8Array) => KINDS[(bytes[1] ?? 0) & KIND_BITS];
+
+/** Returns the lease that an encoded command may revoke, if any. It decodes no other kind of command. */
 export function revokedLease(bytes: Uint8Array): bigint | undefined {
-  const kind = KINDS[(bytes[1] ?? 0) & KIND_BITS];
-  if (kind !== 'leaseRevoke' && kind !== 'leaseRevokeUnused') return undefined;
-  const { command } = decodeCommand(bytes);
-  return command.type === kind ? command.id : undefined;
+  const kind = peekKind(bytes);
+  if (kind !== 'leaseRevoke' && kind !== 'leaseRevokeUnused' && kind !== 'act') return undefined;
+  const reader = new ByteReader(bytes);
+  readHead(reader);
+  return kind === 'act' ? readRelease(reader) : reader.i64();
+}
+
+/** Whether an encoded command is an act, at which a member of an earlier release would stop. */
+export function isAct(bytes: Uint8Array): boolean {
+  return peekKind(bytes) === 'act';
 }
 
 /** Returns the member whose name and client URLs an encoded command publishes, if it is of that kind. */
 export function publishedMemberOf(bytes: Uint8Array): bigint | undefined {
-  if (KINDS[(bytes[1] ?? 0) & KIND_BITS] !== 'memberAttributes') return undefined;
+  if (peekKind(bytes) !== 'memberAttributes') return undefined;
   const { command } = decodeCommand(bytes);
   return command.type === 'memberAttributes' ? command.id : undefined;
 }
 
 /** Whether an encoded command changes users, roles, or whether authentication is on. */
 export function changesPermissions(bytes: Uint8Array): boolean {
-  const kind = KINDS[(bytes[1] ?? 0) & KIND_BITS];
+  const kind = peekKind(bytes);
   return kind !== 'authenticate' && AUTH_KINDS.has(kind);
 }
 

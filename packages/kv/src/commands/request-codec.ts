@@ -1,8 +1,10 @@
 /** Encodes the requests inside commands. An absent field costs only one bit of a flags byte. */
 import type { ByteReader, ByteWriter } from '@muster/base';
 import type {
+  ActRequest,
   Compare,
   DeleteRangeRequest,
+  KeyWrite,
   PutRequest,
   RangeRequest,
   RequestOp,
@@ -112,6 +114,47 @@ function readOp(reader: ByteReader): RequestOp {
     case 'none':
       return { type };
   }
+}
+
+// --- acts ---
+
+const HAS_RELEASE = 1;
+const HAS_GRANT = 2;
+const HAS_DELETION = 4;
+
+/** The lease to release comes first, so that `readRelease` finds it without decoding the rest. */
+export function writeAct(writer: ByteWriter, act: ActRequest): void {
+  const { compare, grant, writes, thenDelete, release } = act;
+  writer.u8((release ? HAS_RELEASE : 0) | (grant ? HAS_GRANT : 0) | (thenDelete ? HAS_DELETION : 0));
+  if (release) writer.u64(release);
+  if (grant) {
+    writer.u64(grant.id);
+    writer.signedVarint(grant.ttlSeconds);
+  }
+  if (thenDelete) writer.bytes(thenDelete);
+  writer.list(compare, (each) => writeCompare(writer, each));
+  writer.list(writes, (write) => writeOp(writer, write));
+}
+
+export function readAct(reader: ByteReader): ActRequest {
+  const flags = reader.u8();
+  return {
+    release: flags & HAS_RELEASE ? reader.i64() : undefined,
+    grant: flags & HAS_GRANT ? { id: reader.i64(), ttlSeconds: reader.signedVarint() } : undefined,
+    thenDelete: flags & HAS_DELETION ? reader.bytes() : undefined,
+    compare: reader.list(() => readCompare(reader)),
+    writes: reader.list(() => readKeyWrite(reader)),
+  };
+}
+
+export function readRelease(reader: ByteReader): bigint | undefined {
+  return reader.u8() & HAS_RELEASE ? reader.i64() : undefined;
+}
+
+function readKeyWrite(reader: ByteReader): KeyWrite {
+  const op = readOp(reader);
+  if (op.type === 'put' || op.type === 'deleteRange') return op;
+  throw reader.malformed('an act with an operation that writes no key');
 }
 
 // --- compares ---

@@ -1,10 +1,20 @@
 import { assertNever, mark, type Steps } from '@muster/base';
-import type { Alarm, DeleteRangeResult, Event, MemberInfo, PutResult, TxnResult } from '../api/types.ts';
+import type { LeaseGrantRequest } from '../api/etcd-api.ts';
+import type {
+  ActResult,
+  Alarm,
+  DeleteRangeResult,
+  Event,
+  MemberInfo,
+  PutResult,
+  TxnResult,
+} from '../api/types.ts';
 import type { AuthResult, AuthStore } from '../auth/auth-store.ts';
 import { isAuthCommand } from '../commands/command-codec.ts';
 import type { Command } from '../commands/commands.ts';
 import { notifyChangeListener } from '../mvcc/change-listener.ts';
 import { type MvccStore, RevisionWriter } from '../mvcc/mvcc-store.ts';
+import { executeWrite, planAct } from '../txn/act.ts';
 import type { DeferredRead } from '../txn/deferred-reads.ts';
 import { DeleteLimit } from '../txn/delete-limit.ts';
 import { checkCompact, checkPut } from '../txn/preconditions.ts';
@@ -29,6 +39,7 @@ export type ApplyResult =
       readonly deferredReads: readonly DeferredRead[];
     }
   | { readonly type: 'txn'; readonly txn: TxnResult; readonly deferredReads: readonly DeferredRead[] }
+  | { readonly type: 'act'; readonly act: ActResult; readonly hasReleased: boolean }
   | { readonly type: 'compact' }
   | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
   | { readonly type: 'leaseRevoke' }
@@ -41,7 +52,12 @@ export type ApplyResult =
   | { readonly type: 'storeEpoch' }
   | { readonly type: 'noop' };
 
-export type Applied = { readonly result: ApplyResult; readonly events: readonly Event[] };
+export type Applied = {
+  readonly result: ApplyResult;
+  readonly events: readonly Event[];
+  /** An act may write two revisions, and then these are the changes of the first. */
+  readonly earlierEvents?: readonly Event[];
+};
 
 type ApplierOptions = {
   readonly store: MvccStore;
@@ -77,12 +93,16 @@ export class Applier {
       case 'deleteRange':
       case 'txn':
         return yield* this.#write(command, deleteBytesMax);
+      case 'act':
+        return this.#act(command, deleteBytesMax);
       case 'compact':
         checkCompact(this.#store, command.revision);
         this.#options.onCompact(command.revision);
         return { result: { type: 'compact' }, events: NO_EVENTS };
-      case 'leaseGrant':
-        return { result: this.#grant(command), events: NO_EVENTS };
+      case 'leaseGrant': {
+        const ttlSeconds = this.#grant(command, command.incarnation);
+        return { result: { type: 'leaseGrant', id: command.id, ttlSeconds }, events: NO_EVENTS };
+      }
       case 'leaseRevokeUnused':
         this.#store.leases.checkUnused(command.id);
         return { result: { type: 'leaseRevoke' }, events: yield* this.#revoke(command.id) };
@@ -145,12 +165,60 @@ export class Applier {
     return { result, events: writer.events };
   }
 
-  #grant({ id, ttlSeconds, incarnation }: Extract<Command, { readonly type: 'leaseGrant' }>): ApplyResult {
+  #act(
+    { act, incarnation }: Extract<Command, { readonly type: 'act' }>,
+    deleteBytesMax: number | undefined,
+  ): Applied {
+    const store = this.#store;
+    const { grant, thenDelete, release } = act;
+    const limit = deleteBytesMax === undefined ? undefined : new DeleteLimit(store, deleteBytesMax);
+    store.counters.txns++;
+    const planned = planAct(store, act, limit);
+    if (!planned) {
+      const failed = { revision: store.currentRevision, succeeded: false, ttlSeconds: 0 };
+      return { result: { type: 'act', act: failed, hasReleased: false }, events: NO_EVENTS };
+    }
+
+    const ttlSeconds = grant ? this.#grant(grant, incarnation) : 0;
+
+    const writer = new RevisionWriter(store);
+    for (const write of planned) executeWrite(writer, write);
+    writer.finish();
+
+    const deletion = thenDelete && this.#deleteKey(thenDelete);
+
+    const hasReleased = release !== undefined && store.leases.isUnused(release);
+    if (hasReleased) this.#removeLease(release);
+
+    const done = { revision: store.currentRevision, succeeded: true, ttlSeconds };
+    const result = { type: 'act', act: done, hasReleased } as const;
+    if (!deletion || !writer.dirty) return { result, events: deletion ?? writer.events };
+    mark('kv: act-writes-two-revisions');
+    return { result, events: deletion, earlierEvents: writer.events };
+  }
+
+  /** Deletes a key in a revision of its own. Returns `undefined` if there is no such key. */
+  #deleteKey(key: Uint8Array): readonly Event[] | undefined {
+    const head = this.#store.liveHead(key);
+    if (head === undefined) return undefined;
+
+    const writer = new RevisionWriter(this.#store);
+    writer.delete(key, head, false);
+    writer.finish();
+    return writer.events;
+  }
+
+  /** Returns the TTL that was granted. */
+  #grant({ id, ttlSeconds }: LeaseGrantRequest, incarnation: number | undefined): number {
     const { leases } = this.#store;
     leases.checkGrant(id, ttlSeconds);
     this.#store.counters.leasesGranted++;
-    const granted = leases.grant(id, Math.max(ttlSeconds, this.#options.minLeaseTtlSeconds), incarnation);
-    return { type: 'leaseGrant', id, ttlSeconds: granted.ttlSeconds };
+    return leases.grant(id, Math.max(ttlSeconds, this.#options.minLeaseTtlSeconds), incarnation).ttlSeconds;
+  }
+
+  #removeLease(id: bigint): void {
+    this.#store.leases.remove(id);
+    this.#store.counters.leasesRevoked++;
   }
 
   /** Deletes the lease's keys in ascending order, in one revision. Without keys the revision does not advance. */
@@ -171,8 +239,7 @@ export class Applier {
     } while (from !== undefined);
     if (writer.lacksEvents && store.wantPrevValues) yield* notifyChangeListener(store, writer);
     writer.finish();
-    store.leases.remove(id);
-    store.counters.leasesRevoked++;
+    this.#removeLease(id);
     return writer.events;
   }
 

@@ -68,6 +68,8 @@ export type ApplyOutcome = {
   readonly revision: number;
   /** The changes of `revision`, in order of sub-revision; see `wantPrevValues` and `changeListener`. They must not change. */
   readonly events: readonly Event[];
+  /** An act may write two revisions, and then these are the changes of the one before `revision`. */
+  readonly earlierEvents?: readonly Event[];
 } & (
   | { readonly result: ApplyResult }
   /** `applied` is the result of a write that took effect although it crossed the quota. */
@@ -208,16 +210,20 @@ export class StateMachine {
     const { counters } = this.#store;
     const putBytesBefore = counters.putBytes;
     try {
-      const { result, events } = yield* this.#applier.run(command, index, this.#deleteLimitOf(origin));
+      const applied = yield* this.#applier.run(command, index, this.#deleteLimitOf(origin));
+      const { result, events, earlierEvents } = applied;
       const revision = this.currentRevision;
-      if (events.length > 0) assert(revision === before + 1, () => `revision ${before} -> ${revision}`);
+      const written = earlierEvents ? 2 : 1;
+      if (events.length > 0) assert(revision === before + written, () => `revision ${before} -> ${revision}`);
       if (revision !== before) this.#metaChanged = true;
       const putBytes = counters.putBytes - putBytesBefore;
       this.#store.putTotal += putBytes;
       // Only the bytes that were put show the values that the command has kept.
       const cost = Math.max(commandCost(command), putBytes);
       this.#bytesSince += cost;
-      if (cost === 0 || cost < room) return { revision, events, result };
+      if (earlierEvents) return { revision, events, earlierEvents, result };
+      // Only etcd's own calls are refused although they have taken place.
+      if (cost === 0 || cost < room || command.type === 'act') return { revision, events, result };
       mark('kv: write-that-fills-the-store-takes-place');
       return { revision, events, error: new KvError('NO_SPACE'), applied: result };
     } catch (thrown) {

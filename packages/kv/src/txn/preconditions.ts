@@ -26,6 +26,7 @@ function stoppedByCorruption(command: Command): boolean {
   switch (command.type) {
     case 'put':
     case 'deleteRange':
+    case 'act':
     case 'compact':
     case 'leaseGrant':
     case 'leaseRevoke':

@@ -2,7 +2,9 @@ import { LIMITS, Limiter } from '@muster/admission';
 import { runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import {
+  type ActRequest,
   type CallOptions,
+  type Command,
   checkLease,
   checkReadAll,
   checkUser,
@@ -26,26 +28,37 @@ const CHECKED_KEYS = 256;
 /** A list of more leases than this needs a permit. */
 const SHORT_LIST_LEASES = 1024;
 
-/** etcd's Lease service. Grants and revokes go through the log; the leader's `Lessor` answers for renewals and time. */
+const NO_ACTS = new KvError('UNIMPLEMENTED', { detail: 'not all members are known to read acts' });
+
+/**
+ * etcd's Lease service, and the acts that join grants and revokes to writes. These go through the log; the leader's `Lessor` answers
+ * for renewals and time.
+ */
 export function leaseService(calls: Calls) {
   const { member } = calls;
   const eviction = new LeaseEviction(calls);
   const longLists = new Limiter(LIMITS.leaseLists, member.clock);
-  // As in etcd, a lease lives at least one and a half election timeouts.
-  const minTtlSeconds = Math.ceil((1.5 * member.options.electionMs) / 1000);
   return {
     /** Any user may grant a lease. */
     async leaseGrant(request, options = {}) {
       if (eviction.isFull) await eviction.makeRoom(options);
       const id = request.id === 0n ? newLeaseId(member) : request.id;
-      const ttlSeconds = Math.max(request.ttlSeconds, minTtlSeconds);
+      const ttlSeconds = raiseTtl(member, request.ttlSeconds);
       const grant = {
         id,
         ttlSeconds,
-        ...(request.id !== 0n && { incarnation: 1 + member.options.prng.uint32() }),
+        ...(request.id !== 0n && { incarnation: newIncarnation(member) }),
       };
       const result = await calls.write({ type: 'leaseGrant', ...grant }, options, 'leaseGrant');
       return calls.withHeader({ id: result.id, ttlSeconds: result.ttlSeconds });
+    },
+
+    /** Needs the permissions of a transaction on the same keys. */
+    async act(request, options = {}) {
+      if (!member.olderPeers.allowActs) throw NO_ACTS;
+      if (request.grant && eviction.isFull) await eviction.makeRoom(options);
+      const command = buildAct(member, request);
+      return calls.withHeader((await calls.write(command, options, 'act')).act);
     },
 
     /** Needs write access to all keys of the lease. */
@@ -84,6 +97,19 @@ export function leaseService(calls: Calls) {
       return longLists.run(options.caller, (timeoutMs) => listLeases(calls, { ...options, timeoutMs }), wait);
     },
   } satisfies Partial<EtcdApi>;
+}
+
+/** As in etcd, a lease lives at least one and a half election timeouts. */
+const raiseTtl = ({ options }: Member, ttlSeconds: number): number =>
+  Math.max(ttlSeconds, Math.ceil((1.5 * options.electionMs) / 1000));
+
+const newIncarnation = ({ options }: Member): number => 1 + options.prng.uint32();
+
+function buildAct(member: Member, act: ActRequest): Command {
+  if (!act.grant) return { type: 'act', act };
+
+  const grant = { id: act.grant.id, ttlSeconds: raiseTtl(member, act.grant.ttlSeconds) };
+  return { type: 'act', act: { ...act, grant }, incarnation: newIncarnation(member) };
 }
 
 /** The keys are checked last, because a lease may get a key that the client must not read while the ids are listed. */

@@ -104,7 +104,8 @@ export class ApplyLoop {
       else if (entry.data.length > 0) {
         long = this.#apply(entry, done);
         if (long) break;
-        watchCost += hub.costOf((done.at(-1) as Applied).outcome.events);
+        const { events, earlierEvents } = (done.at(-1) as Applied).outcome;
+        watchCost += hub.costOf(events) + (earlierEvents ? hub.costOf(earlierEvents) : 0);
       }
       this.#head++;
       index = entry.index;
@@ -184,8 +185,9 @@ export class ApplyLoop {
     return undefined;
   }
 
-  #publish({ revision, events }: ApplyOutcome): void {
+  #publish({ revision, events, earlierEvents }: ApplyOutcome): void {
     this.#revision = revision;
+    if (earlierEvents) this.#member.hub.publish(revision - 1, earlierEvents);
     this.#member.hub.publish(revision, events);
   }
 

@@ -24,13 +24,19 @@ export function beforeResponse(
   const result = 'result' in outcome ? outcome.result : outcome.applied;
   if (!result) return;
   followTokens(member.tokens, command, result);
-  if (command.type === 'leaseGrant') {
-    const granted = member.machine.leases.get(command.id);
-    const granter = typeof origin === 'object' ? origin.username : '';
-    if (granted) member.lessor.onGranted(command.id, granted.ttlSeconds, granter);
-  } else if (command.type === 'leaseRevoke' || command.type === 'leaseRevokeUnused') {
+  if (command.type === 'leaseGrant') startLease(member, command.id, origin);
+  else if (command.type === 'leaseRevoke' || command.type === 'leaseRevokeUnused') {
     member.lessor.onRevoked(command.id);
+  } else if (command.type === 'act' && result.type === 'act' && result.act.succeeded) {
+    const { grant, release } = command.act;
+    if (grant) startLease(member, grant.id, origin);
+    if (release && result.hasReleased) member.lessor.onRevoked(release);
   }
+}
+
+function startLease({ machine, lessor }: Applying, id: bigint, origin: Origin): void {
+  const granted = machine.leases.get(id);
+  if (granted) lessor.onGranted(id, granted.ttlSeconds, typeof origin === 'object' ? origin.username : '');
 }
 
 /** Updates the connections to peers, and resumes requests that waited for the command. */

@@ -15,7 +15,8 @@ import { Membership } from '../membership/membership.ts';
 import { Publisher } from '../membership/publisher.ts';
 import { DiskStalls } from '../replication/disk-stalls.ts';
 import { LeadershipTransfer } from '../replication/leadership-transfer.ts';
-import { compactLog } from '../replication/log-compaction.ts';
+import { compactLog, dropLogUpTo } from '../replication/log-compaction.ts';
+import { OlderPeers } from '../replication/older-peers.ts';
 import { Persister } from '../replication/persister.ts';
 import { recover } from '../replication/recovery.ts';
 import { SnapshotSender } from '../replication/snapshot-sender.ts';
@@ -46,6 +47,7 @@ export class Member extends MemberState {
   readonly publisher: Publisher = new Publisher(this);
   readonly watchdog: LeaderWatchdog = new LeaderWatchdog(this);
   readonly epoch: StoreEpoch = new StoreEpoch(this);
+  readonly olderPeers: OlderPeers = new OlderPeers(this);
   readonly persister: Persister = new Persister(this);
   readonly snapshotSender: SnapshotSender = new SnapshotSender(this);
   readonly applyLoop: ApplyLoop = new ApplyLoop(this);
@@ -97,7 +99,8 @@ export class Member extends MemberState {
   /** Transfers leadership, fails all waiting requests and flushes the engine. The caller closes the ports. */
   stop(done: () => void): void {
     if (this.phase !== 'running') return done();
-    this.transferLeadership(() => this.installer.whenIdle(() => this.#stop(done)));
+    const stop = () => this.installer.whenIdle(() => this.#stop(done));
+    this.transferLeadership(() => this.olderPeers.leave(stop));
   }
 
   #stop(done: () => void): void {
@@ -134,6 +137,7 @@ export class Member extends MemberState {
     if (!applyLoop.busy && this.compactions.step()) this.wake();
     if (this.soft.leader !== NONE && proposer.hasRoom) this.wake();
     compactLog(this);
+    dropLogUpTo(this, this.olderPeers.unreadableIndex);
   }
 
   #onReady(ready: Ready): void {

@@ -26,11 +26,16 @@ export function compactLog(member: MemberState & { readonly snapshotSender: Snap
   if (!mayHold) mark('member: log-not-kept-for-a-follower-any-longer');
   if (tooLarge) mark('member: log-cut-by-its-size');
   const to = tooLarge ? cutByBytes(member, safe, keptBytes) : safe - limits.logCatchUpEntries;
-  if (to <= log.compactedIndex) return;
-  const term = log.term(to);
+  dropLogUpTo(member, to);
+}
+
+/** Drops the entries up to `index`, provided that the engine has flushed them. */
+export function dropLogUpTo({ memoryLog: log, engine, options }: MemberState, index: number): void {
+  if (index <= log.compactedIndex || index > engine.flushedTag) return;
+  const term = log.term(index);
   if (term === undefined) return;
-  log.compactTo(to);
-  member.options.wal.release(to, term);
+  log.compactTo(index);
+  options.wal.release(index, term);
 }
 
 /** The log is in memory and is read at every start, so it keeps the full amount only for a member that may need it. */

@@ -64,6 +64,8 @@ export class Counters {
     this.proposalsApplied++;
     if (!('result' in outcome)) return;
     if (command.type === 'leaseGrant') this.#options.observe?.('leaseTtlSeconds', command.ttlSeconds);
+    else if (outcome.result.type === 'act' && outcome.result.act.ttlSeconds > 0)
+      this.#options.observe?.('leaseTtlSeconds', outcome.result.act.ttlSeconds);
     else if (command.type === 'memberPromote' && isOwn) this.learnersPromoted++;
   }
 

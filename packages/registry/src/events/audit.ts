@@ -1,4 +1,4 @@
-/** Names and logs the authors of changes. It is a layer around `EtcdApi`, because stand-alone gateways and other clients write keys. */
+/** Names and logs the authors of changes. A layer around `EtcdApi` covers the keys that stand-alone gateways and other clients write. */
 import { type Clock, equalBytes, type Log, LogThrottle, utf8, utf8Text } from '@muster/base';
 import { CONFIG_PREFIX } from '@muster/contract';
 import type { CallOptions, Compare, EtcdApi, RequestOp, TxnRequest, WithHeader } from '@muster/kv';
@@ -34,38 +34,62 @@ const ACTIONS = {
   rules: 'changed traffic rules',
 };
 
-/** Returns the writes that fill in the `changedBy` of a document, and log a line for each change by an operator. */
-export function auditWrites(api: EtcdApi, { clock, log, identify }: AuditOptions): Partial<EtcdApi> {
-  const throttle = new LogThrottle(CONFIG_LINES.lines, CONFIG_LINES.periodMs);
-  const describe = async ({ author }: Audited, call: CallOptions) => ({
-    user: (await identify(call).catch(() => undefined)) ?? author?.user,
+/** Names the authors of changes, and logs their changes. The registry's writer calls it, and `auditWrites` does for all other writes. */
+export class Audit {
+  readonly #options: AuditOptions;
+  readonly #throttle = new LogThrottle(CONFIG_LINES.lines, CONFIG_LINES.periodMs);
+
+  constructor(options: AuditOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the user and the address of a call. `claimed` is the author that the written document names already. */
+  async describe(call: CallOptions, claimed?: Author): Promise<Pick<Author, 'user' | 'address'>> {
+    const user = await this.#options.identify(call).catch(() => undefined);
     // A gateway in front of this member has seen the client's own address.
-    address: author?.address ?? findSource(call),
-  });
-  const write = async (audited: Audited, call: CallOptions, revision?: number, known?: Author) => {
-    const { action, key, author } = audited;
-    const skipped = key.startsWith(CONFIG_PREFIX) ? throttle.admit(clock.nowMs()) : {};
-    if (!skipped) return;
-    const { user, address } = known ?? (await describe(audited, call));
+    return { user: user ?? claimed?.user, address: claimed?.address ?? findSource(call) };
+  }
+
+  /** Logs a change of the document under `key`, whose author has been described. */
+  logChange(key: Uint8Array, author: Author, call: CallOptions, revision: number | undefined): void {
+    this.#log({ action: ACTIONS[author.action], key: abridgeKey(key) }, author, call, { revision });
+  }
+
+  /** Logs a write that names no author. */
+  async logWrite(audited: Audited, call: CallOptions, revision: number | undefined): Promise<void> {
+    const { clock } = this.#options;
+    const skipped = audited.key.startsWith(CONFIG_PREFIX) ? this.#throttle.admit(clock.nowMs()) : {};
+    if (skipped) this.#log(audited, await this.describe(call), call, { revision, ...skipped });
+  }
+
+  #log(
+    { action, key }: Audited,
+    { user, address, reason }: Partial<Author>,
+    call: CallOptions,
+    more: object,
+  ) {
     // Any client can claim an address as a gateway does, so the line also says where the write came from.
-    const via = address === findSource(call) ? undefined : findSource(call);
-    log.info(
-      { user, address, via, key, reason: author?.reason, revision, ...skipped },
-      `an operator ${action}`,
-    );
-  };
+    const source = findSource(call);
+    const via = address === source ? undefined : source;
+    this.#options.log.info({ user, address, via, key, reason, ...more }, `an operator ${action}`);
+  }
+}
+
+/** Returns the writes that fill in the `changedBy` of a document, and log a line for each change by an operator. */
+export function auditWrites(api: EtcdApi, options: AuditOptions): Partial<EtcdApi> {
+  const audit = new Audit(options);
   const logWhenDone = async <Result extends WithHeader<{ readonly deleted?: number }>>(
     audited: Audited,
     call: CallOptions,
     done: Promise<Result>,
   ) => {
     const result = await done;
-    if (result.deleted !== 0) await write(audited, call, result.header.revision);
+    if (result.deleted !== 0) await audit.logWrite(audited, call, result.header.revision);
     return result;
   };
   const auditTxn = async (audited: Audited, request: TxnRequest, call: CallOptions) => {
     const [first, ...rest] = request.success as [RequestOp, ...RequestOp[]];
-    const author = audited.author && { ...audited.author, ...(await describe(audited, call)) };
+    const author = audited.author && { ...audited.author, ...(await audit.describe(call, audited.author)) };
     const signed =
       author && first.type === 'put'
         ? { ...first, put: { ...first.put, value: withMembers(first.put.value as Uint8Array, {}, author) } }
@@ -73,7 +97,11 @@ export function auditWrites(api: EtcdApi, { clock, log, identify }: AuditOptions
     const result = await api.txn({ ...request, success: [signed, ...rest] }, call);
     const [response] = result.responses;
     const isIdle = response?.type === 'deleteRange' && response.deleteRange.deleted === 0;
-    if (result.succeeded && !isIdle) await write(audited, call, result.header.revision, author);
+    if (!result.succeeded || isIdle) return result;
+
+    const { revision } = result.header;
+    if (author && first.type === 'put') audit.logChange(first.put.key, author, call, revision);
+    else await audit.logWrite(audited, call, revision);
     return result;
   };
   return {
@@ -96,6 +124,7 @@ export function auditWrites(api: EtcdApi, { clock, log, identify }: AuditOptions
   };
 }
 
+const abridgeKey = (key: Uint8Array) => utf8Text(key.subarray(0, KEY_BYTES_MAX));
 const findSource = ({ source }: CallOptions) => source?.replace(/^::ffff:(?=.*\.)/, '');
 
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
@@ -110,7 +139,7 @@ function findAudited(
 ): Audited | undefined {
   if (call.internal || !(startsWith(target.key, REGISTRY) || startsWith(target.key, CONFIG)))
     return undefined;
-  const key = utf8Text(target.key.subarray(0, KEY_BYTES_MAX));
+  const key = abridgeKey(target.key);
   if (key.startsWith(CONFIG_PREFIX)) return { action: 'changed a configuration', key };
   if (key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key)) return { action: ACTIONS.override, key };
   const { kind } = parseRoutingKey(key) ?? {};

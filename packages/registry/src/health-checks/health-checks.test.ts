@@ -58,7 +58,8 @@ function setup(t: TestContext) {
     return decodeInstance(kv ?? assert.fail('not registered'), ns) ?? assert.fail();
   };
   const start = (name: string, probe: Probe, changes: Partial<EtcdApi> = {}) => {
-    const get = (_: unknown, method: keyof EtcdApi) => changes[method] ?? store[method].bind(store);
+    const get = (_: unknown, method: keyof EtcdApi) =>
+      changes[method] ?? (store as EtcdApi)[method]?.bind(store);
     const api = new Proxy({}, { get }) as EtcdApi;
     const checks = new HealthChecks({ ...context, api }, { name, probe });
     t.after(() => Promise.all([checks.close(), run(2000)]));

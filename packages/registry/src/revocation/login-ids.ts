@@ -1,4 +1,4 @@
-/** Writes into each instance's document which login has registered it. It is a layer around `EtcdApi`, so that direct writes are covered. */
+/** Writes into each instance's document which login has registered it. A layer around `EtcdApi` covers direct writes. */
 import { utf8Text } from '@muster/base';
 import { unless } from '@muster/contract';
 import type { CallOptions, EtcdApi, PutRequest, RequestOp, TxnRequest } from '@muster/kv';
@@ -6,38 +6,38 @@ import {
   decodeStored,
   instanceOfKey,
   REGISTRY_PREFIX,
+  type ServiceId,
   type StoredInstance,
   withMembers,
 } from '@muster/services';
+import type { Registrant } from '../routing/revocation-table.ts';
 import { findAuthor, isAt } from '../store/instances.ts';
 import { type Registrants, type Revocations, toLoginId } from './revocations.ts';
 
 /** The key of an instance that callers can find is shorter than this. */
 const KEY_BYTES_MAX = 512;
 
-type Layer = {
-  readonly api: EtcdApi;
+export type LoginOptions = {
   readonly registrants: Registrants;
   readonly noteLogin: Revocations['noteLogin'];
 };
 
+/** Whether this server is the one to name the login of a call. */
+export const namesLogin = ({ registrants }: LoginOptions, call: CallOptions): boolean =>
+  !call.internal && registrants.covers(call);
+
 /** Returns the writes that set the `loginId` of an instance, whatever its writer claims. */
-export function writeLoginIds(
-  api: EtcdApi,
-  { registrants, noteLogin }: Omit<Layer, 'api'>,
-): Partial<EtcdApi> {
-  const layer: Layer = { api, registrants, noteLogin };
-  const isCovered = (call: CallOptions) => !call.internal && registrants.covers(call);
+export function writeLoginIds(api: EtcdApi, options: LoginOptions): Partial<EtcdApi> {
   return {
     put(request, call = {}) {
-      if (!isCovered(call) || !findInstance(request)) return api.put(request, call);
-      const write = new InstanceWrite(layer, call);
-      return write.markPut(request).then((marked) => write.finish(api.put(marked, call)));
+      if (!namesLogin(options, call) || !findInstance(request)) return api.put(request, call);
+      const write = new InstanceWrite(api, options, call);
+      return write.markPut(request).then((marked) => write.login.finish(api.put(marked, call)));
     },
     txn(request, call = {}) {
-      if (!isCovered(call) || !putsInstance(request)) return api.txn(request, call);
-      const write = new InstanceWrite(layer, call);
-      return write.markTxn(request).then((marked) => write.finish(api.txn(marked, call)));
+      if (!namesLogin(options, call) || !putsInstance(request)) return api.txn(request, call);
+      const write = new InstanceWrite(api, options, call);
+      return write.markTxn(request).then((marked) => write.login.finish(api.txn(marked, call)));
     },
   };
 }
@@ -54,15 +54,47 @@ function putsInstance({ success, failure }: TxnRequest): boolean {
   return success.some(matches) || failure.some(matches);
 }
 
-/** One request that writes instances. */
-class InstanceWrite {
-  readonly #layer: Layer;
+/** The login of one request that writes instances. */
+export class RequestLogin {
+  readonly #options: LoginOptions;
   readonly #call: CallOptions;
   /** These logins are recorded once the store has shown that the request is permitted. */
-  readonly #unconfirmed: Parameters<Layer['noteLogin']>[] = [];
+  readonly #unconfirmed: Parameters<LoginOptions['noteLogin']>[] = [];
 
-  constructor(layer: Layer, call: CallOptions) {
-    this.#layer = layer;
+  constructor(options: LoginOptions, call: CallOptions) {
+    this.#options = options;
+    this.#call = call;
+  }
+
+  /** Resolves with `undefined` if the request has no login. `isLeased` is false for a permanent instance. */
+  identify(isLeased: boolean): Promise<Registrant | undefined> {
+    return this.#options.registrants.identify(this.#call, isLeased);
+  }
+
+  /** Call this before the login registers the instance under `key`, and pass the write to `finish`. */
+  async record(service: ServiceId, key: Uint8Array, registrant: Registrant): Promise<void> {
+    const { registrants, noteLogin } = this.#options;
+    // The record comes first if it can, because a write may take effect although its call fails.
+    if (registrants.mayWrite(registrant, key)) await noteLogin(service, registrant);
+    else this.#unconfirmed.push([service, registrant]);
+  }
+
+  async finish<Result>(written: Promise<Result>): Promise<Result> {
+    const result = await written;
+    for (const args of this.#unconfirmed.splice(0)) await this.#options.noteLogin(...args);
+    return result;
+  }
+}
+
+/** One request that writes instances directly. */
+class InstanceWrite {
+  readonly login: RequestLogin;
+  readonly #api: EtcdApi;
+  readonly #call: CallOptions;
+
+  constructor(api: EtcdApi, options: LoginOptions, call: CallOptions) {
+    this.login = new RequestLogin(options, call);
+    this.#api = api;
     this.#call = call;
   }
 
@@ -71,33 +103,21 @@ class InstanceWrite {
   }
 
   async markPut(put: PutRequest): Promise<PutRequest> {
-    const { registrants, noteLogin } = this.#layer;
     const { key, value } = put;
     const name = findInstance(put);
     if (!name || !value) return put;
 
-    const registrant = await registrants.identify(this.#call, Boolean(put.lease));
+    const registrant = await this.login.identify(Boolean(put.lease));
     const stored = registrant && decodeStored(value);
     if (!registrant || !stored) return put;
 
     const amended = await this.#findAmended(put, stored);
-    if (!amended) {
-      const service = { ns: name.namespace, service: name.service };
-      // The record comes first if it can, because a write may take effect although its call fails.
-      if (registrants.mayWrite(registrant, key)) await noteLogin(service, registrant);
-      else this.#unconfirmed.push([service, registrant]);
-    }
+    if (!amended) await this.login.record({ ns: name.namespace, service: name.service }, key, registrant);
 
     const loginId = amended ? amended.loginId : toLoginId(registrant);
     return loginId === stored.loginId
       ? put
       : { ...put, value: withMembers(value, { loginId }, findAuthor(value)) };
-  }
-
-  async finish<Result>(written: Promise<Result>): Promise<Result> {
-    const result = await written;
-    for (const [service, registrant] of this.#unconfirmed) await this.#layer.noteLogin(service, registrant);
-    return result;
   }
 
   async #markAll(operations: readonly RequestOp[]): Promise<RequestOp[]> {
@@ -114,7 +134,7 @@ class InstanceWrite {
   async #findAmended({ key, ignoreLease }: PutRequest, stored: StoredInstance) {
     if (!ignoreLease) return undefined;
 
-    const read = await unless('PERMISSION_DENIED', this.#layer.api.range({ key }, this.#call));
+    const read = await unless('PERMISSION_DENIED', this.#api.range({ key }, this.#call));
     const present = read?.kvs[0] && decodeStored(read.kvs[0].value);
     return isAt(stored, present) ? present : undefined;
   }

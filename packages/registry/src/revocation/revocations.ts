@@ -1,5 +1,5 @@
 /** Ends the calls to what a revoked login has registered (docs/internals/decisions/0070-revocation-ends-calls.md). */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { Limiter } from '@muster/admission';
 import { EMPTY_BYTES, groupBy, setRecent, sleep, utf8, utf8Text } from '@muster/base';
 import { ifModRevision, KvError } from '@muster/contract';
@@ -46,10 +46,7 @@ const DOWN = {
 } as const;
 
 export const toLoginId = ({ user, ids }: Registrant): string =>
-  createHash('sha256')
-    .update(JSON.stringify([user, ids]))
-    .digest('hex')
-    .slice(0, 16);
+  hash('sha256', JSON.stringify([user, ids])).slice(0, 16);
 
 export class Revocations {
   readonly #context: StoreContext;

@@ -15,9 +15,9 @@ import {
   updateRules,
 } from '../routing/rules.ts';
 import type { RulesDocument } from '../routing/rules-document.ts';
+import type { Precondition } from '../store/conditions.ts';
 import { identify, type PeerQueries } from '../store/peer-queries.ts';
 import type { Report, TrafficTable } from '../traffic/traffic-table.ts';
-import type { Precondition } from '../writer/compare-and-set.ts';
 import { Analysis, type Findings } from './analysis.ts';
 import { measureCapacity } from './capacity.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';

@@ -12,9 +12,9 @@ import type { CallOptions, EtcdApi, RequestOp } from '@muster/kv';
 import { describeLanesOff, parseRules, type ServiceId, toLanesKey, toRulesKey } from '@muster/services';
 import type { StoreContext } from '@muster/store-access';
 import type { Session } from '../election/session.ts';
+import { CAS_ATTEMPTS, type Precondition } from '../store/conditions.ts';
 import { checkAccess } from '../store/instances.ts';
 import { ReadAccess } from '../store/read-access.ts';
-import { CAS_ATTEMPTS, type Precondition } from '../writer/compare-and-set.ts';
 import type { RoutingTable } from './routing-table.ts';
 import { decodeRules, type RulesDocument } from './rules-document.ts';
 

@@ -129,10 +129,12 @@ export function isSameDocument(kv: KeyValue, value: Uint8Array, listed: StoredIn
   if (equalBytes(kv.value, value)) return true;
   if (!listed) return false;
 
-  const { loginId, ...own } = listed;
-  const mayDifferInForm = Boolean(own.check ?? own.permanent ?? loginId ?? findAuthor(kv.value));
-  return mayDifferInForm && isDeepStrictEqual(own, decodeStored(value));
+  const own = withoutLoginId(listed);
+  const mayDifferInForm = Boolean(own.check ?? own.permanent ?? listed.loginId ?? findAuthor(kv.value));
+  return mayDifferInForm && isDeepStrictEqual(own, withoutLoginId(decodeStored(value) ?? {}));
 }
+
+const withoutLoginId = ({ loginId: _, ...others }: Partial<StoredInstance>) => others;
 
 /** A changed load alone is written at most this often. A load differs at every heartbeat, and every write wakes every subscriber. */
 const LOAD_EVERY_MS = 60_000;

@@ -2,32 +2,31 @@
 
 import { EMPTY_BYTES, equalBytes, toSpan, utf8, utf8Text } from '@muster/base';
 import { type HealthCheck, ifModRevision, KvError, permitted } from '@muster/contract';
-import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
+import type { ActRequest, CallOptions, Compare, EtcdApi, KeyWrite, RequestOp } from '@muster/kv';
 import {
   checkIndexKey,
-  decodeStored,
   NO_PROBER_WARNING,
   PROBER_ELECTION,
   type StoredInstance,
   toSecretsKey,
 } from '@muster/services';
 import { encodeSecrets, findDestination } from '../store/check-secrets.ts';
-import type { Change, Transaction } from './compare-and-set.ts';
+import type { Change } from './compare-and-set.ts';
 
 /** The timeout of the read for `noProberWarning`. A registration is answered without the warning rather than late. */
 const WARNING_TIMEOUT_MS = 500;
 
 /**
- * Returns the compares and operations that enter an instance into the index of checks and store its check's `headers`, both under the
- * instance's lease. There are no operations if the store has both keys already.
+ * Returns the compares and writes that enter an instance into the index of checks and store its check's `headers`, both under the
+ * instance's lease. There are no writes if the store has both keys already.
  */
 export async function planCheckKeys(
   change: Change,
   lease: bigint,
   stored: StoredInstance,
   headers: HealthCheck['headers'],
-): Promise<Transaction> {
-  const plan = { compares: [] as Compare[], operations: [] as RequestOp[] };
+): Promise<Pick<ActRequest, 'compare' | 'writes'>> {
+  const plan = { compare: [] as Compare[], writes: [] as KeyWrite[] };
   if (!stored.check) return plan;
   const { context, name, call } = change;
   const add = async (what: string, key: Uint8Array, value: Uint8Array) => {
@@ -38,9 +37,9 @@ export async function planCheckKeys(
       throw new KvError('PERMISSION_DENIED', { detail });
     });
     const [kv] = kvs;
-    plan.compares.push(ifModRevision(key, kv?.modRevision));
+    plan.compare.push(ifModRevision(key, kv?.modRevision));
     if (kv?.lease !== lease || !equalBytes(kv.value, value))
-      plan.operations.push({ type: 'put', put: { key, value, lease } });
+      plan.writes.push({ type: 'put', put: { key, value, lease } });
   };
   await add('a check', checkIndexKey(name), EMPTY_BYTES);
   const destination = headers && findDestination(stored);
@@ -71,11 +70,6 @@ export async function deleteCheckKeys(
       .txn({ compare, success, failure: [] }, { ...call, internal: true })
       .catch((err) => context.log.debug({ err, ...name }, 'could not delete a key of a former check'));
   }
-}
-
-/** Returns an instance's check. It searches the text first, because that is cheaper than parsing and most instances have no check. */
-export function decodeCheck({ value }: KeyValue): HealthCheck | undefined {
-  return utf8Text(value).includes('"check"') ? decodeStored(value)?.check : undefined;
 }
 
 /** Returns a warning if no server runs the checks. It never rejects, and says nothing if it cannot tell. */

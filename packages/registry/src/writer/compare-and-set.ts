@@ -1,61 +1,97 @@
 /** Every change reads an instance's key, and writes the key only if it is still the same. */
 
 import { ifModRevision, KvError } from '@muster/contract';
-import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
+import type { ActRequest, ActResult, CallOptions, KeyValue, PutRequest, WithHeader } from '@muster/kv';
 import type { Author, InstanceId } from '@muster/services';
-import type { StoreContext } from '@muster/store-access';
-import type { Catalog } from '../catalog/catalog.ts';
+import { type ActStore, performAct, type StoreContext } from '@muster/store-access';
+import type { Audit } from '../events/audit.ts';
+import type { LoginOptions } from '../revocation/login-ids.ts';
+import type { KeyRecord, Precondition } from '../store/conditions.ts';
+import type { OverridePruner } from './override-pruner.ts';
 
-/** An instance's key at the revision of `header`. `kv` is `undefined` if the instance is not registered. */
-type InstanceRecord = { readonly header: ResponseHeader; readonly kv: KeyValue | undefined };
-
-/** Throws to refuse a write. The write takes effect only if the key is still as this function has seen it. */
-export type Precondition = (current: InstanceRecord) => void;
+/** What all changes of one server share. */
+export type Writer = {
+  /** The store below the layers that inspect direct writes. The writer names authors and logins itself. */
+  readonly store: ActStore;
+  /** Whether the store is in this process, so that a serializable read costs no round trip. */
+  readonly isMember: boolean;
+  readonly audit: Audit;
+  /** It is absent where no server tells logins apart. */
+  readonly logins: LoginOptions | undefined;
+  readonly pruner: OverridePruner;
+};
 
 /** One client's change of one instance, whose key is `key`. */
 export type Change = {
   readonly context: StoreContext;
-  readonly catalog: Catalog;
+  readonly writer: Writer;
   readonly name: InstanceId;
   readonly key: Uint8Array;
   readonly call: CallOptions;
   readonly precondition: Precondition | undefined;
 };
 
-/** Returns the `changedBy` for a document that replaces `kv`. `auditWrites` adds the user and the address. */
-export function buildAuthor(action: Author['action'], kv: KeyValue | undefined): Author {
-  return { action, replaces: kv?.modRevision ?? 0 };
+/** Returns the `changedBy` for a document that replaces `kv`. */
+export async function buildAuthor(
+  { writer, call }: Change,
+  action: Author['action'],
+  kv: KeyValue | undefined,
+  reason?: string,
+): Promise<Author> {
+  const { user, address }: Partial<Author> = call.internal ? {} : await writer.audit.describe(call);
+  return { action, replaces: kv?.modRevision ?? 0, user, address, reason };
 }
 
-/** The compares and operations that a write of an instance's key adds to its transaction. */
-export type Transaction = {
-  readonly compares: readonly Compare[];
-  readonly operations: readonly RequestOp[];
-};
+/** What happens together with the write of an instance's key. `author` is the operator whom the new document names. */
+type Extras = Partial<ActRequest> & { readonly author?: Author | undefined };
 
-/** A compare-and-set is tried this often before the call fails with CONFLICT. */
-export const CAS_ATTEMPTS = 8;
+/**
+ * Resolves with what `read` finds. On a member, the first attempt spares the round trip of a linearizable read. A stale state does no
+ * harm if `isCompared` says that a write follows and compares all that was read. Any other result, even a refusal, needs the current state.
+ */
+export async function readForWrite<Found>(
+  { writer, precondition }: Change,
+  attempt: number,
+  read: (serializable: boolean) => Promise<Found>,
+  isCompared: (found: Found) => boolean = () => true,
+): Promise<Found> {
+  if (attempt > 0 || !writer.isMember || precondition) return read(false);
 
-export async function readInstance(
-  { context, key, call }: Change,
-  serializable = false,
-): Promise<InstanceRecord> {
+  try {
+    const found = await read(true);
+    if (isCompared(found)) return found;
+  } catch (error) {
+    if (KvError.from(error).row.http >= 429) throw error;
+  }
+  return read(false);
+}
+
+export async function readInstance({ context, key, call }: Change, serializable = false): Promise<KeyRecord> {
   const { header, kvs } = await context.api.range({ key, serializable }, call);
   await context.yieldToDecode(kvs[0], call);
   return { header, kv: kvs[0] };
 }
 
+/** Writes the instance's key if it is still `kv`. */
 export async function putIf(
-  { context, key, call }: Change,
+  { writer, key, call }: Change,
   kv: KeyValue | undefined,
-  write: Omit<PutRequest, 'key'>,
-  { compares = [], operations = [] }: Partial<Transaction> = {},
-): Promise<ResponseHeader | 'conflict' | 'lease gone'> {
+  write: Pick<PutRequest, 'value' | 'lease' | 'ignoreLease'>,
+  { compare = [], grant, writes = [], thenDelete, release, author }: Extras = {},
+): Promise<WithHeader<ActResult> | 'conflict' | 'lease gone'> {
+  const act: ActRequest = {
+    compare: [ifModRevision(key, kv?.modRevision), ...compare],
+    grant,
+    writes: [{ type: 'put', put: { key, ...write } }, ...writes],
+    thenDelete,
+    release,
+  };
   try {
-    const success = [{ type: 'put', put: { key, ...write } } as const, ...operations];
-    const compare = [ifModRevision(key, kv?.modRevision), ...compares];
-    const result = await context.api.txn({ compare, success, failure: [] }, call);
-    return result.succeeded ? result.header : 'conflict';
+    const result = await performAct(writer.store, act, call);
+    if (!result.succeeded) return 'conflict';
+
+    if (author && !call.internal) writer.audit.logChange(key, author, call, result.revision);
+    return result;
   } catch (error) {
     if (KvError.from(error).code === 'LEASE_NOT_FOUND') return 'lease gone';
     throw error;

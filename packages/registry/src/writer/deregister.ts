@@ -1,7 +1,7 @@
 /** Removes instances in a way that lets their callers tell a deregistration from an expiry. */
 
 import { ifAbsent, ifLease, ifModRevision, KvError, NO_SPACE_REMEDY, unless } from '@muster/contract';
-import type { Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
+import type { Compare, KeyValue, KeyWrite, RequestOp, ResponseHeader } from '@muster/kv';
 import {
   computeEffectiveFields,
   decodeStored,
@@ -10,26 +10,52 @@ import {
   wantsCalls,
   withMembers,
 } from '@muster/services';
-import { revokeUnused } from '@muster/store-access';
-import { decodeCheck, deleteCheckKeys } from './checks.ts';
-import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
+import { performAct, revokeUnused } from '@muster/store-access';
+import { CAS_ATTEMPTS } from '../store/conditions.ts';
+import { deleteCheckKeys } from './checks.ts';
+import { buildAuthor, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { conflict, noSuchInstance, takenOver } from './errors.ts';
 
+/** A registered instance. `stored` is `undefined` if its value is no document. */
+type Listed = { readonly kv: KeyValue; readonly stored: StoredInstance | undefined };
+type Removal = ResponseHeader | 'conflict';
+
+/** The errors of a store or a document that has no room for the mark. */
+const NO_ROOM: ReadonlySet<string> = new Set([
+  'NO_SPACE',
+  'REQUEST_TOO_LARGE',
+  'PAYLOAD_TOO_LARGE',
+  'CONFLICT',
+]);
+
 export async function deregister(change: Change, lease: bigint | undefined): Promise<ResponseHeader> {
-  const { name, precondition } = change;
-  for (let left = CAS_ATTEMPTS; left > 0; left--) {
-    const current = await readInstance(change);
-    const { kv } = current;
-    if (!kv) throw noSuchInstance(name);
-    precondition?.(current);
-    const marked =
-      (lease ?? kv.lease) === kv.lease ? await markLeaving(change, kv, lease !== undefined) : undefined;
+  const { key, precondition } = change;
+  for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
+    const listed = await readForWrite(change, attempt, (serializable) =>
+      readListed(change, lease, serializable),
+    );
     // The delete compares the revision, because a newer document may be `up` again. The last attempt does not, or constant changes would prevent it.
-    const modRevision = precondition || left > 1 ? (marked ?? kv.modRevision) : undefined;
-    const header = await deleteIf(change, lease, modRevision);
+    const isForced = attempt === CAS_ATTEMPTS - 1 && !precondition;
+    const header = isForced
+      ? await deleteIf(change, listed, lease === undefined ? ifPresent(key) : ifLease(key, lease))
+      : await markAndDelete(change, listed, lease !== undefined);
     if (header !== 'conflict') return header;
   }
   throw conflict();
+}
+
+const ifPresent = (key: Uint8Array): Compare => ({ ...ifAbsent(key), result: 'notEqual' });
+
+async function readListed(change: Change, lease: bigint | undefined, serializable: boolean): Promise<Listed> {
+  const { context, name, call, precondition } = change;
+  const current = await readInstance(change, serializable);
+  const { kv } = current;
+  if (!kv) throw noSuchInstance(name);
+  precondition?.(current);
+  if (lease !== undefined && kv.lease !== lease) throw takenOver(name, kv.lease);
+
+  await context.yieldToParse(kv, call);
+  return { kv, stored: decodeStored(kv.value) };
 }
 
 /** Works like `deregister`, but accepts an instance that is not listed, if the client would be permitted to delete it. */
@@ -43,32 +69,33 @@ export async function deregisterIfListed(change: Change, lease: bigint | undefin
 }
 
 /**
- * Marks an instance before its deletion. Callers cannot tell a deletion from an expiry, and may go on calling an instance that expires
- * while it is `up`. Such an instance is therefore set to `draining` first. The same write names the author for the event, unless the
- * author is an owner that has drained already. Returns the new revision, if there was a write.
+ * Marks an instance, and then deletes it. Callers cannot tell a deletion from an expiry, and may go on calling an instance that expires
+ * while it is `up`. Such an instance is therefore set to `draining` first. The mark also names the author for the event, unless the
+ * author is an owner that has drained already.
  */
-async function markLeaving(change: Change, kv: KeyValue, isOwner: boolean): Promise<number | undefined> {
-  const { context, name, call } = change;
-  await context.yieldToParse(kv, call);
-  const stored = decodeStored(kv.value);
-  if (!stored) return undefined;
-  const isUp = { ...stored, ...computeEffectiveFields(stored) }.status === 'up';
+async function markAndDelete(change: Change, listed: Listed, isOwner: boolean): Promise<Removal> {
+  const { context, name, key, call } = change;
+  const { kv, stored } = listed;
+  if (!stored || (isOwner && stored.status === 'draining')) return deleteIf(change, listed);
+
+  const isUp = (computeEffectiveFields(stored).status ?? stored.status) === 'up';
   // A short job ends while it is `starting`, which must not look like a loss either. With an address, it could get calls by draining.
   const mustDrain = isUp || (stored.status === 'starting' && !hasAddress(stored));
-  if (isOwner && stored.status === 'draining') return undefined;
+  const author = await buildAuthor(change, 'deregister', kv);
   try {
     await context.yieldToParse(kv, call);
-    const value = withMembers(
-      kv.value,
-      mustDrain ? { status: 'draining' } : {},
-      buildAuthor('deregister', kv),
-    );
-    const header = await putIf(change, kv, { value, ignoreLease: true });
-    return typeof header === 'string' ? undefined : (header.revision ?? 0);
+    const value = withMembers(kv.value, mustDrain ? { status: 'draining' } : {}, author);
+    const extras = { thenDelete: key, release: findRelease(listed), author };
+    const outcome = await putIf(change, kv, { value, ignoreLease: true }, extras);
+    if (typeof outcome === 'string') return 'conflict';
+
+    await releaseCheck(change, listed);
+    return outcome.header;
   } catch (error) {
+    if (!NO_ROOM.has(KvError.from(error).code)) throw error;
     // A full store or an oversized document must not keep the instance from being deleted.
     context.log.debug({ err: error, service: name.service }, 'could not mark an instance as leaving');
-    return undefined;
+    return deleteIf(change, listed);
   }
 }
 
@@ -88,7 +115,7 @@ export async function removeIfMisleading(
   const listed = decodeStored(kv.value);
   if (!listed || !wantsCalls(listed) || wantsCalls(wanted)) throw error;
   // A write that crosses the quota is applied although it is refused, and then the revision differs.
-  if ((await deleteIf(change, undefined, kv.modRevision)) === 'conflict') throw error;
+  if ((await deleteIf(change, { kv, stored: listed })) === 'conflict') throw error;
   const detail = `${name.service}/${name.id} asks for no more calls and was removed, since that cannot be stored. It can register again when there is room, but ${NO_SPACE_REMEDY}`;
   context.log.warn({ ...name }, 'removed an instance that asks for no more calls, because of NOSPACE');
   throw new KvError('NO_SPACE', { detail, extra: { removed: true } });
@@ -96,23 +123,25 @@ export async function removeIfMisleading(
 
 async function deleteIf(
   change: Change,
-  lease: bigint | undefined,
-  modRevision: number | undefined,
-): Promise<ResponseHeader | 'conflict'> {
-  const { context, name, key, call } = change;
-  const compare: Compare[] = lease === undefined ? [] : [ifLease(key, lease)];
-  if (modRevision !== undefined) compare.push(ifModRevision(key, modRevision));
-  const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key, prevKv: true } }];
-  const failure: RequestOp[] = [{ type: 'range', range: { key, keysOnly: true } }];
-  const result = await context.api.txn({ compare, success, failure }, call);
-  const response = result.responses[0];
-  const found = response?.type === 'range' ? response.range.kvs : [];
-  const [kv] = response?.type === 'deleteRange' ? response.deleteRange.prevKvs : found;
-  if (!kv) throw noSuchInstance(name);
-  if (modRevision !== undefined && kv.modRevision !== modRevision) return 'conflict';
-  if (lease !== undefined && kv.lease !== lease) throw takenOver(name, kv.lease);
-  if (!result.succeeded) return 'conflict';
-  await deleteCheckKeys(change, 0, decodeCheck(kv));
-  if (kv.lease !== 0n) await revokeUnused(context, kv.lease, call);
-  return result.header;
+  listed: Listed,
+  condition: Compare = ifModRevision(change.key, listed.kv.modRevision),
+): Promise<Removal> {
+  const { writer, key, call } = change;
+  const writes: KeyWrite[] = [{ type: 'deleteRange', deleteRange: { key } }];
+  const act = { compare: [condition], writes, release: findRelease(listed) };
+  const { header, succeeded } = await performAct(writer.store, act, call);
+  if (!succeeded) return 'conflict';
+
+  await releaseCheck(change, listed);
+  return header;
+}
+
+/** Returns the lease that ends with the instance's key. The keys of a check are under the lease too, and `releaseCheck` ends that. */
+const findRelease = ({ kv, stored }: Listed) => (kv.lease === 0n || stored?.check ? undefined : kv.lease);
+
+async function releaseCheck(change: Change, { kv, stored }: Listed): Promise<void> {
+  if (!stored?.check) return;
+
+  await deleteCheckKeys(change, 0, stored.check);
+  if (kv.lease !== 0n) await revokeUnused(change.context, kv.lease, change.call);
 }

@@ -22,50 +22,47 @@ export async function renewOwnLease(
   wanted: bigint | undefined,
   ttlSeconds: number,
 ): Promise<Lease | undefined> {
-  // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a lease with a longer TTL, `grantLease` checks that lease.
+  // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a lease with a longer TTL, `reuseLease` checks that lease.
   const isNamedAndShort = wanted !== undefined && (before?.ttl ?? ttlSeconds) < ttlSeconds;
   if (before?.ttl !== ttlSeconds && !isNamedAndShort) return undefined;
   const renewed = await context.api.leaseKeepAlive({ id: kv.lease }, call);
   return renewed.ttlSeconds > 0 ? { lease: kv.lease, ttlSeconds: renewed.ttlSeconds } : undefined;
 }
 
-/** Grants a lease. If a lease with the id that the caller chose exists already, the call is taken for a retry and that lease is renewed. */
-export async function grantLease(
+/**
+ * Renews the lease whose id the caller chose, which exists already. The call is taken for a retry. Resolves with `undefined` if that lease
+ * has expired, after a pause for the leader to revoke it.
+ */
+export async function reuseLease(
   change: Change,
-  wanted: bigint | undefined,
+  wanted: bigint,
   ttlSeconds: number,
-  pauseMs = REVOKE_PAUSE_MS,
-): Promise<Lease> {
-  const { context, key, call } = change;
-  const { api, clock, prng } = context;
-  const id = wanted ?? implicitLeaseId(prng, key);
-  try {
-    const granted = await api.leaseGrant({ id, ttlSeconds }, call);
-    return { lease: granted.id, ttlSeconds: granted.ttlSeconds };
-  } catch (error) {
-    if (wanted === undefined || KvError.from(error).code !== 'LEASE_EXISTS') throw error;
-    const renewed = await api.leaseKeepAlive({ id: wanted }, call);
-    // A lease with a longer TTL may come from a client that guessed the id, and would keep a dead instance registered.
-    if (renewed.ttlSeconds > ttlSeconds && renewed.ttlSeconds > (await findGrantedTtl(change, ttlSeconds))) {
-      const detail =
-        `leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
-        `choose another id, omit it, or, if the lease is yours, send "ttl": ${renewed.ttlSeconds}`;
-      throw new KvError('LEASE_EXISTS', { detail });
-    }
-    if (renewed.ttlSeconds > 0) return { lease: wanted, ttlSeconds: renewed.ttlSeconds };
-    // An expired lease still accepts keys, which are deleted when the leader revokes it. So this waits for the leader's revoke. A
-    // revoke from here would not help, because the leader's revoke could then follow the new grant.
-    if (pauseMs > REVOKE_PAUSE_MS_MAX || call.caller?.aborted) throw notRevokedYet(wanted);
-    await sleep(clock, pauseMs);
-    return grantLease(change, wanted, ttlSeconds, 2 * pauseMs);
+  attempt: number,
+): Promise<Lease | undefined> {
+  const { context, call } = change;
+  const renewed = await context.api.leaseKeepAlive({ id: wanted }, call);
+  // A lease with a longer TTL may come from a client that guessed the id, and would keep a dead instance registered.
+  if (renewed.ttlSeconds > ttlSeconds && renewed.ttlSeconds > (await findGrantedTtl(change, ttlSeconds))) {
+    const detail =
+      `leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
+      `choose another id, omit it, or, if the lease is yours, send "ttl": ${renewed.ttlSeconds}`;
+    throw new KvError('LEASE_EXISTS', { detail });
   }
+  if (renewed.ttlSeconds > 0) return { lease: wanted, ttlSeconds: renewed.ttlSeconds };
+
+  // An expired lease still accepts keys, which are deleted when the leader revokes it. So this waits for the leader's revoke. A
+  // revoke from here would not help, because the leader's revoke could then follow the new grant.
+  const pauseMs = REVOKE_PAUSE_MS * 2 ** attempt;
+  if (pauseMs > REVOKE_PAUSE_MS_MAX || call.caller?.aborted) throw notRevokedYet(wanted);
+  await sleep(context.clock, pauseMs);
+  return undefined;
 }
 
 /** Returns the TTL that the store would grant. A store raises a short TTL to its own minimum, which only a grant reveals. */
 async function findGrantedTtl(change: Change, ttlSeconds: number): Promise<number> {
-  const { context, call } = change;
-  const trial = await grantLease(change, undefined, ttlSeconds);
-  await revokeUnused(context, trial.lease, call);
+  const { context, key, call } = change;
+  const trial = await context.api.leaseGrant({ id: implicitLeaseId(context.prng, key), ttlSeconds }, call);
+  await revokeUnused(context, trial.id, call);
   return trial.ttlSeconds;
 }
 

@@ -1,6 +1,6 @@
 /** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
 
-import { sortInSteps, utf8Text } from '@muster/base';
+import { utf8Text } from '@muster/base';
 import {
   type InstanceOverride,
   type InstancePatch,
@@ -9,7 +9,7 @@ import {
   KvError,
   unless,
 } from '@muster/contract';
-import type { CallOptions, Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
+import type { CallOptions, Compare, KeyValue, KeyWrite, ResponseHeader } from '@muster/kv';
 import {
   checkValues,
   checkWellFormed,
@@ -17,23 +17,15 @@ import {
   decodeStored,
   FieldError,
   type InstanceId,
-  instanceKey,
   overrideKey,
   REASON,
   type StoredInstance,
 } from '@muster/services';
-import type { StoreContext } from '@muster/store-access';
+import { CAS_ATTEMPTS } from '../store/conditions.ts';
 import { encodeStored, isSameOverride, updateDocument } from '../store/instances.ts';
-import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
+import { buildAuthor, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { conflict, malformed, noSuchInstance } from './errors.ts';
-
-/**
- * The limit on the overrides of a service's unregistered instances. A service with new ids at each start leaves an override behind for
- * every drained instance.
- */
-const UNREGISTERED_MAX = 100;
-/** One request deletes at most this many old overrides, because it waits for each deletion. It adds only one override, so a surplus still shrinks. */
-const PRUNED_MAX = 16;
+import { deleteOrphanedOverride } from './override-pruner.ts';
 
 type StoredOverride = {
   readonly override: InstanceOverride | undefined;
@@ -72,44 +64,51 @@ export async function patchOverride(
   change: Change,
   patch: InstancePatch,
 ): Promise<{ readonly header: ResponseHeader; readonly kv: KeyValue }> {
-  const { context, name, call, precondition } = change;
+  const { context, writer, name, call } = change;
   checkWellFormed(patch);
   checkValues({ reason: REASON }, { reason: patch.reason ?? undefined });
   for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
-    const current = await readInstance(change);
-    const { kv } = current;
-    if (!kv) throw noSuchInstance(name);
-    precondition?.(current);
-    await context.yieldToParse(kv, call);
-    const before = decodeStored(kv.value);
-    if (!before) throw malformed(name);
-    const lasting = await readOverride(change);
-    const override = mergePatch(lasting.override, patch);
-    if (isSameOverride(override, before.override) && isSameOverride(override, lasting.override))
-      return { ...current, kv };
-    const isEmpty = Object.keys(override).length === 0;
-    await context.yieldToParse(kv, call);
-    const value = updateDocument(
-      kv.value,
-      before,
-      { override: isEmpty ? undefined : override },
-      context.clock,
-      { ...buildAuthor('override', kv), reason: patch.reason || undefined },
-    );
-    const header = await putIf(
+    const { header, kv, before, lasting, override, isSame } = await readForWrite(
       change,
-      kv,
-      { value, ignoreLease: true },
-      {
-        compares: lasting.unchanged,
-        operations: [buildOverrideOp(name, override)],
-      },
+      attempt,
+      (serializable) => readPatched(change, patch, serializable),
+      (found) => !found.isSame && found.lasting.unchanged.length > 0,
     );
-    if (typeof header === 'string') continue;
-    if (!before.override) await pruneOverrides(change);
-    return { header, kv: { ...kv, value, version: kv.version + 1, modRevision: header.revision ?? 0 } };
+    if (isSame) return { header, kv };
+
+    const author = await buildAuthor(change, 'override', kv, patch.reason || undefined);
+    const members = { override: Object.keys(override).length === 0 ? undefined : override };
+    await context.yieldToParse(kv, call);
+    const value = updateDocument(kv.value, before, members, context.clock, author);
+    const extras = { compare: lasting.unchanged, writes: [buildOverrideOp(name, override)], author };
+    const outcome = await putIf(change, kv, { value, ignoreLease: true }, extras);
+    if (typeof outcome === 'string') continue;
+
+    if (!before.override) await writer.pruner.noteOverride(name, call);
+    return {
+      header: outcome.header,
+      kv: { ...kv, value, version: kv.version + 1, modRevision: outcome.revision },
+    };
   }
   throw conflict();
+}
+
+/** Reads an instance and its override, and merges the patch into that. */
+async function readPatched(change: Change, patch: InstancePatch, serializable: boolean) {
+  const { context, name, call, precondition } = change;
+  const current = await readInstance(change, serializable);
+  const { header, kv } = current;
+  if (!kv) throw noSuchInstance(name);
+  precondition?.(current);
+
+  await context.yieldToParse(kv, call);
+  const before = decodeStored(kv.value);
+  if (!before) throw malformed(name);
+
+  const lasting = await readOverride(change, serializable);
+  const override = mergePatch(lasting.override, patch);
+  const isSame = isSameOverride(override, before.override) && isSameOverride(override, lasting.override);
+  return { header, kv, before, lasting, override, isSame };
 }
 
 /** Merges a patch into an override. A reason explains the status that it came with, so a new status drops the old reason. */
@@ -158,51 +157,8 @@ export async function clearOverride(change: Change): Promise<ResponseHeader> {
 }
 
 /** Returns the operation that stores the override, or deletes it if it is empty. */
-function buildOverrideOp(name: InstanceId, override: InstanceOverride): RequestOp {
+function buildOverrideOp(name: InstanceId, override: InstanceOverride): KeyWrite {
   const key = overrideKey(name);
   if (Object.keys(override).length === 0) return { type: 'deleteRange', deleteRange: { key } };
   return { type: 'put', put: { key, value: encodeStored(override) } };
-}
-
-/** Deletes the override of an unregistered instance. Returns `undefined` if nothing was deleted. */
-async function deleteOrphanedOverride(
-  { api }: StoreContext,
-  name: InstanceId,
-  call: CallOptions,
-): Promise<ResponseHeader | undefined> {
-  const { header, succeeded, responses } = await api.txn(
-    {
-      compare: [ifAbsent(instanceKey(name))],
-      success: [{ type: 'deleteRange', deleteRange: { key: overrideKey(name) } }],
-      failure: [],
-    },
-    call,
-  );
-  const [response] = responses;
-  const isDone = succeeded && response?.type === 'deleteRange' && response.deleteRange.deleted > 0;
-  return isDone ? header : undefined;
-}
-
-/**
- * Deletes the oldest overrides of a service's unregistered instances, beyond `UNREGISTERED_MAX`. It never rejects, because
- * the next new override prunes again.
- */
-async function pruneOverrides({ context, catalog, name, call }: Change): Promise<void> {
-  const { ns, service } = name;
-  const { scheduler } = context;
-  try {
-    const { snapshot } = await catalog.read({ ns, service }, call);
-    const { entries } = await scheduler.run(snapshot.overrides(), call.caller);
-    const left = entries.filter(({ value }) => !value.registered);
-    const newestFirst = await scheduler.run(
-      sortInSteps(left, (a, b) => b.modRevision - a.modRevision),
-      call.caller,
-    );
-    for (const { value } of newestFirst.slice(UNREGISTERED_MAX).slice(-PRUNED_MAX)) {
-      if (call.caller?.aborted) return;
-      await deleteOrphanedOverride(context, { ns, service, id: value.id }, call);
-    }
-  } catch (error) {
-    context.log.debug({ err: error, service }, 'could not delete old overrides');
-  }
 }

@@ -10,7 +10,10 @@ import {
   parseRegistration,
   type StoredInstance,
 } from '@muster/services';
-import { isImplicitLease, revokePrevious, revokeUnused } from '@muster/store-access';
+import { implicitLeaseId, isImplicitLease, revokePrevious } from '@muster/store-access';
+import { namesLogin, RequestLogin } from '../revocation/login-ids.ts';
+import { toLoginId } from '../revocation/revocations.ts';
+import { CAS_ATTEMPTS } from '../store/conditions.ts';
 import {
   buildDocument,
   diffHeartbeat,
@@ -21,10 +24,10 @@ import {
   updateDocument,
 } from '../store/instances.ts';
 import { deleteCheckKeys, planCheckKeys } from './checks.ts';
-import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
+import { buildAuthor, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
 import { conflict, expired, takenOver, takesNoLease } from './errors.ts';
-import { grantLease, type Lease, renewIfLate, renewOwnLease } from './leases.ts';
+import { type Lease, renewIfLate, renewOwnLease, reuseLease } from './leases.ts';
 import { readOverride, withOverride } from './overrides.ts';
 
 /** The state of a registration after a call. */
@@ -38,76 +41,130 @@ export type Registered = {
   readonly modRevision: number;
 };
 
+type Registration = ReturnType<typeof parseRegistration>;
+
 const NO_LEASE: Lease = { lease: 0n, ttlSeconds: 0 };
 
-/** See `Registry.register`. `hasLogin` tells whether a `loginId` is that of the client, since another login takes the instance over. */
-export async function register(
-  change: Change,
-  fields: InstancePut,
-  isMember: boolean,
-  hasLogin: (loginId: string | undefined) => Promise<boolean>,
-): Promise<Registered> {
-  const { context, name, key, call } = change;
-  const { put, ttlSeconds, lease: wanted } = parseRegistration(fields);
+/** What one attempt has read. `listed` is the stored document, and `lasting` the operator's override. */
+type Found = Awaited<ReturnType<typeof readForOwner>>;
+
+/** What an attempt is about to write. */
+type Draft = {
+  readonly stored: StoredInstance;
+  /** The instance's key, if the registration comes from its present owner. */
+  readonly own: KeyValue | undefined;
+  /** The lease that the instance keeps, which has been renewed. */
+  readonly kept: Lease | undefined;
+};
+
+/** See `Registry.register`. */
+export async function register(change: Change, fields: InstancePut): Promise<Registered> {
+  const { writer, name, call } = change;
+  const registration = parseRegistration(fields);
+  const { put, ttlSeconds, lease: wanted } = registration;
   assert(
     put.lane === undefined || name.ns.startsWith(`~${put.lane}.`),
     'an instance in a lane has its namespace',
   );
-  let granted: Lease | undefined;
-  let used: Lease | undefined;
-  try {
-    for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
-      const read = isMember && attempt === 0 ? readLocallyIfNew(change) : readForOwner(change);
-      // A repeated registration may be its owner's only renewal. But only a registration that names its lease is known to come from the owner.
-      const { header, kv, lasting, listed } = await (wanted === undefined
-        ? read
-        : renewIfLate(change, wanted, read));
-      const before = withOverride(listed, lasting);
-      // A permanent instance cannot get a lease, or it would be gone when that lease ends.
-      if (listed?.permanent && kv?.lease === 0n && !put.permanent) throw takesNoLease(name);
-      const own = !put.permanent && isOwner(put, wanted, kv, before) ? kv : undefined;
-      const stored = buildDocument(put, ttlSeconds, before, context.clock.wallMs());
-      if (own && before && put.health === undefined) keepHealth(stored, before);
-      // Another owner is another process, which has not passed the check yet.
-      if (!own && !put.permanent) delete stored.verdict;
-      // A program that registers itself takes over the entry without an address that its supervisor has written.
-      const isSameLife = own || put.permanent || (listed && !hasAddress(listed));
-      Object.assign(stored, trackServing(isSameLife ? listed : undefined, stored, context.clock));
-      const kept = put.permanent
-        ? NO_LEASE
-        : own && (await renewOwnLease(change, own, before, wanted, ttlSeconds));
-      const refused = (error: unknown) => removeIfMisleading(change, error, own, stored);
-      const grant = () => grantLease(change, wanted, ttlSeconds);
-      const held = kept ?? (granted ??= await grant().catch(refused));
-      assert((held.lease === 0n) === Boolean(put.permanent), 'exactly the permanent instances have no lease');
-      // A lease that the caller named may exist already with a shorter TTL.
-      if (!put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
-      const value = encodeStored(
-        put.permanent ? { ...stored, changedBy: buildAuthor('register', kv) } : stored,
-      );
-      const index = await planCheckKeys(change, held.lease, stored, put.check?.headers);
-      const isIndexed = index.operations.length === 0;
-      const isSame = kept && kv?.lease === kept.lease && isIndexed && isSameDocument(kv, value, listed);
-      if (isSame && (await hasLogin(listed?.loginId))) {
-        return { header, created: false, ...kept, modRevision: kv.modRevision };
-      }
-      const transaction = { ...index, compares: [...index.compares, ...lasting.unchanged] };
-      const write = { value, lease: held.lease };
-      const outcome = await putIf(change, kv, write, transaction).catch(refused);
-      if (outcome === 'lease gone') granted = undefined;
-      if (typeof outcome === 'string') continue;
-      used = held;
-      const modRevision = outcome.revision ?? 0;
-      if (listed?.check) await deleteCheckKeys(change, modRevision, listed.check, stored.check);
-      // The lease changes with the owner and with the TTL.
-      if (kv && kv.lease !== held.lease) await revokePrevious(context, key, kv, call);
-      return { header: outcome, created: !kv, ...held, modRevision };
-    }
-    throw conflict();
-  } finally {
-    // A lease that was granted in vain is revoked, unless the caller chose its id.
-    if (granted && granted !== used && wanted === undefined) await revokeUnused(context, granted.lease, call);
+  const login =
+    writer.logins && namesLogin(writer.logins, call) ? new RequestLogin(writer.logins, call) : undefined;
+
+  let reused: Lease | undefined;
+  for (let attempt = 0, pauses = 0; attempt < CAS_ATTEMPTS; attempt++) {
+    const read = readForWrite(change, attempt, (serializable) => readForOwner(change, serializable), isNew);
+    // A repeated registration may be its owner's only renewal. But only a registration that names its lease is known to come from the owner.
+    const found = await (wanted === undefined ? read : renewIfLate(change, wanted, read));
+    const draft = await buildDraft(change, registration, found);
+    const outcome = await store(change, registration, {
+      ...found,
+      ...draft,
+      held: draft.kept ?? reused,
+      login,
+    });
+    if (typeof outcome === 'object') return outcome;
+
+    if (outcome === 'lease gone') reused = undefined;
+    if (outcome === 'lease exists' && wanted) reused = await reuseLease(change, wanted, ttlSeconds, pauses++);
   }
+  throw conflict();
+}
+
+/** A new instance is always written. Its override is compared too, unless the caller may not read it. */
+const isNew = ({ kv, lasting }: Found): boolean => !kv && lasting.unchanged.length > 0;
+
+async function buildDraft(change: Change, registration: Registration, found: Found): Promise<Draft> {
+  const { context, name } = change;
+  const { put, ttlSeconds, lease: wanted } = registration;
+  const { kv, lasting, listed } = found;
+  // A permanent instance cannot get a lease, or it would be gone when that lease ends.
+  if (listed?.permanent && kv?.lease === 0n && !put.permanent) throw takesNoLease(name);
+
+  const before = withOverride(listed, lasting);
+  const own = !put.permanent && isOwner(put, wanted, kv, before) ? kv : undefined;
+  const stored = buildDocument(put, ttlSeconds, before, context.clock.wallMs());
+  if (own && before && put.health === undefined) keepHealth(stored, before);
+  // Another owner is another process, which has not passed the check yet.
+  if (!own && !put.permanent && stored.verdict) delete stored.verdict;
+  // A program that registers itself takes over the entry without an address that its supervisor has written.
+  const isSameLife = own || put.permanent || (listed && !hasAddress(listed));
+  Object.assign(stored, trackServing(isSameLife ? listed : undefined, stored, context.clock));
+
+  const kept = put.permanent
+    ? NO_LEASE
+    : own && (await renewOwnLease(change, own, before, wanted, ttlSeconds));
+  return { stored, own, kept };
+}
+
+/** `held` is a lease that exists. Without one, the write grants the lease. */
+type Attempt = Found & Draft & { readonly held: Lease | undefined; readonly login: RequestLogin | undefined };
+
+/** Writes the draft, unless the store has it already. A text says why another attempt is needed. */
+async function store(change: Change, registration: Registration, attempt: Attempt) {
+  const { context, name, key } = change;
+  const { put, ttlSeconds, lease: wanted } = registration;
+  const { header, kv, lasting, listed, stored, own, kept, held, login } = attempt;
+  const lease = held?.lease ?? wanted ?? implicitLeaseId(context.prng, key);
+  assert((lease === 0n) === Boolean(put.permanent), 'exactly the permanent instances have no lease');
+  // A lease that the caller named may exist already with a shorter TTL.
+  if (held && !put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
+
+  const registrant = login && (await login.identify(!put.permanent));
+  if (registrant) stored.loginId = toLoginId(registrant);
+  const author = put.permanent && (await buildAuthor(change, 'register', kv));
+  const value = encodeStored(author ? { ...stored, changedBy: author } : stored);
+  const index = await planCheckKeys(change, lease, stored, put.check?.headers);
+
+  // Another login takes the instance over.
+  const isSameLogin = !registrant || stored.loginId === listed?.loginId;
+  const isSameLease = kept && kv?.lease === kept.lease && index.writes.length === 0;
+  if (isSameLease && isSameLogin && isSameDocument(kv, value, listed))
+    return { header, created: false, ...kept, modRevision: kv.modRevision };
+
+  // The lease changes with the owner and with the TTL. The keys of a former check may still hold the previous lease.
+  const hasNewLease = kv !== undefined && kv.lease !== lease;
+  const release = hasNewLease && !listed?.check && isImplicitLease(kv.lease, key) ? kv.lease : undefined;
+  const grant = held ? undefined : { id: lease, ttlSeconds };
+  const compare = [...index.compare, ...lasting.unchanged];
+  const extras = { compare, grant, writes: index.writes, release, author: author || undefined };
+  if (registrant) await login.record(name, key, registrant);
+  const written = putIf(change, kv, { value, lease }, extras);
+  const outcome = await (login?.finish(written) ?? written).catch((error) =>
+    KvError.from(error).code === 'LEASE_EXISTS'
+      ? ('lease exists' as const)
+      : removeIfMisleading(change, error, own, stored),
+  );
+  if (typeof outcome === 'string') return outcome;
+
+  const modRevision = outcome.revision;
+  if (listed?.check) await deleteCheckKeys(change, modRevision, listed.check, stored.check);
+  if (listed?.check && hasNewLease) await revokePrevious(context, key, kv, change.call);
+  return {
+    header: outcome.header,
+    created: !kv,
+    lease,
+    ttlSeconds: (held ?? outcome).ttlSeconds,
+    modRevision,
+  };
 }
 
 function keepHealth(stored: StoredInstance, { health, healthReason }: StoredInstance): void {
@@ -140,40 +197,27 @@ export async function heartbeat(change: Change, beat: Heartbeat): Promise<Regist
       removeIfMisleading(change, error, kv, { ...before, ...news } as StoredInstance),
     );
     if (typeof outcome === 'string') continue;
-    return { ...registered, header: outcome, modRevision: outcome.revision ?? 0 };
+    return { ...registered, header: outcome.header, modRevision: outcome.revision };
   }
   throw conflict();
 }
 
-/**
- * Spares a new instance the round trip of a linearizable read. A stale state does no harm for a new instance, because a write follows
- * and compares both keys. Any result without such a compare, even a refusal, needs the current state.
- */
-async function readLocallyIfNew(change: Change): ReturnType<typeof readForOwner> {
-  if (change.precondition) return readForOwner(change);
-  try {
-    const { header, kv } = await readInstance(change, true);
-    const lasting = kv ? undefined : await readOverride(change, true);
-    if (lasting?.unchanged.length) return { header, kv, lasting, listed: undefined };
-  } catch (error) {
-    if (KvError.from(error).row.http >= 429) throw error;
-  }
-  return readForOwner(change);
-}
-
-function readForOwner(change: Change) {
+async function readForOwner(change: Change, serializable: boolean) {
   const { context, call, precondition } = change;
   // The two reads share one read index. If both fail, the error about the instance is the one to report.
-  const instance = readInstance(change);
-  const override = readOverride(change);
+  const instance = readInstance(change, serializable);
+  const override = readOverride(change, serializable);
   override.catch(() => {});
-  return instance.then(async (current) => {
-    const { header, kv } = current;
-    precondition?.(current);
-    const lasting = await override;
-    await context.yieldToParse(kv, call);
-    return { header, kv, lasting, listed: kv && decodeStored(kv.value) };
-  });
+
+  const current = await instance;
+  const { header, kv } = current;
+  precondition?.(current);
+  const lasting = await override;
+  // A registered instance is read again linearizably, so its local copy is not worth parsing.
+  if (serializable) return { header, kv, lasting, listed: undefined };
+
+  await context.yieldToParse(kv, call);
+  return { header, kv, lasting, listed: kv && decodeStored(kv.value) };
 }
 
 /**

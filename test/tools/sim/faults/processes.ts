@@ -17,6 +17,16 @@ function restartInTurn(nodes: readonly SimNode[], world: FaultWorld): void {
   });
 }
 
+/** A member goes back to the earlier release, and its next restart upgrades it again. */
+function goBack({ cluster, node, prng, after }: FaultWorld): void {
+  // Operators replace one member at a time.
+  if (cluster.machines.some((other) => other.startsOlder || other.life?.transport?.protocol === 1)) return;
+  cluster.stop(node, () => {
+    node.startsOlder = true;
+    after(prng.int(1, 300), () => cluster.nodes.includes(node) && cluster.start(node));
+  });
+}
+
 /** Crashes the leader right after it has applied an entry, before the others learn that it is committed. */
 function crashWithWrite(leader: SimNode, { cluster, prng, after }: FaultWorld): void {
   const { life } = leader;
@@ -40,6 +50,7 @@ export const PROCESS_FAULTS: Readonly<Record<string, Fault>> = {
   crashAtStep: ({ node, prng }) => node.life?.process.crashAfter(prng.int(0, 200)),
   stop: ({ cluster, node }) => cluster.stop(node, () => {}),
   rollingRestart: (world) => restartInTurn([...world.cluster.nodes], world),
+  goBack,
   pause: ({ node }) => node.life?.process.pause(),
   pauseLeader: ({ leader }) => leader.life?.process.pause(),
   wallJump: ({ node, prng }) => {

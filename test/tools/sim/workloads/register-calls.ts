@@ -1,7 +1,8 @@
 /** Generates every kind of call on a few keys, in the form that the history records. */
 import { type Prng, prefixEnd, utf8, utf8Text } from '@muster/base';
-import type { EtcdApi, KeyValue } from '@muster/kv';
-import { type Call, seenIn } from '../../../suites/model/ask.ts';
+import type { EtcdApi, KeyValue, KeyWrite } from '@muster/kv';
+import { performAct } from '../../../../packages/store-access/src/index.ts';
+import { type Call, compareOf, seenIn } from '../../../suites/model/ask.ts';
 import type { Action, Answer, Compare, Seen } from '../../../suites/model/history.ts';
 
 export type RegisterCall = Call & {
@@ -14,6 +15,7 @@ export type RegisterCall = Call & {
 const PREFIX = utf8('r');
 /** A lease id that is never granted. */
 const NO_LEASE = 1n;
+const NO_LOG = { debug() {}, info() {}, warn() {} };
 
 export class RegisterCalls {
   readonly #keys: readonly string[];
@@ -35,6 +37,7 @@ export class RegisterCalls {
     if (dice <= 67) return { success: [{ type: 'delete', key }] };
     if (dice <= 71) return this.#deleteRange(prng);
     if (dice <= 75) return this.#failing(prng);
+    if (dice <= 83) return this.#act(key, prng);
     return this.#conditional(key, prng);
   }
 
@@ -105,6 +108,22 @@ export class RegisterCalls {
       return { revision: header.revision as number, results: [] };
     };
     return { success: [], invoke };
+  }
+
+  /** A conditional write of one or two keys, as the registry makes it: in one entry, or else with a transaction. */
+  #act(key: string, prng: Prng): RegisterCall {
+    const keys = [...new Set([key, prng.pick(this.#keys)])];
+    const compare = keys.map((each) => this.#compare(each, prng));
+    const success = keys.map((each) => ({ type: 'put', key: each, value: `v${++this.#values}` }) as const);
+    const writes = success.map(
+      ({ key, value }): KeyWrite => ({ type: 'put', put: { key: utf8(key), value: utf8(value) } }),
+    );
+    const invoke = async (api: EtcdApi): Promise<Answer> => {
+      const act = { compare: compare.map(compareOf), writes };
+      const { revision, succeeded } = await performAct({ api, log: NO_LOG }, act, {});
+      return { revision, succeeded, results: succeeded ? success.map(() => ({ type: 'put' })) : [] };
+    };
+    return { compare, success, failure: [], invoke };
   }
 
   #conditional(key: string, prng: Prng): RegisterCall {

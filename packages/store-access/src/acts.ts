@@ -1,0 +1,50 @@
+/** Performs an act on any store: in one log entry where that is possible, and otherwise with etcd's calls. */
+import { ifModRevision, unless } from '@muster/contract';
+import type { ActRequest, ActResult, CallOptions, EtcdApi, RequestOp, WithHeader } from '@muster/kv';
+import { isImplicitLease, revokeUnused } from './implicit-leases.ts';
+import type { StoreContext } from './store-context.ts';
+
+/** The store, and the log for a cleanup that fails. */
+export type ActStore = Pick<StoreContext, 'api' | 'log'>;
+
+/**
+ * With etcd's calls the steps are not atomic, which a writer must allow for in two ways. A lease whose id the client chose stays,
+ * although the compares fail. And the act fails after its writes if another client changes `thenDelete`, which must be one of their keys.
+ */
+export async function performAct(
+  store: ActStore,
+  act: ActRequest,
+  call: CallOptions,
+): Promise<WithHeader<ActResult>> {
+  const { api } = store;
+  const atOnce = api.act && (await unless('UNIMPLEMENTED', api.act(act, call)));
+  return atOnce ?? performInSteps(store, act, call);
+}
+
+async function performInSteps(store: ActStore, act: ActRequest, call: CallOptions) {
+  const { grant, release } = act;
+  const ttlSeconds = grant ? (await store.api.leaseGrant(grant, call)).ttlSeconds : 0;
+
+  const { header, succeeded } = await write(store.api, act, call).catch(async (error) => {
+    await takeBackGrant(store, act, call);
+    throw error;
+  });
+
+  if (!succeeded) await takeBackGrant(store, act, call);
+  else if (release) await revokeUnused(store, release, call);
+  return { header, revision: header.revision ?? 0, succeeded, ttlSeconds };
+}
+
+async function write(api: EtcdApi, { compare, writes, thenDelete: key }: ActRequest, call: CallOptions) {
+  const written = await api.txn({ compare, success: writes, failure: [] }, call);
+  if (!key || !written.succeeded) return written;
+
+  const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key } }];
+  return api.txn({ compare: [ifModRevision(key, written.header.revision)], success, failure: [] }, call);
+}
+
+/** Revokes a lease that was granted in vain, unless the client chose its id. */
+async function takeBackGrant(store: ActStore, { grant, writes }: ActRequest, call: CallOptions) {
+  const isImplicit = grant && writes.some((op) => op.type === 'put' && isImplicitLease(grant.id, op.put.key));
+  if (isImplicit) await revokeUnused(store, grant.id, call);
+}

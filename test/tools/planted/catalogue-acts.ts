@@ -1,0 +1,74 @@
+/** Acts, which do several things in one log entry, and the members of earlier releases that cannot read them. */
+import type { Planted } from './planted.ts';
+
+const APPLIER = 'packages/kv/src/state-machine/applier.ts';
+const ATOMICITY = 'Haerder, Reuter, "Principles of Transaction-Oriented Database Recovery" (1983): atomicity';
+
+export const ACTS: readonly Planted[] = [
+  {
+    id: 'act-compares-only-its-first-key',
+    what: 'An act writes although its second compare fails.',
+    source: ATOMICITY,
+    edits: [
+      {
+        file: 'packages/kv/src/txn/act.ts',
+        find: 'compare.every((each, at) => holdsFor(',
+        replace: 'compare.every((each, at) => at > 0 || holdsFor(',
+      },
+    ],
+    oracle: ['linearizability'],
+  },
+  {
+    id: 'failed-act-grants-its-lease',
+    what: 'An act whose compare fails leaves its lease behind.',
+    source: ATOMICITY,
+    edits: [
+      {
+        file: APPLIER,
+        find: '    if (!planned) {\n',
+        replace: '    if (!planned) {\n      if (grant) this.#grant(grant, incarnation);\n',
+      },
+    ],
+    oracle: ['lease'],
+  },
+  {
+    id: 'lease-of-an-act-never-expires',
+    what: 'The leader starts no deadline for a lease that an act has granted.',
+    source: 'Gray, Cheriton, "Leases" (SOSP 1989): a lease has a term',
+    edits: [
+      {
+        file: 'packages/member/src/apply/effects.ts',
+        find: '    if (grant) startLease(member, grant.id, origin);\n',
+        replace: '',
+      },
+    ],
+    oracle: ['lease'],
+  },
+  {
+    id: 'first-revision-of-an-act-unpublished',
+    what: 'Watchers get the deletion of an act, but not the write before it.',
+    source: "etcd's API guarantees: a watch drops no events",
+    edits: [
+      {
+        file: 'packages/member/src/apply/apply-loop.ts',
+        find: '    if (earlierEvents) this.#member.hub.publish(revision - 1, earlierEvents);\n',
+        replace: '',
+      },
+    ],
+    oracle: ['store-hash'],
+  },
+  {
+    id: 'act-sent-to-an-earlier-release',
+    what: 'A member that has gone back to an earlier release is sent the acts that it has missed.',
+    source:
+      'Zhang et al., "Understanding and Detecting Software Upgrade Failures in Distributed Systems" (SOSP 2021)',
+    edits: [
+      {
+        file: 'packages/member/src/replication/older-peers.ts',
+        find: '    if (at < 0) return false;\n',
+        replace: '    return false;\n',
+      },
+    ],
+    oracle: ['fatal'],
+  },
+];
