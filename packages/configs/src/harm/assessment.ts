@@ -15,7 +15,7 @@ import {
   sum,
 } from '@muster/registry/verdicts';
 import type { TrialFindings, VersionFindings } from './question.ts';
-import { STEP } from './sides.ts';
+import { type Side, STEP } from './sides.ts';
 
 /** Changes are far more frequent than releases, so a harmless one is this many times less likely to be rolled back than a canary. */
 const CAUTION = 20;
@@ -27,14 +27,19 @@ const FROM_PAST = { excess: 0.15, ms: 2000 };
 const SUSPICIOUS = 20;
 /** Slow calls and timeouts come in runs, behind a pause or a queue, so they must number `calls`, and be `excess` more of all calls. A usual latency must also be `times` as frequent. */
 const SLOW = { calls: 12, excess: 0.35, times: 2.5 };
-/** The other instances have had an outage if they failed `rate` of their calls in some second. Only `excess` more failures count then. */
-const COMMON = { rate: 0.3, excess: 0.35 };
+/** The other instances have had an outage if they failed `rate` of their calls in some second. Only `excess` more failures count then, and no slowness if `timeouts` of all their calls have timed out. */
+const COMMON = { rate: 0.3, excess: 0.35, timeouts: 0.1 };
 /** The instances on trial are far worse if they have failed `excess` more of their calls in the average of at least so many seconds. */
 const FAR_WORSE = { excess: 0.5, intervals: 2 };
 /** An instance that has others beside it is compared with its past only if they have had no calls for this long. */
 const PEERS_AWAITED_MS = 5000;
-/** An instance on trial may be slow because of its load if it has had `times` the calls of another, beyond the `deviations` of chance. */
-const OVERLOAD = { times: 1.2, deviations: 2 };
+/**
+ * An instance on trial may be slow because of its load if it has had `times` the calls of another, beyond the deviations of chance. Those are
+ * more for the `earlier` seconds, of which any one will do, than for `now`.
+ */
+const OVERLOAD = { times: 1.2, deviations: { now: 2, earlier: 3 } };
+/** An instance that was congested at the change gets this long to work off its queue. */
+const BACKLOG_MS = 4000;
 /** It may have a backlog if it had this many times the calls of another before the change. */
 const FAR_BUSIER = 1.56;
 /** Callers stop calling an instance that hangs, so it proves little. A suspicion is enough if at least `calls` calls have had at most `successes`. */
@@ -85,9 +90,14 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
 
   const pastLoad = countSide(own, 'baseline') / sum(all, ({ pastPeerCalls }) => pastPeerCalls);
   const fromPeers = [...byVersion.values()].flatMap((parts) => compareWithPeers(parts, pastLoad, isLate));
+  const wasAvoided = all.some((findings) => findings.wasAvoided);
+  const mayBeBacklog = (difference: Difference) =>
+    !hasLasted(BACKLOG_MS) && concernsTime(difference) && (wasAvoided || hadTimeoutsBefore(difference, own));
   const differences = [
-    ...fromPeers.filter((difference) => isNew(difference, own)),
-    ...(mayUsePast ? compareWithPast(own, isAlone, isLate) : []),
+    ...fromPeers
+      .filter((difference) => isNew(difference, own))
+      .map((difference) => ({ ...difference, isProven: difference.isProven && !mayBeBacklog(difference) })),
+    ...(mayUsePast ? compareWithPast(own, { isAlone, wasAvoided }, isLate) : []),
   ];
 
   const calls = countSide(own, 'canary');
@@ -103,9 +113,7 @@ export function assess(all: readonly TrialFindings[], isLate: boolean): Assessme
     difference:
       differences.find(({ isProven }) => isProven) ??
       (first && { ...first, isProven: isStarved && isRare(first) && !arePeersFailing }),
-    ejection: all.some(({ wasAvoided }) => wasAvoided)
-      ? undefined
-      : versions.map(findOwnEjection).find(Boolean),
+    ejection: wasAvoided ? undefined : versions.map(findOwnEjection).find(Boolean),
     failsWithoutStandard: failsTotally && mayUsePast && countSide(own, 'baseline') === 0,
     calls,
     errors,
@@ -125,6 +133,10 @@ function compareWithPeers(
   const intervals = findings.flatMap((part) => part.intervals);
   const excess = sum(intervals, ({ canary, baseline }) => canary - baseline) / intervals.length;
   const isCommonOutage = intervals.some(({ baseline }) => baseline >= COMMON.rate) && excess < COMMON.excess;
+  // An outage that consists of timeouts makes calls slow as well.
+  const arePeersTimingOut =
+    countSide(samples, 'baseline', 'timeout') + countSide(samples, 'baseline', 'unfinished') >=
+    COMMON.timeouts * countSide(samples, 'baseline');
 
   // The calls that an ejected instance has missed count in its favour, unless it has failed far more in the same seconds.
   const isFarWorse = intervals.length >= FAR_WORSE.intervals && excess >= FAR_WORSE.excess;
@@ -133,25 +145,50 @@ function compareWithPeers(
   const called = new Map(parts.flatMap((part) => part.called));
   const trialSize = [...called.values()].filter(Boolean).length;
   const odds = trialSize / (called.size - trialSize);
-  const isOverloaded = (calls: number, peerCalls: number) => {
+  const isOverloaded = (calls: number, peerCalls: number, deviations = OVERLOAD.deviations.now) => {
     const due = odds * peerCalls;
-    return calls > OVERLOAD.times * due + OVERLOAD.deviations * Math.sqrt(due);
+    return calls > OVERLOAD.times * due + deviations * Math.sqrt(due);
   };
   const isBusier = isOverloaded(countSide(samples, 'canary'), countSide(samples, 'baseline'));
+  // A queue outlasts the load that has caused it, and its slow calls stay in the totals when callers have long evened those out.
+  const wasBusier = addLoads(parts).some(({ canary, baseline }) =>
+    isOverloaded(canary, baseline, OVERLOAD.deviations.earlier),
+  );
   const wasFarBusier = pastLoad > FAR_BUSIER * odds;
   const isExcused = (difference: Difference) => {
     const { canary, baseline } = difference.table;
-    if (isCommonOutage && difference.outcome) return true;
-    return concernsTime(difference) && (isBusier || wasFarBusier || isOverloaded(canary.all, baseline.all));
+    if (isCommonOutage && (difference.outcome || arePeersTimingOut)) return true;
+    return (
+      concernsTime(difference) &&
+      (isBusier || wasBusier || wasFarBusier || isOverloaded(canary.all, baseline.all))
+    );
   };
   return findDifferences(counted, 'peers', isLate).filter((difference) => !isExcused(difference));
 }
 
-/** An instance that has the calls of the others too may be slow because of its load. */
-function compareWithPast(own: readonly Sample[], isAlone: boolean, isLate: boolean): Difference[] {
-  const differences = findDifferences(own, 'past', isLate).filter(isLargerThan(FROM_PAST.excess));
-  return differences.filter((difference) => isAlone || !concernsTime(difference));
+function addLoads(parts: readonly VersionFindings[]): VersionFindings['load'] {
+  return (parts[0]?.load ?? []).map((_, second) => ({
+    canary: sum(parts, ({ load }) => load[second]?.canary ?? 0),
+    baseline: sum(parts, ({ load }) => load[second]?.baseline ?? 0),
+  }));
 }
+
+function compareWithPast(
+  own: readonly Sample[],
+  { isAlone, wasAvoided }: Pick<TrialFindings, 'isAlone' | 'wasAvoided'>,
+  isLate: boolean,
+): Difference[] {
+  const differences = findDifferences(own, 'past', isLate).filter(isLargerThan(FROM_PAST.excess));
+  if (isAlone) return differences;
+
+  // Callers that avoid all instances show an outage. The past averages it with the seconds before it began.
+  const isOldOutage = (difference: Difference) => wasAvoided && !isRare(difference);
+  // An instance that has the calls of the others too may be slow because of its load.
+  return differences.filter((difference) => !concernsTime(difference) && !isOldOutage(difference));
+}
+
+const hadTimeoutsBefore = ({ outcome }: Comparison, own: readonly Sample[]) =>
+  outcome === 'timeout' && countSide(own, 'baseline', outcome) + countSide(own, 'baseline', 'unfinished') > 0;
 
 /** Whether the calls that are the standard seldom have this fault. */
 const isRare = ({ table }: Comparison) => computeRate(table.baseline) < RARE_RATE;
@@ -217,11 +254,23 @@ function isNew(difference: Difference, own: readonly Sample[]): boolean {
   if (aspect === 'answer' || pastCalls === 0) return true;
   if (outcome && pastCalls >= CALLS.step && countSide(own, 'baseline', outcome) === 0) return true;
 
+  if (isUsualLatency(difference, own)) return false;
+
   // A latency that the others often have too must be far from the past as well.
   const isFarEnough = isLargerThan(outcome || isRare(difference) ? 0 : SLOW.excess);
   return compare(own, STEP).some(
     (found) => found.outcome === outcome && found.evidence >= SUSPICIOUS && isFarEnough(found),
   );
+}
+
+/** Whether the instances on trial were often that slow before, and are hardly more often now. A pause may prove another latency new, but not this one. */
+function isUsualLatency({ slowBin }: Comparison, own: readonly Sample[]): boolean {
+  if (slowBin === undefined) return false;
+
+  const computeSlowRate = (side: Side) =>
+    sum(own, (sample) => sample[side].latency[slowBin] ?? 0) / countSide(own, side);
+  const before = computeSlowRate('baseline');
+  return before >= RARE_RATE && computeSlowRate('canary') < before + FROM_PAST.excess;
 }
 
 /** One refused connection ejects an instance, and it then gets no calls that could prove more. The others must have failed far less. */

@@ -1,11 +1,11 @@
 /** Collects what the clients of this server report during one step of a trial in one service. */
 import type { Clock } from '@muster/base';
 import type { ReportRow } from '@muster/contract';
-import type { Analysis, Report, Step } from '@muster/registry/verdicts';
+import { type Analysis, type Report, type Step, sum } from '@muster/registry/verdicts';
 import { type CallsByService, OutgoingLog } from './outgoing-calls.ts';
 import { type Past, type Period, summarizePast, toPeriod } from './past.ts';
 import type { TrialFindings, TrialQuestion } from './question.ts';
-import { ANY_CALLER, createAnalysis, putOnSide } from './sides.ts';
+import { ANY_CALLER, createAnalysis, putOnSide, type Side } from './sides.ts';
 
 /** At most this many rows of the last moments before the change are kept. */
 const LATEST_ROWS_MAX = 5000;
@@ -13,6 +13,17 @@ const LATEST_ROWS_MAX = 5000;
 const VERSIONS_MAX = 8;
 /** A sample of this many instances shows which part of a version is on trial. */
 const CALLED_MAX = 500;
+/** The load is followed for this many seconds. A backlog that begins later is a small part of the step's calls. */
+const LOAD_SECONDS = 30;
+
+/** What is collected about one version of the code. */
+type Peers = {
+  readonly analysis: Analysis<Step>;
+  /** The ids of the instances that callers have reported on. */
+  readonly called: Set<string>;
+  /** The calls to each side until the end of each second. */
+  readonly load: Record<Side, number>[];
+};
 
 export class Observation {
   /** The wall time at which this server heard of the step. Calls that a caller has counted under an earlier frame precede it. */
@@ -25,7 +36,7 @@ export class Observation {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #beganAtMs: number;
   #onTrial: ReadonlySet<string | undefined> = new Set();
-  readonly #peers = new Map<string, { readonly analysis: Analysis<Step>; readonly called: Set<string> }>();
+  readonly #peers = new Map<string, Peers>();
   readonly #own: Analysis<Step>;
   readonly #outgoing = new OutgoingLog();
   readonly #periods: readonly Period[];
@@ -61,7 +72,11 @@ export class Observation {
     this.#onTrial = new Set(question.instances);
     for (const { version, share } of question.versions)
       if (!this.#peers.has(version) && this.#peers.size < VERSIONS_MAX)
-        this.#peers.set(version, { analysis: createAnalysis(this.#clock, share % 100), called: new Set() });
+        this.#peers.set(version, {
+          analysis: createAnalysis(this.#clock, share % 100),
+          called: new Set(),
+          load: Array.from({ length: LOAD_SECONDS }, () => ({ canary: 0, baseline: 0 })),
+        });
   }
 
   /** Adds the rows of one report that concern the service. */
@@ -74,14 +89,13 @@ export class Observation {
     }
 
     const { isAlone } = this.question;
-    for (const [version, { analysis, called }] of isAlone ? [] : this.#peers) {
+    for (const [version, { analysis, called, load }] of isAlone ? [] : this.#peers) {
       const alike = present.filter((row) => (row.version ?? '') === version);
       for (const { instance } of alike) if (instance && called.size < CALLED_MAX) called.add(instance);
-      analysis.add(
-        caller,
-        alike.flatMap((row) => this.#compareWithPeers(row)),
-        user,
-      );
+
+      const compared = alike.flatMap((row) => this.#compareWithPeers(row));
+      analysis.add(caller, compared, user);
+      this.#addLoad(load, compared);
     }
 
     const own = present.filter((row) => (isAlone ? row.operation : this.#onTrial.has(row.instance)));
@@ -103,6 +117,14 @@ export class Observation {
     return [{ ...putOnSide(row, isOnTrial ? 'canary' : 'baseline'), random: !isMarked }];
   }
 
+  #addLoad(load: Peers['load'], rows: readonly ReportRow[]): void {
+    const second = Math.floor((this.#clock.nowMs() - this.#beganAtMs) / 1000);
+    for (const side of ['canary', 'baseline'] as const) {
+      const calls = sum(rows, (row) => (row.random && row.version === side ? row.calls : 0));
+      for (const untilThen of load.slice(second)) untilThen[side] += calls;
+    }
+  }
+
   #addLatest(row: ReportRow): void {
     const mayHaveTrialValue = this.#followsTrialValue && row.trial !== 0;
     if (mayHaveTrialValue || this.#latest.length === LATEST_ROWS_MAX) return;
@@ -121,10 +143,11 @@ export class Observation {
     this.#past ??= summarizePast(this.periods, this.question);
     const { own, peerCalls, wasAvoided } = this.#past;
     return {
-      peers: [...this.#peers].map(([version, { analysis, called }]) => ({
+      peers: [...this.#peers].map(([version, { analysis, called, load }]) => ({
         version,
         findings: analysis.report(),
         called: [...called].map((id) => [id, this.#onTrial.has(id)] as const),
+        load,
       })),
       own: [...this.#own.report().samples, ...own],
       pastPeerCalls: peerCalls,

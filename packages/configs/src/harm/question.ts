@@ -1,5 +1,6 @@
 import type { Findings, Sample } from '@muster/registry/verdicts';
 import type { OutgoingCalls } from './outgoing-calls.ts';
+import type { Side } from './sides.ts';
 import type { ServiceTrial } from './trial.ts';
 import type { Vitals } from './vitals.ts';
 
@@ -18,6 +19,8 @@ export type VersionFindings = {
   readonly findings: Findings;
   /** The instances that callers have called or avoided, each with whether it is on trial. Those in a zone without callers are not among them. */
   readonly called: readonly (readonly [id: string, isOnTrial: boolean])[];
+  /** The calls to each side, from the beginning of the step until the end of each of its first seconds. */
+  readonly load: readonly Readonly<Record<Side, number>>[];
 };
 
 /** What the clients of one server have reported. The side `canary` has the calls to the trial's instances. */

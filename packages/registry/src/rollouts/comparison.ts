@@ -34,6 +34,8 @@ export type Comparison = {
   readonly aspect: 'errors' | 'client errors' | 'answer' | 'speed';
   /** The class of failure that was counted, if any. */
   readonly outcome?: Outcome;
+  /** If latencies were compared, the bin from which a call counts as slow. */
+  readonly slowBin?: number;
   /** If the aspect is `answer`, the one that the new version gives more often, such as `302` or `HTML`. */
   readonly answer?: string;
   /** Names the operation, the status and the caller. */
@@ -206,6 +208,7 @@ function compareLatency(samples: readonly Sample[]): Comparison {
       ({ canary }) => canary.peaks.filter((peak) => peak >= slowBin).length >= RECURRING_SECONDS,
     ),
     aspect: 'speed',
+    slowBin,
     describe: () => describeWorst(samples, countFrom(slowBin), () => `took over ${Math.round(ms)} ms`),
   };
 }

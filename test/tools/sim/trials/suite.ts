@@ -29,7 +29,25 @@ function simulate(count: number, draw: (seed: number) => TrialWorld) {
 const assertFew = (runs: readonly unknown[], most: number) =>
   assert.ok(runs.length <= most, JSON.stringify(runs, null, 2));
 
+/** Each kind of noise that looks like harm, with seeds whose worlds have it. */
+const DECEPTIVE_NOISE = {
+  'a queue from before the change times out': [701338, 15555],
+  'a queue outlasts a surge of calls': [700283, 704198],
+  'an instance that was always slow pauses': [701106],
+  'all instances time out for some seconds': [3328],
+  'an outage began in the last seconds before the change': [700623],
+};
+
 export function testHarmlessChanges(count: number): void {
+  for (const [name, seeds] of Object.entries(DECEPTIVE_NOISE))
+    test(`a harmless change is promoted although ${name}`, () => {
+      const runs = seeds.map((seed) => simulateTrial(drawNoisyWorld(seed), seed));
+      assertFew(
+        runs.filter(({ verdict }) => verdict === 'harm'),
+        0,
+      );
+    });
+
   test('at most 1 of 1,000 harmless changes is rolled back under noisy traffic', (t) => {
     const { harmed, passed } = simulate(count, drawNoisyWorld);
     const prolonged = passed.filter(({ seconds }) => seconds > 10);
