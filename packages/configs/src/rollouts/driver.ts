@@ -7,16 +7,10 @@ import type { Readers } from '../readers/readers.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';
 import { type Decision, decide, type Situation } from './decide.ts';
+import { choosePauseMs, PAUSE_MS } from './pauses.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
 import { type Cohort, listCandidates, listCohorts, toGroupKey } from './trial.ts';
 import { advanceTiming, listWaits, measureOvertimeMs, type Timing } from './waits.ts';
-
-/** The pauses start short, because most readers answer within milliseconds. */
-const PAUSE_MS = { least: 3, most: 250 };
-/** A pause is this part of the time for which the phase has lasted. */
-const PAUSE_PART = 1 / 3;
-/** A round takes longer for more readers, and so must the pause after it. */
-const PAUSE_MS_PER_READER = 0.01;
 
 /** Callers report no calls to the instances in a lane. */
 const isEvaluated = (name: Cohort['name']): name is { ns: string; service: string } =>
@@ -48,9 +42,10 @@ export class Driver {
     // The answers may be about a later state of the change.
     if (table.getChange(id)?.modRevision !== change.modRevision) return 0;
 
+    const before = this.#timing;
     const situation = await this.#assess(change, census);
     const decision = decide(situation);
-    if (decision.action === 'wait') return choosePauseMs(situation);
+    if (decision.action === 'wait') return choosePauseMs(situation, before);
 
     const next = await this.#plan(change, situation, decision);
     if (await writer.advance(change, next)) this.#noteTransition(change, next);
@@ -63,7 +58,8 @@ export class Driver {
     const timing = advanceTiming(this.#timing, progress, waits, this.#host.store.clock.nowMs());
     this.#timing = timing;
 
-    const cohorts = isOpen(progress) ? listCohorts(progress, census.readers) : new Map<string, Cohort>();
+    const mayTry = isOpen(progress) && progress.plan.steps.length > 0;
+    const cohorts = mayTry ? listCohorts(progress, census.readers) : new Map<string, Cohort>();
     const overtimeMs = measureOvertimeMs(progress, timing);
     const verdicts = await this.#evaluate(change.id, progress, cohorts, overtimeMs);
 
@@ -153,11 +149,4 @@ function describeTrial(
 
   const { ns, service } = cohort.name;
   return instances.length > 0 ? { ns, service, instances, taking } : undefined;
-}
-
-function choosePauseMs({ progress, census, timing, waits }: Situation): number {
-  const isSteady = progress.state === 'trial' || waits.readers.some(({ kind }) => kind === 'busy');
-  const backoffMs = isSteady ? PAUSE_MS.most : (timing.nowMs - timing.turnSinceMs) * PAUSE_PART;
-  const leastMs = Math.max(PAUSE_MS.least, census.readers.length * PAUSE_MS_PER_READER);
-  return Math.max(leastMs, Math.min(backoffMs, PAUSE_MS.most));
 }
