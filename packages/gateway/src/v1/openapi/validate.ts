@@ -229,7 +229,9 @@ function collect(
   value: unknown,
 ): void {
   const errors = check(value);
-  const error = errors.find((e) => e.keyword !== 'oneOf' && e.keyword !== 'allOf') ?? errors[0];
+  const causes = errors.filter((e) => e.keyword !== 'oneOf' && e.keyword !== 'allOf');
+  // The alternative that has the value's type is the one that was meant.
+  const error = causes.find((e) => e.keyword !== 'type') ?? causes[0] ?? errors[0];
   if (!error) return;
 
   const place = pointer + error.instancePath;
@@ -246,11 +248,15 @@ function describeUnknownField(where: string, parent: string, name: string, expec
 /** What the keywords `minLength`, `maxItems` and the like count. */
 const UNITS: Record<string, string> = { Length: 'character', Items: 'item', Properties: 'member' };
 
+const BOUNDS: Record<string, string> = { '>': 'more than', '<': 'less than' };
+/** The patterns of durations have these units. */
+const TIME_UNITS = '(ms|s|m|h)';
+
 /** Describes what the schema expected, for the error message. */
 function expected(error: ErrorObject, all: readonly ErrorObject[]): string {
   const params = error.params as Record<string, unknown>;
   if (params.limit !== undefined) {
-    const bound = `at ${error.keyword.startsWith('min') ? 'least' : 'most'} ${params.limit}`;
+    const bound = `${BOUNDS[String(params.comparison)] ?? (error.keyword.startsWith('min') ? 'at least' : 'at most')} ${params.limit}`;
     const unit = UNITS[error.keyword.slice('min'.length)];
     return unit === undefined ? bound : `${bound} ${unit}${params.limit === 1 ? '' : 's'}`;
   }
@@ -260,6 +266,7 @@ function expected(error: ErrorObject, all: readonly ErrorObject[]): string {
     case 'type':
       return `${String(params.type)}`;
     case 'pattern':
+      if (String(params.pattern).includes(TIME_UNITS)) return 'a duration such as 30s, 10m or 2h';
       return `text that matches ${String(params.pattern)}`;
     case 'dependentRequired':
       return `the member ${params.missingProperty} with ${params.property}`;
