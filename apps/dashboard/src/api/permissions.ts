@@ -4,6 +4,7 @@ import { signal } from '@preact/signals';
 import { getErrorStatus } from './errors.ts';
 import { INFINITY, type KeyRange, keyRange, prefixRange, within } from './key-ranges.ts';
 import { forgetSession, json, loadUser, session } from './session.ts';
+import { readStored, store } from './tab-storage.ts';
 
 type Access = 'read' | 'write';
 
@@ -23,10 +24,15 @@ const EVERYTHING: readonly Permission[] = [{ start: '', end: INFINITY, access: A
 /** The value of `permissions` until the roles of a user have been read. */
 export const UNKNOWN: readonly Permission[] = [];
 
-/** Sorted by `start`. Without a login everything is offered, and with one nothing is until the roles are known. */
-export const permissions = signal(session.peek() ? UNKNOWN : EVERYTHING);
+/**
+ * Sorted by `start`. Without a login everything is offered, and with one nothing is until the roles are known. They outlast a reload,
+ * because only a majority of the members can tell them.
+ */
+export const permissions = signal(
+  session.peek() ? (readStored<Permission[]>('permissions') ?? UNKNOWN) : EVERYTHING,
+);
 
-let readFor: string | undefined;
+let readFor = session.peek()?.name;
 
 /** Reads the user's roles again, which every user may do. */
 export async function loadPermissions(signal?: AbortSignal): Promise<void> {
@@ -38,6 +44,7 @@ export async function loadPermissions(signal?: AbortSignal): Promise<void> {
   if (perm) found = decodePermissions([{ perm }]);
   // A gateway does not always know whom a password's token names.
   else if (name !== undefined) found = await permissionsOfUser(name, signal).catch(offerEverything);
+  store('permissions', found);
   const before = permissions.peek();
   if (before === UNKNOWN || JSON.stringify(found) !== JSON.stringify(before)) permissions.value = found;
 }

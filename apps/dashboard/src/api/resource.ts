@@ -5,6 +5,7 @@ import { browserClock } from '@muster/sdk/browser-clock';
 import { signal } from '@preact/signals';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { endpoint } from './endpoint.ts';
+import { isLeaderless } from './failover.ts';
 
 /** Both are absent while it loads. If both are present, `data` is the last that could be read. */
 export type Resource<T> = { readonly data?: T | undefined; readonly error?: unknown };
@@ -31,8 +32,8 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Runs `source` while the page is visible. It starts over when the page moves to another member, and after a pause if it
- * rejects. The source must stop when its signal fires. A change of `deps` forgets the data, whereas a change of `restarts`
+ * Runs `source` while the page is visible. It starts over when the page moves to another member, when that loses or finds its
+ * leader, and after a pause if it rejects. The source must stop when its signal fires. A change of `deps` forgets the data, whereas a change of `restarts`
  * keeps it until there is newer.
  */
 export function useLive<T>(
@@ -60,7 +61,7 @@ export function useLive<T>(
       });
     void run();
     return () => running.abort();
-  }, [slot, visible, endpoint.value, ...restarts]);
+  }, [slot, visible, endpoint.value, isLeaderless.value, ...restarts]);
   return slot.resource;
 }
 

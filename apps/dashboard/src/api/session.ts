@@ -1,28 +1,38 @@
 /** The login, and requests on its behalf. Tokens are stored for the tab, so that they survive a reload. The password stays in memory. */
+import { sleep } from '@muster/base';
 import type { CurrentUser, IssuerList, LoginRequest, LoginResult } from '@muster/contract';
 import { isCleartext } from '@muster/contract';
 import { type ApiRequest, type ApiResponse, send } from '@muster/sdk/admin';
 import { connect } from '@muster/sdk/browser';
+import { browserClock } from '@muster/sdk/browser-clock';
 import type { Issuer, PendingSignIn, SignIn } from '@muster/sign-in';
 import { computed, signal } from '@preact/signals';
 import { baseUrl, endpoint } from './endpoint.ts';
 import { getErrorMessage, getErrorStatus } from './errors.ts';
+import { findPageServer, followToken, isLeaderless, reopen, viewAt } from './failover.ts';
+import { clearStored, readStored, store } from './tab-storage.ts';
 
 type Session = { readonly name: string; readonly token: string; readonly signIn?: SignIn };
 type Prompt = { readonly done: () => void; readonly isOptional?: true; readonly error?: unknown };
 
 const REVOKE_WAIT_MS = 3_000;
-const STORED = `muster-session ${baseUrl}`;
+const ASK_MEMBERS_EVERY_MS = 2_000;
+/** The reads that take the parameter `consistency`. */
+const SERIALIZABLE_PATHS =
+  /^\/v1\/(?:kv|entry|namespaces|overrides|instances|services(?:\/[^/]+\/instances(?:\/[^/]+)?)?)$/;
 const PENDING = `muster-sign-in ${baseUrl}`;
 const LOGGED_OUT = `muster-logout ${baseUrl}`;
 
 /** This is `undefined` until a server has asked for a login and got one. */
-export const session = signal<Session | undefined>(
-  JSON.parse(sessionStorage.getItem(STORED) ?? 'null') ?? undefined,
-);
+export const session = signal(readStored<Session>('session'));
 
 /** While this is set, the person is asked to log in. Unless that `isOptional`, requests wait for `done`. */
 export const loginPrompt = signal<Prompt | undefined>(undefined);
+
+/** This is set from a logout until the page is loaded again. `notice` says what stays valid, and `server` can serve the page. */
+export const logout = signal<{ readonly notice?: string | undefined; readonly server?: string } | undefined>(
+  undefined,
+);
 
 /** If a logout has reloaded the page, this says what stays valid of the login. */
 export const logoutNotice = sessionStorage.getItem(LOGGED_OUT);
@@ -56,7 +66,7 @@ if (session.peek()?.signIn) void loadSignIn();
 function keepSession(next: Session): void {
   session.value = next;
   userName.value = next.name;
-  sessionStorage.setItem(STORED, JSON.stringify(next));
+  store('session', next);
 }
 
 /** Rejects with the server's reason if the login is refused. */
@@ -65,11 +75,12 @@ export async function logIn({ name, password }: LoginRequest): Promise<void> {
   const { token } = (await send<LoginResult>(anonymousClient.peek(), request, { retry: false })).body;
   const before = session.peek();
   credentials = { name, password };
+  const isSomebodyElse = before !== undefined && (before.name !== name || before.signIn);
+  if (isSomebodyElse) clearStored();
   keepSession({ name, token });
   // What is on the page was read with the permissions of somebody else.
-  if (before !== undefined && (before.name !== name || before.signIn)) return location.reload();
-  loginPrompt.peek()?.done();
-  loginPrompt.value = undefined;
+  if (isSomebodyElse) return reopen();
+  endPrompt();
 }
 
 /** Lists the issuers at which people can sign in. */
@@ -79,6 +90,9 @@ export async function listIssuers(): Promise<readonly Issuer[]> {
 
 /** Leaves the page for the issuer, which sends the person back to the one address that it knows of this server. */
 export async function signInAt(issuer: Issuer): Promise<void> {
+  const server = await findPageServer();
+  if (server !== undefined && server !== baseUrl) return location.assign(viewAt(server));
+
   const { url, pending } = await (await loadSignIn()).beginSignIn(issuer, `${baseUrl}/ui/`);
   sessionStorage.setItem(PENDING, JSON.stringify({ ...pending, hash: location.hash }));
   location.assign(url);
@@ -107,7 +121,7 @@ export async function resumeSignIn(): Promise<void> {
     );
     if (name !== undefined) keepSession({ name, token: signIn.token, signIn });
   } catch (error) {
-    loginPrompt.value = { done: () => location.reload(), isOptional: true, error };
+    loginPrompt.value = { done: reopen, isOptional: true, error };
   }
 }
 
@@ -151,13 +165,13 @@ export async function loadUser(signal?: AbortSignal): Promise<CurrentUser> {
 }
 
 export function offerLogin(): void {
-  loginPrompt.value = { done: () => location.reload(), isOptional: true };
+  loginPrompt.value = { done: reopen, isOptional: true };
 }
 
 export function forgetSession(): void {
-  sessionStorage.removeItem(STORED);
+  clearStored();
   // The socket would go on asking for this sign-in's tokens.
-  if (session.peek()?.signIn) location.reload();
+  if (session.peek()?.signIn) void reopen();
   session.value = userName.value = credentials = undefined;
 }
 
@@ -166,13 +180,22 @@ export async function logOut(): Promise<void> {
   // Until the reload, requests wait without a prompt, and a refresh that is under way stores nothing.
   renewal = new Promise(() => {});
   session.value = userName.value = credentials = undefined;
-  sessionStorage.removeItem(STORED);
+  logout.value = {};
+  clearStored();
+
+  // This also moves away from a member that has just died.
+  const server = await findPageServer();
   // The tokens are forgotten either way, so a server that fails does not keep the person waiting.
   const notice =
     current &&
     (await endSession(current).catch((error) => `The token was not ended: ${getErrorMessage(error)}`));
-  if (notice) sessionStorage.setItem(LOGGED_OUT, notice);
-  location.reload();
+
+  if (server === baseUrl) {
+    if (notice) sessionStorage.setItem(LOGGED_OUT, notice);
+    location.reload();
+  } else if (server !== undefined && !notice) location.assign(viewAt(server));
+  // A page from another member could not read the notice.
+  else logout.value = { notice, server: server ?? baseUrl };
 }
 
 /** Resolves with what stays valid of the session, if anything does. */
@@ -183,7 +206,7 @@ async function endSession({ token, signIn }: Session): Promise<string | undefine
   return undefined;
 }
 
-/** Replaces a token that was refused, and asks the person if neither a password nor a refresh token gets a new one. */
+/** Replaces a token that was refused, or moves to a member that accepts it. If neither works, it asks the person. */
 export async function renew(refused: string | undefined): Promise<void> {
   if (session.peek()?.token !== refused) return;
   renewal ??= logInAgain().finally(() => {
@@ -211,9 +234,29 @@ async function logInAgain(): Promise<void> {
     if (getErrorStatus(thrown) !== 401) throw thrown;
     credentials = undefined;
   }
+  const found = current && !current.signIn ? await followToken(current.token) : 'refused';
+  if (found === 'accepted') return;
+
   return new Promise((resolve) => {
-    loginPrompt.value = { done: resolve, error: error ?? loginPrompt.peek()?.error };
+    const prompt = { done: resolve, error: error ?? loginPrompt.peek()?.error };
+    loginPrompt.value = prompt;
+    if (current && found === 'unknown') void awaitMemberWithToken(prompt, current.token);
   });
+}
+
+/** Withdraws the prompt if a member returns that still accepts the token. */
+async function awaitMemberWithToken(prompt: Prompt, token: string): Promise<void> {
+  let found: Awaited<ReturnType<typeof followToken>> = 'unknown';
+  while (found === 'unknown' && loginPrompt.peek() === prompt) {
+    found = await followToken(token);
+    if (found === 'unknown') await sleep(browserClock, ASK_MEMBERS_EVERY_MS);
+  }
+  if (found === 'accepted' && loginPrompt.peek() === prompt) endPrompt();
+}
+
+function endPrompt(): void {
+  loginPrompt.peek()?.done();
+  loginPrompt.value = undefined;
 }
 
 /**
@@ -228,13 +271,21 @@ export async function call<T>(
   for (let attempt = 1; ; attempt++) {
     const token = session.peek()?.token;
     try {
-      return await send(userClient.peek(), request, { ...(signal && { signal }), timeout, retry: false });
+      const sent = isLeaderless.peek() ? allowStale(request) : request;
+      return await send(userClient.peek(), sent, { ...(signal && { signal }), timeout, retry: false });
     } catch (error) {
       if (getErrorStatus(error) === 403 && token === undefined) wasRefusedWithoutLogin.value = true;
       if (getErrorStatus(error) !== 401 || attempt === 3) throw error;
       await renew(token);
     }
   }
+}
+
+/** Lets a server answer from its own copy of the store, if the request is one that can. */
+function allowStale<T>(request: ApiRequest<T>): ApiRequest<T> {
+  const { method = 'GET', path, query } = request;
+  const isPossible = method === 'GET' && SERIALIZABLE_PATHS.test(path);
+  return isPossible ? { ...request, query: { ...query, consistency: 'serializable' } } : request;
 }
 
 /** Like `call`, but resolves with the parsed body. */

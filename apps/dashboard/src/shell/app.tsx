@@ -1,19 +1,23 @@
 import type { ComponentType } from 'preact';
-import { useEffect, useErrorBoundary, useLayoutEffect, useState } from 'preact/hooks';
-import { clientFor, failOver, otherMembers } from '../api/connection.ts';
+import { useEffect, useErrorBoundary, useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { clientFor } from '../api/connection.ts';
 import { baseUrl, endpoint } from '../api/endpoint.ts';
 import { getErrorMessage } from '../api/errors.ts';
+import { findPageServer, viewAt } from '../api/failover.ts';
 import { loadPermissions } from '../api/permissions.ts';
 import { usePolled } from '../api/resource.ts';
-import { loginPrompt, session } from '../api/session.ts';
+import { loginPrompt, logout, session } from '../api/session.ts';
 import { href, namespace, route } from '../ui/location.ts';
 import { Empty, Notice } from '../ui/states.tsx';
 import { Header } from './header.tsx';
 import { Login } from './login.tsx';
+import { NoLeader, OtherMembers } from './outage.tsx';
 import { ROUTES } from './routes.ts';
 
 const PERMISSIONS_EVERY_MS = 15_000;
 const LOAD_PAGES_AFTER_MS = 1_000;
+/** The elements that may hold what a person has typed. */
+const TYPED = 'main :is(dialog, textarea)';
 
 export function App() {
   const ns = namespace.value;
@@ -21,34 +25,45 @@ export function App() {
   useEffect(loadPagesSoon, []);
   usePolled(loadPermissions, [session.value?.name], PERMISSIONS_EVERY_MS);
   const [path = ROUTES[0]?.path] = route.value.segments;
+  if (logout.value) return <LoggedOut {...logout.value} />;
   return (
     <>
       <Header path={path} />
-      <main id="main" class="stack" tabIndex={-1}>
-        {otherMembers.value.length > 0 && <OtherMembers />}
-        <Page key={path} path={path} />
-      </main>
+      <Main path={path} />
       {loginPrompt.value && <Login />}
     </>
   );
 }
 
-const viewAt = (server: string): string => `${server}/ui/${location.hash}`;
-
-/** Members refuse a page that was opened under a name that none of them advertises, so it has to be loaded again. */
-function OtherMembers() {
+/** Without a login nothing that was read with one stays on the page. What the person has typed is only hidden, until the next login. */
+function Main({ path }: { readonly path: string | undefined }) {
+  const isLocked = loginPrompt.value !== undefined && !loginPrompt.value.isOptional;
+  const isKept = useMemo(() => !isLocked || document.querySelector(TYPED) !== null, [isLocked]);
   return (
-    <Notice tone="warn">
-      <strong>The server of this page does not answer.</strong> If you can reach the members directly, open
-      this view at one of them:{' '}
-      <span class="badges">
-        {otherMembers.value.map((url) => (
-          <a key={url} class="button" href={viewAt(url)}>
-            {new URL(url).host}
-          </a>
-        ))}
-      </span>
-    </Notice>
+    <main id="main" class="stack" tabIndex={-1} hidden={isLocked}>
+      <OtherMembers />
+      {path !== 'members' && <NoLeader />}
+      {isKept && <Page key={path} path={path} />}
+    </main>
+  );
+}
+
+function LoggedOut({ notice, server }: NonNullable<typeof logout.value>) {
+  return (
+    <main>
+      {server === undefined ? (
+        <p class="loading">Logging out…</p>
+      ) : (
+        <Empty title="You are logged out">
+          <p>{notice}</p>
+          {server === baseUrl ? (
+            'No server answers. Reload the page once one is back.'
+          ) : (
+            <a href={viewAt(server)}>Log in at {new URL(server).host}</a>
+          )}
+        </Empty>
+      )}
+    </main>
   );
 }
 
@@ -68,9 +83,9 @@ function Page({ path }: { readonly path: string | undefined }) {
     loading.then(
       (View) => setLoaded({ View }),
       async (error) => {
-        await failOver();
-        if (endpoint.peek() === baseUrl) setLoaded({ error });
-        else location.assign(viewAt(endpoint.peek()));
+        const server = (await findPageServer()) ?? baseUrl;
+        if (server === baseUrl) setLoaded({ error });
+        else location.assign(viewAt(server));
       },
     );
   }, [loading]);

@@ -1,6 +1,7 @@
 import type { ConnectionStatus } from '@muster/sdk/browser';
-import { cluster, status } from '../api/connection.ts';
-import { baseUrl } from '../api/endpoint.ts';
+import { status } from '../api/connection.ts';
+import { endpoint } from '../api/endpoint.ts';
+import { cluster, isLeaderless } from '../api/failover.ts';
 import { logOut, offerLogin, session, userName, wasRefusedWithoutLogin } from '../api/session.ts';
 import { Badge, type Tone } from '../ui/badge.tsx';
 import { href } from '../ui/location.ts';
@@ -10,6 +11,7 @@ import { ROUTES } from './routes.ts';
 const THEME_SIGNS = { auto: '◐', light: '☀', dark: '☾' };
 
 function describe(current: ConnectionStatus): readonly [Tone, string] {
+  if (isLeaderless.value) return ['bad', 'No leader'];
   if (current.state === 'backoff') return ['bad', 'Connection lost'];
   if (current.state === 'paused') return ['neutral', 'Paused'];
   if (current.state !== 'open' && current.state !== 'draining') return ['neutral', 'Connecting'];
@@ -40,7 +42,7 @@ export function Header({ path }: { readonly path: string | undefined }) {
             {route.title}
           </a>
         ))}
-        <a class="wide-only" href={`${baseUrl}/docs`}>
+        <a class="wide-only" href={`${endpoint.value}/docs`}>
           API
         </a>
       </nav>

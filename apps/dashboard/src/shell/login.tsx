@@ -1,10 +1,11 @@
 import { isCleartext } from '@muster/contract';
 import { useState } from 'preact/hooks';
 import { endpoint } from '../api/endpoint.ts';
-import { getErrorMessage } from '../api/errors.ts';
+import { isLeaderless } from '../api/failover.ts';
 import { usePolled } from '../api/resource.ts';
 import { listIssuers, logIn, loginPrompt, logoutNotice, session, signInAt } from '../api/session.ts';
 import { Dialog, Field } from '../ui/dialog.tsx';
+import { FormError } from '../ui/form-error.tsx';
 import { Notice } from '../ui/states.tsx';
 
 const ISSUERS_EVERY_MS = 15_000;
@@ -23,7 +24,14 @@ export function Login() {
     <Dialog title="Log in to Muster" onSubmit={submit} {...(isOptional && { onClose: close })}>
       <p class="muted">{session.value ? 'Your session has ended.' : 'This registry has users.'}</p>
       {logoutNotice && !session.value && <p>You are logged out. {logoutNotice}</p>}
-      {error !== undefined && <Notice tone="bad">{getErrorMessage(error)}</Notice>}
+      {isLeaderless.value && (
+        <Notice tone="bad">
+          <strong>No leader.</strong> Nobody can log in until this server reaches a majority of the members
+          again. Start those that are down, or mend the network. A tab that is logged in still shows what the
+          server last knew.
+        </Notice>
+      )}
+      {error !== undefined && <FormError error={error} />}
       {issuers.map((issuer) => (
         <button
           key={issuer.url}

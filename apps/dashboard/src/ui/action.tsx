@@ -9,8 +9,8 @@ import { type GuardedRequest, sendGuarded } from '../api/guard.ts';
 import { refresh } from '../api/resource.ts';
 import { session } from '../api/session.ts';
 import { Dialog } from './dialog.tsx';
+import { FormError } from './form-error.tsx';
 import { number } from './format.ts';
-import { Notice } from './states.tsx';
 
 /** A browser has six connections to a host, and the views need some. */
 const PARALLEL_REQUESTS = 3;
@@ -62,7 +62,7 @@ export function ActionDialog(props: ActionProps) {
   return (
     <Dialog title={title} onSubmit={submit} onClose={onClose}>
       {children}
-      {error !== undefined && <Notice tone="bad">{getErrorMessage(error)}</Notice>}
+      {error !== undefined && <FormError error={error} />}
       <footer>
         <button type="submit" class={isDangerous ? 'danger' : 'primary'} aria-disabled={isBusy}>
           {isBusy ? `Sending… ${batch.done.size || ''}` : verb}

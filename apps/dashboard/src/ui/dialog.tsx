@@ -45,12 +45,12 @@ export function Dialog({ title, onSubmit, onClose, children }: DialogProps) {
 
 type FieldProps = ComponentProps<'input'> & { readonly label: string; onText?(text: string): void };
 
-/** An input with its label. `onText` gets what was typed. */
+/** An input with its label. `onText` gets what was typed, and `name` is the member of the request that a refusal would name. */
 export function Field({ label, onText, ...input }: FieldProps) {
   return (
     <label class="field">
       {label}
-      <input {...input} onInput={(event) => onText?.(event.currentTarget.value)} />
+      <input autocomplete="off" {...input} onInput={(event) => onText?.(event.currentTarget.value)} />
     </label>
   );
 }

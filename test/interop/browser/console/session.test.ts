@@ -156,6 +156,61 @@ describe('the console', NEEDS_CHROMIUM, () => {
     await page.close();
   });
 
+  test('shows no value once a login has ended, and keeps what was typed for the next login', async () => {
+    await world.admin.addUser('ann', { vault: 'READWRITE' });
+    await world.admin.putAll([['vault', 'open sesame']]);
+    const [reading, editing] = await Promise.all([
+      world.open('#/keys?key=vault', { user: 'ann' }),
+      world.open('#/keys?key=vault', { user: 'ann' }),
+    ]);
+    await reading.getByText('open sesame').first().waitFor();
+    await editing.getByRole('button', { name: 'Edit' }).click();
+    await editing.getByRole('textbox', { name: 'Value' }).fill('open barley');
+
+    await world.admin.call('POST', '/v3/auth/user/changepw', { name: 'ann', password: 'new' });
+    for (const page of [reading, editing]) await page.getByText('Your session has ended').waitFor();
+    assert.doesNotMatch(await reading.content(), /sesame/);
+    assert.doesNotMatch(await editing.locator('body').innerText(), /sesame/);
+    assert.equal(await editing.locator('textarea').isVisible(), false);
+
+    for (const page of [reading, editing]) await logIn(page, 'ann', 'new');
+    await reading.getByText('open sesame').first().waitFor();
+    assert.equal(await editing.getByRole('textbox', { name: 'Value' }).inputValue(), 'open barley');
+    await Promise.all([reading.close(), editing.close()]);
+  });
+
+  test("words a refusal by the label of the form's field, and puts the cursor there", async () => {
+    const versions = ['1', '2'].map((version) => {
+      const instance = JSON.stringify({ url: 'http://10.0.0.1', version });
+      return [`${servicesPrefix('forms', 'cart')}v${version}`, instance] as const;
+    });
+    await world.admin.putAll(versions);
+    const page = await world.open('#/services/cart?ns=forms', { user: 'root' });
+    const dialog = page.getByRole('dialog');
+    const expectRefusal = async (label: string, text: string, expected: RegExp) => {
+      const field = dialog.getByLabel(label, { exact: true });
+      const before = await field.inputValue();
+      await field.fill(text);
+      await dialog.locator('[type=submit]').click();
+      await dialog.getByRole('alert').filter({ hasText: label }).filter({ hasText: expected }).waitFor();
+      await field.and(page.locator(':focus')).waitFor();
+      await field.fill(before);
+    };
+
+    await page.getByRole('button', { name: 'Start a rollout' }).click();
+    await expectRefusal('Steps, in per cent', '5, 0', /\(item 2\): expected more than 0\.$/);
+    await expectRefusal('Steps, in per cent', '50, 5', /: expected rising shares/);
+    await expectRefusal('Least duration of a step', 'soon', /: expected a duration/);
+    await expectRefusal('Deadline of a step that waits', '0', /: expected a duration/);
+    await expectRefusal('Accept changes of these operations', 'cart', /: expected operations such as/);
+    await dialog.getByRole('button', { name: 'Cancel' }).click();
+
+    await link(page, 'v1').click();
+    await page.getByRole('button', { name: 'Weight' }).click();
+    await expectRefusal("Weight, or nothing for the instance's own", '-1', /: expected .*0/);
+    await page.close();
+  });
+
   test('starts in the namespace that a user may read', async () => {
     await world.admin.addUser('prod', { [servicesPrefix('prod')]: 'READ' });
     const page = await world.open('', { user: 'prod' });

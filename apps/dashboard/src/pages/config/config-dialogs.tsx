@@ -26,10 +26,11 @@ function useNote() {
   const [note, setNote] = useState('');
   const fields = (
     <div class="fields">
-      <Field label="Note" placeholder="The reason for the change" value={note} onText={setNote} />
+      <Field label="Note" name="note" placeholder="The reason for the change" value={note} onText={setNote} />
       {!userName.value && (
         <Field
           label="Author"
+          name="by"
           placeholder="console"
           value={author}
           onText={setAuthor}

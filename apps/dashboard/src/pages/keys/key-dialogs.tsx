@@ -65,6 +65,7 @@ function TtlField(props: {
   return (
     <Field
       label="Expires after"
+      name="ttl"
       autocapitalize="none"
       {...props}
       onText={(text) => props.onText(text.trim())}
@@ -175,6 +176,7 @@ export function NewKey({ prefix, onClose }: { readonly prefix: string; readonly 
     >
       <Field
         label="Key"
+        name="key"
         autocomplete="off"
         autocapitalize="none"
         spellcheck={false}

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { baseUrl } from '../../api/endpoint.ts';
+import { endpoint } from '../../api/endpoint.ts';
 import {
   commonPrefix,
   getFolder,
@@ -67,7 +67,7 @@ export function TreePage(props: { readonly prefix: string | undefined }) {
             {rows.length === 0 ? (
               <Empty title={start === undefined ? 'There are no keys here' : 'No more keys follow'}>
                 Write one with “New key”, or like this:
-                <pre>curl -X PUT {baseUrl}/v1/kv/greeting -d hello</pre>
+                <pre>curl -X PUT {endpoint.value}/v1/kv/greeting -d hello</pre>
               </Empty>
             ) : (
               <Table

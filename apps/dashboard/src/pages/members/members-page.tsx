@@ -11,18 +11,21 @@ import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { Alarms } from './alarms.tsx';
 import { Charts } from './charts.tsx';
-import { buildRows, describeHealth, describeRole, describeTrouble, type Row } from './rows.ts';
+import { buildRows, describeHealth, describeRole, describeTrouble, forgetHealth, type Row } from './rows.ts';
 import { countedBytes, type Sample, withSample } from './samples.ts';
 import { bytes } from './units.ts';
 import './members.css';
+
+/** A server takes up to 2 s for a sample. Health that is much older is not shown. */
+const TIMEOUT_MS = 5_000;
 
 /** It outlasts the view, so that the charts are still there after a look at another. */
 let collected: readonly Sample[] = [];
 
 async function load(signal: AbortSignal) {
   const [state, status] = await Promise.all([
-    json(listMembers(), signal),
-    json(getClusterStatus(), signal).then((sample) => {
+    json(listMembers(), signal, TIMEOUT_MS),
+    json(getClusterStatus(), signal, TIMEOUT_MS).then((sample) => {
       collected = withSample(collected, sample, Date.now());
       return sample;
     }),
@@ -33,7 +36,9 @@ async function load(signal: AbortSignal) {
 export function MembersPage() {
   const resource = usePolled(load, []);
   const [, wanted] = route.value.segments;
-  const { state, rows = [] } = resource.data ?? {};
+  const { state, rows: lastRows = [] } = resource.data ?? {};
+  const isCurrent = resource.error === undefined;
+  const rows = isCurrent ? lastRows : lastRows.map(forgetHealth);
   const chosen = rows.find(({ id }) => id === wanted) ?? rows.find(({ name }) => name === wanted);
   const summary =
     state &&
@@ -53,7 +58,7 @@ export function MembersPage() {
         {({ state, status, samples }) => {
           if (wanted !== undefined && chosen === undefined)
             return <Empty title="There is no such member">It may have been removed from the cluster.</Empty>;
-          const trouble = describeTrouble(rows, status.readLatencyMs !== null);
+          const trouble = isCurrent && describeTrouble(rows, status.readLatencyMs !== null);
           return (
             <div class="stack members-page">
               {trouble && (

@@ -23,6 +23,11 @@ export function buildRows({ members }: ClusterState, sample: ClusterStatus): Row
   }));
 }
 
+/** What stays true of a member while no server tells how it is. */
+export function forgetHealth({ status: _, lag: __, ...row }: Row): Row {
+  return { ...row, health: 'unknown', leader: false, alarms: [] };
+}
+
 export function describeRole({ leader, learner, health, status }: Row): string {
   if (leader || learner) return leader ? 'leader' : 'learner';
   return (status ? status.leader !== null : health === 'up') ? 'follower' : 'voter';
@@ -36,6 +41,7 @@ export function describeHealth(row: Row): readonly [Tone, string] {
   const { status, lag = 0, alarms } = row;
   if (status === undefined) {
     if (row.clientUrls.length === 0) return ['warn', 'not started'];
+    if (row.health === 'unknown') return ['neutral', 'unknown'];
     return row.health === 'down' ? ['bad', 'down'] : ['warn', 'no status'];
   }
   if (alarms.length > 0) return ['bad', alarms.join(', ')];
@@ -46,7 +52,7 @@ export function describeHealth(row: Row): readonly [Tone, string] {
 
 /** Returns a heading and an explanation, or `undefined` if all voters answer and have a leader. */
 export function describeTrouble(
-  rows: readonly Row[],
+  rows: readonly (MemberResource & Pick<MemberStatus, 'status'>)[],
   canRead: boolean,
 ): readonly [Tone, string, string] | undefined {
   const voters = rows.filter(({ learner }) => !learner);

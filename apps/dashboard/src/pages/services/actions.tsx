@@ -45,7 +45,13 @@ export const mayChangeInstance = ({ service, id, lane }: Instance): boolean =>
   may('write', { prefix: servicesPrefix(toLaneNamespace(namespace.value, lane), service) + id });
 
 export const ReasonField = (props: { readonly value: string; readonly onText: (text: string) => void }) => (
-  <Field label="Reason, for your colleagues" placeholder="optional" maxLength={500} {...props} />
+  <Field
+    label="Reason, for your colleagues"
+    name="reason"
+    placeholder="optional"
+    maxLength={500}
+    {...props}
+  />
 );
 
 function listActions({ malformed, override }: Instance): readonly Action[] {
@@ -133,6 +139,7 @@ function InstanceDialog({ action, instance, service }: InstanceDialogProps) {
       {action === 'Weight' && (
         <Field
           label="Weight, or nothing for the instance's own"
+          name="weight"
           inputMode="decimal"
           value={weight}
           onText={setWeight}

@@ -17,6 +17,7 @@ import { needsEvents, servicesPrefix } from '@muster/services';
 import { useMemo } from 'preact/hooks';
 import { clientFor } from '../../api/connection.ts';
 import { getErrorStatus } from '../../api/errors.ts';
+import { isLeaderless } from '../../api/failover.ts';
 import { may, permissions, UNKNOWN } from '../../api/permissions.ts';
 import { pause, type Resource, useLive, usePolled } from '../../api/resource.ts';
 import { call, json } from '../../api/session.ts';
@@ -90,10 +91,15 @@ async function findReadableServices(ns: string, signal: AbortSignal): Promise<st
   return [...new Set(names)].filter(isServiceName).sort().slice(0, SINGLE_SERVICES_MAX);
 }
 
-/** Follows all instances of a service over the socket. */
+/** Follows all instances of a service over the socket. A server without a leader starts no watch, but tells what it last knew. */
 export function useInstances(ns: string, service: string): Resource<readonly Instance[]> {
   return useLive<readonly Instance[]>(
     async (report, signal) => {
+      if (isLeaderless.peek()) {
+        const request = { path: `${toServicePath(service)}/instances`, query: { ns } };
+        return report({ data: (await json<InstanceList>(request, signal)).instances });
+      }
+
       const view = await (await clientFor(ns)).services.discover(service, { signal });
       let timer: ReturnType<typeof setTimeout> | undefined;
       const show = () => {

@@ -47,6 +47,7 @@ function useNewVersion(instances: readonly Instance[], suggested: string) {
     <>
       <Field
         label="Version"
+        name="version"
         required
         autocomplete="off"
         list="known-versions"
@@ -109,11 +110,18 @@ function StartDialog({ service, instances, change, onClose }: DialogProps) {
         often than the others, answers differently, or is slower.
       </p>
       {versionFields}
-      <Field label="Steps, in per cent" required value={steps} onText={setSteps} />
-      <Field label="Least duration of a step" required value={every} onText={setEvery} />
-      <Field label="Deadline of a step that waits" required value={deadline} onText={setDeadline} />
+      <Field label="Steps, in per cent" name="steps" required value={steps} onText={setSteps} />
+      <Field label="Least duration of a step" name="every" required value={every} onText={setEvery} />
+      <Field
+        label="Deadline of a step that waits"
+        name="deadline"
+        required
+        value={deadline}
+        onText={setDeadline}
+      />
       <Field
         label="Accept changes of these operations"
+        name="accept"
         placeholder="GET /orders/{id}, POST /cart"
         value={accepted}
         onText={setAccepted}
