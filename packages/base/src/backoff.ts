@@ -8,3 +8,11 @@ export function backoffDelayMs(options: BackoffOptions, attempt: number, prng: C
   const floor = Math.min(cap, options.firstMs / 2);
   return Math.round(floor + prng.float() * (cap - floor));
 }
+
+/** The first pause is about as long as a few reads and writes, and the last one leaves room for hundreds of writers. */
+const CONFLICT_BACKOFF: BackoffOptions = { firstMs: 20, maxMs: 1000 };
+
+/** The pause of a compare-and-set loop that has had `conflicts` before this one. Without it, all losers would collide again. */
+export function conflictPauseMs(conflicts: number, prng: Chance): number {
+  return backoffDelayMs(CONFLICT_BACKOFF, 2 * conflicts, prng);
+}

@@ -1,5 +1,5 @@
 export { AssertionFailed, assert, assertNever } from './assert.ts';
-export { backoffDelayMs } from './backoff.ts';
+export { backoffDelayMs, conflictPauseMs } from './backoff.ts';
 export { ByteReader, ByteWriter } from './byte-codec.ts';
 export {
   binaryString,

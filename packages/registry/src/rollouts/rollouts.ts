@@ -161,7 +161,7 @@ export class Rollouts {
     write: RulesWrite,
     change: (before: RulesDocument) => RulesDocument,
   ) {
-    const { header, document } = await updateRules(this.#host.context.api, name, call, change, write);
+    const { header, document } = await updateRules(this.#host.context, name, call, change, write);
     return { header, result: document.rollout as Rollout };
   }
 
@@ -182,7 +182,7 @@ export class Rollouts {
       before.rollout?.changedAt === rollout.changedAt && before.rollout.state === 'running'
         ? planShare(before.routes, next)
         : before;
-    const { isChanged } = await session.call((call) => updateRules(session.context.api, name, call, change));
+    const { isChanged } = await session.call((call) => updateRules(session.context, name, call, change));
 
     const { version, state, share, reason } = next;
     if (isChanged)
@@ -199,7 +199,7 @@ export class Rollouts {
     if (instances.length === 0 || instances.some((instance) => instance.version !== version)) return;
     const change = (before: RulesDocument) =>
       before.isPinned && before.rollout?.changedAt === changedAt ? planUnpin(before) : before;
-    await session.call((call) => updateRules(session.context.api, name, call, change));
+    await session.call((call) => updateRules(session.context, name, call, change));
   }
 
   #scanInstances({ ns, service }: ServiceId): Promise<Instance[]> {

@@ -1,5 +1,5 @@
 /** Reads and changes the rules of services and the lanes of namespaces, as a client may. */
-import { utf8 } from '@muster/base';
+import { conflictPauseMs, sleep, utf8 } from '@muster/base';
 import {
   ifModRevision,
   isRefusal,
@@ -8,7 +8,7 @@ import {
   type Rules,
   suggestGrantLine,
 } from '@muster/contract';
-import type { CallOptions, EtcdApi, RequestOp } from '@muster/kv';
+import type { CallOptions, RequestOp } from '@muster/kv';
 import { describeLanesOff, parseRules, type ServiceId, toLanesKey, toRulesKey } from '@muster/services';
 import type { StoreContext } from '@muster/store-access';
 import type { Session } from '../election/session.ts';
@@ -28,7 +28,7 @@ export type RulesWrite = {
 
 /** Replaces a document by what `change` makes of it, which keeps `affinity` unless it sets that. The server's own writes have no `write`. */
 export async function updateRules(
-  api: EtcdApi,
+  { api, clock, prng }: StoreContext,
   name: ServiceId,
   call: CallOptions,
   change: (before: RulesDocument) => RulesDocument,
@@ -37,6 +37,7 @@ export async function updateRules(
   const key = toRulesKey(name);
   try {
     for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
+      if (attempt > 0) await sleep(clock, conflictPauseMs(attempt - 1, prng));
       const { header, kvs } = await api.range({ key }, call);
       write?.precondition?.({ header, kv: kvs[0] });
       const before = kvs[0] ? decodeRules(kvs[0].value) : NO_RULES;
@@ -109,7 +110,7 @@ export class RulesStore {
       refuseIfRunning(before);
       return { affinity: undefined, ...result, rollout: before.rollout };
     };
-    const { header } = await updateRules(this.#context.api, name, call, change, { precondition });
+    const { header } = await updateRules(this.#context, name, call, change, { precondition });
     return { header, result };
   }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Prng } from '@muster/base';
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import { Prng, sleep } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { type Answer, FakeTransport } from '../../test/fake-transport.ts';
 import { Endpoints } from '../transport/endpoints.ts';
@@ -98,9 +99,58 @@ test('a change that others are always faster with ends when its time is over', a
   const endpoints = new Endpoints(['a:1'], clock, prng);
   const kv = createKv(new RestClient({ endpoints, transport, clock, prng, headers: {} }));
   const change = (value: string | null) => `${value}+`;
-  await assert.rejects(kv.update('k', change, { timeout: '2s' }), { code: 'PRECONDITION_FAILED' });
-  assert.equal(clock.nowMs(), 2000);
+  const updated = kv.update('k', change, { timeout: '2s' });
+  await assert.rejects(runUntil(clock, updated), { code: 'PRECONDITION_FAILED' });
+  assert.ok(clock.nowMs() >= 2000 && clock.nowMs() <= 2200, `it ended after ${clock.nowMs()} ms`);
 });
+
+/** Moves the clock from timer to timer until `promise` has settled. */
+async function runUntil<T>(clock: ManualClock, promise: Promise<T>): Promise<T> {
+  let isSettled = false;
+  const settle = () => (isSettled = true);
+  promise.then(settle, settle);
+  for (await nextIteration(); !isSettled; await nextIteration())
+    clock.advance(clock.untilNext() ?? assert.fail());
+  return promise;
+}
+
+/** A client of a store with one key, in which a read takes 1 ms and a write 3 ms. */
+function contend() {
+  const clock = new ManualClock();
+  const prng = new Prng(3);
+  const transport = new FakeTransport();
+  let modRevision = 1;
+  transport.respond = async ({ method, headers }) => {
+    await sleep(clock, method === 'GET' ? 1 : 3);
+    if (method === 'GET') return { status: 200, body: { key: 'k', value: `${modRevision}`, modRevision } };
+    if (headers['if-match'] !== `"${modRevision}"`) return { status: 412, body: {} };
+    return { status: 200, body: { modRevision: ++modRevision } };
+  };
+  const endpoints = new Endpoints(['a:1'], clock, prng);
+  const restClient = new RestClient({ endpoints, transport, clock, prng, headers: {} });
+  return { clock, restClient, kv: createKv(restClient) };
+}
+
+test('30 concurrent updates pause after a conflict, and so need few tries', async () => {
+  const { clock, kv } = contend();
+  let tries = 0;
+  const updates = Array.from({ length: 30 }, () => kv.update('k', () => `${++tries}`));
+  await runUntil(clock, Promise.all(updates));
+  assert.ok(tries <= 110 && clock.nowMs() < 1500, `${tries} tries in ${clock.nowMs()} ms`);
+});
+
+for (const code of ['ABORTED', 'CLOSED']) {
+  test(`an update that pauses ends at once with ${code}`, async () => {
+    const { clock, restClient, kv } = contend();
+    const controller = new AbortController();
+    const [won, lost] = [1, 2].map(() => kv.update('k', () => 'v', { signal: controller.signal }));
+    await runUntil(clock, won as Promise<unknown>);
+    if (code === 'CLOSED') restClient.close();
+    else controller.abort();
+    await assert.rejects(lost as Promise<unknown>, { code });
+    assert.equal(clock.untilNext(), undefined);
+  });
+}
 
 test('an ifRevision that was taken from a missing key is refused with advice', async () => {
   const kv = createKv({ call: () => assert.fail('nothing may be sent') } as never);

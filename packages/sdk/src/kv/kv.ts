@@ -222,9 +222,9 @@ export interface Kv {
   /** Lists a prefix or a range in the order of its keys. Await the result for one page, or iterate over it for all entries. */
   list<T = string>(selection: Selection, options?: ListOptions<T>): Listing<T>;
   /**
-   * Reads the key, calls `change` and writes the result with compare-and-swap, retrying on conflict until the deadline.
-   * The key keeps its lease. `change` gets `null` for a missing key and may return `undefined` to write nothing. If the
-   * outcome of a write is unknown, the call fails as `ambiguous` instead of applying `change` twice.
+   * Reads the key, calls `change` and writes the result with compare-and-swap. After a conflict it pauses briefly and
+   * tries again, until the deadline. The key keeps its lease. `change` gets `null` for a missing key and may return `undefined`
+   * to write nothing. If the outcome of a write is unknown, the call fails as `ambiguous` instead of applying `change` twice.
    */
   update<T = string>(
     key: Key,
@@ -250,7 +250,7 @@ export function createKv(restClient: RestClient): Kv {
     put: (key, value, options = {}) => put(restClient, key, value, options),
     delete: (key, options = {}) => remove(restClient, key, options),
     list: (selection, options = {}) => list(restClient, selection, options),
-    update: (key, change, options = {}) => update(kv, key, change, options, restClient.deadline(options)),
+    update: (key, change, options = {}) => update(kv, key, change, options, restClient.startRetries(options)),
     txn: (txn, options = {}) => commit(restClient, txn, options),
   };
   return kv;
@@ -366,7 +366,7 @@ async function update<T>(
   key: Key,
   change: (current: T | null) => T | undefined,
   options: CallOptions & { readonly codec?: Codec<T> },
-  isOver: () => boolean,
+  mayRetry: () => Promise<boolean>,
 ): Promise<Entry<T> | null> {
   checkOptions('kv.update', options, { ...CALL_OPTIONS, codec: 1 });
   for (;;) {
@@ -400,7 +400,7 @@ async function update<T>(
     } catch (thrown) {
       const error = toMusterError(thrown);
       const changed = ['PRECONDITION_FAILED', 'FOREIGN_EPOCH', 'LEASE_NOT_FOUND'].includes(error.code);
-      if (!changed || error.ambiguous || isOver()) throw error;
+      if (!changed || error.ambiguous || !(await mayRetry())) throw error;
     }
   }
 }

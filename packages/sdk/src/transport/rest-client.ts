@@ -1,4 +1,12 @@
-import { backoffDelayMs, type Chance, type Clock, sleep, utf8Text } from '@muster/base';
+import {
+  backoffDelayMs,
+  type Chance,
+  type Clock,
+  conflictPauseMs,
+  onAbort,
+  sleep,
+  utf8Text,
+} from '@muster/base';
 import { type Duration, durationMs } from '../core/duration.ts';
 import {
   abortedError,
@@ -177,11 +185,26 @@ export class RestClient {
     return isMs ? timeout : durationMs(timeout as Duration, 'timeout');
   }
 
-  /** Starts a deadline for an operation made of several calls. The returned function tells whether it has passed. */
-  deadline(options: CallOptions): () => boolean {
-    const { clock } = this.#options;
+  /**
+   * Starts the deadline of a compare-and-set loop. The returned function pauses after a conflict, and then tells whether there
+   * is time for another try. The pause ends early if the call is aborted or the client is closed, which the next try reports.
+   */
+  startRetries(options: CallOptions): () => Promise<boolean> {
+    const { clock, prng } = this.#options;
     const endMs = clock.nowMs() + this.timeoutMs(options);
-    return () => clock.nowMs() >= endMs;
+    let conflicts = 0;
+    return async () => {
+      const leftMs = endMs - clock.nowMs();
+      if (leftMs <= 0) return false;
+
+      const pause = new AbortController();
+      const stop = onAbort(options.signal, () => pause.abort());
+      this.#active.add(pause);
+      await sleep(clock, Math.min(leftMs / 2, conflictPauseMs(conflicts++, prng)), pause.signal);
+      this.#active.delete(pause);
+      stop();
+      return true;
+    };
   }
 
   /** Rejects every call in flight with `CLOSED`. */
