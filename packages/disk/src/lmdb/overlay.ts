@@ -15,7 +15,10 @@ function order(a: string, b: string): number {
 export type Change = Uint8Array | null;
 type Tree = InstanceType<typeof BTree<string, undefined>>;
 
-/** Once a table has this many changes, further keys that come in ascending order go to its `Run`. */
+/**
+ * Keys go to a table's `Run` as long as all come in ascending order, as revisions do. Once a table has this many other changes,
+ * further keys that come in ascending order go there too. A run of this length packs its short values.
+ */
 const RUN_FROM = 1024;
 const SLAB_BYTES = 32 * 1024;
 const PACKED_BYTES_MAX = 64;
@@ -66,7 +69,8 @@ class Run {
   }
 
   setAt(at: number, change: Change | undefined): void {
-    this.#changes[at] = change && change.length <= PACKED_BYTES_MAX ? this.#packed.add(change) : change;
+    const isPacked = change && change.length <= PACKED_BYTES_MAX && this.keys.length >= RUN_FROM;
+    this.#changes[at] = isPacked ? this.#packed.add(change) : change;
   }
 
   /** Returns the index of the key, or -1. */
@@ -121,7 +125,7 @@ class TableLayer {
     const at = run.firstFrom(key);
     const before = this.#changes.size;
     if (at === run.keys.length) {
-      if (before >= RUN_FROM && key > this.#highest) {
+      if ((before === 0 || before >= RUN_FROM) && key > this.#highest) {
         run.keys.push(key);
         run.setAt(at, change);
         return;
@@ -158,7 +162,8 @@ class TableLayer {
   keys(from: string, to: string | undefined, reverse: boolean): Generator<string, undefined> {
     const hashed = this.#hashedKeys(from, to, reverse);
     if (this.#run.keys.length === 0) return hashed;
-    return interleaved(hashed, this.#run.between(from, to, reverse), reverse);
+    const ascended = this.#run.between(from, to, reverse);
+    return this.#changes.size === 0 ? ascended : interleaved(hashed, ascended, reverse);
   }
 
   *#hashedKeys(from: string, to: string | undefined, reverse: boolean): Generator<string, undefined> {

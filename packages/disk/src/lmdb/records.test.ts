@@ -9,6 +9,7 @@ import { TABLES } from '@muster/kv/storage';
 import { called } from '../fs/fs.ts';
 import { openSnapshotStore } from '../snapshot/snapshot-store.ts';
 import { DATA_FILE, type LmdbEngine, openEngine } from './engine.ts';
+import { type StoreDatabase, tableNumber } from './schema.ts';
 
 type Row = readonly [table: Table, key: string, value: string];
 
@@ -190,3 +191,23 @@ for (const [what, text, by] of [
     assert.throws(await storeAndChange(t, [['leaseKeys', 'a', '1']], replacing(text, by)), DAMAGED);
   });
 }
+
+test('absent keys between the same two records share one search, until the next commit', async (t) => {
+  const rows = ['b', 'f', 'x'].map((key): Row => ['keys', key, '=1']);
+  const open = await storeAndChange(t, [...rows, ['auth', 'other', '=1000']], replacing('=1000', '=9000'));
+  const engine = open();
+  const findAll = () => [...'abcdefgxyz'].filter((key) => engine.get('keys', utf8(key))).join('');
+  assert.equal(findAll(), 'bfx');
+
+  const cursors = t.mock.method(
+    engine.store.environment.tables[tableNumber('keys')] as StoreDatabase,
+    'getRange',
+  );
+  assert.equal(findAll(), 'bfx');
+  assert.equal(cursors.mock.callCount(), 0);
+
+  for (const key of 'adz') engine.put('keys', utf8(key), utf8('=1'));
+  engine.commit(2);
+  await called((done) => engine.flush(done as never));
+  assert.equal(findAll(), 'abdfxz');
+});

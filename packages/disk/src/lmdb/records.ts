@@ -4,7 +4,7 @@
  * on both sides of it.
  */
 import { crc32 } from 'node:zlib';
-import { compareBytes, crc32c, mark, utf8 } from '@muster/base';
+import { compareBytes, crc32c, equalBytes, mark, utf8 } from '@muster/base';
 import type { Bounds, TableRow } from '@muster/kv';
 import { DataDamaged, isDamage } from './damage.ts';
 import {
@@ -45,10 +45,26 @@ export function putTag(environment: Environment, tag: number): void {
   putRecord(environment, SYSTEM, TAG_KEY, encodeNumber(tag));
 }
 
-/** Reads the newest commit, or the one that `transaction` shows. Damage goes to `onDamage`, and is then thrown. */
+/** Two neighbouring keys of a table that were found sound, so that no key lies between them. `undefined` is the table's end. */
+type Gap = { readonly below: Uint8Array | undefined; readonly above: Uint8Array | undefined };
+
+/** A reader remembers this many gaps of each table. New keys come in a few places at a time, and most are looked up repeatedly. */
+const GAPS_MAX = 4;
+
+function isInGap(key: Uint8Array, { below, above }: Gap): boolean {
+  if (below !== undefined && compareBytes(key, below) <= 0) return false;
+  return above === undefined || compareBytes(key, above) < 0;
+}
+
+/**
+ * Reads one commit: the one that `transaction` shows, or else the newest, so the next commit needs another reader. Damage goes to
+ * `onDamage`, and is then thrown.
+ */
 export class RecordReader {
   readonly #environment: Environment;
   readonly #at: { readonly transaction: never } | undefined;
+  /** The latest gaps by table, newest first. */
+  readonly #gaps: Gap[][] = STORE_TABLES.map(() => []);
 
   constructor(environment: Environment, transaction?: ReadTransaction) {
     this.#environment = environment;
@@ -63,12 +79,14 @@ export class RecordReader {
   }
 
   get(table: number, key: Uint8Array): Uint8Array | undefined {
+    const gaps = this.#gaps[table] as Gap[];
+    for (const gap of gaps) if (isInGap(key, gap)) return undefined;
     const value = this.#find(table, key);
     if (value !== undefined) return value;
-    this.#checkOrder(
-      table,
-      !this.#findsByCursor(table, key, false) && !this.#findsByCursor(table, key, true),
-    );
+
+    const gap = { above: this.#findNearest(table, key, false), below: this.#findNearest(table, key, true) };
+    this.#checkOrder(table, isInGap(key, gap));
+    if (gaps.unshift(gap) > GAPS_MAX) gaps.pop();
     return undefined;
   }
 
@@ -77,7 +95,8 @@ export class RecordReader {
     if (to?.length === 0) return;
     // To LMDB an empty key means the table's start in one direction, and its end in the other.
     const start = reverse ? to : from?.length ? from : undefined;
-    const hasStart = start !== undefined && this.#findsByCursor(table, start, !reverse);
+    const behind = start && this.#findNearest(table, start, !reverse);
+    const hasStart = start !== undefined && behind !== undefined && equalBytes(behind, start);
     let previous = start;
     try {
       // LMDB is not told where to end, because it would end at a changed key without showing it.
@@ -107,17 +126,17 @@ export class RecordReader {
     }
   }
 
-  /** Whether a search in one direction ends at `key`. If not, it must end at a sound record on that side, or at none. */
-  #findsByCursor(table: number, key: Uint8Array, reverse: boolean): boolean {
+  /** Returns the key at which a search in one direction ends. It must be that of a sound record, at `key` or on that side of it. */
+  #findNearest(table: number, key: Uint8Array, reverse: boolean): Uint8Array | undefined {
     try {
       for (const row of this.#openCursor(table, key, reverse)) {
-        this.#verify(table, row.key as Uint8Array, row.value);
-        const step = measureStep(key, row.key as Uint8Array, reverse);
-        this.#checkOrder(table, step >= 0);
-        return step === 0;
+        const nearest = row.key as Uint8Array;
+        this.#verify(table, nearest, row.value);
+        this.#checkOrder(table, measureStep(key, nearest, reverse) >= 0);
+        return nearest;
       }
       this.#checkEnd(table, key, reverse);
-      return false;
+      return undefined;
     } catch (error) {
       throw this.#translate(error);
     }

@@ -380,6 +380,7 @@ export class Store {
   #flushed(layer: Layer): void {
     // From now on reads must come from a view of LMDB that has the layer.
     this.#environment.root.resetReadTxn();
+    this.#stored = new RecordReader(this.#environment);
     this.#sealed.shift();
     this.#sealedBytes -= layer.bytes;
     this.#flushedTag = layer.tag as number;
