@@ -85,8 +85,12 @@ export function acceptAppend(s: RaftState, m: Append): void {
   }
   log.accept(m.entries);
   const last = m.prevIndex + m.entries.length;
-  log.commitTo(Math.min(m.commit, last));
-  acknowledge(s, m, last);
+  const commit = Math.min(m.commit, last);
+  // Most appends without entries only announce a commit, and the leader has no use for a response. One that looks for a lost
+  // response is sent again after the next heartbeat, and then announces nothing.
+  const onlyAnnouncesCommit = m.entries.length === 0 && commit > log.committed;
+  log.commitTo(commit);
+  if (!onlyAnnouncesCommit) acknowledge(s, m, last);
 }
 
 /**

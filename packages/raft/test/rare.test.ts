@@ -183,3 +183,17 @@ test('a copy that finds a leader follows it in its term, and then votes as other
     [[4, false]],
   );
 });
+
+test('an append that only announces a commit gets no response, and one that announces nothing does', () => {
+  const one = new Lone({ terms: [1, 1], hardState: { term: 1, vote: 0n, commit: 1 } });
+  const append = { type: 'append', term: 1, prevIndex: 2, prevTerm: 1, commit: 2 } as const;
+  assert.deepEqual(one.step(append).drain('appendResponse'), []);
+  assert.equal(one.node.status().commit, 2);
+  assert.deepEqual(
+    one
+      .step(append)
+      .drain('appendResponse')
+      .map((m) => m.index),
+    [2],
+  );
+});

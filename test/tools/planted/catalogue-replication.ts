@@ -91,8 +91,8 @@ export const REPLICATION: readonly Planted[] = [
       ONE_STEP_TOO_FAR_BACK,
       {
         file: APPEND,
-        find: '  log.commitTo(Math.min(m.commit, last));\n  acknowledge(s, m, last);',
-        replace: '  log.commitTo(Math.min(m.commit, last));\n  acknowledge(s, m, log.lastIndex);',
+        find: 'if (!onlyAnnouncesCommit) acknowledge(s, m, last);',
+        replace: 'acknowledge(s, m, log.lastIndex);',
       },
     ],
     oracle: ['raft', 'store-hash'],
@@ -107,8 +107,8 @@ export const REPLICATION: readonly Planted[] = [
       ONE_STEP_TOO_FAR_BACK,
       {
         file: APPEND,
-        find: 'log.commitTo(Math.min(m.commit, last));',
-        replace: 'log.commitTo(Math.min(m.commit, log.lastIndex));',
+        find: 'const commit = Math.min(m.commit, last);',
+        replace: 'const commit = Math.min(m.commit, log.lastIndex);',
       },
     ],
     oracle: ['raft', 'store-hash', 'fatal'],
