@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { deferred, Prng } from '@muster/base';
 import { KvError, type ServiceEvent } from '@muster/contract';
+import type { RangeRequest } from '@muster/kv';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { StoreApi } from '../../kv/test/store-api.ts';
 import { Registry } from './registry.ts';
+import { updateRules } from './routing/rules.ts';
 
 const ORDERS = { ns: 'default', service: 'orders' };
 const [A, B] = [
@@ -57,6 +59,39 @@ test('an instance is registered, read, renewed and removed', async (t) => {
   await assert.rejects(other.getInstance(A, {}), { code: 'NOT_FOUND' });
   await assert.rejects(other.pick({ ...ORDERS, filter: { zone: 'eu' } }, {}), { code: 'NO_INSTANCE' });
   await assert.rejects(registry.heartbeat(A, {}, {}), { code: 'INSTANCE_EXPIRED' });
+});
+
+test('a heartbeat is one call of a store that renews with the read, and is refused for another lease', async (t) => {
+  const { api, registry } = setup(t);
+  const { lease, modRevision } = await registry.register(A, { url: 'http://10.0.0.1', leaseId: '7' }, {});
+  const member = new Registry({ ...registry.context, isMember: true });
+  t.after(() => member.close());
+  const range = api.range.bind(api);
+  const reads = t.mock.method(api, 'range', async (request: RangeRequest) => ({
+    ...(await range(request)),
+    ...((request.renewLease === lease || request.renewLease === 0n) && { renewedSeconds: 30 }),
+  }));
+  const renewals = t.mock.method(api, 'leaseKeepAlive');
+
+  for (const beat of [{ leaseId: '7' }, {}, { health: 'unknown' } as const]) {
+    const renewed = await member.heartbeat(A, beat, {});
+    assert.deepEqual([renewed.lease, renewed.ttlSeconds, renewed.modRevision], [lease, 30, modRevision]);
+  }
+  assert.deepEqual([reads.mock.callCount(), renewals.mock.callCount()], [3, 0]);
+  for (const leaseId of ['8', '0']) {
+    await assert.rejects(member.heartbeat(A, { leaseId }, {}), { code: 'CONFLICT' });
+    assert.notEqual(reads.mock.calls.at(-1)?.arguments[0]?.renewLease, 0n);
+  }
+  await registry.register(B, { url: 'http://10.0.0.2', permanent: true }, {});
+  await assert.rejects(member.heartbeat(B, {}, {}), { detail: /is permanent/ });
+});
+
+test('concurrent changes of rules pause after a conflict, so that all of them are stored', async (t) => {
+  const { registry } = setup(t);
+  const set = (weight: number) =>
+    updateRules(registry.context, ORDERS, {}, () => ({ routes: [{ to: [{ version: 'v1', weight }] }] }));
+  const results = await Promise.all(Array.from({ length: 20 }, (_, i) => set(i + 1)));
+  assert.equal(new Set(results.map(({ header }) => header.revision)).size, 20);
 });
 
 test('a member registers a new instance without a linearizable read, and no stale read misleads it', async (t) => {

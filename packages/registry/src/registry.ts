@@ -44,10 +44,11 @@ import { noProberWarning } from './writer/checks.ts';
 import type { Change, Writer } from './writer/compare-and-set.ts';
 import { deregister, deregisterIfListed } from './writer/deregister.ts';
 import { noSuchInstance } from './writer/errors.ts';
+import { heartbeat } from './writer/heartbeat.ts';
 import { loopbackWarning } from './writer/loopback-warning.ts';
 import { OverridePruner } from './writer/override-pruner.ts';
 import { clearOverride, patchOverride, undrain } from './writer/overrides.ts';
-import { heartbeat, register } from './writer/register.ts';
+import { register } from './writer/register.ts';
 
 export type RegistryLimits = CatalogLimits &
   FeedLimits & {

@@ -87,3 +87,11 @@ test('one timer ends all watches, each when its own token expires', async (t) =>
   }
   assert.equal(schedule.mock.callCount(), 4, 'no timer runs without watches');
 });
+
+test('a scoped token cannot renew a lease by way of a read', async () => {
+  const { api, state, mint } = laggingMember();
+  const token = await mint();
+  const reads = state.reads.length;
+  await assert.rejects(api.range({ ...request, renewLease: 0n }, { token }), { code: 'PERMISSION_DENIED' });
+  assert.equal(state.reads.length, reads);
+});

@@ -2,7 +2,14 @@
 import { type Clock, toSpan, utf8, utf8Text } from '@muster/base';
 import { CONFIG_STORE_PREFIX, isScopedToken, KvError } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
-import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnRequest } from '@muster/kv';
+import type {
+  CallOptions,
+  ConcurrencyApi,
+  CreateTokenRequest,
+  EtcdApi,
+  RangeRequest,
+  TxnRequest,
+} from '@muster/kv';
 import { badRequest } from '../http/problem-details.ts';
 import type { Issuers, Logins } from './issuers.ts';
 import { described, explained, explainMissingSecret, ONLY_READS } from './refusals.ts';
@@ -19,7 +26,7 @@ type Layer = { readonly api: EtcdApi; readonly issuers: Issuers; readonly checke
  * which tells no more than `/metrics` tells anybody.
  */
 const READS: Readonly<Record<string, (request: never) => readonly Span[] | undefined>> = {
-  range: (request: Span) => [request],
+  range: (request: RangeRequest) => (request.renewLease === undefined ? [request] : undefined),
   txn: (request: TxnRequest) => collectSpans(request, []),
   status: () => [],
   authStatus: () => [],

@@ -42,6 +42,11 @@ export type RangeRequest = {
   readonly countOnly?: boolean;
   /** The caller ignores `count`, so the read may stop at its limit. This is Muster's extension; etcd still counts. */
   readonly uncounted?: boolean;
+  /**
+   * Asks a linearizable read of one key to renew the key's lease too, if it has this id, or any id for 0. This is Muster's
+   * extension, which only a leader that can do so at once follows. Without `renewedSeconds`, the caller renews the lease itself.
+   */
+  readonly renewLease?: bigint;
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
@@ -123,6 +128,8 @@ export type ActResult = {
 
 /** In all results, `revision` is the one for etcd's response header. */
 export type RangeResult = {
+  /** The TTL of the lease that was renewed for `renewLease`. */
+  readonly renewedSeconds?: number;
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
   readonly more: boolean;

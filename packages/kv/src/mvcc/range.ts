@@ -48,14 +48,25 @@ export function readRange(
     return runSteps(rangeSteps(store, request, revision, visibleRevision));
   store.counters.ranges++;
   const head = wantsNothing ? undefined : store.head(request.key);
-  const kv = head === undefined ? undefined : store.stateAt(head, revision);
+  const kv =
+    head && (request.keysOnly ? readKeyOnly(store, request, head, revision) : store.stateAt(head, revision));
   const kvs = kv === undefined ? [] : [kv];
   return { revision: visibleRevision, kvs, more: false, count: kvs.length };
 }
 
-/** Most reads ask for one whole key, and setting up a scan would cost them more than finding it. */
+function readKeyOnly(
+  store: MvccStore,
+  { key }: RangeRequest,
+  newest: KeyHead,
+  revision: number,
+): KeyValue | undefined {
+  const head = store.liveAt(newest, revision);
+  return head && withoutValue(key, head);
+}
+
+/** Most reads ask for one key, and setting up a scan would cost them more than finding it. */
 function isPlainGet(request: RangeRequest): boolean {
-  return !request.rangeEnd?.length && !request.countOnly && !request.keysOnly && !hasBounds(request);
+  return !request.rangeEnd?.length && !request.countOnly && !hasBounds(request);
 }
 
 /**
@@ -323,6 +334,9 @@ function toKeyValue(store: MvccStore, found: MatchedKey, keysOnly: boolean): Key
   const { key, head, kv } = found;
   // The key of `kv` is a view of its record, and would keep the value in memory.
   if (kv !== undefined) return { ...kv, key, value: EMPTY_BYTES };
-  const { createRevision, version, lease } = head;
-  return { key, value: EMPTY_BYTES, createRevision, modRevision: head.main, version, lease };
+  return withoutValue(key, head);
+}
+
+function withoutValue(key: Uint8Array, { createRevision, main, version, lease }: KeyHead): KeyValue {
+  return { key, value: EMPTY_BYTES, createRevision, modRevision: main, version, lease };
 }

@@ -231,9 +231,9 @@ export class Calls {
     return { ...result, header: this.member.header(revision) };
   }
 
-  async barrier(options: CallOptions, forLearners = false): Promise<void> {
-    this.admit(options, forLearners);
+  barrier(options: CallOptions, forLearners = false): Promise<void> {
     return new Promise((resolve, reject) => {
+      this.admit(options, forLearners);
       const leave = acquire(this.#reads, getClientAddress(options));
       const stop = onAbort(options.signal, () => reject(new KvError('CANCELED')));
       const done = (error: KvError | undefined) => {

@@ -1,16 +1,23 @@
 import { KvError } from '@muster/contract';
 import {
+  checkLease,
   checkRead,
   checkTxn,
   type EtcdApi,
   isReadOnlyTxn,
   isSerializableTxn,
+  type KeyValue,
   needsDryRun,
+  type Origin,
+  type RangeRequest,
+  type RangeResult,
   validateDeleteRange,
   validatePut,
   validateRange,
   validateTxnSteps,
+  type WithHeader,
 } from '@muster/kv';
+import type { Member } from '../main-loop/member.ts';
 import type { Calls, Check } from './calls.ts';
 
 /** etcd's KV service. Reads check permissions here; for writes `Calls.write` does, with kv's `checkCommand`. */
@@ -23,9 +30,9 @@ export function kvService(calls: Calls) {
       calls.admit(options, serializable);
       const check: Check = (auth, origin) => checkRead(auth, origin, key, rangeEnd);
       const isShort = !rangeEnd?.length || (request.countOnly && request.uncounted);
-      return calls.permitRead(options, serializable, check, () =>
+      return await calls.permitRead(options, serializable, check, (origin) =>
         isShort
-          ? calls.withHeader(member.machine.range(request))
+          ? readShort(member, request, origin)
           : calls.inSlices(options, (machine) => machine.rangeSteps(request)),
       );
     },
@@ -77,4 +84,31 @@ export function kvService(calls: Calls) {
       return calls.withHeader({});
     },
   } satisfies Partial<EtcdApi>;
+}
+
+/** Answers a range that takes one step. */
+function readShort(member: Member, request: RangeRequest, origin: Origin): WithHeader<RangeResult> {
+  const { revision, kvs, more, count } = member.machine.range(request);
+  const header = member.header(revision);
+  const renewedSeconds = kvs[0] && renewWithRead(member, request, kvs[0], origin);
+  return renewedSeconds
+    ? { revision, kvs, more, count, header, renewedSeconds }
+    : { revision, kvs, more, count, header };
+}
+
+/**
+ * Follows `renewLease`, and returns the lease's TTL, or 0 if it was not renewed. A renewal needs a leader that a majority has
+ * confirmed since the request arrived, and the read index of a linearizable read is that confirmation.
+ */
+function renewWithRead(member: Member, request: RangeRequest, { lease }: KeyValue, origin: Origin): number {
+  const { renewLease, serializable, revision } = request;
+  if (renewLease === undefined || serializable || revision || !member.lessor.primary) return 0;
+  if (lease === 0n || (renewLease !== 0n && renewLease !== lease)) return 0;
+  try {
+    checkLease(member.machine.auth, origin, member.machine.leases, lease);
+  } catch {
+    // The caller's own renewal reports the refusal.
+    return 0;
+  }
+  return member.lessor.renewWithoutWrite(lease);
 }

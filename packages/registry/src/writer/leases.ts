@@ -74,7 +74,7 @@ const RENEW_AFTER_MS = 250;
  * the lease that this member knows for the key is renewed, unless it differs from `lease`. Even that local read can wait behind other
  * requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
  */
-export async function renewIfLate<T>(
+export function renewIfLate<T>(
   { context, key, call }: Change,
   lease: bigint | undefined,
   read: Promise<T>,
@@ -90,10 +90,15 @@ export async function renewIfLate<T>(
     if (id && (lease ?? id) === id) await context.api.leaseKeepAlive({ id }, call).catch(() => {});
   };
   const timer = context.clock.schedule(RENEW_AFTER_MS, () => (renewing = renew()));
-  return read
-    .finally(() => context.clock.cancel(timer))
-    .catch(async (error) => {
+  return read.then(
+    (result) => {
+      context.clock.cancel(timer);
+      return result;
+    },
+    async (error) => {
+      context.clock.cancel(timer);
       if (KvError.from(error).row.http >= 500) await (renewing ?? renew());
       throw error;
-    });
+    },
+  );
 }

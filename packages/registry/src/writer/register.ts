@@ -1,32 +1,18 @@
-/** The writes of an instance's owner: registrations and heartbeats. */
+/** The registration of an instance by its owner. */
 
 import { assert } from '@muster/base';
-import { type Heartbeat, type InstancePut, KvError, leaseIdFromHex } from '@muster/contract';
+import { type InstancePut, KvError } from '@muster/contract';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
-import {
-  checkWellFormed,
-  decodeStored,
-  hasAddress,
-  parseRegistration,
-  type StoredInstance,
-} from '@muster/services';
+import { decodeStored, hasAddress, parseRegistration, type StoredInstance } from '@muster/services';
 import { implicitLeaseId, isImplicitLease, revokePrevious } from '@muster/store-access';
 import { namesLogin, RequestLogin } from '../revocation/login-ids.ts';
 import { toLoginId } from '../revocation/revocations.ts';
 import { CAS_ATTEMPTS } from '../store/conditions.ts';
-import {
-  buildDocument,
-  diffHeartbeat,
-  encodeStored,
-  isAt,
-  isSameDocument,
-  trackServing,
-  updateDocument,
-} from '../store/instances.ts';
+import { buildDocument, encodeStored, isAt, isSameDocument, trackServing } from '../store/instances.ts';
 import { deleteCheckKeys, planCheckKeys } from './checks.ts';
 import { buildAuthor, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
-import { conflict, expired, takenOver, takesNoLease } from './errors.ts';
+import { conflict, takesNoLease } from './errors.ts';
 import { type Lease, renewIfLate, renewOwnLease, reuseLease } from './leases.ts';
 import { readOverride, withOverride } from './overrides.ts';
 
@@ -170,36 +156,6 @@ async function store(change: Change, registration: Registration, attempt: Attemp
 function keepHealth(stored: StoredInstance, { health, healthReason }: StoredInstance): void {
   stored.health = health;
   if (healthReason !== undefined) stored.healthReason = healthReason;
-}
-
-/** See `Registry.heartbeat`. */
-export async function heartbeat(change: Change, beat: Heartbeat): Promise<Registered> {
-  const { context, name, call } = change;
-  checkWellFormed(beat);
-  const own = beat.leaseId === undefined ? undefined : leaseIdFromHex(beat.leaseId);
-  for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
-    // Only the current document shows whether the heartbeat changes anything.
-    const { header, kv } = await renewIfLate(change, own, readInstance(change));
-    if (kv?.lease === 0n) await context.yieldToParse(kv, call);
-    if (kv?.lease === 0n && decodeStored(kv.value)?.permanent) throw takesNoLease(name);
-    if (!kv || kv.lease === 0n) throw expired(name);
-    if (own !== undefined && own !== kv.lease) throw takenOver(name, kv.lease);
-    const { ttlSeconds } = await context.api.leaseKeepAlive({ id: kv.lease }, call);
-    if (ttlSeconds <= 0) throw expired(name);
-    const registered = { header, created: false, lease: kv.lease, ttlSeconds, modRevision: kv.modRevision };
-    if ((beat.health ?? beat.load) === undefined) return registered;
-    await context.yieldToParse(kv, call);
-    const before = decodeStored(kv.value);
-    const news = before && diffHeartbeat(beat, before, context.clock);
-    if (before === undefined || news === undefined) return registered;
-    const value = updateDocument(kv.value, before, news, context.clock);
-    const outcome = await putIf(change, kv, { value, ignoreLease: true }).catch((error) =>
-      removeIfMisleading(change, error, kv, { ...before, ...news } as StoredInstance),
-    );
-    if (typeof outcome === 'string') continue;
-    return { ...registered, header: outcome.header, modRevision: outcome.revision };
-  }
-  throw conflict();
 }
 
 async function readForOwner(change: Change, serializable: boolean) {

@@ -150,7 +150,7 @@ export class Leases implements Workload {
           ({ ttlSeconds }) => ttlSeconds === 0 || this.#fail(-lease.id, 'was renewed, but never granted'),
           () => {},
         );
-        return api.leaseKeepAlive({ id: lease.id });
+        return lease.keys.length % 2 === 0 ? renewWithRead(api, lease) : api.leaseKeepAlive({ id: lease.id });
       },
       (answer) => {
         if (answer?.ttlSeconds === 0) return done(this.#isOver(lease, 'a renewal found it over'));
@@ -221,4 +221,10 @@ export class Leases implements Workload {
   #fail(id: bigint, text: string): void {
     this.#cluster.fail(new Violation('lease', `lease ${id.toString(16)} ${text}`));
   }
+}
+
+/** Renews as the heartbeat of an instance does. */
+async function renewWithRead(api: EtcdApi, { id, keys }: Lease): ReturnType<EtcdApi['leaseKeepAlive']> {
+  const { header, renewedSeconds } = await api.range({ key: utf8(keys[0] as string), renewLease: id });
+  return renewedSeconds ? { header, id, ttlSeconds: renewedSeconds } : api.leaseKeepAlive({ id });
 }
