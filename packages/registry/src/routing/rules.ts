@@ -28,7 +28,7 @@ export type RulesWrite = {
 
 /** Replaces a document by what `change` makes of it, which keeps `affinity` unless it sets that. The server's own writes have no `write`. */
 export async function updateRules(
-  { api, clock, prng }: StoreContext,
+  { api, clock, prng }: Pick<StoreContext, 'api' | 'clock' | 'prng'>,
   name: ServiceId,
   call: CallOptions,
   change: (before: RulesDocument) => RulesDocument,
