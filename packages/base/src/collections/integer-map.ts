@@ -2,8 +2,18 @@ const asBigint = new BigInt64Array(1);
 const asNumber = new Float64Array(asBigint.buffer);
 const units = new Uint16Array(asBigint.buffer);
 
-/** The text of a number has one more unit than that of a bigint, so that `decodeKey` can tell them apart. */
+/** One renewal looks its lease up several times, and only a new string has to be hashed. */
+let lastKey: number | bigint | undefined;
+let lastText = '';
+
 function encodeKey(key: number | bigint): string {
+  if (!Object.is(key, lastKey)) lastText = formatKey(key);
+  lastKey = key;
+  return lastText;
+}
+
+/** The text of a number has one more unit than that of a bigint, so that `decodeKey` can tell them apart. */
+function formatKey(key: number | bigint): string {
   if (typeof key === 'bigint') asBigint[0] = key;
   else asNumber[0] = key;
   const a = units[0] as number;
