@@ -59,6 +59,8 @@ const COLON = /\s*:/y;
 
 /** Returns, in quotes, a name that an object of valid JSON has twice. It skips `json` members, which are stored as they are. */
 export function repeatedName(text: string): string | undefined {
+  // Two members need a comma.
+  if (!text.includes(',')) return undefined;
   const open: TextMap<true>[] = [];
   for (let start = tokenStart(text, 0), end = 0; start < text.length; start = tokenStart(text, end)) {
     end = tokenEnd(text, start);

@@ -93,7 +93,7 @@ export async function putKey(context: V1Context, request: RawPutRequest, key: Ui
   const checked = isJson && request.decode(jsonErrorSteps(value), value.length);
   const fault = checked instanceof Promise ? await checked : checked;
   if (fault) throw badRequest(`the body ${fault}; to store it as it is, send another content type`);
-  return writeKey(context, request, key, value);
+  return await writeKey(context, request, key, value);
 }
 
 async function writeKey(
@@ -120,7 +120,7 @@ async function writeKey(
       ? await underImplicitLease(context, key, write, { ...wanted, isSure, call: request.call })
       : { lease: wanted.lease, written: await write(wanted.lease) };
   const former = written.prevKv ?? written.hidden?.former;
-  if (former?.lease !== lease) await revokePrevious(context, key, former, request.call);
+  if (former?.lease && former.lease !== lease) await revokePrevious(context, key, former, request.call);
   if (query.prev) await context.yieldAfterWrite(written.prevKv, request.call);
   return respondToPut(context, request, key, lease, written);
 }

@@ -12,7 +12,7 @@ import { withAdvice } from '@muster/store-access';
 import { type Context, Hono } from 'hono';
 import { getCertificate, readBearerToken, withSchemeAdvice } from '../../http/credentials.ts';
 import { HttpCaller } from '../../http/http-caller.ts';
-import { type NodeEnv, nodeEnv } from '../../http/node-bindings.ts';
+import type { NodeEnv } from '../../http/node-bindings.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { problemResponse, type Violation } from '../../http/problem-details.ts';
 import { type Reply, toResponse, varyBy } from '../../http/reply.ts';
@@ -68,27 +68,30 @@ export class V1Request<Op extends OperationId> {
   readonly #validator: OperationValidator;
   readonly #caller: HttpCaller | undefined;
   readonly #releases: (() => void)[] = [];
+  /** The headers of a request that took the fast path. It has none twice, so they need not be joined. */
+  readonly #headers: Readonly<Record<string, string | undefined>> | undefined;
 
   constructor(hono: Context, context: V1Context, validator: OperationValidator) {
     this.hono = hono;
     this.#context = context;
     this.#validator = validator;
-    this.url = getEnv(hono).url ?? splitUrl(hono.req.raw.url);
+    const { incoming, outgoing, body, url, certificate } = getEnv(hono);
+    this.#headers = body && (incoming?.headers as Record<string, string | undefined>);
+    this.url = url ?? splitUrl(hono.req.raw.url);
     this.query = validator.query(this.url.query) as OperationQuery<Op>;
-    validator.parameters('header', (name) => hono.req.header(name));
+    validator.parameters('header', (name) => this.header(name));
     validator.parameters('path', (name) => (name === 'key' ? undefined : hono.req.param(name)));
-    const timeout = hono.req.header('x-timeout');
-    const { incoming, outgoing } = nodeEnv(hono);
+    const timeout = this.header('x-timeout');
     this.#caller =
       outgoing && new HttpCaller(clientIdIn(hono), outgoing, context.budget, () => abortResponseIn(hono));
     const call = context.callOptions(
       timeout === undefined ? undefined : parseDurationMs(timeout),
-      readBearerToken(hono.req.header('authorization'), incoming?.socket) ?? getEnv(hono).certificate,
-      hono.req.header('x-store-epoch'),
+      readBearerToken(this.header('authorization'), incoming?.socket) ?? certificate,
+      this.header('x-store-epoch'),
       incoming?.socket.remoteAddress,
       this.#caller,
     );
-    if (call.token !== undefined && call.token === getEnv(hono).certificate)
+    if (call.token !== undefined && call.token === certificate)
       Object.assign(call, { certificate: getCertificate(incoming?.socket) });
     this.serializable = (this.query as { readonly consistency?: string }).consistency === 'serializable';
     this.call = this.serializable ? context.leaderlessCall(call) : call;
@@ -100,8 +103,9 @@ export class V1Request<Op extends OperationId> {
     this.#caller?.hold(0);
   }
 
+  /** `name` is in lower case. */
   header(name: string): string | undefined {
-    return this.hono.req.header(name);
+    return this.#headers ? this.#headers[name] : this.hono.req.header(name);
   }
 
   /** The namespace that an operation on services concerns. */
@@ -118,14 +122,21 @@ export class V1Request<Op extends OperationId> {
     return utf8(percentDecode(this.url.path.slice('/v1/kv/'.length), 'path key'));
   }
 
-  /** Reads a body of up to `limit` bytes. Rejects as `readBody` does, or with 401 if a long one has no valid login. */
-  async bytes(limit = this.#context.limits.bodyBytes): Promise<Uint8Array> {
-    if (limit > ANONYMOUS_BYTES && this.#mayBeLong())
-      await this.#context.checkLogin(this.#context.leaderlessCall(this.call));
+  /**
+   * Reads a body of up to `limit` bytes. Fails as `readBody` does, or with 401 if a long one has no valid login. It returns a
+   * promise only if it has to wait.
+   */
+  bytes(limit = this.#context.limits.bodyBytes): Uint8Array | Promise<Uint8Array> {
+    if (limit <= ANONYMOUS_BYTES || !this.#mayBeLong()) return this.#read(limit);
+    return this.#context.checkLogin(this.#context.leaderlessCall(this.call)).then(() => this.#read(limit));
+  }
+
+  #read(maxBytes: number): Uint8Array | Promise<Uint8Array> {
     const { budget, clock } = this.#context;
-    const body = await readBody(this.hono, { maxBytes: limit, budget, clock });
-    this.#keep(body.length);
-    return body;
+    return whenReady(readBody(this.hono, { maxBytes, budget, clock }), (body) => {
+      this.#keep(body.length);
+      return body;
+    });
   }
 
   /** A body and what is parsed from it stay in memory while the call waits for the store, even if the client leaves. */
@@ -144,10 +155,9 @@ export class V1Request<Op extends OperationId> {
       : Number(length) > ANONYMOUS_BYTES;
   }
 
-  /** Resolves with `undefined` if an optional body is absent. */
-  async json(limit?: number): Promise<OperationBody<Op>> {
-    const bytes = await this.bytes(limit);
-    return this.decode(this.#parsed(bytes), bytes.length);
+  /** Gives `undefined` if an optional body is absent. It returns a promise only if it has to wait. */
+  json(limit?: number): OperationBody<Op> | Promise<OperationBody<Op>> {
+    return whenReady(this.bytes(limit), (bytes) => this.decode(this.#parsed(bytes), bytes.length));
   }
 
   /** Returns what `convert` makes of the parsed body and the source text of its `json` members. */
@@ -177,6 +187,11 @@ export class V1Request<Op extends OperationId> {
   signal(): AbortSignal | undefined {
     return this.hono.req.raw.signal;
   }
+}
+
+/** Works like `then`, but goes on at once with a value that is there. */
+function whenReady<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+  return value instanceof Promise ? value.then(next) : next(value);
 }
 
 type Handler<Op extends OperationId> = (context: V1Context, request: V1Request<Op>) => Reply | Promise<Reply>;
