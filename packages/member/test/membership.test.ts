@@ -264,7 +264,7 @@ describe('members', () => {
   test('a leader is removed although one of those who could follow it stands still', async (t) => {
     expectMarks(t, 'member: write-retried-after-a-leader-change', 'raft: message-of-an-old-term-dropped');
     for (const still of [0, 1]) {
-      const cluster = unchecked(53);
+      const cluster = unchecked(52);
       const leader = await cluster.elect();
       await cluster.run(500);
       const others = cluster.members.filter((m) => m !== leader);
@@ -278,7 +278,7 @@ describe('members', () => {
   });
 
   test('one removed from a pair stays while the other has not heard that it is alone, after a crash too', async () => {
-    const cluster = new SimCluster(2, 55);
+    const cluster = new SimCluster(2, 56);
     const leader = await cluster.elect();
     await cluster.run(500);
     const gone = cluster.members.find((m) => m !== leader) as SimMember;
@@ -294,7 +294,7 @@ describe('members', () => {
   });
 
   test('a removed one refuses a write under /v1 so that the client can safely send it elsewhere', async () => {
-    const cluster = new SimCluster(2, 55);
+    const cluster = new SimCluster(2, 56);
     const leader = await cluster.elect();
     await cluster.run(500);
     const gone = cluster.members.find((m) => m !== leader) as SimMember;
@@ -409,7 +409,7 @@ describe('members', () => {
 
   test('a member that lost its data is refused under its old id, and comes in once it is added anew', async (t) => {
     expectMarks(t, 'member: raft-message-before-the-join-check');
-    const cluster = new SimCluster(3, 43);
+    const cluster = new SimCluster(3, 53);
     const leader = await cluster.elect();
     await cluster.run(500);
     await cluster.wait(put(leader, 'a', '1'));
