@@ -1,5 +1,8 @@
 /** The rate limit of several servers over a real Redis, and without it. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -30,8 +33,8 @@ describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
   });
   after(() => redis?.stop('SIGKILL'));
 
-  async function startRedis(): Promise<Child> {
-    const args = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no'];
+  async function startRedis(at = port): Promise<Child> {
+    const args = ['--port', `${at}`, '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no'];
     const child = new Child(redisServer as string, args);
     await child.ready(async () => assert.match(child.output, /Ready to accept connections/));
     return child;
@@ -91,6 +94,49 @@ describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
       for (const { close } of servers) close();
     }
   });
+
+  for (const failure of ['is demoted', 'falls silent'])
+    test(`the budget is shared again at the new primary, after the former one ${failure}`, async (t) => {
+      const [formerPort] = (await freePorts(1)) as [number];
+      const former = await startRedis(formerPort);
+      t.after(() => former.stop('SIGKILL'));
+      let primary = formerPort;
+      const address = createServer((client) => {
+        const server = connect(primary, '127.0.0.1');
+        pipeline(client, server, client, () => {});
+      });
+      await once(address.listen(0, '127.0.0.1'), 'listening');
+      t.after(() => address.close());
+
+      const open = async (at: number) => {
+        const [log, redisUrl] = [{ info() {}, warn() {} }, `redis://127.0.0.1:${at}`];
+        const { ledger, close } = await openLedger({
+          clock: new RealClock(),
+          max: 1e6,
+          windowMs: 60_000,
+          redisUrl,
+          log,
+          role: 'member',
+        });
+        t.after(close);
+        return async () => (await ledger.consume(failure, 1)).consumedPoints;
+      };
+      const count = await open((address.address() as AddressInfo).port);
+      const awaitSharingWith = async (at: number) => {
+        const countThere = await open(at);
+        await until(async () => {
+          const before = await countThere();
+          await count();
+          return (await countThere()) === before + 2;
+        });
+      };
+      await awaitSharingWith(formerPort);
+
+      primary = port;
+      if (failure === 'falls silent') former.process.kill('SIGSTOP');
+      else connect(formerPort, '127.0.0.1').end(`REPLICAOF 127.0.0.1 ${port}\r\n`).resume();
+      await awaitSharingWith(port);
+    });
 
   test('Redis killed, back and hung loses no request, and the log says each', async () => {
     const flags = [`--redis-url=redis://127.0.0.1:${port}`, '--rate-limit=1000'];

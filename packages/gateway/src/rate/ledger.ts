@@ -21,6 +21,10 @@ type OpenLedger = { readonly ledger: Ledger; close(): void };
 const KEY_PREFIX = 'muster:rate';
 const REDIS_TIMEOUT_MS = 500;
 const RECONNECT_MS_MAX = 2000;
+/** A connection that leaves a command unanswered for this long is replaced. */
+const SILENCE_MS_MAX = 3000;
+/** A replica refuses a script that writes with one of these errors. */
+const DEMOTED = /\b(?:READONLY|MASTERDOWN|NOREPLICAS)\b/;
 /** Redis counts as recovered only after this long without a failure. */
 const CALM_MS = 2000;
 
@@ -37,12 +41,16 @@ export async function openLedger(options: LedgerOptions): Promise<OpenLedger> {
     maxRetriesPerRequest: 0,
     connectTimeout: REDIS_TIMEOUT_MS,
     commandTimeout: REDIS_TIMEOUT_MS,
+    // After a failover the address leads to the new primary, but the former one keeps its connections.
+    reconnectOnError: ({ message }) => DEMOTED.test(message),
+    // A primary that has vanished closes no connection.
+    socketTimeout: SILENCE_MS_MAX,
     retryStrategy: (tries) => Math.min(tries * 100, RECONNECT_MS_MAX),
   });
   const health = new RedisHealth(clock, log);
   redis.on('error', (error: Error) => health.failed(error));
   redis.on('connect', () => containErrors(redis.stream));
-  redis.on('ready', () => health.isBack());
+  redis.on('ready', () => health.connected());
   const heard = {
     // Without a connection, the `error` event gives the better reason.
     failed: (error: Error) => redis.status === 'ready' && health.failed(error),
@@ -110,6 +118,8 @@ class RedisHealth {
   readonly #clock: Clock;
   readonly #log: Log;
   #failedMs: number | undefined;
+  /** Whether the latest failure was a replica's refusal, which a new connection may meet again. */
+  #isReplica = false;
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -119,20 +129,30 @@ class RedisHealth {
   failed({ message }: Error): void {
     const isNew = this.#failedMs === undefined;
     this.#failedMs = this.#clock.nowMs();
+    this.#isReplica = DEMOTED.test(message);
     if (!isNew) return;
-    const what = /^(?:NOAUTH|WRONGPASS|NOPERM)/.test(message)
-      ? 'the Redis of --redis-url rejects the user or password: until they are corrected'
-      : 'the Redis of --redis-url does not answer: until it is reachable again';
+    const what = `the Redis of --redis-url ${describeFailure(message)}`;
     this.#log.warn({ error: message }, `${what}, this server applies the rate limit locally`);
   }
 
-  answered(): void {
-    if (this.#failedMs !== undefined && this.#clock.nowMs() - this.#failedMs >= CALM_MS) this.isBack();
+  connected(): void {
+    if (!this.#isReplica) this.#noteRecovery();
   }
 
-  isBack(): void {
+  answered(): void {
+    if (this.#failedMs !== undefined && this.#clock.nowMs() - this.#failedMs >= CALM_MS) this.#noteRecovery();
+  }
+
+  #noteRecovery(): void {
     if (this.#failedMs === undefined) return;
     this.#failedMs = undefined;
     this.#log.info({}, 'the Redis of --redis-url is back: the rate limit is shared again');
   }
+}
+
+function describeFailure(message: string): string {
+  if (/^(?:NOAUTH|WRONGPASS|NOPERM)/.test(message))
+    return 'rejects the user or password: until they are corrected';
+  if (DEMOTED.test(message)) return 'takes no writes: until its address leads to the primary';
+  return 'does not answer: until it is reachable again';
 }
