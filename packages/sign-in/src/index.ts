@@ -97,10 +97,26 @@ export async function refreshSignIn({ issuer, refreshToken }: SignIn): Promise<S
       refreshToken,
       options,
     );
-    if (response.status === 400 || response.status === 401) return undefined;
+    if (await isRefusal(response)) return undefined;
     const tokens = await oauth.processRefreshTokenResponse(server, client, response);
     return tokens.id_token ? readTokens({ issuer, askedAtMs, refreshToken }, tokens) : undefined;
   });
+}
+
+/**
+ * RFC 6749 refuses a refresh token with 400 or 401, but Auth0 does so with 403. The `error` tells such a refusal
+ * from that of a firewall, and from a passing failure.
+ */
+async function isRefusal(response: Response): Promise<boolean> {
+  const { status } = response;
+  const body = await response
+    .clone()
+    .json()
+    .catch(() => undefined);
+  const error = (body as { error?: unknown } | undefined)?.error;
+  if (status === 429 || status >= 500) return error === 'invalid_grant';
+  if (error === 'temporarily_unavailable' || error === 'server_error') return false;
+  return status === 400 || status === 401 || typeof error === 'string';
 }
 
 /** Tries to revoke the refresh token. It never rejects, and resolves with sentences that tell the person what stays valid. */
