@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '@muster/base';
+import { trustListed } from '@muster/base';
 import { isAuthError, KvError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { fetchPage } from '@muster/daemon/http-client';
@@ -172,7 +173,7 @@ export class Upstream {
   #createRequestOptions(timeoutMs: number) {
     const { serverName, insecureSkipVerify, ...pems } = this.#tls;
     const signal = AbortSignal.timeout(timeoutMs);
-    return { ...pems, servername: serverName, rejectUnauthorized: !insecureSkipVerify, signal };
+    return { ...trustListed(pems), servername: serverName, rejectUnauthorized: !insecureSkipVerify, signal };
   }
 
   /** Reads the cluster's status, now and from then on. Resolves after the first attempt, even if that failed. */

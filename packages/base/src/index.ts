@@ -48,5 +48,6 @@ export { BYTES_FROM, rawBytes, rawText } from './raw-text.ts';
 export { SAME_SIGNAL_MS } from './signals.ts';
 export { Sorter, sortInSteps } from './sorter.ts';
 export { runSteps, type Steps } from './steps.ts';
+export { trustListed } from './tls/trust.ts';
 export { drainedOrClosed, onAbort, repeat, sleep, Waiters, waitAtMost } from './waiting.ts';
 export { pickByWeight } from './weighted-pick.ts';

@@ -1,9 +1,11 @@
 /** Removes a terminating pod's member from the cluster if its StatefulSet was scaled down. */
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { join } from 'node:path';
+import { trustListed } from '@muster/base';
 import type { ClusterAdmin } from './cluster-admin.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -53,7 +55,7 @@ async function statefulSet({ host, port, account = ACCOUNT }: Pod, name: string)
   const asked = get({
     host,
     port,
-    ca,
+    ...trustListed({ ca }),
     path: `/apis/apps/v1/namespaces/${namespace}/statefulsets/${name}`,
     headers: { authorization: `Bearer ${token}`, accept: 'application/json' },
     signal: AbortSignal.timeout(API_TIMEOUT_MS),

@@ -1,3 +1,4 @@
+import { trustListed } from '@muster/base';
 import { DEFAULT_NAMESPACE, type Instance, toServerName } from '@muster/contract';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import { buildConnector, type Dispatcher, Pool } from 'undici/index.js';
@@ -77,7 +78,8 @@ export class Connections {
     this.prefix = this.origin && pathname.replace(/\/+$/, '');
     this.serviceHeader = `${qualifyName(namespace, instance.service)}@${host}`;
 
-    this.tls = protocol === 'https:' ? getTls?.(instance) : undefined;
+    const givenTls = protocol === 'https:' ? getTls?.(instance) : undefined;
+    this.tls = givenTls && trustListed(givenTls);
     this.trust = protocol === 'https:' && !this.tls && getOwnTls ? guessTrust(origin) : undefined;
     this.#getOwnTls = getOwnTls;
     this.#serverName = toServerName(namespace ?? DEFAULT_NAMESPACE, instance.service);
@@ -146,7 +148,7 @@ export class Connections {
     if (ownTls === this.#ownTls || this.isClosed) return;
 
     this.#ownTls = ownTls;
-    this.tls = ownTls && { ...ownTls, servername: this.#serverName };
+    this.tls = ownTls && { ...trustListed(ownTls), servername: this.#serverName };
 
     this.renewPool();
     void this.#http2?.close();

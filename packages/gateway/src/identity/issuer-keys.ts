@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
-import { type Clock, type Log, orElse, readAtMost, utf8Text } from '@muster/base';
+import { type Clock, type Log, orElse, readAtMost, trustListed, utf8Text } from '@muster/base';
 import { isLoopback, KvError, type OidcIssuer } from '@muster/contract';
 import { readTextFile } from '@muster/files';
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
@@ -129,7 +129,7 @@ export class IssuerKeys {
     const accept = 'application/json, application/jwk-set+json';
     const request = (isSecure ? getSecure : getPlain)(url, {
       headers: { accept, 'user-agent': 'muster', ...(token && { authorization: `Bearer ${token}` }) },
-      ...(this.#issuer.ca && { ca: this.#issuer.ca }),
+      ...(this.#issuer.ca && trustListed({ ca: this.#issuer.ca })),
       agent: false,
       signal: AbortSignal.timeout(TIMEOUT_MS),
     }).on('error', () => {});

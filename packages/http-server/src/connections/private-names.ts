@@ -1,6 +1,7 @@
 /** Every name of Node that the server touches although it is not documented. The test beside this file fails if one goes. */
 import type { ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import type { SecureContext, Server, TlsOptions } from 'node:tls';
 
 type HttpSocket = {
   readonly parser?: unknown;
@@ -14,3 +15,9 @@ export const isDrainingResponses = (socket: Duplex): boolean =>
 
 /** Returns the response that `node:http` is writing to the socket. */
 export const getCurrentResponse = (socket: Duplex) => (socket as HttpSocket)._httpMessage;
+
+/** Applies `allowPartialTrustChain`, which Node's server does not pass on to its context. Call it again after `setSecureContext`. */
+export function allowPartialChains(server: Server, { allowPartialTrustChain }: TlsOptions): void {
+  const { context } = (server as Server & { readonly _sharedCreds: SecureContext })._sharedCreds;
+  if (allowPartialTrustChain) context.setAllowPartialTrustChain();
+}

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { type Server, TLSSocket } from 'node:tls';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { identifyClient } from '@muster/admission';
+import { allowPartialChains } from '../connections/private-names.ts';
 import { ReadPacer } from '../connections/read-pacing.ts';
 import { takeListener } from '../connections/take-listener.ts';
 import { CiphertextStream } from './ciphertext-stream.ts';
@@ -38,11 +39,15 @@ export function acceptTls(
   const peerPacer = new ReadPacer('peer', budget);
   const startTls = takeListener(server, 'connection');
   let edition = identity.edition;
+  allowPartialChains(server, identity.serverOptions);
   server.on('connection', (socket: Socket) => {
     if (!admit(socket)) return;
     identity.refresh();
     // Another user of the identity may have triggered the reload, so compare editions.
-    if (identity.edition !== edition) server.setSecureContext(identity.serverOptions);
+    if (identity.edition !== edition) {
+      server.setSecureContext(identity.serverOptions);
+      allowPartialChains(server, identity.serverOptions);
+    }
     edition = identity.edition;
     const share = budget?.share(identifyClient(socket), () => socket.destroy());
     const pacer = isExpected?.(socket) ? peerPacer : commonPacer;

@@ -74,6 +74,6 @@ function isCurrent({ validFrom, validTo }: X509Certificate, nowMs: number): bool
   return Date.parse(validFrom) <= nowMs && nowMs <= Date.parse(validTo);
 }
 
-function isSelfIssued({ subject, issuer }: X509Certificate): boolean {
+export function isSelfIssued({ subject, issuer }: X509Certificate): boolean {
   return subject === issuer;
 }

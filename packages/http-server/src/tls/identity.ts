@@ -18,7 +18,7 @@ import { StartRefused } from '@muster/process';
 import { AddressCheck } from './address-check.ts';
 import { tlsReason } from './alerts.ts';
 import { type CertificateFile, ExpiryMonitor } from './certificate-expiry.ts';
-import { chainRefusal, VERIFY_REASONS } from './chain.ts';
+import { chainRefusal, isSelfIssued, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { ClientCertificates } from './client-certificates.ts';
 import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
@@ -230,9 +230,10 @@ export class TlsIdentity {
     if (!hasSubject(certificate)) return;
     const key = fingerprintKey(certificate.raw);
     const hasList = this.#files.crl !== undefined;
-    const { authorities, revocations } = this.#loaded;
+    const { authorities, revocations, server } = this.#loaded;
+    const hasOpenSslChecked = edition === this.#edition && server.crl !== undefined;
     // An authority may have two certificates. If OpenSSL knew that one is revoked, it has relied on the other.
-    const counts = (each: Issued) => edition !== this.#edition || !revocations.has(each);
+    const counts = (each: Issued) => !hasOpenSslChecked || !revocations.has(each);
     const chain = hasList ? buildChain(shown ?? shownBy(socket), authorities).filter(counts) : [];
     this.#followed.set(socket, { key, chain });
     if (hasList) this.#following ??= setInterval(() => this.refresh(), FOLLOW_MS).unref();
@@ -339,12 +340,19 @@ export class TlsIdentity {
     const { ca: caFile = '', crl: crlFile = '' } = this.#files;
     const trusted = ca && checkAuthorities(caFile, ca);
     const lists = crl === undefined ? [] : revocationLists(crlFile, crl);
+    const authorities = parseAuthorities(caFile, trusted);
+    const lacksRoot = authorities.some(
+      (each) => !isSelfIssued(each) && !authorities.some((issuer) => each.checkIssued(issuer)),
+    );
+    // OpenSSL would demand a list of the missing root too. `follow` checks the lists in any case.
+    const isListedInHandshake = crl !== undefined && !lacksRoot;
     const common: SecureContextOptions = {
       minVersion,
       ...(maxVersion === undefined ? {} : { maxVersion }),
       ...(cipherSuites.length === 0 ? {} : { ciphers: cipherList(cipherSuites), honorCipherOrder: true }),
       ...(trusted === undefined ? {} : { ca: trusted }),
-      ...(crl === undefined ? {} : { crl: lists }),
+      ...(lacksRoot && { allowPartialTrustChain: true }),
+      ...(isListedInHandshake && { crl: lists }),
     };
     const own = cert && key ? { cert, key } : {};
     const shown = clientCert && clientKey ? { cert: clientCert, key: clientKey } : own;
@@ -359,9 +367,6 @@ export class TlsIdentity {
     try {
       createSecureContext(server);
       const client = createSecureContext({ ...common, ...shown });
-      const authorities = (trusted?.toString('latin1').match(PEM_CERTIFICATE) ?? []).map(
-        (pem) => new X509Certificate(`${pem}\n`),
-      );
       const revocations = new Revocations(lists);
       const dated = revocations.lists.map((list) => ({ ...list, file: crlFile, kind: 'list' as const }));
       const validity = new ExpiryMonitor(certificates, dated, this.#name, this.#log);
@@ -370,6 +375,16 @@ export class TlsIdentity {
       const files = Object.values(this.#files).join(', ');
       throw new StartRefused(`${files}: ${tlsReason(error as Error)}`);
     }
+  }
+}
+
+function parseAuthorities(file: string, bytes: Buffer | undefined): X509Certificate[] {
+  try {
+    return (bytes?.toString('latin1').match(PEM_CERTIFICATE) ?? []).map(
+      (pem) => new X509Certificate(`${pem}\n`),
+    );
+  } catch (error) {
+    throw new StartRefused(`${file}: ${tlsReason(error as Error)}`);
   }
 }
 

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, isIP } from 'node:net';
 import { connect as connectTls, type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
+import { trustListed } from '@muster/base';
 import { type ClientTls, parseEndpoint } from '@muster/etcd-client';
 import { tlsReason } from '@muster/http-server/tls-alerts';
 
@@ -28,7 +29,7 @@ export function probePort(url: string, tls: ClientTls | undefined, timeoutMs: nu
   const socket = secure
     ? connectTls({
         ...address,
-        ...tls,
+        ...trustListed({ ...tls }),
         ...(host && !isIP(host) && { servername: host }),
         rejectUnauthorized: false,
         checkServerIdentity: () => undefined,

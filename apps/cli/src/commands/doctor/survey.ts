@@ -1,6 +1,6 @@
 /** Collects what the checks need from all members at once. Each step takes at most --command-timeout. */
 import { setTimeout } from 'node:timers/promises';
-import { idText, withDefaultHost } from '@muster/base';
+import { idText, trustListed, withDefaultHost } from '@muster/base';
 import { isLocal, KvError } from '@muster/contract';
 import { fetchMetrics } from '@muster/daemon/http-client';
 import type { ClientTls } from '@muster/etcd-client';
@@ -125,7 +125,7 @@ async function visitEndpoint(call: DoctorCall, tls: ClientTls | undefined, url: 
     return { url, probe, client };
   const login = url.startsWith('https:') && (await call.spec()).credentials;
   const scrape = {
-    ...tls,
+    ...trustListed({ ...tls }),
     ...(login && 'token' in login && { headers: { authorization: `Bearer ${login.token}` } }),
     ...(login && 'name' in login && { auth: `${login.name}:${login.password}` }),
     // A scrape of no namespace lacks the clients' certificates. One that does not exist costs no counting either.

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { isDeepStrictEqual, types } from 'node:util';
 import { abortedWhen, Limiter } from '@muster/admission';
-import { withoutBrackets } from '@muster/base';
+import { trustListed, withoutBrackets } from '@muster/base';
 import { KvError, WATCH_PROTOCOL } from '@muster/contract';
 import { sharedLookup } from '@muster/probes';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
@@ -71,7 +71,7 @@ function createConnector(current: () => Tls, refusal: Refusal, timeout: number):
       return void queueMicrotask(() =>
         callback(Object.assign(new Error(text), { code: OTHER_PROJECT }), null),
       );
-    const tls = { ...current() };
+    const tls = trustListed({ ...current() });
     const isSecure = to.protocol === 'https:';
     if (!built || (isSecure && !built.isSecure) || !isDeepStrictEqual(tls, built.tls)) {
       // Node would build a context for each attempt, which costs five times as much as one that is refused.

@@ -1,6 +1,6 @@
 /** Lists and watches one collection of the API server. */
 import { setTimeout } from 'node:timers/promises';
-import { abridged, orElse } from '@muster/base';
+import { abridged, orElse, trustListed } from '@muster/base';
 import { Client, type Dispatcher } from 'undici/index.js';
 import { type Kubeconfig, LoginError } from './kubeconfig.ts';
 import type { Kind, KubeObject } from './objects.ts';
@@ -110,7 +110,7 @@ export class Collection {
     const { origin, pathname: path } = new URL(`${server}/${group}/v1/namespaces/${namespace}/${kind}`);
     const timeoutMs = watchSeconds * 1000 + SILENCE_MS;
     const client = new Client(origin, {
-      connect: { ...tls, timeout: CONNECT_TIMEOUT_MS, keepAliveInitialDelay: KEEP_ALIVE_MS },
+      connect: { ...trustListed(tls), timeout: CONNECT_TIMEOUT_MS, keepAliveInitialDelay: KEEP_ALIVE_MS },
       headersTimeout: timeoutMs,
       bodyTimeout: timeoutMs,
     });
