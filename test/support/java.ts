@@ -73,6 +73,7 @@ class Project {
 const CLIENTS = new Project('test/tools/foreign/java-clients', 'java');
 const PAYMENTS = new Project('apps/examples/polyglot-shop/payments', 'java-payments');
 const TRACERS = new Project('test/tools/foreign/tracers', 'java-tracers');
+const HTTP2_SERVERS = new Project('test/tools/foreign/http2-servers', 'java-http2-servers');
 
 /** Returns the command that runs a program. If it is not built, this warns and returns `undefined`, or throws in CI. */
 export function javaProgram(
@@ -94,4 +95,10 @@ export async function buildJavaTracers(): Promise<{ brave: string[]; openTelemet
   const java = ['java', ...QUICK_START, '-cp', TRACERS.classPath];
   const agent = TRACERS.classPath.split(delimiter).find((path) => path.includes('opentelemetry-javaagent'));
   return { brave: [...java, 'BraveRelay'], openTelemetry: [...java, `-javaagent:${agent}`, 'PlainRelay'] };
+}
+
+/** Returns the command that runs a server of Tomcat or Netty when its class is added, and builds them if needed. Only the stress tier uses them. */
+export async function buildJavaHttp2Servers(): Promise<string[]> {
+  if (!HTTP2_SERVERS.isBuilt) await HTTP2_SERVERS.build();
+  return ['java', ...QUICK_START, '-cp', HTTP2_SERVERS.classPath];
 }

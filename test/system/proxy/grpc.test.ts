@@ -262,7 +262,7 @@ test('metadata above 64 KiB gets INTERNAL and a text, and such headers of HTTP g
 });
 
 test('the wait for an instance is deducted from the deadline that the instance gets', async (t) => {
-  const instance = createServer().on('stream', (stream, headers) =>
+  const instance = createServer().on('stream', (stream: ServerHttp2Stream, headers) =>
     stream.respond({ 'seen-timeout': headers['grpc-timeout'] }, { endStream: true }),
   );
   const WAIT_MS = 300;
