@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 
 /** The proxy reads these headers, and also passes them on. */
 const END_TO_END = [
+  'accept',
   'authorization',
   'baggage',
   'content-disposition',

@@ -29,7 +29,20 @@ export function sendText(exchange: Exchange, status: number, type: string, text:
 
 export function sendRefusal(exchange: Exchange, refusal: Refusal): void {
   if (isGrpc(exchange)) sendGrpcStatus(exchange, refusal);
+  else if (isPassing(refusal) && isEventSource(exchange)) sendEndedStream(exchange, refusal);
   else sendText(exchange, refusal.status, PROBLEM_TYPE, formatProblem(refusal));
+}
+
+const isPassing = ({ status }: Refusal): boolean => status === 502 || status === 503;
+
+const isEventSource = ({ method, parsedHeaders }: Exchange): boolean =>
+  method === 'GET' && parsedHeaders.accept === 'text/event-stream';
+
+/** An `EventSource` reconnects after the end of a stream, but gives up for good at any status other than 200. The problem is a comment. */
+function sendEndedStream(exchange: Exchange, refusal: Refusal): void {
+  exchange.respond(200, splitHeaders(['content-type', 'text/event-stream', 'cache-control', 'no-store']));
+  exchange.write(Buffer.from(`: ${formatProblem(refusal)}`));
+  exchange.end([]);
 }
 
 export function formatProblem({ status, code, message }: Refusal): string {

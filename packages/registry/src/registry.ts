@@ -269,14 +269,18 @@ export class Registry {
    */
   async listInstances(query: InstanceQuery, call: CallOptions) {
     const { header, snapshot } = await this.catalog.read(query, call);
-    const steps = snapshot.instances(query.filter ?? {}, query.limit);
-    return { header, listing: await this.context.inSlices(call, steps) };
+    const list = (limit?: number) =>
+      this.context.inSlices(call, snapshot.instances(query.filter ?? {}, limit));
+    const listing = await list(query.limit);
+    // The digest also covers the instances that the limit leaves out.
+    const { digest } = listing.more ? await list() : listing;
+    return { header, listing, digest };
   }
 
   /** Counts the instances of each service that has any, in the order of the names. */
   async listServices(query: CatalogQuery, call: CallOptions) {
     const { header, snapshot } = await this.catalog.read(query, call);
-    return { header, listing: snapshot.services };
+    return { header, listing: snapshot.services, digest: snapshot.services.digest };
   }
 
   /** Lists the operators' overrides, including the overrides of instances that are not registered. */

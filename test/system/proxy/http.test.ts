@@ -20,7 +20,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { http2Fields, http2Frame } from '../../support/http2-frames.ts';
 import { addInstance, listen, register } from '../../support/musterd-proxy.ts';
 import { until } from '../../support/until.ts';
-import { createInstance, curl, echo, openSocket, setUpStage, VERSIONS, type Version } from './stage.ts';
+import { call, createInstance, curl, echo, openSocket, setUpStage, VERSIONS, type Version } from './stage.ts';
 
 const stage = setUpStage();
 /** The kernel's buffers on the way hold less than this. */
@@ -507,4 +507,11 @@ test('a 304 passes although it has the length of the body that it leaves out', a
     const { status, headers, body } = await stage.call(version, host);
     assert.deepEqual([status, headers.etag, body, requests], [304, '"a"', '', 1]);
   }
+});
+
+test('an EventSource gets a stream that ends in place of a 503, so that it tries again', async () => {
+  const options = { headers: { accept: 'text/event-stream' } };
+  const { status, headers, body } = await call('HTTP/1.1', stage.proxy.port, 'absent.muster', options);
+  assert.deepEqual([status, headers['content-type']], [200, 'text/event-stream']);
+  assert.match(body, /^: \{.*"NO_INSTANCE".*\}\n$/);
 });

@@ -21,7 +21,7 @@ export interface paths {
          *     `prefixesBase64` if that prefix is not valid UTF-8. Such a listing is always ascending. It may have
          *     `start` and `end` beside `prefix`, to list a part of that prefix as it is now.
          *
-         *     The `ETag` is weak and covers the (key, modRevision) pairs of the response. To long-poll until the selection
+         *     The `ETag` is weak and covers the whole selection, also beyond the first page. To long-poll until the selection
          *     changes, send `If-None-Match` with `Prefer: wait=30`, or `wait` with `since`.
          */
         get: operations["listKeys"];
@@ -60,7 +60,7 @@ export interface paths {
          * Read the raw value of one key (HEAD works too)
          * @description Returns the stored bytes. The content type is inferred from them: `application/json` for a JSON object or array
          *     of at most 256 levels, `text/plain; charset=utf-8` for other UTF-8, and otherwise `application/octet-stream`.
-         *     For an `Entry`, use `GET /v1/entry`, or send `Accept: application/json`, which `encoding` requires.
+         *     For an `Entry`, use `GET /v1/entry`, or send `Accept: application/json` without other types, which `encoding` requires.
          *     The `ETag` is strong; `X-Mod-Revision` has the plain revision.
          */
         get: operations["getKey"];
@@ -309,7 +309,7 @@ export interface paths {
         };
         /**
          * List the instances of a service
-         * @description An unknown service yields an empty list, not an error. The `ETag` covers the instances that match the filters.
+         * @description An unknown service yields an empty list, not an error. The `ETag` covers all instances that match the filters, also beyond `limit`.
          *     Supports long polling like `GET /v1/kv`.
          */
         get: operations["listInstances"];
@@ -950,7 +950,8 @@ export interface paths {
          *     - A WebSocket (subprotocol `watch.v1+json`) carries many subscriptions and takes no query parameters. See
          *       `ws-frames.v1.schema.json`.
          *     - `Accept: text/event-stream` selects Server-Sent Events, named `subscribed`, `snapshot`, `change`,
-         *       `bookmark`, `gap`, `cluster`, `config` and `end`. Resume with `Last-Event-ID`.
+         *       `bookmark`, `gap`, `cluster`, `config` and `end`. Resume with `Last-Event-ID`. A client that accepts only this
+         *       type gets a 429, 503 or 504 as a 200 with one `end` event, so that an `EventSource` tries again.
          *     - The default is newline-delimited JSON: the WebSocket's frames without their `id`.
          *
          *     An HTTP stream has one selection and sends changes revision by revision. If the client stops reading, the

@@ -13,6 +13,7 @@ import { emptyReply, type Reply, ReplyHeaders, setHeaders, textReply } from '../
 import { type Refusal, type RequestChecks, RULES } from '../http/request-checks.ts';
 import { chooseRequestId } from '../http/request-id.ts';
 import { splitUrl } from '../http/request-target.ts';
+import { discouragesEventSource, toEndedStream } from './responses/event-source.ts';
 import type { V1Env } from './routing/router.ts';
 
 /** Serves one request. It passes the reply to `send` and returns the result. It fails only for an internal error. */
@@ -35,7 +36,8 @@ export function v1Handler(app: Hono, checks: RequestChecks, prng: Prng): V1Handl
     if (refusal?.reason === 'host' || refusal?.reason === 'origin')
       return send(textReply(refusal.status, refusal.text));
     const requestId = chooseRequestId(headers, prng);
-    const respond = (reply: Reply): Response => {
+    const respond = (given: Reply): Response => {
+      const reply = discouragesEventSource(request, url.path, given) ? toEndedStream(given, prng) : given;
       reply.headers.set('x-request-id', requestId);
       if (verdict.headers !== undefined) setHeaders(reply.headers, verdict.headers);
       addRestCors(reply.headers, request, originPolicy.everyone);

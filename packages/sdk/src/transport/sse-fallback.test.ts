@@ -111,7 +111,7 @@ test('where sockets are refused, subscriptions go on over event streams, and it 
     ],
   );
   const { accept, authorization, 'x-namespace': namespace } = transport.streams[0]?.headers ?? {};
-  assert.deepEqual([accept, authorization, namespace], ['text/event-stream', 'Bearer secret', 'n']);
+  assert.deepEqual([accept, authorization, namespace], ['text/event-stream,*/*', 'Bearer secret', 'n']);
   const [first] = transport.streams;
   first?.say('retry: 1000\n\n');
   first?.event('subscribed', { mode: 'resume', rev: 3 });

@@ -305,10 +305,11 @@ class EventStreams implements Socket {
     const stream: Stream = { controller, credit, unread: [], wake() {} };
     this.#streams.set(id, stream);
     try {
+      // A client that accepts only events counts as an `EventSource`, and gets no status for a passing failure.
       const response = await this.#options.transport.stream({
         method: 'GET',
         url: `${this.#options.endpoint}/v1/watch?${toQuery(frame)}`,
-        headers: { ...this.#headers, accept: 'text/event-stream' },
+        headers: { ...this.#headers, accept: 'text/event-stream,*/*' },
         signal,
       });
       if (response.status !== 200) await this.#refused(id, response);

@@ -2,7 +2,7 @@
  * Compiles the schemas of requests and frames to the validators in `gen/`. A server that compiled them itself would
  * hold up all its clients for as long as 50 ms at the first request of each kind.
  */
-import { Ajv2020, type Options } from 'ajv/dist/2020.js';
+import { Ajv2020, type AnySchemaObject, type Options } from 'ajv/dist/2020.js';
 import standalone from 'ajv/dist/standalone/index.js';
 import { OpenApiDocument } from './document.ts';
 
@@ -19,10 +19,19 @@ export function compileSchemas(documentJson: string): string {
     ...parameters.map(({ schema }) => schema),
     ...Object.values(bodySchemas),
   ]);
-  return compile(document.root, new Map(used.map((schema) => [JSON.stringify(schema), schema])));
+  const root = JSON.parse(JSON.stringify(document.root), checkNamesFirst);
+  return compile(root, new Map(used.map((schema) => [JSON.stringify(schema), schema])));
 }
 
-/** Returns a module whose `VALIDATORS` are keyed by the type of a client's frame. Their errors include the failed schema. */
+/** Ajv stops at the first error and runs `allOf` early, so it would report a guessed member only as a missing one. */
+function checkNamesFirst(_: string, schema: AnySchemaObject | null): unknown {
+  if (schema?.additionalProperties !== false || !schema.allOf) return schema;
+
+  const properties = Object.fromEntries(Object.keys(schema.properties).map((name) => [name, true]));
+  return { ...schema, allOf: [{ additionalProperties: false, properties }, ...schema.allOf] };
+}
+
+/** Returns a module whose `VALIDATORS` are keyed by the type of a client's frame. */
 export function compileFrameSchemas(schemaJson: string): string {
   const { $defs } = JSON.parse(schemaJson);
   const byType = new Map<string, object>();
@@ -30,7 +39,7 @@ export function compileFrameSchemas(schemaJson: string): string {
     const frame = $defs[$ref.replace('#/$defs/', '')];
     byType.set(frame.properties.t.const, frame);
   }
-  return compile({ $defs }, byType, { verbose: true, inlineRefs: true });
+  return compile({ $defs }, byType, { inlineRefs: true });
 }
 
 function compile(root: object, schemas: ReadonlyMap<string, object>, options?: Options): string {
@@ -38,6 +47,8 @@ function compile(root: object, schemas: ReadonlyMap<string, object>, options?: O
     strict: false,
     strictNumbers: true,
     allErrors: false,
+    // Errors include the failed schema and value, from which messages name what is allowed.
+    verbose: true,
     validateFormats: false,
     validateSchema: false,
     inlineRefs: false,

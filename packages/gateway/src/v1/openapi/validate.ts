@@ -1,5 +1,5 @@
 /** Validates requests against the OpenAPI document. */
-import { assert, type Steps, utf8TextOrUndefined } from '@muster/base';
+import { assert, isObject, type Steps, utf8TextOrUndefined } from '@muster/base';
 import { JSON_PARTS_MAX, KvError, LONG_JSON_NAME, parseAnyNames, passedBound } from '@muster/contract';
 import { checkValue, DOCUMENT_BOUNDS, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/services';
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
@@ -235,9 +235,24 @@ function collect(
   if (!error) return;
 
   const place = pointer + error.instancePath;
-  if (error.keyword === 'additionalProperties')
-    into.push(describeUnknownField(where, place, error.params.additionalProperty, 'no such member'));
+  // A guessed name is often the reason why a member is missing, which the validator reports first.
+  const unknown = errors
+    .filter((e) => e.instancePath === error.instancePath)
+    .map(findUnknownMember)
+    .find(Boolean);
+  if (unknown) into.push(describeUnknownField(where, place, unknown.name, unknown.expected));
   else into.push({ in: where, pointer: place, expected: expected(error, errors) });
+}
+
+function findUnknownMember({
+  parentSchema,
+  data,
+}: ErrorObject): { name: string; expected: string } | undefined {
+  if (parentSchema?.additionalProperties !== false || !isObject(data)) return undefined;
+
+  const allowed = Object.keys(parentSchema.properties ?? {});
+  const name = Object.keys(data).find((given) => !allowed.includes(given));
+  return name === undefined ? undefined : { name, expected: `one of the members ${allowed.join(', ')}` };
 }
 
 function describeUnknownField(where: string, parent: string, name: string, expected: string): Violation {

@@ -311,3 +311,69 @@ test('a long poll whose client has left during its first read takes no slot', as
   await settle(clock);
   assert.equal(v1.stats().streams, 0);
 });
+
+type Change = [method: string, path: string, body?: string];
+
+const INSTANCE = '{"url":"http://10.0.0.1:80","ttl":600}';
+const MOVED = '{"url":"http://10.0.0.2:80","ttl":600}';
+const KEY_CHANGES: Change[] = [
+  ['PUT', 'kv/f/c', '2'],
+  ['PUT', 'kv/f/cc', '1'],
+  ['POST', 'batch', '{"ops":[{"delete":{"key":"f/cc"}},{"put":{"key":"f/cd","value":"1"}}]}'],
+  ['DELETE', 'kv/f/b'],
+];
+const INSTANCE_CHANGES: Change[] = [
+  ['PUT', 'services/s/instances/c', MOVED],
+  ['PATCH', 'services/s/instances/c', '{"weight":5}'],
+  ['DELETE', 'services/s/instances/c/override'],
+  ['PUT', 'services/s/instances/d', INSTANCE],
+  ['DELETE', 'services/s/instances/b'],
+];
+/** The changes of a selection that has a limit lie beyond its first page. */
+const POLLS: Record<string, Change[]> = {
+  'kv?prefix=f/&limit=1': KEY_CHANGES,
+  'kv?prefix=f/&limit=1&keysOnly=true&order=desc': KEY_CHANGES,
+  'kv?prefix=f/&limit=1&sort=create': KEY_CHANGES,
+  'kv?prefix=f/&limit=1&delimiter=/': KEY_CHANGES,
+  'kv?start=f/&end=f0&limit=1': KEY_CHANGES,
+  'services/s/instances': INSTANCE_CHANGES,
+  'services/s/instances?limit=1': INSTANCE_CHANGES,
+  services: [
+    ['PUT', 'services/s/instances/d', INSTANCE],
+    ['PATCH', 'services/s/instances/d', '{"status":"draining"}'],
+    ['DELETE', 'services/s/instances/b'],
+  ],
+};
+
+for (const [path, changes] of Object.entries(POLLS))
+  test(`a poll of ${path} ends at each change of its selection, and its tag stays at others`, async () => {
+    const { clock, ask } = held();
+    const settled = async (asked: Promise<Response>) => {
+      await settle(clock);
+      clock.advance(0);
+      return asked;
+    };
+    const apply = async ([method, target, body]: Change) => {
+      const headers = { 'content-type': 'application/json' };
+      const response = await settled(ask(`/v1/${target}`, { method, ...(body && { body, headers }) }));
+      assert.ok(response.ok, await response.text());
+    };
+    const readTag = async () => (await settled(ask(`/v1/${path}`))).headers.get('etag') as string;
+    for (const name of 'abcd') await apply(['PUT', `kv/f/${name}`, '1']);
+    for (const name of 'abc') await apply(['PUT', `services/s/instances/${name}`, INSTANCE]);
+
+    for (const change of changes) {
+      const tag = await readTag();
+      await apply(['PUT', 'kv/other', '1']);
+      assert.equal(await readTag(), tag);
+
+      const poll = () => ask(`/v1/${path}`, { headers: { 'if-none-match': tag, prefer: 'wait=30' } });
+      const waiting = poll();
+      await settle(clock);
+      await apply(change);
+      const late = poll();
+      await settle(clock);
+      clock.advance(40_000);
+      assert.deepEqual([(await waiting).status, (await late).status], [200, 200], change.join(' '));
+    }
+  });

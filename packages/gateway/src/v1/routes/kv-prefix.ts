@@ -127,19 +127,44 @@ async function readListing(
 ): Promise<ReadResult> {
   const { query, call } = request;
   const first = { ...listing, query, call, serializable: request.serializable };
-  const page = await context.readAt(first.serializable, call, (serializable, call) =>
-    readOwnPage(context, { ...first, serializable, call }),
-  );
+  const { page, rest } = await context.readAt(first.serializable, call, async (serializable, call) => {
+    const read = { ...first, serializable, call };
+    const page = await readOwnPage(context, read);
+    const mayChange = listing.cursor === undefined && !query.at;
+    return {
+      page,
+      rest: page.more && mayChange ? await summarize(context, read, page) : [],
+    };
+  });
   call.caller?.hold?.(countPageBytes(page));
   const pairs = [
     ...page.kvs,
     ...(page.prefixes ?? []).map((key) => ({ key, modRevision: 0 })),
     // `more` and `count` are part of the body, and can change while the page's keys stay the same.
     { key: utf8(page.more ? 'more' : 'count'), modRevision: page.count },
+    ...rest,
   ];
   const etag = await context.inSlices(call, hashSelection(pairs, context.getEpoch(page.header)));
   const next = page.next && (await encodePosition(context, toPagedRead(first, page.revision), page.next));
   return { header: page.header, etag, respond: () => respondWithPage(context, request, page, next, etag) };
+}
+
+/** etcd loads all keys of a selection to find its newest one, so a larger selection is not searched. */
+const SEARCHED_KEYS_MAX = 100_000;
+
+/**
+ * Returns pairs for the ETag of a first page that change with any key of the selection. A put raises the newest revision,
+ * and a deletion alone lowers the count.
+ */
+async function summarize(context: V1Context, { query, span, serializable, call }: PageRead, page: Page) {
+  const range = { ...span, revision: page.revision, serializable };
+  const { count } =
+    query.delimiter === undefined ? page : await context.api.range({ ...range, countOnly: true }, call);
+  if (count > SEARCHED_KEYS_MAX) return [{ key: utf8('revision'), modRevision: page.revision }];
+
+  const newest = { keysOnly: true, limit: 1, sortTarget: 'mod', sortOrder: 'descend' } as const;
+  const { kvs } = await context.api.range({ ...range, ...newest }, call);
+  return [...kvs, { key: utf8('all'), modRevision: count }];
 }
 
 function toPagedRead(read: PageRead, revision: number) {

@@ -10,6 +10,7 @@ import type {
   ResponseOp,
 } from '@muster/kv';
 import { readLeaseLocally, revokePrevious, underImplicitLease } from '@muster/store-access';
+import { acceptsOnly } from '../../http/accept.ts';
 import { badRequest, problemResponse } from '../../http/problem-details.ts';
 import { emptyReply, type Reply, type ReplyHeaders, setHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
@@ -41,7 +42,7 @@ export function getEntry(context: V1Context, request: V1Request<'getEntry'>): Pr
 }
 
 export function getKey(context: V1Context, request: KeyRequest, key: Uint8Array): Promise<Reply> {
-  return readKey(context, request, key, wantsJson(request.header('accept')));
+  return readKey(context, request, key, acceptsOnly(request.header('accept'), 'application/json'));
 }
 
 function readKey(context: V1Context, request: KeyRequest, key: Uint8Array, asJson: boolean): Promise<Reply> {
@@ -237,11 +238,6 @@ function respondToPut(
   body.revision = revision;
   if (request.query.prev && prev) body.prev = toEntry(prev, request.query.encoding);
   return json(body, body.created ? 201 : 200, headers);
-}
-
-/** Only the first media type counts, so a browser's `text/html, …` gets the raw value. */
-function wantsJson(accept: string | undefined): boolean {
-  return mediaType(accept?.split(',', 1)[0]) === 'application/json';
 }
 
 type WriteResult = { readonly header: ResponseHeader; readonly response: ResponseOp };

@@ -183,11 +183,11 @@ function respondWithListing(
   const { registry } = context;
   const { ns, service } = query;
   const read = async (): Promise<ReadResult> => {
-    const { header, listing } = await (service === '*'
+    const { header, listing, digest } = await (service === '*'
       ? registry.listServices(query, request.call)
       : registry.listInstances(query, request.call));
     const epoch = context.getEpoch(header);
-    const etag = `W/"${listing.digest}-${epoch}"`;
+    const etag = `W/"${digest}-${epoch}"`;
     const respond = () => {
       const revision = getRevision(header);
       const cursor = formatCursor(epoch, revision);

@@ -9,6 +9,7 @@ import { headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import type { V1Context } from '../context/context.ts';
 import { formatCursor } from '../params/cursors.ts';
+import { RETRY_MS } from '../responses/event-source.ts';
 import { ClusterFeed } from './cluster-feed.ts';
 import { encodeOnce, toOneLine } from './config-encoding.ts';
 import { ConfigFeed } from './config-feed.ts';
@@ -31,9 +32,6 @@ type StreamRequest = FeedOptions & {
   readonly cut: () => void;
   readonly onClosed: () => void;
 };
-
-/** Tells an EventSource how long to wait before it reconnects. */
-const RETRY_MS = 1000;
 
 /** Less buffered data than this is not charged to the client. */
 const SMALL_BYTES = 16 * 1024;
@@ -180,11 +178,18 @@ export class HttpWatch implements FeedSink {
   #start(controller: ReadableStreamDefaultController<Uint8Array>): void {
     this.#sink = controller;
     // An immediate first write tells the client and any proxies that the stream is open.
-    if (this.#request.format === 'sse') this.#write(`retry: ${RETRY_MS}\n\n`);
+    if (this.#request.format === 'sse') this.#write(`retry: ${RETRY_MS}\n${this.#formatStartId()}\n`);
     this.#startHeartbeat();
     this.feed.start(this.#request.epoch);
     // A bookmark tells a resuming client that it has caught up, even if nothing has changed.
     if (this.#request.from) this.#context.clock.defer(() => this.feed.requestProgress());
+  }
+
+  /** An `EventSource` that loses a stream of changes before its first event must resume from where that stream began. */
+  #formatStartId(): string {
+    const { epoch, from, snapshot, startRevision } = this.#request;
+    const beginsNow = this.feed instanceof Feed && !from && !snapshot && startRevision !== undefined;
+    return beginsNow ? `id: ${formatCursor(epoch, startRevision - 1)}\n` : '';
   }
 
   get #unsentBytes(): number {

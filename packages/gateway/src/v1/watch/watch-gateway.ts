@@ -5,6 +5,7 @@ import { LIMITS, Limiter } from '@muster/admission';
 import { type Deferred, deferred } from '@muster/base';
 import { CloseCode, KvError, type ServerFrame } from '@muster/contract';
 import type { WebSocket } from 'ws';
+import { listAccepted } from '../../http/accept.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
@@ -147,7 +148,7 @@ function refuseParameters(ws: WebSocket, names: readonly string[]): void {
 
 /** The default is ndjson, which suits curl and `fetch`. */
 function chooseFormat(accept: string | undefined): StreamFormat {
-  return (accept ?? '').toLowerCase().includes('text/event-stream') ? 'sse' : 'ndjson';
+  return listAccepted(accept).includes('text/event-stream') ? 'sse' : 'ndjson';
 }
 
 const SERVICE_PARAMETERS = ['service', 'ns', ...FILTER_PARAMETERS, 'calls'];
