@@ -4968,6 +4968,9 @@ components:
         retryable: { type: boolean }
         requestId: { type: string }
         revision: { type: integer }
+        epoch:
+          type: string
+          description: If etcd keeps its status for root, the refusal of `/v1/status` still has the store's `epoch` and `revision`.
         compactRevision: { type: integer }
         retryAfterMs:
           type: integer

@@ -133,13 +133,14 @@ function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
   const issuers = new EtcdIssuers(own, clients, user, policy.tokenSecret, clock);
   const accounts = new EtcdAccounts(issuers, clock, () => upstream.isMuster);
   const identities = new Identities(accounts, { clock, log, tokenFiles: policy.tokenFiles });
-  return { store: withStatusForAll(clients, own), ownApi: own, issuers, accounts, identities };
+  return { store: withStatusForAll(clients, own, upstream), ownApi: own, issuers, accounts, identities };
 }
 
 /** etcd 3.6.0 to 3.6.11 deny their status to valid logins but root's. Other releases tell it to them, and so does the gateway if `own` is root. */
-function withStatusForAll(api: EtcdApi, own: EtcdApi): EtcdApi {
+function withStatusForAll(api: EtcdApi, own: EtcdApi, upstream: Upstream): EtcdApi {
   if (own === api) return api;
   const status: EtcdApi['status'] = async (options = {}) => {
+    if (upstream.isMuster) return api.status(options);
     const { token: _, ...ownOptions } = options;
     return (await unless('PERMISSION_DENIED', api.status(options))) ?? own.status(ownOptions);
   };

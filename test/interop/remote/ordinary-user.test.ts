@@ -1,6 +1,9 @@
 /** Gateways in front of an etcd with logins, as a user who is not root meets them. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { cpSync, rmSync } from 'node:fs';
+import { createServer, request as httpRequest } from 'node:http';
+import { pipeline } from 'node:stream';
 import { after, before, describe, test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import { connectEtcd } from '@muster/etcd-client';
@@ -149,6 +152,31 @@ describe(`an ordinary user in front of etcd ${ETCD_RELEASE}`, { skip: ETCD === u
     assert.match(await anonymous.text(), /USER_EMPTY|PERMISSION_DENIED/);
     // 3.4 tells anybody its status, so there the stream begins and then ends.
     assert.equal(anonymous.status, ETCD_RELEASE === '3.4' ? 200 : 401);
+  });
+
+  test('the SDK watches by event streams if a proxy blocks sockets', async (t) => {
+    const proxy = createServer((request, response) => {
+      const {
+        url: path,
+        method,
+        headers: { upgrade, ...headers },
+      } = request;
+      if (upgrade) return void response.writeHead(400).end();
+      const passed = httpRequest(bare.url, { path, method, headers }, (answer) => {
+        pipeline(answer, response.writeHead(answer.statusCode ?? 502, answer.headers), () => {});
+      });
+      pipeline(request, passed, () => {});
+    });
+    t.after(() => proxy.close().closeAllConnections());
+    const [port] = await freePorts(1);
+    await once(proxy.listen(port, '127.0.0.1'), 'listening');
+    const logger = { info() {}, warn() {} };
+    await using client = connect({ endpoints: `http://127.0.0.1:${port}`, auth: SHOP, logger });
+    await using watch = client.watch({ key: 'streamed' });
+    await watch.ready;
+    await muster.kv.put('streamed', 'seen');
+    const changes = watch[Symbol.asyncIterator]();
+    await until(async () => (await changes.next()).value?.type === 'put');
   });
 
   test('an instance is registered and discovered, and a lock is handed over', async () => {

@@ -2514,6 +2514,8 @@ export interface components {
             retryable: boolean;
             requestId?: string;
             revision?: number;
+            /** @description If etcd keeps its status for root, the refusal of `/v1/status` still has the store's `epoch` and `revision`. */
+            epoch?: string;
             compactRevision?: number;
             /** @description A busy server that ends a subscription says how long to wait before the next attempt. */
             retryAfterMs?: number;

@@ -166,7 +166,7 @@ async function isServing(
       transport.request({ method: 'GET', url: `${endpoint}${path}`, headers, signal });
     const { status, body } = await get('/v1/status');
     const parsed = parseProblem(utf8Text(body));
-    const isMember = status === 200 ? 'epoch' in parsed : status === 401 && 'code' in parsed;
+    const isMember = status === 401 ? 'code' in parsed : 'epoch' in parsed;
     return isMember && (await get('/readyz')).status === 200;
   } catch {
     return false;

@@ -1,10 +1,14 @@
 /** `/v1/members`, `/v1/members/status` and `/v1/status`. */
+import { KvError, unless } from '@muster/contract';
 import { headerMap, type Reply } from '../../http/reply.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { type StatusSampler, statusResource } from '../context/cluster-status.ts';
-import type { V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import type { V1Request } from '../routing/router.ts';
+
+const STATUS_FOR_ROOT =
+  'etcd 3.6.0 to 3.6.11 tell their status only to root: upgrade etcd, or give this gateway a --token-user with the role root';
 
 export async function listMembers(
   context: V1Context,
@@ -18,7 +22,14 @@ export async function listMembers(
 }
 
 export async function getStatus(context: V1Context, request: V1Request<'getStatus'>): Promise<Reply> {
-  const status = await context.api.status(context.leaderlessCall(request.call));
+  const call = context.leaderlessCall(request.call);
+  const status = await unless('PERMISSION_DENIED', context.api.status(call));
+  if (status === undefined) {
+    // The SDK needs only the store's position, to begin its event streams.
+    const header = await context.checkLogin(call);
+    const extra = { epoch: context.getEpoch(header), revision: getRevision(header) };
+    throw new KvError('PERMISSION_DENIED', { detail: STATUS_FOR_ROOT, extra });
+  }
   const { header } = status;
   return json(statusResource(status, context.getEpoch(header)), 200, storeHeaders(context, header));
 }
