@@ -11,6 +11,11 @@ import { freePorts } from '../../support/ports.ts';
 import { IS_STRESS } from '../../support/stress.ts';
 import { addUsers, PASSWORD } from '../../support/users.ts';
 
+const SINCE_3_6: Target['lacks'] = {
+  'order-of-faults':
+    'in a transaction etcd looks at the revisions of ranges first, then at leases, then at keys',
+};
+
 const RELEASE_LACKS: Record<typeof ETCD_RELEASE, Target['lacks']> = {
   '3.4': {
     'watch-negative-start-refused': '3.4 creates the watch, then cancels it with compact_revision -1',
@@ -20,11 +25,8 @@ const RELEASE_LACKS: Record<typeof ETCD_RELEASE, Target['lacks']> = {
     'alarm-none-ignored': '3.4 stores an alarm of no kind',
   },
   '3.5.37': {},
-  '3.6.8': {},
-  '3.7.5': {
-    'order-of-faults':
-      'in a transaction 3.7 looks at the revisions of ranges first, then at leases, then at keys',
-  },
+  '3.6.8': SINCE_3_6,
+  '3.7.5': SINCE_3_6,
 };
 
 const LACKS: Target['lacks'] = {
