@@ -18,21 +18,28 @@ jobs:
     timeout-minutes: 90
     container:
       # The tests take etcd 3.4, Chromium and other programs from Debian 12, and build more with Go.
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # Tests kill process trees, whose orphans need an init. Chromium needs the shared memory.
       options: --init --shm-size=1g
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      # The oldest supported Node starts the scripts, which install the one that the tests run on.
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version-file: .nvmrc
           package-manager-cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+          environment-name: python
+          create-args: python=3.15
+      - name: Put that Python first on the path
+        run: echo "$MAMBA_ROOT_PREFIX/envs/python/bin" >> "$GITHUB_PATH"
       - name: Let Git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run

@@ -20,7 +20,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # As in ci.yml. These tests also create namespaces and mount file systems.
       options: --init --shm-size=1g --privileged
     steps:
@@ -31,11 +31,19 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version-file: .nvmrc
           package-manager-cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+          environment-name: python
+          create-args: python=3.15
+      - name: Put that Python first on the path
+        run: echo "$MAMBA_ROOT_PREFIX/envs/python/bin" >> "$GITHUB_PATH"
       - name: Let Git read a checkout that another user owns
         run: git config --global --add safe.directory '*'
       - run: npm run setup:interop

@@ -37,7 +37,6 @@ const PROGRAMS = {
   python3: ['python3', '/usr/bin/python3'],
   'python3-etcd3': ['python3-etcd3', `${PYTHON_MODULES}/etcd3`],
   'python3-etcd3gw': ['python3-etcd3gw', `${PYTHON_MODULES}/etcd3gw`],
-  'python3-venv': ['python3-venv', '/usr/share/python-wheels'],
   'redis-server': ['redis-server'],
   ssh: ['openssh-client'],
   sshd: ['openssh-server'],

@@ -29,7 +29,7 @@ class VirtualEnvironment {
     if (this.isInstalled) return;
 
     console.log(`Installing ${contents} with pip...`);
-    await run('/usr/bin/python3', ['-m', 'venv', '--clear', this.home]);
+    await run('python3', ['-m', 'venv', '--clear', this.home]);
     const files = this.#requirements.flatMap((path) => ['--requirement', path]);
     await run(join(this.home, 'bin/pip'), ['install', '--quiet', '--no-deps', ...files]);
     writeFileSync(this.#stamp, this.#formatStamp());

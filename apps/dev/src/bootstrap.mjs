@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { onNpmGone } from './npm-gone.mjs';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-/** Node 24 is one of the dependencies. */
+/** Node 26 is one of the dependencies. */
 const NODE = join(ROOT, 'node_modules/node/bin/node');
 const PNPM = 'pnpm@10.34.9';
 const INSTALL_STAMP = join(ROOT, 'node_modules/.muster-install');

@@ -1,7 +1,7 @@
 # One member, for amd64 and arm64. Its flags come as arguments or as ETCD_* variables; those of Bitnami's image of etcd are
 # taken, too. It is made of the musterd-*.tgz beside this file, which `npm run release` builds.
 # With `gateway` as its first argument, it is a stand-alone gateway on port 2390 instead.
-FROM --platform=$BUILDPLATFORM node:24-trixie-slim AS install
+FROM --platform=$BUILDPLATFORM node:26-trixie-slim AS install
 ARG TARGETARCH
 WORKDIR /opt/muster
 # Compiled parts come with the packages of each platform: nothing is built, and nothing runs that is not this machine's.
@@ -15,7 +15,7 @@ RUN --mount=type=bind,target=/context \
     chmod 755 bin/* && \
     install -d -o 1001 -g 0 -m 770 /data
 
-FROM node:24-trixie-slim
+FROM node:26-trixie-slim
 COPY --from=install /opt/muster /opt/muster
 # Commands that were written for etcd's image look for its programs here.
 COPY --from=install /opt/muster/bin/ /usr/local/bin/

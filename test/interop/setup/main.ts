@@ -50,10 +50,10 @@ function report(error: unknown): void {
   process.exitCode = 1;
 }
 
-// The steps overlap, because most wait for the network or use one core. Python and Maven come from Debian.
+// The steps overlap, because most wait for the network or use one core. Maven may come from Debian.
 const debian = installPackages().catch(report);
 const steps = [
-  debian.then(installPythonPrograms),
+  installPythonPrograms(),
   debian.then(buildJavaPrograms),
   installCondaPrograms(),
   buildGoPrograms(),

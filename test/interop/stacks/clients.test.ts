@@ -85,7 +85,7 @@ describe('calls by name through node:http', () => {
     });
   }
 
-  for (const version of IS_STRESS ? ['20.19.0', '26.10.0'] : ['20.19.0']) {
+  for (const version of IS_STRESS ? ['20.19.0', '24.21.0'] : ['20.19.0']) {
     test(`node:http and axios pass a dead instance, and report none, on Node ${version}`, async (t) => {
       const node = await nodeOf(version);
       const calls = [

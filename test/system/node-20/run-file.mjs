@@ -1,4 +1,4 @@
-/** Runs one test file that is written for Node 24 on Node 20: `run-file.mjs FILE`. */
+/** Runs one test file that is written for Node 26 on Node 20: `run-file.mjs FILE`. */
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { runSuites } from '../../tools/runner/suites.ts';

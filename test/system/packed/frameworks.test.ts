@@ -43,7 +43,7 @@ describe('a service is replaced without a lost call, made with', () => {
   });
 
   for (const name of FRAMEWORKS) {
-    test(`${name}, on Node 20, 22 and 24`, async (t) => {
+    test(`${name}, on Node 20, 22 and 26`, async (t) => {
       const view = await muster.services.discover(name);
       const start = async (node: string) => {
         const env = { ...plainEnv(), MUSTER_ENDPOINTS: cluster.endpoints.join() };

@@ -15,7 +15,7 @@ import { freePorts } from '../../support/ports.ts';
 import { IS_STRESS } from '../../support/stress.ts';
 
 /** The other tests of packages use the same versions, so no more are downloaded. */
-const VERSIONS = ['20.19.0', ...(IS_STRESS ? [process.versions.node] : []), '26.10.0'];
+const VERSIONS = ['20.19.0', ...(IS_STRESS ? ['24.21.0'] : []), process.versions.node];
 
 const PROGRAM = `
 import { once } from 'node:events';

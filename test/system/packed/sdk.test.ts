@@ -188,7 +188,7 @@ describe('the SDK as a package', () => {
     '20.19.0': ['undici-7'],
     '22.12.0': ['undici-7'],
     '22.19.0': ['undici-7', 'undici-8'],
-    '26.10.0': ['undici-7', 'undici-8'],
+    '24.21.0': ['undici-7', 'undici-8'],
   };
   for (const [version, undicis] of Object.entries({
     ...beside,

@@ -1,6 +1,6 @@
 module tracers
 
-go 1.26.0
+go 1.27.0
 
 require (
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.68.0
