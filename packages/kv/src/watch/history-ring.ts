@@ -62,6 +62,11 @@ export class HistoryRing {
     return (this.#slots[revision & (this.#slots.length - 1)] as Slot).events;
   }
 
+  /** Drops all but the newest `revisions`. */
+  shorten(revisions: number): void {
+    while (this.length > revisions) this.#dropOldest();
+  }
+
   /** Empties the ring; the next revision expected is `nextRevision`. */
   clear(nextRevision: number): void {
     if (this.length > 0) this.#slots.fill(undefined);

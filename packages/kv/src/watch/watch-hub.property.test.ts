@@ -126,6 +126,7 @@ class Run {
     const header = (revision: number) => ({ clusterId: 1n, memberId: 1n, raftTerm: 1, revision });
     const limits = {
       ringRevisions: this.prng.pick([1, 4, 64]),
+      ringSpareRevisions: 2,
       ringBytes: this.prng.pick([500, 5000, 1_000_000]),
       batchRevisions: this.prng.pick([1, 3, 10]),
       batchBytes: this.prng.pick([1, 1000, 1_000_000]),

@@ -593,6 +593,31 @@ test('watchers that read old history leave the turn to others after some millise
   assert.deepEqual([events, longestMs], [50 * 20, 6]);
 });
 
+test('the ring is long only while a watcher is behind', (t) => {
+  const world = new World({ ringRevisions: 64, ringSpareRevisions: 4 });
+  const history = t.mock.method(world.store, 'eventsBetween');
+  const slow = world.watch({ key: 'a' });
+  world.settle();
+  const putMany = () => Array.from({ length: 30 }, () => world.put('a'));
+
+  slow.full = true;
+  const missed = putMany();
+  slow.full = false;
+  slow.handle.resume();
+  world.settle();
+  assert.deepEqual([slow.handle.nextRevision, history.mock.callCount()], [Math.max(...missed) + 1, 0]);
+
+  const newest = Math.max(...putMany());
+  const readsFrom = (startRevision: number) => {
+    const late = world.watch({ key: 'a', startRevision });
+    world.settle();
+    assert.equal(lines(late).join().match(/a\d+/g)?.length, newest - startRevision + 1);
+    return history.mock.callCount();
+  };
+  assert.equal(readsFrom(newest - 3), 0);
+  assert.equal(readsFrom(newest - 10), 1);
+});
+
 test('a fan-out to many watchers of one group is one batch and one call each', () => {
   const world = new World({ ringRevisions: 64 });
   let calls = 0;

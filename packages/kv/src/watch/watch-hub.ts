@@ -64,6 +64,8 @@ type WatchStats = {
  * A refused watch (empty range, negative start, too many) gets a lone `canceled` with no `created` before it.
  */
 export class WatchHub implements ChangeListener {
+  /** @internal Watchers count themselves here. */
+  syncedWatchers = 0;
   readonly #source: HistorySource;
   readonly #clock: Clock;
   readonly #header: (revision: number) => ResponseHeader;
@@ -159,6 +161,7 @@ export class WatchHub implements ChangeListener {
       return;
     }
     this.#publishing = true;
+    if (this.syncedWatchers === this.#watchers.size) this.#ring.shorten(this.#limits.ringSpareRevisions);
     if (previewed) this.#ring.clear(revision + 1);
     else this.#ring.push(revision, events);
     this.#refills.clear();

@@ -15,6 +15,8 @@ export const DEFAULT_WATCH_LIMITS = {
   overlapMatches: 50_000,
   /** The ring of recent history holds this many revisions, which must be a power of two. */
   ringRevisions: 8192,
+  /** While every watcher is synced, the ring holds only this many revisions, for watches that begin in the recent past. */
+  ringSpareRevisions: 1024,
   /** The ring holds about this many bytes. */
   ringBytes: 16 * 1024 * 1024,
   /** A batch from history holds at most this many revisions (etcd: 1000). */

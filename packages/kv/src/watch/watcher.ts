@@ -97,6 +97,7 @@ export class Watcher implements WatchHandle {
     assert(this.slot === -1, 'a watcher joined its group twice');
     this.state = 'synced';
     this.slot = synced.push(this) - 1;
+    this.owner.syncedWatchers++;
   }
 
   /** Leaves the group's list; the last one takes its slot, so that leaving costs the same at any size. */
@@ -109,5 +110,6 @@ export class Watcher implements WatchHandle {
       last.slot = this.slot;
     }
     this.slot = -1;
+    this.owner.syncedWatchers--;
   }
 }
