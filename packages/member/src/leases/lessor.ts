@@ -172,7 +172,7 @@ export class Lessor {
       if (!current || current.revoking) return done(0, undefined);
       // The lease was revoked meanwhile. Its TTL must not be given to a new one with the same id.
       if (this.#member.machine.leases.get(id)?.incarnation !== lease.incarnation) return done(0, undefined);
-      this.#start(id, lease.ttlSeconds, current.granter);
+      this.#restart(current);
       this.#member.counters.leasesRenewed++;
       done(lease.ttlSeconds, undefined);
     };
@@ -373,6 +373,23 @@ export class Lessor {
     this.#deadlines.set(id, deadline);
     this.#file(deadline);
     return deadline;
+  }
+
+  /**
+   * Gives a lease its full TTL again. A timely renewal changes the deadline in place, because a new one would outlive the young
+   * generation. Any other replaces it, which withdraws it from the grace period and from the queue of revokes.
+   */
+  #restart(deadline: Deadline): void {
+    const { id, granter, ttlMs, next, graceUntilMs, checkpointed, renewing } = deadline;
+    const isTimely = next !== undefined && graceUntilMs === 0 && !checkpointed && renewing === 0;
+    if (!isTimely) return void this.#start(id, ttlMs / 1000, granter);
+
+    const now = this.#nowMs();
+    this.#slots.remove(deadline);
+    deadline.expiresMs = now + ttlMs;
+    deadline.heldUntilMs = now;
+    deadline.checkpointDueMs = now + this.#uncheckedMs(ttlMs);
+    this.#file(deadline);
   }
 
   #uncheckedMs(leftMs: number): number {
