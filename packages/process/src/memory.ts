@@ -5,20 +5,23 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { ActivityMeter } from './activity-meter.ts';
+import { paceTrims, prepareMallocTrim } from './malloc-trim.ts';
 
 const MIB = 2 ** 20;
 /** V8 prints an error for a flag that it does not know. */
-const HAS_FLAGS_OF_NODE_24 = Number.parseInt(process.versions.node, 10) >= 24;
+const NODE_MAJOR = Number.parseInt(process.versions.node, 10);
 
 /** How a process trades memory for CPU time. */
 type MemoryPolicy = {
   /** The size of the young generation at which it stops growing. It is a power of two. */
   readonly youngBytesMax: number;
-  /** The used size of the heap from which `growthPercent` applies. */
-  readonly largeHeapBytes: number;
-  /** How far a large heap may grow beyond what survived the last full collection. V8 would allow 300 percent. */
+  /** The young generation grows beyond this size only while collections are frequent. */
+  readonly calmYoungBytesMax: number;
+  /** How far the heap may grow beyond what survived the last full collection. V8 would allow 300 percent. */
   readonly growthPercent: number;
-  /** Whether the process keeps the smallest young generation until its load needs more, and keeps little outside its heap. */
+  /** This replaces `growthPercent` from `LARGE_HEAP_BYTES` on, where a full collection takes long. */
+  readonly largeGrowthPercent: number;
+  /** Whether the process keeps little outside its heap. */
   readonly startsSmall: boolean;
   /** Whether V8 only interprets until the process is busy for the first time after its start, and then compiles little at a time. */
   readonly delaysCompilers: boolean;
@@ -27,8 +30,9 @@ type MemoryPolicy = {
 /** The policy of `musterd server` and `musterd gateway`, which must be ready for a whole fleet at any moment. */
 export const SERVER_POLICY: MemoryPolicy = {
   youngBytesMax: 32 * MIB,
-  largeHeapBytes: 256 * MIB,
-  growthPercent: 100,
+  calmYoungBytesMax: 16 * MIB,
+  growthPercent: 50,
+  largeGrowthPercent: 100,
   startsSmall: false,
   delaysCompilers: false,
 };
@@ -36,16 +40,23 @@ export const SERVER_POLICY: MemoryPolicy = {
 /** The policy of `musterd proxy` and `musterd run`, of which a host may have many. */
 export const SIDECAR_POLICY: MemoryPolicy = {
   youngBytesMax: 16 * MIB,
-  largeHeapBytes: 0,
+  calmYoungBytesMax: 0,
   // Buffers count towards this limit. With less, large bodies cause several full collections a second.
   growthPercent: 150,
+  largeGrowthPercent: 150,
   startsSmall: true,
   delaysCompilers: false,
 };
 
 /** The policy of `musterd up`, of plain `musterd` and of their members, which are idle most of the time. */
-export const PROJECT_POLICY: MemoryPolicy = { ...SIDECAR_POLICY, growthPercent: 50, delaysCompilers: true };
+export const PROJECT_POLICY: MemoryPolicy = {
+  ...SIDECAR_POLICY,
+  growthPercent: 50,
+  largeGrowthPercent: 50,
+  delaysCompilers: true,
+};
 
+const LARGE_HEAP_BYTES = 256 * MIB;
 /** The share of one core from which compiled code is worth its memory. */
 const BUSY_CPU_SHARE = 0.1;
 /** The rate of garbage collections from which a larger young generation is worth its memory. */
@@ -74,6 +85,10 @@ const currentValues = new Map<Flag, unknown>([
   ['semi-space-growth-factor', 2],
   ['heap-growing-percent', 0],
 ]);
+const BACKGROUND_CLOCK = {
+  nowMs: () => performance.now(),
+  schedule: (delayMs: number, run: () => void) => setTimeout(run, delayMs).unref(),
+};
 let isLimited = false;
 
 /**
@@ -86,8 +101,10 @@ export function limitMemory(policy: MemoryPolicy): void {
 
   if (policy.delaysCompilers) limitCompilers();
   if (policy.startsSmall) limitMemoryOutsideHeap();
-  limitHeap(policy, !policy.startsSmall);
+  limitHeap(policy, false);
 
+  const trim = prepareMallocTrim();
+  const trimSoon = trim && paceTrims(trim, BACKGROUND_CLOCK);
   const activity = new ActivityMeter();
   new PerformanceObserver((collections) => {
     const { user, system } = process.cpuUsage();
@@ -95,7 +112,8 @@ export function limitMemory(policy: MemoryPolicy): void {
     activity.recordCollections(collections.getEntries().length, cpuMs, performance.now());
 
     if (policy.delaysCompilers && activity.cpuShare >= BUSY_CPU_SHARE) allowCompilers(true);
-    limitHeap(policy, !policy.startsSmall || activity.collectionsPerSecond >= BUSY_COLLECTIONS_PER_SECOND);
+    limitHeap(policy, activity.collectionsPerSecond >= BUSY_COLLECTIONS_PER_SECOND);
+    trimSoon?.();
   }).observe({ type: 'gc' });
 }
 
@@ -104,13 +122,13 @@ function limitMemoryOutsideHeap(): void {
   setFlag('wasm-tier-up', false);
   setFlag('wasm-dynamic-tiering', false);
 
-  // Buffers lie outside the heap, and V8 collects them at a multiple of this size, which is 32 in Node 24.
-  if (HAS_FLAGS_OF_NODE_24) setFlag('scavenger-max-new-space-capacity-mb', 2);
+  // Buffers lie outside the heap, and V8 collects them at a multiple of this size, which is 32 in Node 24. Node 26 lacks the flag.
+  if (NODE_MAJOR === 24) setFlag('scavenger-max-new-space-capacity-mb', 2);
 }
 
 function limitCompilers(): void {
   allowCompilers(false);
-  if (!HAS_FLAGS_OF_NODE_24) return;
+  if (NODE_MAJOR < 24) return;
 
   // All functions of a call become hot at once, and malloc keeps the most memory that each compiling thread has ever needed.
   setFlag('concurrent-maglev-max-threads', 1);
@@ -128,12 +146,12 @@ function allowCompilers(isAllowed: boolean): void {
     setFlag(flag, isAllowed ? '*' : '~');
 }
 
-function limitHeap(policy: MemoryPolicy, wantsLargerYoungGeneration: boolean): void {
-  const mayGrow = wantsLargerYoungGeneration && measureYoungBytes() < policy.youngBytesMax;
-  setFlag('semi-space-growth-factor', mayGrow ? 2 : 1);
+function limitHeap(policy: MemoryPolicy, collectsOften: boolean): void {
+  const youngBytesMax = collectsOften ? policy.youngBytesMax : policy.calmYoungBytesMax;
+  setFlag('semi-space-growth-factor', measureYoungBytes() < youngBytesMax ? 2 : 1);
 
-  const isLarge = policy.largeHeapBytes === 0 || getHeapStatistics().used_heap_size >= policy.largeHeapBytes;
-  setFlag('heap-growing-percent', isLarge ? policy.growthPercent : 0);
+  const isLarge = getHeapStatistics().used_heap_size >= LARGE_HEAP_BYTES;
+  setFlag('heap-growing-percent', isLarge ? policy.largeGrowthPercent : policy.growthPercent);
 }
 
 /** Returns the size of the young generation, to the nearest power of two. V8 reports the room in one of its two halves. */

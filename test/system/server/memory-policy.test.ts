@@ -13,41 +13,46 @@ const IMPORTS = `
 async function measure(script: string, ...flags: string[]): Promise<number> {
   const args = [...flags, '--input-type=module', '-e', IMPORTS + script];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { timeout: 120_000 });
-  assert.doesNotMatch(stderr, /flag/, 'V8 knows every flag');
+  assert.doesNotMatch(stderr, /flag|FFI/, 'V8 knows every flag, and Node warns of nothing');
   return Number.parseInt(stdout, 10);
 }
 
-test('the young generation stops growing at 32 MiB, unless the operator has chosen a size', async () => {
+test('the young generation stops growing at 16 MiB, or at 32 if collections are frequent, unless the operator has chosen a size', async () => {
   // Objects that survive scavenges make V8 grow the young generation. How soon depends on the machine, so the load goes on until
-  // the size has passed 32 MiB, or has stayed there for long.
-  const createScript = (objectsAtFullSize: number) => `
+  // the size has passed the expected one, or has stayed there for long. The script sets the times, and with them the rate.
+  const createScript = (expected: number, msPerCollection: number, objectsAtFullSize = 4_000_000) => `
+    let collections = 0;
+    process.cpuUsage = () => ({ user: ++collections * 1e6, system: 0 });
+    performance.now = () => collections * ${msPerCollection};
     limitMemory(SERVER_POLICY);
     const kept = [];
     let largest = 0;
     let sinceFull = 0;
-    for (let i = 0; largest <= 32 && sinceFull < ${objectsAtFullSize}; i++) {
+    for (let i = 0; largest <= ${expected} && sinceFull < ${objectsAtFullSize}; i++) {
       kept[i % 400_000] = { i };
       if (i % 10_000 !== 0) continue;
       await new Promise(setImmediate);
       const young = getHeapSpaceStatistics().find((s) => s.space_name === 'new_space');
-      largest = Math.max(largest, Math.round(young.space_size / 2 ** 20));
-      if (largest >= 32) sinceFull += 10_000;
+      // V8 commits the pages of a size as it needs them.
+      largest = Math.max(largest, 2 ** Math.ceil(Math.log2(Math.round(young.space_size / 2 ** 20))));
+      if (largest >= ${expected}) sinceFull += 10_000;
     }
     console.log(String(largest));
   `;
 
-  const [limited, chosen] = await Promise.all([
-    measure(createScript(6_000_000)),
-    measure(createScript(200_000_000), '--max-semi-space-size=64'),
+  const [calm, busy, chosen] = await Promise.all([
+    measure(createScript(16, 1000)),
+    measure(createScript(32, 1)),
+    measure(createScript(32, 1000, 200_000_000), '--max-semi-space-size=64'),
   ]);
-  assert.equal(limited, 32);
+  assert.deepEqual([calm, busy], [16, 32]);
   assert.ok(chosen > 32, `${chosen} MiB`);
 });
 
-test('garbage does not grow to several times what a large heap keeps, unless the operator says so', async () => {
+test('garbage does not grow to several times what the heap keeps, unless the operator says so', async () => {
   // The script keeps 32 MiB alive while it replaces all of it eight times.
   const script = `
-    limitMemory({ ...SERVER_POLICY, largeHeapBytes: 16 * 2 ** 20 });
+    limitMemory(SERVER_POLICY);
     const kept = [];
     let largest = 0;
     for (let i = 0; i < 9 * 512; i++) {
@@ -68,6 +73,26 @@ test('garbage does not grow to several times what a large heap keeps, unless the
   ]);
   assert.ok(limited < 125, `${limited} MiB`);
   assert.ok(chosen > 125, `${chosen} MiB`);
+});
+
+test('the memory of buffers goes back to the system, also between buffers that stay', async () => {
+  const script = `
+    import { readFileSync } from 'node:fs';
+    import { setTimeout as sleep } from 'node:timers/promises';
+    const readMib = () => /RssAnon:\\s+(\\d+)/.exec(readFileSync('/proc/self/status', 'latin1'))[1] / 1024;
+    limitMemory(SERVER_POLICY);
+    globalThis.buffers = Array.from({ length: 4096 }, () => Buffer.alloc(32 * 1024, 1));
+    const full = readMib();
+    buffers = buffers.filter((_, i) => i % 64 === 63);
+    for (let round = 0; round < 60 && full - readMib() < 100; round++) {
+      gc();
+      await sleep(500);
+    }
+    console.log(String(Math.round(full - readMib())));
+  `;
+
+  const returned = await measure(script, '--expose-gc');
+  assert.ok(returned >= 100, `${returned} of 126 MiB`);
 });
 
 test("a project's process optimizes its code only once it is busy", async () => {
