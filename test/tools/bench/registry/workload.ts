@@ -4,7 +4,7 @@ export type Request = readonly [method: string, path: string, body?: unknown];
 
 /** Instances are numbered, and each run of this many is a service. */
 export const PER_SERVICE = 100;
-const VALUE_BYTES = 256;
+export const VALUE_BYTES = 256;
 
 /** `lookup` and `pick` take the number of a service, and the others that of an instance or a key. */
 export type Workload = {
@@ -16,8 +16,8 @@ export const base64 = (text: string): string => Buffer.from(text).toString('base
 
 const service = (i: number) => `s${Math.floor(i / PER_SERVICE)}`;
 const leaseId = (i: number) => (i + 1).toString(16);
-const path = (i: number) => `/v1/services/${service(i)}/instances/i${i}`;
-const document = (i: number) => ({
+export const toPath = (i: number) => `/v1/services/${service(i)}/instances/i${i}`;
+export const buildDocument = (i: number) => ({
   address: `127.1.${(i >> 8) & 255}.${i & 255}`,
   port: 8000 + (i >> 16),
   zone: `z${i % 3}`,
@@ -27,8 +27,8 @@ const document = (i: number) => ({
 });
 
 export const MUSTER: Workload = {
-  register: (i) => [['PUT', path(i), { ...document(i), ttl: '1h', leaseId: leaseId(i) }]],
-  heartbeat: (i) => ['POST', `${path(i)}/heartbeat`, { leaseId: leaseId(i) }],
+  register: (i) => [['PUT', toPath(i), { ...buildDocument(i), ttl: '1h', leaseId: leaseId(i) }]],
+  heartbeat: (i) => ['POST', `${toPath(i)}/heartbeat`, { leaseId: leaseId(i) }],
   lookup: (i) => ['GET', `/v1/services/s${i}/instances`],
   pick: (i) => ['GET', `/v1/services/s${i}/pick`],
   services: ['GET', '/v1/services'],
@@ -42,7 +42,11 @@ const under = (prefix: string) => ({ key: base64(`${prefix}/`), range_end: base6
 export const ETCD: Workload = {
   register: (i) => [
     ['POST', '/v3/lease/grant', { ID: `${i + 1}`, TTL: '3600' }],
-    ['POST', '/v3/kv/put', { key: key(i), value: base64(JSON.stringify(document(i))), lease: `${i + 1}` }],
+    [
+      'POST',
+      '/v3/kv/put',
+      { key: key(i), value: base64(JSON.stringify(buildDocument(i))), lease: `${i + 1}` },
+    ],
   ],
   heartbeat: (i) => ['POST', '/v3/lease/keepalive', { ID: `${i + 1}` }],
   lookup: (i) => ['POST', '/v3/kv/range', under(`r/s${i}`)],
