@@ -126,10 +126,10 @@ export {
 } from './gen/names.ts';
 export { JsonText, parseAnyNames, parseExactJson, writeJson } from './json/exact-json.ts';
 export {
-  countParts,
   hasInexactNumber,
   JSON_PARTS_MAX,
   LONG_JSON_NAME,
+  measureJson,
   passedBound,
 } from './json/json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json/json-codec.ts';

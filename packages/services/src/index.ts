@@ -9,6 +9,7 @@ export {
   decodeInstance,
   decodeOverride,
   decodeStored,
+  decodeWithAuthor,
   type StoredInstance,
   shownInstance,
   wantsCalls,

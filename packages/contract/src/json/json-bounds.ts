@@ -26,46 +26,50 @@ const SPACE = 0x20;
 const POINT = 0x2e;
 const LOWER_E = 0x65;
 
-/** Returns the bound that the UTF-8 text exceeds, if any. That of a `name` is fixed. The text need not be valid JSON. */
-export function passedBound(
-  bytes: Uint8Array,
-  { depth, parts }: JsonBounds,
-): keyof JsonBounds | 'name' | undefined {
+type JsonMeasures = {
+  /** The bound that the text exceeds, if any. That of a `name` is fixed. The counts are then incomplete. */
+  readonly passed: keyof JsonBounds | 'name' | undefined;
+  /** The arrays, objects, strings and commas, on which the memory of the parsed value depends. */
+  readonly parts: number;
+  /** The members of all objects. */
+  readonly members: number;
+};
+
+/** Returns the bound that the UTF-8 text exceeds, if any. The text need not be valid JSON. */
+export function passedBound(bytes: Uint8Array, bounds: JsonBounds): JsonMeasures['passed'] {
   // Each part takes at least one byte.
-  if (bytes.length <= Math.min(depth, parts, HASHED_CHARS_MAX)) return undefined;
+  if (bytes.length <= Math.min(bounds.depth, bounds.parts, HASHED_CHARS_MAX)) return undefined;
+  return measureJson(bytes, bounds).passed;
+}
+
+/** Finds out in one scan all that has to be known of a UTF-8 text before it is parsed. The text need not be valid JSON. */
+export function measureJson(bytes: Uint8Array, { depth, parts }: JsonBounds): JsonMeasures {
+  let passed: JsonMeasures['passed'];
   let level = 0;
   let count = 0;
   let commas = 0;
-  for (let i = 0; i < bytes.length; i++) {
+  let members = 0;
+  for (let i = 0; i < bytes.length && !passed; i++) {
     const byte = bytes[i] as number;
     if (byte === QUOTE) {
-      if (++count > parts) return 'parts';
       const from = i + 1;
       i = endOfString(bytes, from);
-      if (i - from > HASHED_CHARS_MAX && startsWithColon(bytes, i + 1)) return 'name';
+      if (++count > parts) passed = 'parts';
+      else if (i - from > HASHED_CHARS_MAX && startsWithColon(bytes, i + 1)) passed = 'name';
       // Both kinds of bracket differ in this one bit only.
     } else if ((byte | 0x20) === 0x7b) {
-      if (++level > depth) return 'depth';
-      if (++count > parts) return 'parts';
+      if (++level > depth) passed = 'depth';
+      else if (++count > parts) passed = 'parts';
     } else if ((byte | 0x20) === 0x7d) {
       level--;
+    } else if (byte === COLON) {
+      members++;
     } else if (byte === COMMA && ++commas > parts) {
       // A list of numbers has no other parts, and reading each number exactly is slow.
-      return 'parts';
+      passed = 'parts';
     }
   }
-  return undefined;
-}
-
-/** Counts the arrays, objects, strings and commas of a UTF-8 text, on which the memory of its parsed value depends. */
-export function countParts(bytes: Uint8Array): number {
-  let count = 0;
-  for (let i = 0; i < bytes.length; i++) {
-    const byte = bytes[i] as number;
-    if (byte === QUOTE) i = endOfString(bytes, i + 1);
-    if (byte === QUOTE || byte === COMMA || (byte | 0x20) === 0x7b) count++;
-  }
-  return count;
+  return { passed, parts: count + commas, members };
 }
 
 function startsWithColon(bytes: Uint8Array, from: number): boolean {

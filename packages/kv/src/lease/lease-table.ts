@@ -57,6 +57,8 @@ export class LeaseTable {
   readonly #recent = new IntegerMap<bigint, number>();
   /** The results of `deletionBytes` for large leases, kept up to date. */
   readonly #sizes = new IntegerMap<bigint, number>();
+  /** How many keys the leases have that were granted since the table was opened. A search for keys is far slower. */
+  readonly #keyCounts = new IntegerMap<bigint, number>();
   #grants = 0;
   #listings = 0;
 
@@ -228,7 +230,8 @@ export class LeaseTable {
 
   /** Whether the lease exists and has no keys. */
   isUnused(id: bigint): boolean {
-    return this.#leases.has(id) && this.keyBatch(id, 1, undefined, 1).keys.length === 0;
+    if (!this.#leases.has(id)) return false;
+    return (this.#keyCounts.get(id) ?? this.keyBatch(id, 1, undefined, 1).keys.length) === 0;
   }
 
   checkUnused(id: bigint): void {
@@ -239,6 +242,7 @@ export class LeaseTable {
 
   grant(id: bigint, ttlSeconds: number, incarnation?: number): Lease {
     assert(!this.#leases.has(id), () => `lease ${id} granted twice`);
+    this.#keyCounts.set(id, 0);
     if (this.#listings > 0) this.#recent.set(id, ++this.#grants);
     return this.#store({
       id,
@@ -261,22 +265,26 @@ export class LeaseTable {
     assert(this.#leases.delete(id), () => `lease ${id} removed, but there is none`);
     this.#recent.delete(id);
     this.#sizes.delete(id);
+    this.#keyCounts.delete(id);
     this.#engine.delete('leases', idKey(id));
   }
 
   attach(id: bigint, key: Uint8Array): void {
     this.#engine.put('leaseKeys', attachmentKey(id, key), EMPTY_BYTES);
-    this.#resize(id, deletionBytesOf(key));
+    this.#resize(id, key, 1);
   }
 
   detach(id: bigint, key: Uint8Array): void {
     this.#engine.delete('leaseKeys', attachmentKey(id, key));
-    this.#resize(id, -deletionBytesOf(key));
+    this.#resize(id, key, -1);
   }
 
-  #resize(id: bigint, by: number): void {
+  #resize(id: bigint, key: Uint8Array, by: 1 | -1): void {
+    const count = this.#keyCounts.get(id);
+    if (count !== undefined) this.#keyCounts.set(id, count + by);
+
     const bytes = this.#sizes.size === 0 ? undefined : this.#sizes.get(id);
-    if (bytes !== undefined) this.#sizes.set(id, bytes + by);
+    if (bytes !== undefined) this.#sizes.set(id, bytes + by * deletionBytesOf(key));
   }
 
   #store(lease: Lease): Lease {

@@ -17,6 +17,7 @@ import {
   decodeOrigin,
   decodeOverride,
   decodeStored,
+  decodeWithAuthor,
   describeRoutes,
   hasAddress,
   instanceOfKey,
@@ -52,12 +53,13 @@ export const buildGap = (revision: number): Finding => ({
 /** Lists the events for whole revisions of one watch. The same changes give the same events on every server. */
 export function* deriveEvents(changes: readonly Event[]): Steps<Finding[]> {
   const found: Finding[] = [];
-  let previous = '';
+  let previous = { revision: 0, key: '' };
   for (const change of changes) {
     yield;
     const key = utf8TextOrUndefined(change.kv.key) ?? '';
-    const isOverride = key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key);
-    const name = instanceOfKey(isOverride ? key.slice(0, -OVERRIDE_SUFFIX.length) : key);
+    const ownName = instanceOfKey(key);
+    const isOverride = !ownName && key.endsWith(OVERRIDE_SUFFIX);
+    const name = isOverride ? instanceOfKey(key.slice(0, -OVERRIDE_SUFFIX.length)) : ownName;
     const { modRevision: revision } = change.kv;
     if (key.startsWith(CONFIG_RECORDS_PREFIX)) found.push(...describeConfigRecord(change));
     else if (key.startsWith(ROUTING_PREFIX))
@@ -65,13 +67,14 @@ export function* deriveEvents(changes: readonly Event[]): Steps<Finding[]> {
     else if (name && isNamespace(name.namespace)) {
       const { namespace: ns, service, id: instance } = name;
       // For a registered instance, the same revision changes the instance's key right before the override's key, and that change says more.
-      const isKnown = isOverride && previous === `${revision} ${key}`;
-      const events = isOverride ? describeOverrideKey(change) : describeInstanceKey(change);
+      const isKnown = isOverride && previous.revision === revision && previous.key + OVERRIDE_SUFFIX === key;
+      const describe = isOverride ? describeOverrideKey : describeInstanceKey;
+      const events = isKnown ? [] : describe(change);
       if (!events) found.push(buildGap(revision));
-      for (const { writtenAt, type, ...rest } of (!isKnown && events) || [])
+      for (const { writtenAt, type, ...rest } of events ?? [])
         found.push({ ns, writtenAt, event: { type, service, instance, ...rest, revision } });
     }
-    previous = `${revision} ${key}${OVERRIDE_SUFFIX}`;
+    previous = { revision, key };
   }
   return found;
 }
@@ -85,8 +88,7 @@ const abridge = (text: string | undefined) => text && abridged(text, TEXT_MAX).t
 function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undefined {
   if (!prevKv && (type === 'delete' || kv.version > 1)) return undefined;
   const { value, lease } = type === 'delete' && prevKv ? prevKv : kv;
-  const after = decodeStored(value) ?? MALFORMED;
-  const named = findAuthor(value);
+  const { stored: after = MALFORMED, author: named } = decodeWithAuthor(value);
   const version = abridge(after.version);
   if (type === 'delete') {
     // The store does not say why a key has gone, but a deregistration marks the document before it deletes the key.

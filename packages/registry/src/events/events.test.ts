@@ -6,7 +6,7 @@ import type { CallOptions } from '@muster/kv';
 import { login, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { putConfigRecord, startRecording } from '../../test/recording-server.ts';
-import type { RegistryOptions } from '../registry.ts';
+import { Registry, type RegistryOptions } from '../registry.ts';
 import type { EventQuery } from './events.ts';
 
 const ns = 'default';
@@ -283,3 +283,27 @@ for (const [title, options, keys] of [
     await wait(registry.events.close());
     assert.equal((await wait(api.range({ key: utf8('any') }))).header.revision, revision);
   });
+
+test('a standby leaves the events to a server that is behind but at work, until that has stopped', async () => {
+  const cluster = new SimCluster(1, 1);
+  const member = await cluster.elect();
+  const elected = startRecording(member, cluster.prng);
+  const standby = new Registry({ ...elected.registry.context, api: Object.create(member.api) });
+  let writes = 0;
+  standby.context.api.txn = (request, call) => {
+    writes++;
+    return member.api.txn(request, call);
+  };
+  standby.events.record(() => false);
+  const register = (id: string) =>
+    cluster.wait(elected.registry.register(toName(`orders/${id}`), { url: 'http://10.0.0.1' }, OWN));
+
+  await register('a');
+  await cluster.run(1000);
+  elected.api.txn = () => new Promise(() => {});
+  await register('b');
+  await cluster.run(3000);
+  assert.equal(writes, 0);
+  await cluster.run(3000);
+  assert.equal(writes, 1);
+});

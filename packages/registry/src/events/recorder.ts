@@ -207,8 +207,11 @@ export class Recorder {
       const following = this.#following;
       if (!following || following !== reached?.following) return;
       const { position, timeMs } = cursor ? decodeCursor(cursor) : { position: formatPosition(0), timeMs: 0 };
+      const pending = following.queues.reduce((sum, { batches }) => sum + batches.length, 0);
       for (const queue of following.queues) queue.drop(getCompleteRevision(position));
       const batches = following.queues.flatMap((queue) => queue.batches);
+      // A standby leaves the rest to a server that is still at work, even if a flood of changes has put that one behind.
+      if (ageMs > 0 && batches.length < pending) return;
       const hasWaited = ({ atMs }: Batch, ms: number) => clock.nowMs() - atMs >= ms;
       if (!movesCursor && !batches.some((batch) => hasWaited(batch, ageMs))) return;
       if (cursor && batches.some((batch) => batch.isIncomplete && !hasWaited(batch, DELAY_MS.gap))) return;

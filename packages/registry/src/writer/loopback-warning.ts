@@ -4,6 +4,15 @@ import type { CallOptions, EtcdApi } from '@muster/kv';
 /** A registration is answered without the warning rather than late. */
 const MEMBERS_TIMEOUT_MS = 500;
 
+/** The members' URLs seldom change, so they are not parsed for each registration. */
+let lastChecked = { urls: '', areLocal: true };
+
+function areLocal(urls: readonly string[]): boolean {
+  const joined = urls.join(' ');
+  if (joined !== lastChecked.urls) lastChecked = { urls: joined, areLocal: urls.every(isLocal) };
+  return lastChecked.areLocal;
+}
+
 /**
  * Returns a warning if an instance has a loopback address although its caller or a member has a network address. That
  * is no reason to refuse it, because its callers may share its host. It never rejects.
@@ -22,9 +31,9 @@ export async function loopbackWarning(
       { linearizable: false },
       { ...call, timeoutMs: MEMBERS_TIMEOUT_MS },
     );
-    return members.some((member) => ![...member.peerUrls, ...member.clientUrls].every(isLocal))
-      ? warning
-      : undefined;
+    return areLocal(members.flatMap((member) => [...member.peerUrls, ...member.clientUrls]))
+      ? undefined
+      : warning;
   } catch {
     return undefined;
   }

@@ -9,6 +9,7 @@ import {
   withBrackets,
 } from '@muster/base';
 import {
+  hasInexactNumber,
   type Instance,
   type InstanceHealth,
   type InstanceOverride,
@@ -113,7 +114,8 @@ export function withMembers(
   members: { readonly [Name in keyof StoredInstance]?: StoredInstance[Name] | undefined },
   changedBy?: Author,
 ): Uint8Array {
-  const own = parseExactJson(documentText(value) as string) as object;
+  const parse = hasInexactNumber(value) ? parseExactJson : parseAnyNames;
+  const own = parse(utf8TextOrUndefined(value) as string) as object;
   const changed = utf8(writeJson({ ...own, ...members, changedBy }));
   if (!passedBound(changed, DOCUMENT_BOUNDS)) return changed;
   const detail = `the instance's document would have more than ${DOCUMENT_BOUNDS.parts} parts: replace it with PUT`;
@@ -127,7 +129,16 @@ export function decodeOverride(value: Uint8Array): InstanceOverride {
 
 /** Returns the `changedBy` of a document, if it has one. */
 export function decodeAuthor(value: Uint8Array): Author | undefined {
-  const { changedBy } = parsedObject(value) ?? {};
+  return cleanAuthor(parsedObject(value)?.changedBy);
+}
+
+/** Does the work of `decodeStored` and `decodeAuthor` with one parse. */
+export function decodeWithAuthor(value: Uint8Array) {
+  const parsed = parsedObject(value);
+  return { stored: parsed && cleanInstance(parsed), author: cleanAuthor(parsed?.changedBy) };
+}
+
+function cleanAuthor(changedBy: unknown): Author | undefined {
   if (!isObject(changedBy) || typeof changedBy.replaces !== 'number') return undefined;
   const action = (['register', 'override', 'deregister', 'rules'] as const).find(
     (candidate) => candidate === changedBy.action,

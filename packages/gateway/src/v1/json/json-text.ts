@@ -55,12 +55,19 @@ function findMembers(text: string, from: number, name: string, parent: MemberTex
   return at + 1;
 }
 
+/** Counts the members of all objects in a parsed value, whose depth must be bounded. */
+export function countMembers(value: unknown): number {
+  if (typeof value !== 'object' || value === null) return 0;
+  const items = Array.isArray(value) ? value : Object.values(value);
+  let count = Array.isArray(value) ? 0 : items.length;
+  for (const item of items) count += countMembers(item);
+  return count;
+}
+
 const COLON = /\s*:/y;
 
 /** Returns, in quotes, a name that an object of valid JSON has twice. It skips `json` members, which are stored as they are. */
 export function repeatedName(text: string): string | undefined {
-  // Two members need a comma.
-  if (!text.includes(',')) return undefined;
   const open: TextMap<true>[] = [];
   for (let start = tokenStart(text, 0), end = 0; start < text.length; start = tokenStart(text, end)) {
     end = tokenEnd(text, start);

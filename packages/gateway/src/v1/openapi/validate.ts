@@ -1,12 +1,19 @@
 /** Validates requests against the OpenAPI document. */
 import { assert, isObject, type Steps, utf8TextOrUndefined } from '@muster/base';
-import { JSON_PARTS_MAX, KvError, LONG_JSON_NAME, parseAnyNames, passedBound } from '@muster/contract';
+import {
+  JSON_PARTS_MAX,
+  KvError,
+  LONG_JSON_NAME,
+  measureJson,
+  parseAnyNames,
+  passedBound,
+} from '@muster/contract';
 import { checkValue, DOCUMENT_BOUNDS, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/services';
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import { badRequest, type Violation } from '../../http/problem-details.ts';
 import { VALIDATORS } from '../gen/validators.ts';
 import { JSON_DEPTH_MAX } from '../json/json-check.ts';
-import { repeatedName } from '../json/json-text.ts';
+import { countMembers, repeatedName } from '../json/json-text.ts';
 import { parseQuery } from '../params/query-string.ts';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
 
@@ -102,9 +109,9 @@ export class OperationValidator {
     refuse(wrong);
   }
 
-  /** Parses and validates a body, each in a step of its own. Returns `undefined` if an optional body is absent. */
-  *jsonBody(bytes: Uint8Array, contentType: string | undefined): Steps<unknown> {
-    if (bytes.length === 0 && !this.operation.bodyRequired) return undefined;
+  /** Parses and validates a body, each in a step of its own. `value` is `undefined` if an optional body is absent. For `parts`, see `measureJson`. */
+  *jsonBody(bytes: Uint8Array, contentType: string | undefined): Steps<{ value: unknown; parts: number }> {
+    if (bytes.length === 0 && !this.operation.bodyRequired) return { value: undefined, parts: 0 };
     const type = mediaType(contentType);
     const check = this.#body.get(type);
     if (!check) {
@@ -113,20 +120,22 @@ export class OperationValidator {
         detail: `the body is sent as ${type || 'nothing'}; content-type: ${known} expected`,
       });
     }
-    const passed = passedBound(bytes, { depth: JSON_DEPTH_MAX, parts: JSON_PARTS_MAX });
+    const { passed, parts, members } = measureJson(bytes, { depth: JSON_DEPTH_MAX, parts: JSON_PARTS_MAX });
     if (passed !== undefined) throw badRequest(PAST_BOUND[passed]);
     yield;
     const text = utf8TextOrUndefined(bytes);
     if (text === undefined) throw badRequest('the body is not valid UTF-8');
     const value = parseJson(text, bytes);
     yield;
-    const repeated = repeatedName(text);
+    // Parsing keeps one of two members with the same name. It can confuse names with escapes, so those are always compared.
+    const hasAll = !text.includes('\\') && countMembers(value) === members;
+    const repeated = hasAll ? undefined : repeatedName(text);
     if (repeated !== undefined) throw badRequest(`an object of the body has the member ${repeated} twice`);
     yield;
     const wrong: Violation[] = [];
     collect(wrong, 'body', '', check, value);
     refuse(wrong);
-    return value;
+    return { value, parts };
   }
 
   #patternFor(name: string): CheckedParameter | undefined {

@@ -1,11 +1,5 @@
 import { runSteps, type Steps, utf8 } from '@muster/base';
-import {
-  countParts,
-  DEFAULT_NAMESPACE,
-  KvError,
-  type OpenApiOperations,
-  parseDurationMs,
-} from '@muster/contract';
+import { DEFAULT_NAMESPACE, KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { withAdvice } from '@muster/store-access';
@@ -173,9 +167,9 @@ export class V1Request<Op extends OperationId> {
   }
 
   *#parsed(bytes: Uint8Array): Steps<OperationBody<Op>> {
-    const body = yield* this.#validator.jsonBody(bytes, this.header('content-type'));
-    this.#keep(countParts(bytes) * PART_BYTES);
-    return body as OperationBody<Op>;
+    const { value, parts } = yield* this.#validator.jsonBody(bytes, this.header('content-type'));
+    this.#keep(parts * PART_BYTES);
+    return value as OperationBody<Op>;
   }
 
   /** Runs the steps that decode a body of `length` bytes, in slices if it is long. */
