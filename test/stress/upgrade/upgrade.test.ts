@@ -1,6 +1,6 @@
 /**
- * A fleet of an earlier release is replaced by this build, one program at a time, and then goes back. Calls, writes, watches and a
- * rollout go on meanwhile. The order is that of docs/operating/upgrading.md.
+ * A fleet of an earlier release is replaced by this build, one program at a time, and then goes back. Calls, writes, watches, registrations
+ * and a rollout go on meanwhile. The order is that of docs/operating/upgrading.md.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Rollout, Rules, Traffic } from '@muster/contract';
 import { Faults, note } from '../../support/journal.ts';
 import { RULES, VERSIONS } from './calls.ts';
+import { startChurn, writesActs } from './churn.ts';
 import { Fleet, type Slot } from './fleet.ts';
 import { installRelease, type Release, THIS_BUILD } from './releases.ts';
 
@@ -88,7 +89,7 @@ async function createCheck(fleet: Fleet, started: Rollout) {
     );
 }
 
-test(`a fleet goes from ${EARLIER_COMMIT} to this build and back, under calls and writes`, async () => {
+test(`a fleet goes from ${EARLIER_COMMIT} to this build and back, under calls and writes`, async (t) => {
   const earlier = await installRelease(EARLIER_COMMIT);
   await using fleet = await Fleet.create(faults);
   const { members, gateway, proxy, instances, clients } = fleet;
@@ -101,6 +102,7 @@ test(`a fleet goes from ${EARLIER_COMMIT} to this build and back, under calls an
   const check = await createCheck(fleet, await request<Rollout>(`${orders}/rollout`, 'POST', ROLLOUT));
   await startAll([proxy, ...clients]);
   await check();
+  const endChurn = startChurn(fleet.memberUrls, faults, t.signal);
 
   const replace = async (slots: readonly Slot[], release: Release) => {
     for (const slot of slots) {
@@ -111,7 +113,9 @@ test(`a fleet goes from ${EARLIER_COMMIT} to this build and back, under calls an
   };
   const order = [...members, gateway, proxy, ...instances, ...clients];
   await replace(order, THIS_BUILD);
+  for (const url of fleet.memberUrls) if (!(await writesActs(url))) faults.add(url, 'it writes no acts');
   await replace(order.toReversed(), earlier);
+  await endChurn();
 
   for (const slot of [proxy, ...clients]) await slot.stop();
   for (const [name, count] of fleet.acknowledged) {
