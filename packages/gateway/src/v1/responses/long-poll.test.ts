@@ -4,6 +4,7 @@ import { MemoryBudget } from '@muster/admission';
 import { deferred, utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { collectGarbage } from '../../../../../test/support/garbage.ts';
+import { until } from '../../../../../test/support/until.ts';
 import { startServer } from '../../../test/gateway-harness.ts';
 import { json, testV1 } from '../../../test/v1-harness.ts';
 
@@ -377,3 +378,36 @@ for (const [path, changes] of Object.entries(POLLS))
       assert.deepEqual([(await waiting).status, (await late).status], [200, 200], change.join(' '));
     }
   });
+
+test('a poll of a configuration ends at a change of any layer of its value', async (t) => {
+  const { ask, configs, v1 } = testV1();
+  configs.follow(() => true, t.signal);
+  const path = '/v1/configs/orders?ns=prod&over=shared';
+  const changes: Change[] = [
+    ['PUT', 'configs/orders', '{"a":1}'],
+    ['PUT', 'configs/shared', '{"b":1}'],
+    ['PUT', 'configs/orders?ns=prod', '{"a":2}'],
+    ['PUT', 'configs/shared?ns=prod', '{"b":2}'],
+    ['PUT', 'configs/orders?ns=prod', '{"a":"2"}'],
+    ['POST', 'configs/orders/rollback?ns=prod'],
+    ['PUT', 'kv/config/orders', '{"a":1,"c":1}'],
+    ['DELETE', 'configs/shared?ns=prod'],
+    ['DELETE', 'configs/orders?ns=prod'],
+  ];
+
+  for (const [method, target, body] of changes) {
+    const headers = { 'if-none-match': (await ask(path)).headers.get('etag') as string };
+    const waiting = ask(`${path}&wait=10s`, { headers });
+    await until(() => v1.stats().streams === 1);
+    const written = await ask(`/v1/${target}`, {
+      method,
+      headers: { prefer: 'wait', 'content-type': 'application/json' },
+      ...(body && { body }),
+    });
+    assert.ok(written.ok, await written.text());
+
+    const polled = await waiting;
+    assert.equal(polled.status, 200, `${method} ${target}`);
+    assert.equal(await polled.text(), await (await ask(path)).text());
+  }
+});
