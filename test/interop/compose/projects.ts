@@ -71,8 +71,9 @@ function generateFile(prng: Prng): string {
   const byteOrderMark = prng.chance(0.1) ? '\uFEFF' : '';
   const lines = Array.from({ length: 8 }, (_, index) => generateLine(prng, `LINE_${index}`));
   // A file never ends in a name without a line break, because Compose takes that for the value of a variable without a name.
-  const content = byteOrderMark + [...lines, prng.pick(['', 'LAST=x', 'LAST=', '# c'])].join('\n');
-  return prng.chance(0.2) ? content.replaceAll('\n', '\r\n') : content;
+  const last = prng.pick(['', 'LAST=x', 'LAST=', '# c']);
+  // Between quotes, Compose would keep the carriage return that Muster drops.
+  return byteOrderMark + [...lines, last].join(prng.chance(0.2) ? '\r\n' : '\n');
 }
 
 function generateLine(prng: Prng, ownName: string): string {

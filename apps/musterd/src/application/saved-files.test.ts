@@ -51,7 +51,10 @@ test("a byte order mark and Windows' line ends change nothing", () => {
   const dotEnv = 'A=grün\nB=2\n';
   const save = (text: string) => `\ufeff${text.replaceAll('\n', '\r\n')}`;
   assert.deepEqual(read(save(yaml), save(dotEnv)), read(yaml, dotEnv));
-  assert.deepEqual(read(LOADS, save(dotEnv)), read(LOADS, dotEnv));
+
+  const quoted = 'KEY="one\ntwo"\nB=2\n';
+  for (const saved of [save(quoted), quoted.replaceAll('\n', '\r')])
+    assert.deepEqual(read(LOADS, saved)[0].environment, { KEY: 'one\ntwo', B: '2' });
 });
 
 test('switches and choices may be written in any case, and as yes or no', () => {
@@ -94,8 +97,16 @@ test('a cycle of anchors, deep nesting and a line that doubles the one before ge
   );
   assert.match(
     `${listMistakes(LOADS, `A=x\n${repeat(60, () => 'A=$A$A')}`)}`,
-    /^.env:19: A: .* at most 131072/,
+    /^.env:23: the placeholders .* 4 MiB/,
   );
+});
+
+test('placeholders may not nest without end, and a value may be long', () => {
+  assert.match(
+    `${listMistakes(LOADS, `A=${'${B:-'.repeat(5000)}${'}'.repeat(5000)}`)}`,
+    /^.env:1: A: .* at most 100/,
+  );
+  assert.equal(read('services: {a: {command: x}}', `A="${'x'.repeat(10_000_000)}"`).length, 1);
 });
 
 test('a character that cannot be seen is named', () => {

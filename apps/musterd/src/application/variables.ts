@@ -20,8 +20,8 @@ import type { Source } from './service.ts';
 
 export const ENV_FILE_MEMBERS = ['path', 'required', 'format'];
 
-/** Linux starts no program with a longer variable. Without a bound, each line could double the one before. */
-const ADDED_CHARS_MAX = 128 * 1024;
+/** No system starts a program with more in its variables. Without a bound, each line could double the one before. */
+const ADDED_CHARS_MAX = 4 * 1024 * 1024;
 
 export type Variable = {
   /** The value, whose placeholders are expanded for each instance. */
@@ -104,14 +104,20 @@ function readEnvFileEntry(entry: unknown): EnvFile {
 /** A later line replaces an earlier one. A placeholder takes its value from the `outer` scope, or else from an earlier line. */
 function loadEnvFiles(files: readonly EnvFile[], outer: Scope, source: Source): Map<string, Variable> {
   const variables = new Map<string, Variable>();
-  const lookUp = (name: string) => {
+  let addedChars = 0;
+  const lookUpAt = (place: string) => (name: string) => {
     const earlier = variables.get(name)?.text;
-    return name === 'PORT' ? (earlier ?? PORT_PLACEHOLDER) : (outer.lookUp(name) ?? earlier);
+    const value = name === 'PORT' ? (earlier ?? PORT_PLACEHOLDER) : (outer.lookUp(name) ?? earlier);
+    addedChars += value?.length ?? 0;
+    if (addedChars > ADDED_CHARS_MAX)
+      refuse('env_file', `${place}: the placeholders up to here add more than 4 MiB`);
+    return value;
   };
 
   for (const file of files) {
     for (const { name, text, line } of readAssignments(file, source)) {
       const place = `${file.path}:${line}`;
+      const lookUp = lookUpAt(place);
       const value =
         text === undefined ? lookUp(name) : interpolateLine(`${place}: ${name}`, text, lookUp, source);
       if (value !== undefined) variables.set(name, { text: value, place });
@@ -124,7 +130,7 @@ function readAssignments({ path, isRequired, isRaw }: EnvFile, source: Source) {
   const absolute = resolve(dirname(source.file), path);
   if (!isRequired && !existsSync(absolute)) return [];
 
-  const content = readEnvText(absolute, path);
+  const content = readEnvText(absolute, path).replace(/\r\n?/g, '\n');
   const lines = new SourceText(content);
   const fail = (line: number, problem: string) =>
     refuse('env_file', `${path}:${line}: ${lines.describeLine(line, problem).problem}`);
@@ -151,9 +157,7 @@ function interpolateLine(where: string, text: string, lookUp: Scope['lookUp'], {
   };
 
   try {
-    const value = interpolate(where, text, { lookUp, onUnset });
-    if (value.length <= 2 * text.length + ADDED_CHARS_MAX) return value;
-    throw new FieldError(where, `placeholders that add at most ${ADDED_CHARS_MAX} characters`);
+    return interpolate(where, text, { lookUp, onUnset });
   } catch (error) {
     if (error instanceof FieldError && error.field === where) refuse('env_file', error.message);
     throw error;

@@ -12,6 +12,8 @@ export type Template = string;
 
 export const PORT_PLACEHOLDER: Template = `\${PORT}`;
 
+const DEPTH_MAX = 100;
+
 /** What a reference can name, given the proxy's port for the service. */
 const ATTRIBUTES = new Map<string, (port: number) => string>([
   ['address', (port) => `127.0.0.1:${port}`],
@@ -64,15 +66,19 @@ function replacePlaceholders(field: string, text: string, scope: Scope): Templat
 
 /** Returns the placeholder with which `text` begins. If its braces do not pair up, the last one in the line ends it. */
 function readPlaceholder(field: string, text: string): string {
-  const [longest] = /^\$(?:\{[^\n]*\}|\$|[A-Za-z_]\w*|(?!\{))/.exec(text) ?? [];
-  if (longest === undefined) throw new FieldError(field, 'a } after each ${, or $$ for a dollar sign');
+  if (!text.startsWith('${')) return /^\$(?:\$|[A-Za-z_]\w*)?/.exec(text)?.[0] as string;
 
   // Compose does not count the character that follows an opening brace.
   let depth = 0;
-  for (const brace of longest.matchAll(/\{.?|\}/gs)) {
-    depth += brace[0] === '}' ? -1 : 1;
-    if (depth === 0) return longest.slice(0, brace.index + 1);
+  for (const { 0: brace, index } of text.matchAll(/\{[^\n]?|\}|\n/g)) {
+    if (brace === '\n') break;
+    depth += brace === '}' ? -1 : 1;
+    if (depth === 0) return text.slice(0, index + 1);
+    if (depth > DEPTH_MAX) throw new FieldError(field, `at most ${DEPTH_MAX} placeholders within each other`);
   }
+
+  const [longest] = /^[^\n]*\}/.exec(text) ?? [];
+  if (longest === undefined) throw new FieldError(field, 'a } after each ${, or $$ for a dollar sign');
   return longest;
 }
 

@@ -1,4 +1,4 @@
-/** The syntax of Compose's `.env` and `env_file`. test/interop/compose compares it with Compose itself. */
+/** The syntax of Compose's `.env` and `env_file`, for texts whose lines end in a line feed. test/interop/compose compares it with Compose itself. */
 
 type Assignment = {
   /** The variable's name. */
@@ -17,7 +17,7 @@ type Protect = (literal: string) => string;
 
 const BLANKS_AND_COMMENTS = /^(?:\s+|#[^\n]*)*/;
 const NAME = /^(?:export\s+)?([\p{L}\p{N}_.[\]-]+)[^\S\n]*(?:([=:])[^\S\n]*|\n|$)/u;
-const VALUE = /^(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|(?!["'])[^\n]*)/s;
+const VALUE = /^(?:"[^"\\]*(?:\\.[^"\\]*)*"|'[^'\\]*(?:\\.[^'\\]*)*'|(?!["'])[^\n]*)/s;
 
 /** What the character after a backslash stands for between double quotes. */
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -76,7 +76,7 @@ function replaceEscape(whole: string, code: string, protect: Protect): string {
 
 /** Parses a file with `format: raw`, in which a value is the rest of its line as it stands. */
 export function parseRawEnvFile(content: string, fail: Fail, protect: Protect): Assignment[] {
-  return content.split(/\r?\n|\r$/).flatMap((written, index) => {
+  return content.split('\n').flatMap((written, index) => {
     if (/^\s*(#|$)/.test(written)) return [];
 
     const line = index + 1;

@@ -52,9 +52,14 @@ const VALUE_CAUSES: readonly (readonly [RegExp, string])[] = [
   [/^[^"'[{#][^#]*:(?: |$)/, 'a value with a colon before a space, or at its end, needs quotes'],
 ];
 
+/** Such a line is the cause wherever the library has stumbled. */
+const FOREIGN_LINES: readonly (readonly [RegExp, string])[] = [
+  [/^<{7} /m, 'a merge conflict begins here: resolve it'],
+  [/^```/m, 'this line is the fence of a block in Markdown: remove it'],
+];
+
 const NAME_AND_VALUE = /^ *(?:- +)*[^\s:#]+: +(\S.*)/;
 const LACKS_COLON = /^ *\w[\w.-]*(?::[^ \t]|\uff1a| *=| [^:]*$|$)/;
-const CONFLICT_MARKER = /^<{7} /m;
 const CLOSING_LINE = /^ *[\]}]/gm;
 
 /** Throws a `TextMistake`. */
@@ -95,8 +100,10 @@ function listContinuedLines({ source, events }: YamlSyntax): Set<number> {
 }
 
 function explain(source: SourceText, { reason, mark }: YAMLException): TextMistake {
-  const marker = source.text.search(CONFLICT_MARKER);
-  if (marker >= 0) return source.describe(marker, 'a merge conflict begins here: resolve it');
+  for (const [pattern, cause] of FOREIGN_LINES) {
+    const start = source.text.search(pattern);
+    if (start >= 0) return source.describe(start, cause);
+  }
 
   const offset = mark?.position ?? 0;
   const line = source.getLine(source.findLine(offset));

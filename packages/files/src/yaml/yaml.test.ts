@@ -41,6 +41,7 @@ const MISTAKES: readonly (readonly [text: string, cause: RegExp])[] = [
   ['a: 1\n  b: hush', /check its indentation/],
   ['a: 1\n- hush', /check its indentation/],
   ['a: 1\n<<<<<<< HEAD\nb: hush\n=======\nb: 2\n>>>>>>> main', /merge conflict/],
+  ['# copied\n```yaml\na: hush\n```', /Markdown/],
   ['a: &a\n  b: *a', /inside its own anchor/],
   ['a: &a\n  <<: *a', /inside its own anchor/],
 ];
