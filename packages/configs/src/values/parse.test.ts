@@ -92,7 +92,7 @@ const MISTAKES: readonly (readonly [ConfigFormat, text: string, cause: RegExp])[
   ['toml', 'a = 1\na = "hunter2"', /repeated/],
   ['toml', 'a = 1\nb = hunter2', /needs quotes/],
   ['toml', 'a = 1\nb =\u00a0"hunter2"', /no-break space/],
-  ['yaml', 'a:\u00a0hunter2\nb: 1', /no-break space/],
+  ['yaml', '# prod\na:\u00a0hunter2\nb: 1', /no-break space/],
   ['yaml', 'db:\n  password:\u00a0hunter2', /no-break space/],
   ['yaml', 'db:\n\u00a0\u00a0password: hunter2', /no-break space/],
   ['yaml', 'db:\n  password: \u00a0hunter2', /no-break space/],
