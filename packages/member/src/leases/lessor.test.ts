@@ -348,6 +348,45 @@ describe('the lessor after an outage', () => {
   });
 });
 
+describe('the checkpoints of an instance with a TTL of ten minutes', () => {
+  function granted(key = '/muster/default/services/orders/a') {
+    const made = harness();
+    made.lessor.promote();
+    made.leases.grant(1n, 600);
+    made.machine.apply({ type: 'put', put: { key: utf8(key), value: utf8(''), lease: 1n } });
+    made.lessor.onGranted(1n, 600);
+    /** Lets time pass, and returns whether a checkpoint is proposed by then. */
+    const isCheckpointedAfter = (seconds: number) => {
+      made.pass(1000 * seconds);
+      return made.log.some(({ command }) => command.type === 'leaseCheckpoint');
+    };
+    return { ...made, isCheckpointedAfter };
+  }
+
+  test('begin only once it has missed a heartbeat', () => {
+    const { lessor, isCheckpointedAfter } = granted();
+    for (let heartbeats = 0; heartbeats < 3; heartbeats++) {
+      assert.equal(isCheckpointedAfter(200), false);
+      assert.equal(lessor.renewWithoutWrite(1n), 600);
+    }
+    assert.deepEqual([isCheckpointedAfter(299), isCheckpointedAfter(2)], [false, true]);
+  });
+
+  test('do not wait under a new leader, until the instance has renewed there', () => {
+    for (const renews of [false, true]) {
+      const { lessor, isCheckpointedAfter } = granted();
+      lessor.demote();
+      lessor.promote();
+      if (renews) lessor.renewWithoutWrite(1n);
+      assert.equal(isCheckpointedAfter(11), !renews);
+    }
+  });
+
+  test('are later than those of any other lease', () => {
+    assert.equal(granted('/locks/a').isCheckpointedAfter(11), true);
+  });
+});
+
 describe('the memory of the lessor', () => {
   const YEAR = 365 * 86_400;
   const keptBytes = (flood: () => void): number => {

@@ -18,6 +18,8 @@ type Deadline = {
   checkpointDueMs: number;
   /** A checkpoint of less than the full time was proposed since the last renewal, applied or not. */
   checkpointed: boolean;
+  /** An earlier leader has granted or last renewed the lease. */
+  isInherited: boolean;
   /** The number of renewals that are waiting for the log to clear the checkpoint. */
   renewing: number;
   /** The lease has expired, and its revoke has been proposed. */
@@ -45,6 +47,15 @@ const UNCHECKED_TTL_MS = 60_000;
 const NOT_OWED = { sinceMs: 0, untilMs: 0 };
 
 const slotOf = (atMs: number): number => Math.floor(atMs / SLOT_MS);
+
+/**
+ * Returns the earliest time for a checkpoint of an instance's lease. An instance renews after a third of its TTL, so one that lives
+ * costs no write. An inherited lease does not wait, or a dead instance would stay for as long as leaders keep changing.
+ */
+function getInstanceCheckpointMs({ ttlMs, expiresMs, isInherited }: Deadline): number {
+  if (ttlMs <= UNCHECKED_TTL_MS) return Number.POSITIVE_INFINITY;
+  return isInherited ? Number.NEGATIVE_INFINITY : expiresMs - ttlMs / 2;
+}
 
 /** Lists of up to this many leases are sorted, which takes 1 to 2 ms. */
 const SORTED_MAX = 10_000;
@@ -120,7 +131,9 @@ export class Lessor {
     if (!lease) return known;
     if (lease.remainingTtlSeconds > 0) mark('member: new-leader-goes-by-a-checkpoint');
     const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
-    return this.#start(id, lease.ttlSeconds, '', seconds * 1000 + this.#member.options.electionMs);
+    const deadline = this.#start(id, lease.ttlSeconds, '', seconds * 1000 + this.#member.options.electionMs);
+    deadline.isInherited = true;
+    return deadline;
   }
 
   demote(): void {
@@ -238,7 +251,7 @@ export class Lessor {
     if (!this.#primary) return;
     this.#expiries.retry();
     const now = this.#nowMs();
-    const due = this.#collectDue(now).filter((deadline) => !this.#skipCheckpoints(deadline));
+    const due = this.#collectDue(now).filter((deadline) => !this.#defersCheckpoint(deadline, now));
     this.#grace.tick(now);
     if (due.length > 0) this.#checkpoint(due, now);
   }
@@ -270,10 +283,11 @@ export class Lessor {
     return Math.max(expiresMs, graceUntilMs, Math.min(this.#owed.untilMs, this.#owed.sinceMs + ttlMs));
   }
 
-  /** Returns whether a lease that is due for a checkpoint does without. */
-  #skipCheckpoints(deadline: Deadline): boolean {
-    if (deadline.ttlMs > UNCHECKED_TTL_MS || !this.#grace.hasInstance(deadline)) return false;
-    deadline.checkpointDueMs = Number.POSITIVE_INFINITY;
+  /** Returns whether a lease that is due for a checkpoint does without for now, because it holds an instance. */
+  #defersCheckpoint(deadline: Deadline, now: number): boolean {
+    const untilMs = getInstanceCheckpointMs(deadline);
+    if (untilMs <= now || !this.#grace.hasInstance(deadline)) return false;
+    deadline.checkpointDueMs = untilMs;
     this.#file(deadline);
     return true;
   }
@@ -363,6 +377,7 @@ export class Lessor {
       heldUntilMs: now,
       checkpointDueMs: now + this.#uncheckedMs(forMs),
       checkpointed: false,
+      isInherited: false,
       renewing: 0,
       revoking: false,
       slot: 0,
@@ -388,6 +403,7 @@ export class Lessor {
     this.#slots.remove(deadline);
     deadline.expiresMs = now + ttlMs;
     deadline.heldUntilMs = now;
+    deadline.isInherited = false;
     deadline.checkpointDueMs = now + this.#uncheckedMs(ttlMs);
     this.#file(deadline);
   }
