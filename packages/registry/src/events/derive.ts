@@ -16,8 +16,6 @@ import {
   computeEffectiveFields,
   decodeOrigin,
   decodeOverride,
-  decodeStored,
-  decodeWithAuthor,
   describeRoutes,
   hasAddress,
   instanceOfKey,
@@ -29,7 +27,7 @@ import {
   type StoredInstance,
 } from '@muster/services';
 import { decodeRules } from '../routing/rules-document.ts';
-import { findAuthor, isSameOverride } from '../store/instances.ts';
+import { decodeDocument, findAuthor, isSameOverride } from '../store/instances.ts';
 
 /** The namespace of events that belong to all namespaces. No real namespace can have this name. */
 export const EVERYWHERE = '_';
@@ -88,7 +86,7 @@ const abridge = (text: string | undefined) => text && abridged(text, TEXT_MAX).t
 function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undefined {
   if (!prevKv && (type === 'delete' || kv.version > 1)) return undefined;
   const { value, lease } = type === 'delete' && prevKv ? prevKv : kv;
-  const { stored: after = MALFORMED, author: named } = decodeWithAuthor(value);
+  const { stored: after = MALFORMED, author: named } = decodeDocument(value);
   const version = abridge(after.version);
   if (type === 'delete') {
     // The store does not say why a key has gone, but a deregistration marks the document before it deletes the key.
@@ -104,7 +102,7 @@ function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undef
     const to = after.status === 'up' ? undefined : after.status;
     return [{ type: 'registered', ...common, to, reason: why, writtenAt: after.registeredAt }];
   }
-  const before = decodeStored(prevKv.value) ?? MALFORMED;
+  const before = decodeDocument(prevKv.value).stored ?? MALFORMED;
   const events: Description[] = [];
   if (!isSameOverride(before.override, after.override)) {
     const from = formatOverride(before.override);

@@ -87,6 +87,20 @@ test('events are filtered by namespace, service, instance, type and time', async
   assert.deepEqual(await list({ ns: 'staging' }), ['config orders', 'registered x']);
 });
 
+test('the catalog and the recorder parse a document once between them', async (t) => {
+  const { cluster, api, registry, list, wait } = await setup();
+  const lookUp = () => wait(registry.listInstances({ ns, service: 'orders' }, OWN));
+  await lookUp();
+  await cluster.run(100);
+  const parse = t.mock.method(JSON, 'parse');
+  const document = '{"url":"http://10.0.0.1"}';
+
+  await wait(api.put({ key: utf8('/muster/default/services/orders/a'), value: utf8(document) }, OWN));
+  assert.deepEqual(await list(), ['registered a']);
+  assert.equal((await lookUp()).listing.entries.length, 1);
+  assert.equal(parse.mock.calls.filter((call) => call.arguments[0] === document).length, 1);
+});
+
 test('old events are hidden, and deleted with the next write', async () => {
   const { cluster, api, register, list, wait } = await setup({ eventRetentionMs: 2000 });
   await register('orders/a');

@@ -15,6 +15,7 @@ import {
   decodeAuthor,
   decodeInstance,
   decodeStored,
+  decodeWithAuthor,
   hasAddress,
   hideHeaders,
   type StoredInstance,
@@ -174,6 +175,19 @@ const changes = new WeakMap<KeyValue, Instance | undefined>();
 
 /** Like `decodeInstance`, for the key of a watch's event. The catalog and all subscribers share the result. */
 export function decodeChange(kv: KeyValue, ns: string): Instance | undefined {
-  if (!changes.has(kv)) changes.set(kv, decodeInstance(kv, ns));
+  if (!changes.has(kv))
+    changes.set(
+      kv,
+      decodeInstance(kv, ns, (value) => decodeDocument(value).stored),
+    );
   return changes.get(kv);
+}
+
+const documents = new WeakMap<Uint8Array, ReturnType<typeof decodeWithAuthor>>();
+
+/** Like `decodeWithAuthor`, for a value in a watch's event. The recorder of events shares the result with `decodeChange`. */
+export function decodeDocument(value: Uint8Array) {
+  const document = documents.get(value) ?? decodeWithAuthor(value);
+  documents.set(value, document);
+  return document;
 }

@@ -79,12 +79,13 @@ export function computeEffectiveFields(
   return { ...set, ...(!isOwnWorse && { health }), ...(isStarting && { status: 'starting' }) };
 }
 
-/** Returns the instance as clients see it: the operator's overrides win over the registered fields. */
+/** Returns the instance as clients see it: the operator's overrides win over the registered fields. `decode` may share its results. */
 export function shownInstance(
   { service, id }: { readonly service: string; readonly id: string },
   kv: StoredValue,
+  decode = decodeStored,
 ): Instance {
-  const stored = decodeStored(kv.value);
+  const stored = decode(kv.value);
   const own: StoredInstance = stored ?? { status: 'down', health: 'unknown' };
   const { address, port, override } = own;
   // Spreads would give each instance a shape of its own, and a server keeps very many of them.
@@ -197,6 +198,9 @@ const isLabel = (value: unknown): value is string =>
 
 const isTime = (value: unknown): value is string => isLabel(value) && DATE_TIME.test(value);
 
+/** The result of `filter` has room for 17 items, which is a seventh of an instance's memory. */
+const keepLabels = (items: unknown[]): string[] => (items.every(isLabel) ? items : items.filter(isLabel));
+
 function textMembers(from: Record<string, unknown>): Record<string, string> {
   if (Object.values(from).every((value) => typeof value === 'string')) return from as Record<string, string>;
   return createObject(
@@ -236,7 +240,7 @@ const DECODERS = Object.entries({
   address: keepIf(isLocation),
   version: keepIf(isLabel),
   zone: keepIf(isLabel),
-  tags: (tags) => (Array.isArray(tags) ? tags.filter(isLabel) : undefined),
+  tags: (tags) => (Array.isArray(tags) ? keepLabels(tags) : undefined),
   metadata: (metadata) => (isObject(metadata) ? textMembers(metadata) : undefined),
   healthReason: keepIf(isReason),
   loadProbes: keepIf((value) => value === true),
@@ -296,8 +300,10 @@ export const wantsCalls = (own: StoredInstance) => isServing({ ...own, ...comput
 export function decodeInstance(
   kv: StoredValue & { readonly key: Uint8Array },
   ns: string,
+  decode = decodeStored,
 ): Instance | undefined {
   const name = parseInstanceKey(kv.key, ns);
   const lane = name && /^~([^.]+)/.exec(ns)?.[1];
-  return name && (lane ? { ...shownInstance(name, kv), lane } : shownInstance(name, kv));
+  const shown = name && shownInstance(name, kv, decode);
+  return shown && lane ? { ...shown, lane } : shown;
 }
