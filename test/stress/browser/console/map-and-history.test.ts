@@ -241,7 +241,7 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
     await page.getByText('No event matches').waitFor();
     await page.getByLabel('Service', { exact: true }).selectOption('');
     await page.getByLabel('Period').selectOption('Last hour');
-    await hasEvents(page, [drained]);
+    await hasEvents(page, ['orders/o1 deregistered by somebody at 127.0.0.1', drained]);
     await page.evaluate(() =>
       location.assign(`${location.pathname}#/history?ns=past&since=2999-01-01T00:00:00Z`),
     );
