@@ -161,6 +161,7 @@ async function outdatedInstance(): Promise<void> {
   assert.deepEqual(await readOverride('mail/m1'), { status: 'draining', reason: 'its disk', weight: 3 });
 
   // What the instance reports of itself holds no operator up.
+  await card('Health').getByText('its disk').waitFor();
   await button('Resume').click();
   await register('mail/m1', { ttl: '20m', health: 'warning' });
   await submit('Resume');
