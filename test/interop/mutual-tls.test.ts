@@ -259,7 +259,7 @@ test('an instance with a certificate of another authority is checked by its host
 
   const options = { agent: shop.agent, ca: readFileSync(other.cert) };
   assert.equal(await readAnswer(get('http://ordinary.muster/', options)), '200 nobody');
-  assert.match(await call(shop, 'ordinary'), /UNABLE_TO_VERIFY/);
+  assert.match(await call(shop, 'ordinary'), /UNABLE_TO_GET_ISSUER_CERT_LOCALLY/);
 });
 
 test('a caller shows its renewed certificate without a restart, and fails no call meanwhile', async (t) => {
