@@ -1,5 +1,6 @@
 /** Commits a layer of changes to LMDB, together with its tag. */
 import { mark } from '@muster/base';
+import type { KeyFilter } from './key-filter.ts';
 import type { Layer } from './overlay.ts';
 import { putRecord, putTag } from './records.ts';
 import { type Environment, ensureRoom } from './schema.ts';
@@ -8,16 +9,16 @@ import { type Environment, ensureRoom } from './schema.ts';
 export const SLICED_CHANGES_MIN = 10_000;
 const SLICE_CHANGES = 1000;
 
-/** Writes a layer as one LMDB transaction. Resolves when it is on disk. */
-export async function writeLayer(environment: Environment, layer: Layer): Promise<void> {
+/** Writes a layer as one LMDB transaction, and adds its keys to `filter`. Resolves when it is on disk. */
+export async function writeLayer(environment: Environment, layer: Layer, filter: KeyFilter): Promise<void> {
   // LMDB copies on write, so allow a leaf and a branch page for each change.
   await ensureRoom(environment.path, 2 * layer.bytes, 2 * layer.changes);
-  const steps = putLayer(environment, layer);
+  const steps = putLayer(environment, layer, filter);
   if (layer.changes >= SLICED_CHANGES_MIN) await inLongTransaction(environment, steps);
   else await inTransaction(environment, () => [...steps]);
 }
 
-function* putLayer(environment: Environment, layer: Layer): Generator<undefined> {
+function* putLayer(environment: Environment, layer: Layer, filter: KeyFilter): Generator<undefined> {
   let puts = 0;
   for (const [number, database] of environment.tables.entries()) {
     const table = layer.table(number);
@@ -25,6 +26,7 @@ function* putLayer(environment: Environment, layer: Layer): Generator<undefined>
     for (const [key, change] of table.entries()) {
       if (change === null) database.remove(key);
       else putRecord(environment, number, key, change);
+      if (change !== null && number === filter.table) filter.add(key);
       if (++puts % SLICE_CHANGES === 0) yield;
     }
   }

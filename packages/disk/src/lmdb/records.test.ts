@@ -192,22 +192,43 @@ for (const [what, text, by] of [
   });
 }
 
-test('absent keys between the same two records share one search, until the next commit', async (t) => {
-  const rows = ['b', 'f', 'x'].map((key): Row => ['keys', key, '=1']);
-  const open = await storeAndChange(t, [...rows, ['auth', 'other', '=1000']], replacing('=1000', '=9000'));
+/** Returns an engine with 1,000 keys, in which absent keys have been searched often enough for the filter to know all. */
+async function openWithFilter(t: TestContext): Promise<LmdbEngine> {
+  const rows = Array.from({ length: 1000 }, (_, i): Row => ['keys', keyOf(i), '=1']);
+  const open = await storeAndChange(t, [...rows, ['auth', 'other', '=2000']], replacing('=2000', '=9000'));
   const engine = open();
-  const findAll = () => [...'abcdefgxyz'].filter((key) => engine.get('keys', utf8(key))).join('');
-  assert.equal(findAll(), 'bfx');
-
-  const cursors = t.mock.method(
-    engine.store.environment.tables[tableNumber('keys')] as StoreDatabase,
-    'getRange',
-  );
-  assert.equal(findAll(), 'bfx');
-  assert.equal(cursors.mock.callCount(), 0);
-
-  for (const key of 'adz') engine.put('keys', utf8(key), utf8('=1'));
   engine.commit(2);
-  await called((done) => engine.flush(done as never));
-  assert.equal(findAll(), 'abdfxz');
+  await new Promise((resolve) => engine.flush(resolve));
+  for (let i = 0; i < 70; i++) assert.equal(engine.get('keys', utf8(`${keyOf(i)}x`)), undefined);
+  return engine;
+}
+
+/** Replaces a text in the file of an open engine, which sees that through its map. */
+function changeInPlace(engine: LmdbEngine, text: string, by: string): void {
+  const path = `${engine.directory}/${DATA_FILE}`;
+  const file = readFileSync(path, 'latin1');
+  assert.ok(file.includes(text));
+  writeFileSync(path, file.replaceAll(text, by), { encoding: 'latin1', flag: 'r+' });
+}
+
+test('once all keys are known, hardly any absent key needs a look at its neighbours', async (t) => {
+  const engine = await openWithFilter(t);
+  const table = engine.store.environment.tables[tableNumber('keys')] as StoreDatabase;
+  const cursors = t.mock.method(table, 'getRange');
+  for (let i = 0; i < 1000; i++) assert.equal(engine.get('keys', utf8(`${keyOf(i)}y`)), undefined);
+  assert.ok(cursors.mock.callCount() <= 4, `${cursors.mock.callCount()} cursors were opened`);
 });
+
+for (const added of [1, 20_000]) {
+  test(`a key that changes in an open file is reported, also among ${added} that were committed since`, async (t) => {
+    const engine = await openWithFilter(t);
+    for (let i = 0; i < added; i++) engine.put('keys', utf8(`new-${i}`), utf8('=1'));
+    engine.commit(3);
+    await new Promise((resolve) => engine.flush(resolve));
+
+    for (const key of ['key-0500', 'new-0']) {
+      changeInPlace(engine, `${key}=`, `${key.slice(0, -1)}/=`);
+      assert.throws(() => engine.get('keys', utf8(key)), DAMAGED);
+    }
+  });
+}

@@ -4,7 +4,7 @@
  * on both sides of it.
  */
 import { crc32 } from 'node:zlib';
-import { compareBytes, crc32c, equalBytes, mark, utf8 } from '@muster/base';
+import { compareBytes, crc32c, mark, utf8 } from '@muster/base';
 import type { Bounds, TableRow } from '@muster/kv';
 import { DataDamaged, isDamage } from './damage.ts';
 import {
@@ -28,11 +28,15 @@ export const TAG_KEY: Uint8Array = utf8('flushedTag');
 /** Holds a key that is given as text while its checksum is computed. It is larger than any key of LMDB. */
 const keyBuffer = Buffer.alloc(2048);
 
+/** The part of a record's checksum that covers its table and key. It is the same for a key's text and its bytes. */
+export function hashKey(table: number, key: StoreKey): number {
+  return typeof key === 'string'
+    ? crc32c(keyBuffer, table, 0, keyBuffer.write(key, 'latin1'))
+    : crc32c(key, table);
+}
+
 function computeChecksum(table: number, key: StoreKey, value: Uint8Array): number {
-  const ofKey =
-    typeof key === 'string'
-      ? crc32c(keyBuffer, table, 0, keyBuffer.write(key, 'latin1'))
-      : crc32c(key, table);
+  const ofKey = hashKey(table, key);
   return value.length < NATIVE_FROM_BYTES ? crc32c(value, ofKey) : crc32(value, ofKey);
 }
 
@@ -45,26 +49,10 @@ export function putTag(environment: Environment, tag: number): void {
   putRecord(environment, SYSTEM, TAG_KEY, encodeNumber(tag));
 }
 
-/** Two neighbouring keys of a table that were found sound, so that no key lies between them. `undefined` is the table's end. */
-type Gap = { readonly below: Uint8Array | undefined; readonly above: Uint8Array | undefined };
-
-/** A reader remembers this many gaps of each table. New keys come in a few places at a time, and most are looked up repeatedly. */
-const GAPS_MAX = 4;
-
-function isInGap(key: Uint8Array, { below, above }: Gap): boolean {
-  if (below !== undefined && compareBytes(key, below) <= 0) return false;
-  return above === undefined || compareBytes(key, above) < 0;
-}
-
-/**
- * Reads one commit: the one that `transaction` shows, or else the newest, so the next commit needs another reader. Damage goes to
- * `onDamage`, and is then thrown.
- */
+/** Reads the newest commit, or the one that `transaction` shows. Damage goes to `onDamage`, and is then thrown. */
 export class RecordReader {
   readonly #environment: Environment;
   readonly #at: { readonly transaction: never } | undefined;
-  /** The latest gaps by table, newest first. */
-  readonly #gaps: Gap[][] = STORE_TABLES.map(() => []);
 
   constructor(environment: Environment, transaction?: ReadTransaction) {
     this.#environment = environment;
@@ -78,15 +66,14 @@ export class RecordReader {
     return decodeNumber(tag);
   }
 
-  get(table: number, key: Uint8Array): Uint8Array | undefined {
-    const gaps = this.#gaps[table] as Gap[];
-    for (const gap of gaps) if (isInGap(key, gap)) return undefined;
+  /** `isKnownAbsent` is asked if the search finds nothing, and can spare the check of the neighbours. */
+  get(table: number, key: Uint8Array, isKnownAbsent?: (key: Uint8Array) => boolean): Uint8Array | undefined {
     const value = this.#find(table, key);
-    if (value !== undefined) return value;
-
-    const gap = { above: this.#findNearest(table, key, false), below: this.#findNearest(table, key, true) };
-    this.#checkOrder(table, isInGap(key, gap));
-    if (gaps.unshift(gap) > GAPS_MAX) gaps.pop();
+    if (value !== undefined || isKnownAbsent?.(key)) return value;
+    this.#checkOrder(
+      table,
+      !this.#findsByCursor(table, key, false) && !this.#findsByCursor(table, key, true),
+    );
     return undefined;
   }
 
@@ -95,8 +82,7 @@ export class RecordReader {
     if (to?.length === 0) return;
     // To LMDB an empty key means the table's start in one direction, and its end in the other.
     const start = reverse ? to : from?.length ? from : undefined;
-    const behind = start && this.#findNearest(table, start, !reverse);
-    const hasStart = start !== undefined && behind !== undefined && equalBytes(behind, start);
+    const hasStart = start !== undefined && this.#findsByCursor(table, start, !reverse);
     let previous = start;
     try {
       // LMDB is not told where to end, because it would end at a changed key without showing it.
@@ -126,17 +112,17 @@ export class RecordReader {
     }
   }
 
-  /** Returns the key at which a search in one direction ends. It must be that of a sound record, at `key` or on that side of it. */
-  #findNearest(table: number, key: Uint8Array, reverse: boolean): Uint8Array | undefined {
+  /** Whether a search in one direction ends at `key`. If not, it must end at a sound record on that side, or at none. */
+  #findsByCursor(table: number, key: Uint8Array, reverse: boolean): boolean {
     try {
       for (const row of this.#openCursor(table, key, reverse)) {
-        const nearest = row.key as Uint8Array;
-        this.#verify(table, nearest, row.value);
-        this.#checkOrder(table, measureStep(key, nearest, reverse) >= 0);
-        return nearest;
+        this.#verify(table, row.key as Uint8Array, row.value);
+        const step = measureStep(key, row.key as Uint8Array, reverse);
+        this.#checkOrder(table, step >= 0);
+        return step === 0;
       }
       this.#checkEnd(table, key, reverse);
-      return undefined;
+      return false;
     } catch (error) {
       throw this.#translate(error);
     }

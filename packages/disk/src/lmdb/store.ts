@@ -3,9 +3,10 @@ import { KvError } from '@muster/contract';
 import type { Bounds, TableRow } from '@muster/kv';
 import { isFull, lacksDescriptors } from '../fs/fs.ts';
 import { SLICED_CHANGES_MIN, writeLayer } from './commit.ts';
+import { KeyFilter } from './key-filter.ts';
 import { keyText, Layer, mergeChanges } from './overlay.ts';
 import { type ReadTransaction, RecordReader } from './records.ts';
-import { type Environment, fileBytes } from './schema.ts';
+import { type Environment, fileBytes, tableNumber } from './schema.ts';
 
 /**
  * A layer is closed to further units at this size, and made durable as one transaction. Handing it to LMDB takes about
@@ -18,6 +19,8 @@ export const LAYER_BYTES_MAX: number = 1024 * 1024;
  * upper pages. No write waits for it: the log has made it durable.
  */
 const FLUSH_DELAY_MS = 250;
+/** Only in this table are absent keys searched often. */
+const KEYS = tableNumber('keys');
 /** The delay between retries while the disk is full. */
 const RETRY_DELAY_MS = 1000;
 
@@ -89,6 +92,8 @@ export class Store {
   #environment: Environment;
   /** During a sliced write transaction, which lmdb would read through, this is pinned to the state before it. */
   #stored: RecordReader;
+  /** Has the keys of the table `KEYS` in LMDB. It is only replaced before a commit begins, whose keys it would otherwise miss. */
+  #filter: KeyFilter | undefined;
   readonly #options: StoreOptions;
   /** The layer that takes writes. */
   #current = new Layer();
@@ -141,8 +146,10 @@ export class Store {
   get(table: number, key: Uint8Array): Uint8Array | undefined {
     const change = this.#findChange(table, key);
     if (change !== undefined) return change ?? undefined;
-    return this.#stored.get(table, key);
+    return this.#stored.get(table, key, table === KEYS ? this.#isKnownAbsent : undefined);
   }
+
+  readonly #isKnownAbsent = (key: Uint8Array): boolean => this.#filter?.rulesOut(key, this.#stored) ?? false;
 
   put(table: number, key: Uint8Array, value: Uint8Array): void {
     assert(this.#suspended === undefined, 'a write while the open unit is suspended');
@@ -254,6 +261,7 @@ export class Store {
     const old = this.#environment;
     this.#environment = replacement;
     this.#stored = new RecordReader(replacement);
+    this.#filter = undefined;
     this.#current = new Layer();
     this.#suspended = undefined;
     this.#sealed = [];
@@ -364,13 +372,15 @@ export class Store {
   /** A large layer is written in slices. Reads between the slices are pinned to LMDB's previous state. */
   async #write(layer: Layer): Promise<void> {
     const environment = this.#environment;
-    if (layer.changes < SLICED_CHANGES_MIN) return writeLayer(environment, layer);
+    if (this.#filter?.isFull !== false) this.#filter = new KeyFilter(environment, KEYS);
+    const filter = this.#filter;
+    if (layer.changes < SLICED_CHANGES_MIN) return writeLayer(environment, layer, filter);
     const { root } = environment;
     root.resetReadTxn();
     const transaction = root.useReadTransaction() as unknown as ReadTransaction;
     this.#stored = new RecordReader(environment, transaction);
     try {
-      await writeLayer(environment, layer);
+      await writeLayer(environment, layer, filter);
     } finally {
       this.#stored = new RecordReader(environment);
       transaction.done();
@@ -380,7 +390,6 @@ export class Store {
   #flushed(layer: Layer): void {
     // From now on reads must come from a view of LMDB that has the layer.
     this.#environment.root.resetReadTxn();
-    this.#stored = new RecordReader(this.#environment);
     this.#sealed.shift();
     this.#sealedBytes -= layer.bytes;
     this.#flushedTag = layer.tag as number;
