@@ -48,21 +48,21 @@ export class KeyFilter {
     }
   }
 
-  /** Returns true only if the table certainly lacks the key. `stored` reads the newest commit, and throws for damage. */
-  rulesOut(key: Uint8Array, stored: RecordReader): boolean {
-    if (this.#bits.length === 0) return false;
-    if (this.#next !== undefined) this.#next = this.#scan(stored, this.#next);
+  /** Returns true only if the table certainly lacks the key. */
+  rulesOut(key: Uint8Array): boolean {
     return this.#next === undefined && !this.#has(hashKey(this.table, key));
   }
 
-  /** Returns the key at which to go on, if there are more. */
-  #scan(stored: RecordReader, from: Uint8Array): Uint8Array | undefined {
+  /** Adds a few more of the keys that the table had before this filter. `stored` reads the newest commit, and throws for damage. */
+  scanSome(stored: RecordReader): void {
+    if (this.#next === undefined || this.#bits.length === 0) return;
     let left = SCANNED_AT_ONCE;
-    for (const [key] of stored.iterate(this.table, { from })) {
+    for (const [key] of stored.iterate(this.table, { from: this.#next })) {
       this.add(key);
-      if (--left === 0) return keyAfter(key);
+      this.#next = keyAfter(key);
+      if (--left === 0) return;
     }
-    return undefined;
+    this.#next = undefined;
   }
 
   #has(hash: number): boolean {

@@ -232,3 +232,17 @@ for (const added of [1, 20_000]) {
     }
   });
 }
+
+test('every key is found while filters fill up, are replaced, and learn the file', async (t) => {
+  const engine = await openWithFilter(t);
+  const keys = Array.from({ length: 80_000 }, (_, i) => utf8(`${(i * 7919) % 80_000}`));
+  for (const [i, key] of keys.entries()) {
+    assert.equal(engine.get('keys', key), undefined);
+    engine.put('keys', key, key);
+    assert.ok(engine.get('keys', keys[i >> 1] as Uint8Array), `key ${i >> 1} has vanished`);
+    if (i % 1000 !== 999) continue;
+    engine.commit(2 + i);
+    await new Promise((resolve) => engine.flush(resolve));
+  }
+  for (const key of keys) assert.deepEqual(engine.get('keys', key), key);
+});

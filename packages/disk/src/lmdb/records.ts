@@ -66,10 +66,9 @@ export class RecordReader {
     return decodeNumber(tag);
   }
 
-  /** `isKnownAbsent` is asked if the search finds nothing, and can spare the check of the neighbours. */
-  get(table: number, key: Uint8Array, isKnownAbsent?: (key: Uint8Array) => boolean): Uint8Array | undefined {
+  get(table: number, key: Uint8Array): Uint8Array | undefined {
     const value = this.#find(table, key);
-    if (value !== undefined || isKnownAbsent?.(key)) return value;
+    if (value !== undefined) return value;
     this.#checkOrder(
       table,
       !this.#findsByCursor(table, key, false) && !this.#findsByCursor(table, key, true),

@@ -146,10 +146,13 @@ export class Store {
   get(table: number, key: Uint8Array): Uint8Array | undefined {
     const change = this.#findChange(table, key);
     if (change !== undefined) return change ?? undefined;
-    return this.#stored.get(table, key, table === KEYS ? this.#isKnownAbsent : undefined);
-  }
 
-  readonly #isKnownAbsent = (key: Uint8Array): boolean => this.#filter?.rulesOut(key, this.#stored) ?? false;
+    const filter = table === KEYS ? this.#filter : undefined;
+    if (filter?.rulesOut(key)) return undefined;
+    const value = this.#stored.get(table, key);
+    if (value === undefined) filter?.scanSome(this.#stored);
+    return value;
+  }
 
   put(table: number, key: Uint8Array, value: Uint8Array): void {
     assert(this.#suspended === undefined, 'a write while the open unit is suspended');
