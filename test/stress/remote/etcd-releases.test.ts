@@ -10,19 +10,20 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** These files start the release that `ETCD_RELEASE` names. */
 const SUITE = [
-  'conformance/gateway',
-  'configs/store',
-  'remote/across-gateways',
-  'remote/failover',
-  'remote/gateway',
-  'remote/ordinary-user',
-  'remote/replaced-store',
-  'remote/security',
-  'sdk/config',
-  'sdk/kv',
-  'sdk/locks',
-  'sdk/rollouts',
-].map((name) => `test/interop/${name}.test.ts`);
+  'interop/conformance/gateway',
+  'interop/configs/store',
+  'interop/remote/across-gateways',
+  'interop/remote/failover',
+  'interop/remote/gateway',
+  'interop/remote/ordinary-user',
+  'interop/remote/replaced-store',
+  'interop/remote/security',
+  'interop/sdk/config',
+  'interop/sdk/kv',
+  'interop/sdk/locks',
+  'interop/sdk/rollouts',
+  'stress/sdk/ordinary-user',
+].map((name) => `test/${name}.test.ts`);
 
 for (const release of ETCD_RELEASES)
   test(`the gateway's suite passes in front of etcd ${release}`, async (t) => {
