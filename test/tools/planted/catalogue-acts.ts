@@ -70,5 +70,6 @@ export const ACTS: readonly Planted[] = [
       },
     ],
     oracle: ['fatal'],
+    options: ['--workloads', 'acts,caretaker', '--faults', 'goBack,rollingRestart'],
   },
 ];
