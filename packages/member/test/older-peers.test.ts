@@ -10,8 +10,10 @@ import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 const act = ({ api }: SimMember, key = 'a') =>
   (api as LocalApi).act({ compare: [], writes: [{ type: 'put', put: { key: utf8(key) } }] });
 
-const listActs = ({ memoryLog }: Member, after = memoryLog.compactedIndex) =>
-  entriesAfter(memoryLog, after).filter(({ type, data }) => type !== 'config' && isAct(data));
+const listActs = ({ memoryLog }: Member) =>
+  entriesAfter(memoryLog, memoryLog.compactedIndex).filter(
+    ({ type, data }) => type !== 'config' && isAct(data),
+  );
 
 async function startCluster(size: number) {
   const cluster = new SimCluster(size, 5);
@@ -38,9 +40,12 @@ test('acts are proposed only while every member is connected and reads them', as
   await assert.rejects(act(leader), { code: 'UNIMPLEMENTED' });
 });
 
-test('two voters propose no acts, since one could not commit an act without the other', async () => {
-  const { leader } = await startCluster(2);
-  await assert.rejects(act(leader), { code: 'UNIMPLEMENTED' });
+test('no act follows the addition of a member into the log', async () => {
+  const { cluster, leader } = await startCluster(1);
+  const added = leader.api.memberAdd({ peerUrls: ['http://10.0.0.9:2380'] });
+  await new Promise(setImmediate);
+  await assert.rejects(cluster.wait(act(leader)), { code: 'UNIMPLEMENTED' });
+  await cluster.wait(added);
 });
 
 test('a member that has missed an act and returns with an earlier release gets a snapshot', async (t) => {
@@ -55,21 +60,4 @@ test('a member that has missed an act and returns with an earlier release gets a
   await cluster.wait(put(leader, 'later', ''));
   assert.equal((await cluster.wait(follower.api.range({ key: utf8('missed') }))).count, 1);
   assert.deepEqual(listActs(follower.member as Member), []);
-});
-
-test('a member that stops under load leaves no act that the next start would have to apply', async (t) => {
-  expectMarks(t, 'member: stop-waits-for-the-log', 'member: act-ignored-while-stopping');
-  const { cluster, leader, follower } = await startCluster(3);
-  const member = follower.member as Member;
-  const writeUntil = (isDone: () => boolean) =>
-    cluster.run(500, () => {
-      act(leader).catch(() => {});
-      return isDone();
-    });
-  assert.ok(await writeUntil(() => listActs(member, member.applied).length > 0));
-
-  let hasStopped = false;
-  member.stop(() => (hasStopped = true));
-  assert.ok(await writeUntil(() => hasStopped));
-  assert.deepEqual(listActs(member, member.applied), []);
 });

@@ -1,4 +1,4 @@
-/** Registers, overrides and deregisters instances at every member all the time, so that a member always stops with acts in its log. */
+/** Registers, overrides and deregisters instances at every member all the time, so that acts are under way whenever a member is replaced. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { InstanceList } from '@muster/contract';

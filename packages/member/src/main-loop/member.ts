@@ -99,8 +99,7 @@ export class Member extends MemberState {
   /** Transfers leadership, fails all waiting requests and flushes the engine. The caller closes the ports. */
   stop(done: () => void): void {
     if (this.phase !== 'running') return done();
-    const stop = () => this.installer.whenIdle(() => this.#stop(done));
-    this.transferLeadership(() => this.olderPeers.leave(stop));
+    this.transferLeadership(() => this.installer.whenIdle(() => this.#stop(done)));
   }
 
   #stop(done: () => void): void {

@@ -46,7 +46,6 @@ function onRaftMessage(member: Member, message: Message): void {
   if (message.type === 'append' && message.entries.length > 0 && memoryLog.byteSize > limits.logBytesMax) {
     return mark('member: append-dropped-for-a-full-log');
   }
-  if (member.olderPeers.ignores(message)) return mark('member: act-ignored-while-stopping');
   // Responses carry the store's epoch, so reads wait for it. The follower will ask again.
   if (message.type === 'readIndex' && !member.epoch.settled) return;
   if (message.type === 'propose' && message.entries[0]?.type === 'config') {

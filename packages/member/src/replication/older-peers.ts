@@ -6,39 +6,40 @@ import { mark } from '@muster/base';
 import { isAct } from '@muster/kv';
 import type { Entry, Message, NodeId } from '@muster/raft';
 import type { MemberState } from '../state/member-state.ts';
-import { entriesAfter } from './recovery.ts';
 
 /** The first version of the peer protocol whose members read acts. */
 const ACTS_PROTOCOL = 2;
-/** A member that stops looks this often whether it has applied its acts. */
-const POLL_MS = 10;
-
-const UNAPPLIED_TEXT =
-  'this member stops with entries in its log that 1.0.0-rc.2 cannot read: before you go back to that release, start ' +
-  'this one again, and stop it while the cluster has a leader';
 
 const holdsAct = ({ type, data }: Pick<Entry, 'type' | 'data'>): boolean => type !== 'config' && isAct(data);
 
 export class OlderPeers {
   readonly #member: MemberState;
-  #isLeaving = false;
+  /** The number of members that are being added through this one. */
+  #additions = 0;
   #unreadableIndex = 0;
 
   constructor(member: MemberState) {
     this.#member = member;
   }
 
-  /**
-   * Whether acts may be proposed now. A member that is down may return with an earlier release. If it is one of two voters, it may
-   * also have left an act that nobody could commit without it.
-   */
+  /** Whether acts may be proposed now. Nothing is known of a member that is down. */
   get allowActs(): boolean {
     const { id, options, raft } = this.#member;
     const { voters, learners } = raft.confState;
     const readsActs = (peer: NodeId) =>
       peer === id || (options.transport.getProtocol(peer) ?? 0) >= ACTS_PROTOCOL;
-    if (this.#isLeaving || voters.length === 0 || voters.length === 2) return false;
+    if (this.#additions > 0 || voters.length === 0) return false;
     return voters.every(readsActs) && learners.every(readsActs);
+  }
+
+  /** Allows no acts while a member is added. A sole voter needs the new one to commit what follows the addition. */
+  async duringAddition<T>(add: () => Promise<T>): Promise<T> {
+    this.#additions++;
+    try {
+      return await add();
+    } finally {
+      this.#additions--;
+    }
   }
 
   /** An older peer needs the act at this index, so the log should drop it, which makes raft send a snapshot. */
@@ -60,33 +61,5 @@ export class OlderPeers {
       engine.flush(() => this.#member.wake());
     }
     return true;
-  }
-
-  /** Whether a message must be ignored, because it brings an act to a member that is about to stop. */
-  ignores(message: Message): boolean {
-    if (!this.#isLeaving || (message.type !== 'append' && message.type !== 'propose')) return false;
-    return message.entries.some(holdsAct);
-  }
-
-  /**
-   * Takes no more acts, and calls `done` once those in the log are applied, so that an earlier release can start from this data
-   * directory. It waits for an election timeout at most.
-   */
-  leave(done: () => void): void {
-    const { clock, options } = this.#member;
-    const endMs = clock.nowMs() + options.electionMs;
-    const poll = (): void => {
-      const { raft, memoryLog, applied } = this.#member;
-      const isWriting = raft.status().stableIndex < raft.status().lastIndex;
-      const hasActs = entriesAfter(memoryLog, applied).some(holdsAct);
-      if ((isWriting || hasActs) && clock.nowMs() < endMs) {
-        mark('member: stop-waits-for-the-log');
-        return void clock.schedule(POLL_MS, poll);
-      }
-      if (hasActs) options.log('warn', UNAPPLIED_TEXT);
-      done();
-    };
-    this.#isLeaving = true;
-    poll();
   }
 }

@@ -19,7 +19,8 @@ function restartInTurn(nodes: readonly SimNode[], world: FaultWorld): void {
 
 /** A member goes back to the earlier release, and its next restart upgrades it again. */
 function goBack({ cluster, node, prng, after }: FaultWorld): void {
-  // Operators replace one member at a time.
+  // Operators replace one member at a time, and the others must be able to commit without it.
+  if (cluster.roster.voters.length < 3) return;
   if (cluster.machines.some((other) => other.startsOlder || other.life?.transport?.protocol === 1)) return;
   cluster.stop(node, () => {
     node.startsOlder = true;
