@@ -1,4 +1,4 @@
-import { withBrackets } from '@muster/base';
+import { groupBy, withBrackets } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
   type Instance,
@@ -23,7 +23,7 @@ import type { Flags } from '../../flags/flag.ts';
 import { LANE_FIELD, resolveLane } from '../../flags/lane.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import type { GoValue } from '../../print/go-text.ts';
-import { listView, rowText } from '../../print/printer.ts';
+import { listView, rowText, type View } from '../../print/printer.ts';
 import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
 
@@ -93,13 +93,16 @@ export const serviceList: Run<Flags> = async (call) => {
   const filter = readFilter(call);
   const registry = await openRegistry(call);
   const instances = await readAllInstances(registry, filter);
-  const names = [...new Set(instances.map((instance) => instance.service))];
-  const hasChecks = instances.some((instance) => instance.check);
-  const hasCritical = hasChecks || instances.some((instance) => instance.health === 'critical');
+  await call.printer.print(tabulateServices(instances));
+  if (instances.some((instance) => instance.check)) await warnWithoutProber(call, registry);
+};
+
+/** Counts the instances of each service. A column is left out while no instance needs it. */
+export function tabulateServices(instances: readonly Instance[]): View {
+  const hasCritical = instances.some((instance) => instance.check || instance.health === 'critical');
   const hasDown = instances.some((instance) => instance.status === 'down');
   const hasRemote = instances.some((instance) => instance.cluster);
-  const rows = names.map((name) => {
-    const all = instances.filter((instance) => instance.service === name);
+  const rows = [...groupBy(instances, (instance) => instance.service)].map(([name, all]) => {
     const own = all.filter((instance) => !instance.cluster);
     const remote = hasRemote && { remote: all.length - own.length };
     const count = (status: string) => own.filter((instance) => instance.status === status).length;
@@ -121,9 +124,8 @@ export const serviceList: Run<Flags> = async (call) => {
   const head = ['SERVICE', 'INSTANCES', 'UP', 'DRAINING', ...(hasCritical ? ['CRITICAL'] : [])];
   if (hasRemote) head.push('REMOTE');
   if (hasDown) head.push('DOWN');
-  await call.printer.print(listView(head, cells, json));
-  if (hasChecks) await warnWithoutProber(call, registry);
-};
+  return listView(head, cells, json);
+}
 
 /** Warns if no server runs the checks. It says nothing to a user who may not read their election. */
 async function warnWithoutProber({ io, signal }: Call, { client }: RegistryClient): Promise<void> {

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Instance } from '@muster/contract';
+import { tabulateServices } from './service.ts';
+
+test('the list of services reads each instance a few times, however many services there are', () => {
+  let reads = 0;
+  const instances = Array.from({ length: 1000 }, (_, i) => ({
+    status: i % 2 === 0 ? 'up' : 'draining',
+    get service() {
+      reads++;
+      return `s${i >> 1}`;
+    },
+  }));
+
+  const rows = tabulateServices(instances as Instance[]).json?.() as unknown[];
+  assert.equal(rows.length, 500);
+  assert.deepEqual(rows[499], { name: 's499', instances: 2, up: 1, draining: 1 });
+  assert(reads <= 2 * instances.length, `${reads} reads`);
+});
