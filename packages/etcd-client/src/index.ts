@@ -1,4 +1,3 @@
-export { parseEndpoint } from './endpoint.ts';
 export { CLIENT_LIMITS } from './limits.ts';
 export type { ClientCredentials, ClientTls, ConnectOptions } from './options.ts';
 export { connectEtcd, type RemoteEtcd } from './remote-etcd.ts';

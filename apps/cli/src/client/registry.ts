@@ -1,6 +1,6 @@
 /** Reaches the registry through the SDK, with the endpoints, certificates and login of the flags. */
 import { MusterError, type ProblemLike } from '@muster/contract/client';
-import { parseEndpoint } from '@muster/etcd-client';
+import { parseEndpoint } from '@muster/etcd-client/endpoint';
 import { type ApiRequest, type ApiResponse, send } from '@muster/sdk/admin';
 import { type CoreClient, createCoreClient } from '@muster/sdk/core-client';
 import { callTimeoutMs, type Globals } from '../flags/globals.ts';

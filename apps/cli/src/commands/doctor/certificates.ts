@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { orElse } from '@muster/base';
-import { parseEndpoint } from '@muster/etcd-client';
+import { parseEndpoint } from '@muster/etcd-client/endpoint';
 import { checkHost } from '@muster/http-server/host-check';
 import type { Check, Endpoint, Remark, Survey } from './survey.ts';
 

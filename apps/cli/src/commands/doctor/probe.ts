@@ -2,7 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { connect, isIP } from 'node:net';
 import { connect as connectTls, type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
 import { trustListed } from '@muster/base';
-import { type ClientTls, parseEndpoint } from '@muster/etcd-client';
+import type { ClientTls } from '@muster/etcd-client';
+import { parseEndpoint } from '@muster/etcd-client/endpoint';
 import { tlsReason } from '@muster/http-server/tls-alerts';
 
 export type Probe = {
