@@ -43,6 +43,7 @@ const PROGRAMS = {
   strace: ['strace'],
   sudo: ['sudo'],
   systemd: ['systemd', '/lib/systemd/systemd'],
+  time: ['time'],
   wrk: ['wrk'],
 } as const;
 

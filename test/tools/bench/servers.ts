@@ -193,10 +193,14 @@ export function cpuSeconds(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
-/** Resident bytes of the process, all and those that are not pages of files. */
-export function residentBytes(pid: number): { readonly all: number; readonly anonymous: number } {
+/** Resident bytes of the process: all, those that are not pages of files, and the most that it has had. */
+export function residentBytes(pid: number): Readonly<Record<'all' | 'anonymous' | 'peak', number>> {
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
   const kilobytes = (name: string): number =>
     Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(status)?.[1] ?? 0);
-  return { all: kilobytes('VmRSS') * 1024, anonymous: kilobytes('RssAnon') * 1024 };
+  return {
+    all: kilobytes('VmRSS') * 1024,
+    anonymous: kilobytes('RssAnon') * 1024,
+    peak: kilobytes('VmHWM') * 1024,
+  };
 }
