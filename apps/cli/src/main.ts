@@ -1,7 +1,7 @@
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { rawText, SAME_SIGNAL_MS } from '@muster/base';
 import type { ConnectSpec, FindLogin } from './client/connect.ts';
+import { createDrainWait } from './process/io.ts';
 import { type Guard, run } from './run.ts';
 
 /** 128 plus the signal's number: how a shell shows a program that a signal ended. */
@@ -42,9 +42,7 @@ export async function main(
     io: {
       out: (chunk) => void process.stdout.write(chunk),
       err: (chunk) => void process.stderr.write(chunk),
-      drained: async () => {
-        if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain');
-      },
+      drained: createDrainWait(process.stdout),
       env,
       get stdin() {
         return process.stdin;

@@ -1,4 +1,5 @@
-import type { Readable } from 'node:stream';
+import { once } from 'node:events';
+import type { Readable, Writable } from 'node:stream';
 import { rawText } from '@muster/base';
 
 /** The process as commands see it; tests give their own. */
@@ -13,6 +14,18 @@ export type Io = {
   /** Standard error is a terminal: progress may be drawn there. */
   readonly errIsTerminal: boolean;
 };
+
+/** Returns `drained` for a stream. All who wait share one listener, because removing one of many searches them all. */
+export function createDrainWait(stream: Writable): Io['drained'] {
+  let drain: Promise<unknown> | undefined;
+  return async () => {
+    if (!stream.writableNeedDrain) return;
+    drain ??= once(stream, 'drain').finally(() => {
+      drain = undefined;
+    });
+    await drain;
+  };
+}
 
 /** Yields lines without their endings, preserving invalid UTF-8. The last line needs no line ending. */
 export async function* readLines(stdin: NodeJS.ReadableStream, signal?: AbortSignal): AsyncGenerator<string> {
