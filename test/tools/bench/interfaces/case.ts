@@ -8,6 +8,8 @@ export type Stage = {
   readonly folder: string;
   /** The size of the input, which commands get as `$N`. */
   readonly size: number;
+  /** What must stay open while the cases run. */
+  readonly clients: { close(): Promise<void> }[];
 };
 
 export type Work =

@@ -77,6 +77,8 @@ let browser: Promise<Browser> | undefined;
 function getBrowser(): Promise<Browser> {
   browser ??= chromium.launch({
     executablePath: debianProgram('chromium-headless-shell') ?? '',
+    // Otherwise this signal would only close the browser.
+    handleSIGTERM: false,
     args: ['--no-sandbox', '--disable-gpu', `--js-flags=--max-old-space-size=${MEMORY_CAP_MIB}`],
   });
   return browser;
@@ -95,7 +97,16 @@ async function createBench({ url, pid }: Node, size: number): Promise<Bench> {
     N: String(size),
     FREE_PORT: String(await portsInARow(1)),
   };
-  return { url, pid, size, env, timeoutMs, getBrowser, folder: temporaryDirectory('stage', project) };
+  return {
+    url,
+    pid,
+    size,
+    clients: [],
+    env,
+    timeoutMs,
+    getBrowser,
+    folder: temporaryDirectory('stage', project),
+  };
 }
 
 /** The results of all runs, by the titles of their cases. */
@@ -118,8 +129,8 @@ async function runCase(bench: Bench, title: string, [, , work, proof, peerWork]:
 
 async function runScene(scene: Scene, size: number): Promise<void> {
   const cluster = await startCluster(program, 1, await portsInARow(2));
+  const bench = await createBench(cluster.nodes[0] as Node, size);
   try {
-    const bench = await createBench(cluster.nodes[0] as Node, size);
     await scene.prepare(bench);
     await waitUntilQuiet(bench.pid);
     for (const row of scene.cases) await runCase(bench, toTitle(scene, row), row);
@@ -127,6 +138,7 @@ async function runScene(scene: Scene, size: number): Promise<void> {
     failures.push(`${scene.name} could not be prepared at ${size}: ${(error as Error).message}`);
     console.error(failures.at(-1));
   } finally {
+    await Promise.all(bench.clients.map((client) => client.close()));
     await cluster.close();
   }
 }

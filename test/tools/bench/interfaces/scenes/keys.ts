@@ -32,7 +32,7 @@ export const KEYS: Scene = {
   sizes: [10_000, 100_000],
   async prepare({ url, folder, size }) {
     await bulkLoad(url, size - 1, VALUE_BYTES);
-    await put(url, `/v1/kv/${LAST}`, 'done');
+    await put(url, `/v1/kv/${LAST}`, '"done"');
     writeFileSync(join(folder, 'txn.json'), JSON.stringify(TXN));
     writeFileSync(join(folder, 'txn.txt'), `ver("${LAST}") > "0"\n\nget bench/ --prefix\n\n\n`);
   },

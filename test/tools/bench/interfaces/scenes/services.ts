@@ -1,6 +1,7 @@
 /** Listing, showing and draining, in one large service and among many small ones. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connect } from '@muster/sdk';
 import { stringify } from 'yaml';
 import { buildDocument } from '../../registry/workload.ts';
 import { admin, ctl, curl, follow, page, type Scene, sdk, sh, socket } from '../case.ts';
@@ -63,8 +64,36 @@ const MANY_SERVICES: Scene = {
     ['status', 'command', ctl('service status'), lastService],
     ['events', 'command', ctl('events'), 'registered', curl('/v1/events')],
     ['events', 'console', page('#/history'), 'registered'],
-    ['map', 'console', page('#/map'), 'Map'],
     ['show', 'command', ctl(`service show ${toService(0)}`), toId(0)],
+    ['drain', 'command', ctl(`service drain ${toService(0)} ${toId(0)}`), 'draining'],
+  ],
+};
+
+const CALLEES = 10;
+
+/** Each service is a client that follows some of the others. */
+const CALLERS: Scene = {
+  name: 'callers',
+  sizes: [30, 300],
+  prepare: ({ url, size, clients }) =>
+    sendEach(size, async (i) => {
+      const client = connect({ endpoints: url });
+      clients.push(client);
+      await client.services.register({
+        ...buildDocument(i),
+        name: numbered('s', i),
+        id: toId(i),
+        ttl: '1h',
+        shutdown: false,
+      });
+      // All follow the first service.
+      for (let k = 0; k < CALLEES; k++) await client.services.discover(numbered('s', (k * (i + 1)) % size));
+    }),
+  cases: [
+    ['map', 'REST', curl('/v1/calls'), (size) => numbered('s', size - 1)],
+    ['map', 'console', page('#/map'), toService(0)],
+    ['show', 'console', page(`#/services/${toService(0)}`), toService(PER_SERVICE)],
+    ['status', 'command', ctl('service status'), (size) => numbered('s', size - 1)],
     ['drain', 'command', ctl(`service drain ${toService(0)} ${toId(0)}`), 'draining'],
   ],
 };
@@ -79,4 +108,4 @@ const FILE_OF_INSTANCES: Scene = {
   cases: [['apply', 'command', sh('musterd ctl service apply --prune services.yaml'), lastId]],
 };
 
-export const SERVICE_SCENES = [ONE_SERVICE, MANY_SERVICES, FILE_OF_INSTANCES];
+export const SERVICE_SCENES = [ONE_SERVICE, MANY_SERVICES, CALLERS, FILE_OF_INSTANCES];

@@ -12,7 +12,7 @@ export const STARTS: Scene = {
   name: 'start',
   sizes: [1],
   async prepare({ url }) {
-    await put(url, '/v1/kv/greeting', 'hello');
+    await put(url, '/v1/kv/greeting', '"hello"');
     await put(url, '/v1/configs/shop', '{"rate":20}');
     await put(url, '/v1/services/shop/instances/a', '{"url":"http://127.1.0.1:8000","ttl":"1h"}');
   },
@@ -38,6 +38,6 @@ export const STARTS: Scene = {
       '127.1.0.1',
     ],
     ['members', 'console', page('#/members'), 'n0'],
-    ['locks', 'console', page('#/locks'), 'Locks'],
+    ['locks', 'console', page('#/locks'), 'No lock is held'],
   ],
 };
