@@ -60,7 +60,7 @@ export function startChurn(memberUrls: readonly string[], faults: Faults, signal
     note(`${weights.size} instances came and went`);
     assert.notEqual(weights.size, 0);
     for (const server of memberUrls) {
-      const response = await fetch(`${server}/v1/services/churn`, {
+      const response = await fetch(`${server}/v1/services/churn/instances`, {
         signal: AbortSignal.timeout(TIMEOUT_MS),
       });
       const { instances } = (await response.json()) as InstanceList;
