@@ -368,7 +368,9 @@ function readLifetime(certificate: Uint8Array): Lifetime {
 
 /** Returns what a token claims, which is not to be trusted yet. */
 function decodeClaims(token: string): JWTPayload | undefined {
-  return token.length > TOKEN_CHARS_MAX ? undefined : orElse(() => decodeJwt(token), undefined);
+  // Most tokens of passwords are no JWT, and a thrown error would cost much of a registration.
+  const mayBeJwt = token.length <= TOKEN_CHARS_MAX && token.split('.', 4).length === 3;
+  return mayBeJwt ? orElse(() => decodeJwt(token), undefined) : undefined;
 }
 
 /** Returns `undefined` if the error says that another key is needed. */

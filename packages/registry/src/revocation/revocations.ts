@@ -45,8 +45,14 @@ const DOWN = {
   override: undefined,
 } as const;
 
-export const toLoginId = ({ user, ids }: Registrant): string =>
-  hash('sha256', JSON.stringify([user, ids])).slice(0, 16);
+/** A registration asks for its login's id twice, and the next one often has the same login. */
+let lastLogin = { text: '', id: '' };
+
+export function toLoginId({ user, ids }: Registrant): string {
+  const text = JSON.stringify([user, ids]);
+  if (text !== lastLogin.text) lastLogin = { text, id: hash('sha256', text).slice(0, 16) };
+  return lastLogin.id;
+}
 
 export class Revocations {
   readonly #context: StoreContext;
