@@ -88,10 +88,28 @@ async function readSocketTable(name: string, isListening: boolean): Promise<stri
   return table;
 }
 
+/** Returns a reader of both tables for all instances. Those who ask during a read share the next one, so nobody sees a state from before their call. */
+function shareReads(isListening: boolean): () => Promise<string> {
+  let latest = Promise.resolve('');
+  let isQueued = false;
+  const readBoth = async (): Promise<string> => {
+    isQueued = false;
+    const read = (name: string) => readSocketTable(name, isListening).catch(() => '');
+    return (await Promise.all(['tcp', 'tcp6'].map(read))).join('');
+  };
+  return () => {
+    if (!isQueued) latest = latest.then(readBoth);
+    isQueued = true;
+    return latest;
+  };
+}
+
+const readAllSockets = shareReads(false);
+const readListeners = shareReads(true);
+
 /** Lists the TCP sockets with a local port, or at least those that listen. It returns `undefined` unless this is Linux. */
 async function listSockets(port: number, isListening = false): Promise<SocketRow[] | undefined> {
-  const read = (name: string) => readSocketTable(name, isListening).catch(() => '');
-  const tables = (await Promise.all(['tcp', 'tcp6'].map(read))).join('');
+  const tables = await (isListening ? readListeners() : readAllSockets());
   if (tables === '') return undefined;
   // The local port is followed by the remote address and the state. The user and the inode come four and six columns later.
   const row = String.raw`:${port.toString(16).toUpperCase().padStart(4, '0')} \w+:\w+ (\w\w)(?: +\S+){3} +(\d+) +\S+ +(\d+)`;

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { listListeners, MachinePorts } from './sockets.ts';
+
+const ON_LINUX = { skip: process.platform !== 'linux' };
+
+async function listen(t: TestContext) {
+  const server = createServer().listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  return { server, port: (server.address() as AddressInfo).port };
+}
+
+test('many instances that look at their ports share the reads of the socket tables', ON_LINUX, async (t) => {
+  const servers = await Promise.all(Array.from({ length: 20 }, () => listen(t)));
+  const open = t.mock.method(fs, 'open');
+  const ports = new MachinePorts();
+
+  const usages = await Promise.all(servers.map(({ port }) => ports.inspect(port)));
+  assert(usages.every(({ isListening }) => isListening));
+  assert.equal(open.mock.callCount(), 4, 'two looks at two tables');
+
+  open.mock.resetCalls();
+  const listeners = await Promise.all(servers.map(({ port }) => listListeners(port)));
+  assert(listeners.every((sockets) => sockets.length > 0));
+  assert.equal(open.mock.callCount(), 2);
+});
+
+test('a look at a port does not join a read that has begun before it', ON_LINUX, async (t) => {
+  const { port } = await listen(t);
+  const open = t.mock.method(fs, 'open');
+
+  const first = listListeners(port);
+  while (open.mock.callCount() === 0) await setImmediate();
+  await Promise.all([first, listListeners(port)]);
+  assert.equal(open.mock.callCount(), 4);
+});
