@@ -77,7 +77,7 @@ const CALLERS: Scene = {
   sizes: [30, 300],
   prepare: ({ url, size, clients }) =>
     sendEach(size, async (i) => {
-      const client = connect({ endpoints: url });
+      const client = connect({ endpoints: url, logger: { info() {}, warn() {} } });
       clients.push(client);
       await client.services.register({
         ...buildDocument(i),
