@@ -4,36 +4,38 @@ import { BYTES_FROM, goString, rawText } from '@muster/base';
 import { toBase64 } from '@muster/contract';
 
 /** What `goJson` takes: `undefined` fields are left out, bytes become base64, `bigint`s bare numbers. */
-export type GoValue =
-  | string
-  | number
-  | bigint
-  | boolean
-  | null
-  | Uint8Array
-  | readonly GoValue[]
-  | { readonly [name: string]: GoValue | undefined };
+export type GoValue = string | number | bigint | boolean | null | Uint8Array | readonly GoValue[] | GoObject;
+type GoObject = { readonly [name: string]: GoValue | undefined };
 
 /** As Go's encoding/json: 64-bit integers bare and exact, `<`, `>`, `&` and the line separators escaped. */
-export function goJson(value: GoValue): string {
-  if (value === null) return 'null';
-  if (typeof value === 'string') return goString(value);
-  if (typeof value !== 'object') return String(value);
-  if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
-  if (Array.isArray(value)) return `[${value.map(goJson).join(',')}]`;
-  const members: string[] = [];
-  for (const [name, member] of Object.entries(value)) {
-    if (member !== undefined) members.push(`${goString(name)}:${goJson(member)}`);
-  }
-  return `{${members.join(',')}}`;
+export function goJson(root: GoValue): string {
+  // The records of a long list have the same names.
+  const quotedNames = new Map<string, string>();
+  const quoteName = (name: string): string => {
+    if (!quotedNames.has(name)) quotedNames.set(name, `${goString(name)}:`);
+    return quotedNames.get(name) as string;
+  };
+
+  const write = (value: GoValue): string => {
+    if (value === null) return 'null';
+    if (typeof value === 'string') return goString(value);
+    if (typeof value !== 'object') return String(value);
+    if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
+    if (Array.isArray(value)) return `[${value.map(write).join(',')}]`;
+    const members: string[] = [];
+    for (const name of Object.keys(value)) {
+      const member = (value as GoObject)[name];
+      if (member !== undefined) members.push(quoteName(name) + write(member));
+    }
+    return `{${members.join(',')}}`;
+  };
+  return write(root);
 }
 
 /** Drops the fields that Go's `omitempty` leaves out. */
-export function omitEmpty<T extends { readonly [name: string]: GoValue | undefined }>(
-  members: T,
-): { [name: string]: GoValue } {
+export function omitEmpty(members: GoObject): { [name: string]: GoValue } {
   const kept: { [name: string]: GoValue } = {};
-  for (const [name, value] of Object.entries(members)) if (!isEmpty(value)) kept[name] = value as GoValue;
+  for (const name in members) if (!isEmpty(members[name])) kept[name] = members[name] as GoValue;
   return kept;
 }
 

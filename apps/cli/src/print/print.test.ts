@@ -189,6 +189,14 @@ test("Go's quoting, JSON escapes and sizes", () => {
   ]);
 });
 
+test('the JSON of many records quotes each name once', (t) => {
+  const records = Array.from({ length: 100 }, (_, i) => ({ id: i, 'a<b': true }));
+  const expected = JSON.stringify(records).replaceAll('<', '\\u003c');
+  const stringify = t.mock.method(JSON, 'stringify');
+  assert.equal(goJson(records), expected);
+  assert.equal(stringify.mock.callCount(), 2);
+});
+
 test('permissions name ranges, prefixes and open ends', () => {
   const text = (parts: readonly (string | Uint8Array)[]) =>
     parts.map((part) => Buffer.from(part).toString()).join('');
