@@ -23,6 +23,14 @@ const PAGES = script(`let cursor;
 /** It compares every key. */
 const TXN = { if: [{ prefix: 'bench/', op: '>', version: 0 }], then: [{ get: { key: LAST } }] };
 const TXN_BY_CURL = curl('/v1/txn', '--json @txn.json');
+/** Writes as many keys again, 100 in each `txn` that `send` gets. */
+const writeAll = (send: string) => `for (let first = 0; first < size; first += 100) {
+    const txn = { then: Array.from({ length: 100 }, (_, i) => ({ put: { key: 'copy/' + (first + i), value: 'v' } })) };
+    if (!(await ${send}).succeeded) process.exit(1);
+  }
+  print('written')`;
+const POST_TXN = `fetch(url + '/v1/txn', { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(txn) })
+  .then((response) => response.json())`;
 const WATCH = follow(curl('/v1/watch?prefix=bench/&snapshot=true'));
 const both = (args: string, proof: string) => [ctl(args), proof, etcdctl(args)] as const;
 const REPLAY = 'watch bench/ --prefix --rev 1';
@@ -63,6 +71,8 @@ export const KEYS: Scene = {
       WATCH,
     ],
     ['watch', 'command', follow(ctl(REPLAY)), LAST, follow(etcdctl(REPLAY))],
+    ['transactions that write', 'REST', script(writeAll(POST_TXN)), 'written'],
+    ['transactions that write', 'SDK', sdk(writeAll('muster.kv.txn(txn)')), 'written'],
     ['delete', 'command', ctl('del bench/ --prefix'), String],
   ],
 };

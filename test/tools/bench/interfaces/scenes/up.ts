@@ -1,4 +1,4 @@
-/** `musterd up` with many services and many variables, from its start until all services are up. */
+/** `musterd up` with many services and many variables, from its start until all services are up. The CPU time includes the stop. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
