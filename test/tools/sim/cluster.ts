@@ -36,6 +36,8 @@ export class SimCluster {
   readonly nodes: SimNode[] = [];
   /** All machines, including those of removed members. */
   readonly machines: SimNode[] = [];
+  /** The next member that joins is of the earlier release. */
+  joinsOlder = false;
   readonly roster: Roster;
   readonly timeline: Timeline;
   readonly invariants = new GroupInvariants();
@@ -160,7 +162,11 @@ export class SimCluster {
 
   /** Starts a machine for a member that was added. */
   join(id: bigint): void {
-    if (!this.node(id)) this.start(this.#addNode(id, false));
+    if (this.node(id)) return;
+    const node = this.#addNode(id, false);
+    node.startsOlder = this.joinsOlder;
+    this.joinsOlder = false;
+    this.start(node);
   }
 
   /** The member was removed: its machine is no concern of the operators any more. */

@@ -17,15 +17,11 @@ function restartInTurn(nodes: readonly SimNode[], world: FaultWorld): void {
   });
 }
 
-/** A member goes back to the earlier release, and its next restart upgrades it again. */
-function goBack({ cluster, node, prng, after }: FaultWorld): void {
-  // Operators replace one member at a time, and the others must be able to commit without it.
-  if (cluster.roster.voters.length < 3) return;
-  if (cluster.machines.some((other) => other.startsOlder || other.life?.transport?.protocol === 1)) return;
-  cluster.stop(node, () => {
-    node.startsOlder = true;
-    after(prng.int(1, 300), () => cluster.nodes.includes(node) && cluster.start(node));
-  });
+/** The earlier release cannot open a newer data directory, so a member goes back by being replaced. Its next restart upgrades it again. */
+function goBack({ cluster, node }: FaultWorld): void {
+  if (!cluster.roster.mayLose(node) || !cluster.isKnownForGood(node)) return;
+  cluster.wipe(node, 'all');
+  cluster.joinsOlder = true;
 }
 
 /** Crashes the leader right after it has applied an entry, before the others learn that it is committed. */
