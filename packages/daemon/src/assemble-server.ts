@@ -93,11 +93,20 @@ function addMetrics(metrics: Metrics, registry: Registry, configs: Configs): voi
   );
 }
 
+/** A gateway may be unable to name the user of a token that it did not hand out. The store still checks that user's change. */
+function createAuthorFinder(options: AssemblyOptions): AuditOptions['identify'] {
+  return (call) =>
+    findCurrentUser(options, call).then(
+      ({ name }) => name,
+      (error) => (options.role === 'gateway' ? undefined : Promise.reject(error)),
+    );
+}
+
 /** Builds the layers around the store, and the registry on them. */
 function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   const { role, store, ownApi, identities, queryPeers: askMembers, isLeader } = options;
   const findUser = findCurrentUser.bind(undefined, options);
-  const identify: AuditOptions['identify'] = async (call) => (await findUser(call)).name;
+  const identify = createAuthorFinder(options);
   const registrants = createRegistrants(role, identities, findUser);
   const expectCallers = () => {
     registry.observers.expectCallers();
