@@ -126,6 +126,8 @@ export class Registry {
   readonly peerQueries: PeerQueries;
   /** Calls the store with the server's own permissions. */
   readonly session: Session;
+  /** Lets a call of `session` read the catalog, the events and the traffic. Through `context`, a gateway's call would lack its own login. */
+  readonly ownContext: StoreContext;
   readonly #writer: Writer;
   readonly #events: Events;
   readonly #trafficReader: TrafficReader;
@@ -137,11 +139,8 @@ export class Registry {
     const context = new StoreContext(options);
     this.context = context;
     this.catalog = new Catalog(context, limits);
-    const session = new Session(
-      { ...context, api: options.ownApi ?? options.api },
-      undefined,
-      ROUTING_REMEDY,
-    );
+    this.ownContext = new StoreContext({ ...context, api: options.ownApi ?? options.api });
+    const session = new Session(this.ownContext, undefined, ROUTING_REMEDY);
     this.session = session;
     const table = new RoutingTable(session, options.allowsLanes ?? false);
     this.routing = table;
@@ -380,8 +379,8 @@ export class Registry {
    * const { result } = await registry.readTraffic({ ns, service: 'orders', by: 'version' }, call);
    * const failing = result.rows.filter(({ failingSince }) => failingSince);
    */
-  readTraffic(query: TrafficQuery, call: CallOptions) {
-    return this.#trafficReader.read(query, call);
+  readTraffic(query: TrafficQuery, call: CallOptions, context = this.context) {
+    return this.#trafficReader.read(query, call, context);
   }
 
   /** Lists the instances in lanes that the client may read, with their traffic if that is asked for. `result` is a `Lanes`. */
@@ -396,8 +395,8 @@ export class Registry {
    * Lists the events that the client may read, newest first. `result` is an `EventList`. Rejects with FOREIGN_EPOCH for a
    * cursor of another store, and with NOT_CAPABLE if the server itself may not read the events.
    */
-  listEvents(query: EventQuery, call: CallOptions) {
-    return this.#events.list(query, call);
+  listEvents(query: EventQuery, call: CallOptions, context = this.context) {
+    return this.#events.list(query, call, context);
   }
 
   /** Lists the origins of imported instances, for a client that may read all services. `result` is a `SyncStatus`. */

@@ -98,6 +98,38 @@ async function testKeysOnly(): Promise<void> {
   );
 }
 
+/** The gateway lends no login, so it can look at the instances on trial only with its own. */
+async function testHarm(): Promise<void> {
+  const [port = 0] = await freePorts(1);
+  const gateway = makeGateway(port, etcd.endpoints, [`--token-user=shop:${PASSWORD}`]);
+  await using stack = new AsyncDisposableStack();
+  // Otherwise that one might be elected to judge the trial.
+  await equipped.stop();
+  stack.defer(() => equipped.start());
+  stack.defer(async () => void (await gateway.stop()));
+  await gateway.start();
+
+  // The token is from another gateway, so this one cannot name its user.
+  await read('/v1/configs/tried', 'PUT', { isBad: false }, gateway);
+  const readers = await Promise.all(
+    ['a', 'b'].map(async (id) => {
+      const client = stack.use(connect({ endpoints: gateway.url, auth: SHOP }));
+      await client.services.register({ name: 'tried', id, ...INSTANCE });
+      return { id, config: await client.config<{ isBad: boolean }>('tried') };
+    }),
+  );
+
+  await read('/v1/configs/tried', 'PUT', { isBad: true }, gateway);
+  const findVictim = () => readers.find(({ config }) => config.value.isBad)?.id;
+  await until(() => findVictim() !== undefined);
+  await read(`/v1/services/tried/instances/${findVictim()}/heartbeat`, 'POST', { health: 'critical' });
+  const path = '/v1/configs/tried/rollout';
+  const readRollout = () => read<{ done: boolean; reason?: string }>(path, 'GET', undefined, gateway);
+  await until(async () => (await readRollout()).done);
+  assert.deepEqual(await read('/v1/configs/tried', 'GET', undefined, gateway), { isBad: false });
+  assert.match((await readRollout()).reason ?? '', /critical/);
+}
+
 async function testRestore(): Promise<void> {
   await using watcher = connect({ endpoints: equipped.url, auth: SHOP });
   await watcher.services.register({ name: 'restored', id: 'one', ...INSTANCE, ttl: '5s' });
@@ -207,6 +239,8 @@ describe(`an ordinary user in front of etcd ${ETCD_RELEASE}`, { skip: ETCD === u
     for (const path of ['/v1/status', '/v1/members/status', '/v1/auth/user'])
       await read(path, 'GET', undefined, equipped);
   });
+
+  test('another gateway publishes a configuration, and rolls back a harmful one', testHarm);
 
   test('listings and transactions without values name the leases', testKeysOnly);
 

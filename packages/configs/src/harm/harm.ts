@@ -3,6 +3,7 @@ import { type Steps, waitAtMost } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { Registry } from '@muster/registry';
+import type { StoreContext } from '@muster/store-access';
 import { findPeers, rankInstances } from './choice.ts';
 import type { Observation } from './observation.ts';
 import { Observations } from './observations.ts';
@@ -117,30 +118,30 @@ export class Harm implements TrialEvaluator {
     if (evident || ailments.length === 0) return evident;
 
     const query = { ns: question.ns, service: question.service, type: ['expired'], sinceMs } as const;
-    const answer = await this.#call((call) => this.#registry.listEvents(query, call));
+    const answer = await this.#call((...own) => this.#registry.listEvents(query, ...own));
     return ailments.find(({ id }) => answer?.result.events.some(({ instance }) => instance === id));
   }
 
   /** Instances of other clusters have configurations of their own. */
   async #listInstances({ ns, service }: ServiceId): Promise<Instance[] | undefined> {
-    const answer = await this.#call((call) =>
-      this.#registry.catalog.read({ ns, service, serializable: true }, call),
+    const answer = await this.#call((...own) =>
+      this.#registry.catalog.read({ ns, service, serializable: true }, ...own),
     );
     const instances = answer?.snapshot.states.flatMap((state) => state.instances.map(({ value }) => value));
     return instances?.filter(({ cluster }) => cluster === undefined);
   }
 
   #readTraffic(id: ServiceId) {
-    return this.#call((call) =>
-      this.#registry.readTraffic({ ...id, by: 'instance', windowMs: RECENT_MS }, call),
+    return this.#call((...own) =>
+      this.#registry.readTraffic({ ...id, by: 'instance', windowMs: RECENT_MS }, ...own),
     );
   }
 
   /** Calls with the server's own login. Resolves with `undefined` after a failure, which is logged. */
-  async #call<T>(send: (call: CallOptions) => Promise<T>): Promise<T | undefined> {
-    const { session } = this.#registry;
+  async #call<T>(send: (call: CallOptions, context: StoreContext) => Promise<T>): Promise<T | undefined> {
+    const { session, ownContext } = this.#registry;
     try {
-      return await session.call(send);
+      return await session.call((call) => send(call, ownContext));
     } catch (error) {
       session.failed('cannot look at the instances that try a configuration', error);
       return undefined;

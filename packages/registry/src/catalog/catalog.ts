@@ -21,6 +21,9 @@ const TIMEOUT_MS = 10_000;
 /** A view that nobody has read for this long is idle. A namespace that could not be kept is loaded again after this time. */
 const IDLE_MS = 60_000;
 
+/** How the reader that opens a view reaches the store. */
+type Opener = { readonly context: RegistryContext; readonly token: string | undefined };
+
 /**
  * Keeps the registry in memory. The first read in a namespace loads the whole namespace, and one watch keeps it current. A service
  * gets a view of its own while its namespace is loading, and if the namespace is too large or a remote cluster permits only a part of
@@ -49,13 +52,15 @@ export class Catalog {
    * Resolves with exactly the state of the store at `header.revision`, which includes every write that was acknowledged before the
    * call. The service has not changed since `changedAt`. Rejects as a range over the same keys would with `call`, with UNPROCESSABLE
    * if the keys exceed `catalogBytes`, and with DEADLINE if they are not loaded in time. The loading then goes on.
+   * The read's calls go through `context`, and so do those of a view that it opens.
    */
   async read(
     query: CatalogQuery,
     call: CallOptions,
+    context = this.#context,
   ): Promise<{ readonly header: ResponseHeader; readonly snapshot: Snapshot; readonly changedAt: number }> {
     const { ns, service, serializable = false } = query;
-    const { api, clock } = this.#context;
+    const { api, clock } = context;
     const deadlineMs = clock.nowMs() + (call.timeoutMs ?? TIMEOUT_MS);
     do {
       const known = this.#find(ns, service)?.revision ?? 0;
@@ -64,9 +69,10 @@ export class Catalog {
       this.#hasEpoch = header.epoch !== undefined;
       // etcd has no epoch. A revision that has gone back shows that it was wiped or restored.
       if (least < known && !serializable) this.clear();
-      const view = this.#ensureView(ns, service, formatEpoch(header), call.token);
+      const view = this.#ensureView(ns, service, formatEpoch(header), { context, token: call.token });
       const reading =
-        view.read(service, least) ?? (await view.reach(service, least, { serializable, deadlineMs }, call));
+        view.read(service, least) ??
+        (await view.reach(service, least, { api, serializable, deadlineMs }, call));
       if (reading) {
         assert(reading.revision >= least, 'a view has answered from before the revision of the read');
         // The permission may have been revoked before a change that came after the check.
@@ -96,18 +102,18 @@ export class Catalog {
     return whole?.isLoaded ? whole : this.#views.get(`${ns}/${service}`);
   }
 
-  #ensureView(ns: string, service: string, epoch: string, token: string | undefined): View {
+  #ensureView(ns: string, service: string, epoch: string, opener: Opener): View {
     const nowMs = this.#context.clock.nowMs();
     if (nowMs - this.#sweptAtMs >= IDLE_MS) this.#sweep(nowMs);
     let view = this.#find(ns, service);
     if (view && view.options.epoch !== epoch) this.clear();
-    if (view === undefined || view.isClosed) view = this.#open(ns, service, epoch, token);
+    if (view === undefined || view.isClosed) view = this.#open(ns, service, epoch, opener);
     view.usedAtMs = nowMs;
-    if (view.options.service !== '*' && !this.#views.has(`${ns}/*`)) this.#open(ns, '*', epoch, token);
+    if (view.options.service !== '*' && !this.#views.has(`${ns}/*`)) this.#open(ns, '*', epoch, opener);
     return view;
   }
 
-  #open(ns: string, service: string, epoch: string, token: string | undefined): View {
+  #open(ns: string, service: string, epoch: string, { context, token }: Opener): View {
     if (this.#views.size >= this.#limits.catalogViews)
       this.#drop(this.#findHighest(({ usedAtMs }) => -usedAtMs));
     let wasLoaded = false;
@@ -122,7 +128,7 @@ export class Catalog {
       for (const other of this.#views.values())
         if (other !== view && other.options.ns === ns) this.#drop(other);
     };
-    const view = new View(this.#context, { ns, service, epoch, token, limits: this.#limits, onChange });
+    const view = new View(context, { ns, service, epoch, token, limits: this.#limits, onChange });
     view.usedAtMs = this.#context.clock.nowMs();
     this.#views.set(`${ns}/${service}`, view);
     assert(this.#views.size <= this.#limits.catalogViews, 'the catalog has more views than its limit');

@@ -3,7 +3,7 @@
 import { getScheduler } from '@muster/admission';
 import { type Steps, Waiters } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
-import type { CallOptions, WatchBatch } from '@muster/kv';
+import type { CallOptions, EtcdApi, WatchBatch } from '@muster/kv';
 import { serviceSpan } from '@muster/services';
 import { type Sample, type ScanLimits, scan, startingOver } from '@muster/store-access';
 import { Session } from '../election/session.ts';
@@ -21,6 +21,9 @@ type Fingerprint = {
 
 /** A service as it was at `revision`. The service has not changed between `changedAt` and `revision`. */
 export type Reading = { readonly snapshot: Snapshot; readonly revision: number; readonly changedAt: number };
+
+/** How a reader that waits for the view reads from the store, and until when it waits. */
+type Reader = { readonly api: EtcdApi; readonly serializable: boolean; readonly deadlineMs: number };
 
 type ViewOptions = {
   readonly ns: string;
@@ -122,9 +125,10 @@ export class View {
   async reach(
     service: string,
     least: number,
-    { serializable, deadlineMs }: { readonly serializable: boolean; readonly deadlineMs: number },
+    reader: Reader,
     call: CallOptions,
   ): Promise<Reading | undefined> {
+    const { deadlineMs } = reader;
     const { clock } = this.#context;
     const isLarge = this.#services.keys(service) > FINGERPRINT_KEYS;
     const compareAtMs = clock.nowMs() + (isLarge ? PROGRESS_MS : 0);
@@ -141,7 +145,7 @@ export class View {
           this.#reflector.watch?.requestProgress();
           pauseMs = compareAtMs - nowMs;
         } else if (!this.#comparing.has(service)) {
-          await this.#readFingerprint(service, serializable, {
+          await this.#readFingerprint(service, reader, {
             ...call,
             timeoutMs: Math.ceil(deadlineMs - nowMs),
           });
@@ -177,7 +181,7 @@ export class View {
   /** Other readers wait for this read, so the read does not queue behind the other work of the client that began it. */
   async #readFingerprint(
     service: string,
-    serializable: boolean,
+    { api, serializable }: Reader,
     { caller: _, ...call }: CallOptions,
   ): Promise<void> {
     const newest = { sortTarget: 'mod', sortOrder: 'descend', limit: 1, keysOnly: true } as const;
@@ -185,7 +189,7 @@ export class View {
     this.#comparing.add(service);
     try {
       const request = { ...span, ...newest, minModRevision: this.revision + 1, serializable };
-      const { header, kvs, count } = await this.#context.api.range(request, call);
+      const { header, kvs, count } = await api.range(request, call);
       if (formatEpoch(header) !== this.options.epoch) return this.close();
       if (this.#fingerprints.size >= FINGERPRINTS_MAX) this.#fingerprints.clear();
       const modRevision = kvs[0]?.modRevision ?? 0;

@@ -81,19 +81,15 @@ export class Events {
   }
 
   /** See `Registry.listEvents`. */
-  async list(query: EventQuery, call: CallOptions) {
-    const { clock } = this.#context;
+  async list(query: EventQuery, call: CallOptions, context = this.#context) {
+    const { clock } = context;
     const endMs = clock.nowMs() + (query.wait?.ms ?? 0);
     const woken = { now: deferred<undefined>() };
     const forget = onAbort(query.wait?.signal, () => woken.now.resolve(undefined));
     try {
       for (let isFirst = true; ; isFirst = false) {
         // The permission may be lost during a wait.
-        const access = await ReadAccess.check(
-          this.#context,
-          { ns: query.ns, service: query.service ?? '*' },
-          call,
-        );
+        const access = await ReadAccess.check(context, { ns: query.ns, service: query.service ?? '*' }, call);
         if (isFirst) await this.#await(this.#recorder?.flush());
         const header = await this.#log.sync().catch(explainRefusal);
         const { changed } = this.#log;

@@ -40,8 +40,11 @@ export class TrafficReader {
   }
 
   /** See `Registry.readTraffic`. */
-  async read({ windowMs = WINDOW_MS, points = false, ...query }: TrafficQuery, call: CallOptions) {
-    const context = this.#context;
+  async read(
+    { windowMs = WINDOW_MS, points = false, ...query }: TrafficQuery,
+    call: CallOptions,
+    context = this.#context,
+  ) {
     const access = await ReadAccess.check(context, query, call);
     const toMs = context.clock.wallMs();
     const fromMs = Math.floor((toMs - Math.min(windowMs, WINDOW_MS)) / SLOT_MS) * SLOT_MS;
