@@ -148,7 +148,7 @@ export class EtcdIssuers implements Issuers {
     const { token } = options;
     if (!token) return this.#defaultUser;
     let name = this.#logins.get(token);
-    name ??= await this.#whose((await this.reader.userList(OWN)).users, options);
+    name ??= await this.#whose((await this.reader.userList(OWN).catch(withSetupAdvice)).users, options);
     setRecent(this.#logins, token, name, LOGINS_MAX);
     return name;
   }

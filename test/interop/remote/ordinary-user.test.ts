@@ -110,6 +110,7 @@ async function testHarm(): Promise<void> {
   await gateway.start();
 
   // The token is from another gateway, so this one cannot name its user.
+  assert.deepEqual(await read('/v1/auth/user', 'GET', undefined, gateway), {});
   await read('/v1/configs/tried', 'PUT', { isBad: false }, gateway);
   const readers = await Promise.all(
     ['a', 'b'].map(async (id) => {
