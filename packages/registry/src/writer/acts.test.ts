@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Prng, toSpan, utf8Text } from '@muster/base';
-import { REGISTRY_PREFIX } from '@muster/services';
+import { instanceKey, REGISTRY_PREFIX } from '@muster/services';
+import type { LocalApi } from '../../../member/src/index.ts';
 import { put, SimCluster, type SimMember } from '../../../member/test/sim-cluster.ts';
 import { startRecording } from '../../test/recording-server.ts';
 
@@ -102,4 +103,29 @@ test('a member that lags neither refuses nor skips a change because of what it h
   );
   await askAfter(register('3'), () => lagging.deregister(A, 3n, {}));
   await assert.rejects(cluster.wait(current.getInstance(A, {})), { code: 'NOT_FOUND' });
+});
+
+test('a deregistration that loses every race against updates still drains the instance and names its author', async (t) => {
+  const { cluster, leader, start } = await setup(t);
+  const { registry: owner } = start(cluster.members.find((m) => m !== leader) as SimMember);
+  let weight = 0;
+  const update = () => owner.register(A, { url: 'http://10.0.0.1', ttl: '1m', weight: ++weight }, {});
+  const api = leader.api as LocalApi;
+  const { act } = api;
+  t.mock.method(api, 'act', async (...args: Parameters<typeof act>) => {
+    await update();
+    return act(...args);
+  });
+  const { registry, lines } = start(leader);
+  await cluster.wait(update());
+  await cluster.run(300);
+
+  const { revision } = await cluster.wait(registry.deregister(A, undefined, CALL));
+
+  const read = (at: number) => cluster.wait(leader.api.range({ key: instanceKey(A), revision: at }));
+  const [last] = (await read(Number(revision) - 1)).kvs;
+  const { status, changedBy } = JSON.parse(utf8Text(last?.value ?? assert.fail()));
+  assert.deepEqual([status, changedBy?.action, changedBy?.address], ['draining', 'deregister', CALL.source]);
+  assert.deepEqual((await read(0)).kvs, []);
+  assert.equal(lines.length, 1);
 });

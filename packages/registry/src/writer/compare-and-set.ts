@@ -1,7 +1,15 @@
 /** Every change reads an instance's key, and writes the key only if it is still the same. */
 
 import { ifModRevision, KvError } from '@muster/contract';
-import type { ActRequest, ActResult, CallOptions, KeyValue, PutRequest, WithHeader } from '@muster/kv';
+import type {
+  ActRequest,
+  ActResult,
+  CallOptions,
+  Compare,
+  KeyValue,
+  PutRequest,
+  WithHeader,
+} from '@muster/kv';
 import type { Author, InstanceId } from '@muster/services';
 import { type ActStore, performAct, type StoreContext } from '@muster/store-access';
 import type { Audit } from '../events/audit.ts';
@@ -42,8 +50,13 @@ export async function buildAuthor(
   return { action, replaces: kv?.modRevision ?? 0, user, address, reason };
 }
 
-/** What happens together with the write of an instance's key. `author` is the operator whom the new document names. */
-type Extras = Partial<ActRequest> & { readonly author?: Author | undefined };
+/** What happens together with the write of an instance's key. */
+type Extras = Partial<ActRequest> & {
+  /** The operator whom the new document names. */
+  readonly author?: Author | undefined;
+  /** What must hold for the key. By default it must be unchanged. */
+  readonly condition?: Compare;
+};
 
 /**
  * Resolves with what `read` finds. On a member, the first attempt spares the round trip of a linearizable read. A stale state does no
@@ -77,10 +90,10 @@ export async function putIf(
   { writer, key, call }: Change,
   kv: KeyValue | undefined,
   write: Pick<PutRequest, 'value' | 'lease' | 'ignoreLease'>,
-  { compare = [], grant, writes = [], thenDelete, release, author }: Extras = {},
+  { compare = [], grant, writes = [], thenDelete, release, author, condition }: Extras = {},
 ): Promise<WithHeader<ActResult> | 'conflict' | 'lease gone'> {
   const act: ActRequest = {
-    compare: [ifModRevision(key, kv?.modRevision), ...compare],
+    compare: [condition ?? ifModRevision(key, kv?.modRevision), ...compare],
     grant,
     writes: [{ type: 'put', put: { key, ...write } }, ...writes],
     thenDelete,

@@ -34,17 +34,22 @@ export async function deregister(change: Change, lease: bigint | undefined): Pro
     const listed = await readForWrite(change, attempt, (serializable) =>
       readListed(change, lease, serializable),
     );
-    // The delete compares the revision, because a newer document may be `up` again. The last attempt does not, or constant changes would prevent it.
-    const isForced = attempt === CAS_ATTEMPTS - 1 && !precondition;
-    const header = isForced
-      ? await deleteIf(change, listed, lease === undefined ? ifPresent(key) : ifLease(key, lease))
-      : await markAndDelete(change, listed, lease !== undefined);
+    // A newer document may be `up` again, so the revision is compared. Constant changes must not prevent the last two attempts.
+    const isForced = attempt >= CAS_ATTEMPTS - 2 && !precondition;
+    const condition = isForced ? ifHeld(key, lease) : ifModRevision(key, listed.kv.modRevision);
+    // With etcd's calls, a change can also come between the mark and the deletion.
+    const header =
+      isForced && attempt === CAS_ATTEMPTS - 1
+        ? await deleteIf(change, listed, condition)
+        : await markAndDelete(change, listed, lease !== undefined, condition);
     if (header !== 'conflict') return header;
   }
   throw conflict();
 }
 
-const ifPresent = (key: Uint8Array): Compare => ({ ...ifAbsent(key), result: 'notEqual' });
+/** Holds while the key exists, and has `lease` if that is given. */
+const ifHeld = (key: Uint8Array, lease: bigint | undefined): Compare =>
+  lease === undefined ? { ...ifAbsent(key), result: 'notEqual' } : ifLease(key, lease);
 
 async function readListed(change: Change, lease: bigint | undefined, serializable: boolean): Promise<Listed> {
   const { context, name, call, precondition } = change;
@@ -73,10 +78,15 @@ export async function deregisterIfListed(change: Change, lease: bigint | undefin
  * while it is `up`. Such an instance is therefore set to `draining` first. The mark also names the author for the event, unless the
  * author is an owner that has drained already.
  */
-async function markAndDelete(change: Change, listed: Listed, isOwner: boolean): Promise<Removal> {
+async function markAndDelete(
+  change: Change,
+  listed: Listed,
+  isOwner: boolean,
+  condition: Compare,
+): Promise<Removal> {
   const { context, name, key, call } = change;
   const { kv, stored } = listed;
-  if (!stored || (isOwner && stored.status === 'draining')) return deleteIf(change, listed);
+  if (!stored || (isOwner && stored.status === 'draining')) return deleteIf(change, listed, condition);
 
   const isUp = (computeEffectiveFields(stored).status ?? stored.status) === 'up';
   // A short job ends while it is `starting`, which must not look like a loss either. With an address, it could get calls by draining.
@@ -85,7 +95,7 @@ async function markAndDelete(change: Change, listed: Listed, isOwner: boolean): 
   try {
     await context.yieldToParse(kv, call);
     const value = withMembers(kv.value, mustDrain ? { status: 'draining' } : {}, author);
-    const extras = { thenDelete: key, release: findRelease(listed), author };
+    const extras = { thenDelete: key, release: findRelease(listed), author, condition };
     const outcome = await putIf(change, kv, { value, ignoreLease: true }, extras);
     if (typeof outcome === 'string') return 'conflict';
 
@@ -95,7 +105,7 @@ async function markAndDelete(change: Change, listed: Listed, isOwner: boolean): 
     if (!NO_ROOM.has(KvError.from(error).code)) throw error;
     // A full store or an oversized document must not keep the instance from being deleted.
     context.log.debug({ err: error, service: name.service }, 'could not mark an instance as leaving');
-    return deleteIf(change, listed);
+    return deleteIf(change, listed, condition);
   }
 }
 
