@@ -1,6 +1,12 @@
 /** The whole gateway over a store in memory, on a port of its own, for tests. */
 
-import { createServer, request as httpRequest, type IncomingHttpHeaders, type Server, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  request as httpRequest,
+  type IncomingHttpHeaders,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { MemoryBudget } from '@muster/admission';
 import { Prng } from '@muster/base';
