@@ -11,13 +11,21 @@ const FAILING = {
   'If-Unmodified-Since': 'Thu, 01 Jan 1970 00:00:00 GMT',
 };
 
+/** A bad body is refused before the preconditions are looked at. The other writes accept a weight. */
+const BODIES: Record<string, object> = {
+  putRules: { routes: [{ to: [{ version: '1' }] }] },
+  startRollout: { version: '2' },
+  patchRollout: { state: 'promoted' },
+  rollBackConfig: {},
+};
+
 function start() {
   const rig = testV1();
   let weight = 1;
-  const write = (method: string, headers: Record<string, string> = {}, path = INSTANCE) =>
+  const write = (method: string, headers: Record<string, string> = {}, path = INSTANCE, body?: object) =>
     rig.ask(
       path,
-      putJson(path.startsWith('/v1/entry') ? { value: '' } : { weight: ++weight }, method, headers),
+      putJson(body ?? (path.startsWith('/v1/entry') ? { value: '' } : { weight: ++weight }), method, headers),
     );
   return { ...rig, write };
 }
@@ -29,7 +37,9 @@ test('every write evaluates the preconditions that it declares, and refuses the 
   configs.follow(() => true, t.signal);
   await write('PUT');
   await write('PUT', {}, '/v1/kv/k');
-  await write('PUT', { prefer: 'wait' }, '/v1/configs/a');
+  // A rollback needs two versions.
+  for (let i = 0; i < 2; i++) await write('PUT', { prefer: 'wait' }, '/v1/configs/a');
+  await write('PUT', {}, '/v1/services/a/rules', BODIES.putRules);
   const before = api.machine.currentRevision;
   for (const { id, method, path, parameters } of v1.document.operations.values()) {
     if (method === 'get') continue;
@@ -39,9 +49,13 @@ test('every write evaluates the preconditions that it declares, and refuses the 
       .replace('{name}', 'a')
       .replace('{id}', '1');
     for (const [name, value] of Object.entries(FAILING)) {
-      const response = await write(method.toUpperCase(), { [name]: value }, url);
+      const response = await write(method.toUpperCase(), { [name]: value }, url, BODIES[id]);
       const isDeclared = parameters.some((parameter) => parameter.name === name);
-      assert.equal(response.status, isDeclared ? 412 : 400, `${id} with ${name}`);
+      assert.equal(
+        response.status,
+        isDeclared ? 412 : 400,
+        `${id} with ${name}: ${await response.clone().text()}`,
+      );
       if (!isDeclared)
         assert.match(String((await json(response)).detail), RegExp(`^${name} is not supported`));
     }
