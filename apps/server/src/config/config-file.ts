@@ -1,5 +1,6 @@
 /** Reads `--config-file` as etcd does. Its keys are the names of flags, except in a few sections. */
 
+import { nearest } from '@muster/base';
 import { readTextFile, TextMistake, UnreadableFile } from '@muster/files';
 import {
   type Dialect,
@@ -116,7 +117,10 @@ function listEntries(members: ReadonlyMap<string, Value>): [string, Value][] {
 /** Returns the one setting of a key, or those of a section, each with the name of its flag. */
 function readEntry(path: string, section: string, members: Value) {
   const flags = SECTIONS.get(section.toLowerCase());
-  if (!flags) return [{ name: section.toLowerCase(), key: section, value: members }];
+  if (!flags) {
+    refuseMistypedSection(path, section, members);
+    return [{ name: section.toLowerCase(), key: section, value: members }];
+  }
   if (!(members instanceof Map)) throw badFile(path, `${section} must be a map`);
 
   return listEntries(members).map(([member, value]) => {
@@ -130,6 +134,13 @@ function readEntry(path: string, section: string, members: Value) {
       throw badFile(path, `${key} is not known: expected ${Object.keys(flags).join(', ')}`);
     return { name: key, key, value };
   });
+}
+
+/** To ignore a section of TLS, as etcd does with an unknown one, would leave a port open. */
+function refuseMistypedSection(path: string, section: string, members: Value): void {
+  if (!(members instanceof Map)) return;
+  const meant = nearest(section.toLowerCase(), ['client-transport-security', 'peer-transport-security']);
+  if (meant) throw badFile(path, `${section} is not known: expected ${meant}`);
 }
 
 function listScalars(value: Value): Scalar[] | undefined {

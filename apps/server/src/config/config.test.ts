@@ -611,6 +611,10 @@ name: other`);
       /^invalid value "soon" for heartbeat-interval: parse error/,
     );
     assert.match(why('cert-file: a\nclient-transport-security: {cert-file: b}') ?? '', /is given twice/);
+    assert.match(
+      why('client_transport_security: {client-cert-auth: true}') ?? '',
+      /^client_transport_security is not known: expected client-transport-security/,
+    );
     assert.match(why('discovery: http://x') ?? '', /^discovery is not supported/);
   });
 });
