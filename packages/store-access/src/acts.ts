@@ -7,25 +7,33 @@ import type { StoreContext } from './store-context.ts';
 /** The store, and the log for a cleanup that fails. */
 export type ActStore = Pick<StoreContext, 'api' | 'log'>;
 
+type OnWritten = (revision: number) => void;
+
 /**
  * With etcd's calls the steps are not atomic, which a writer must allow for in two ways. A lease whose id the client chose stays,
  * although the compares fail. And the act fails after its writes if another client changes `thenDelete`, which must be one of their keys.
+ * So `onWritten` gets the revision of the writes as soon as they are stored, whatever becomes of the rest.
  */
 export async function performAct(
   store: ActStore,
   act: ActRequest,
   call: CallOptions,
+  onWritten?: OnWritten,
 ): Promise<WithHeader<ActResult>> {
   const { api } = store;
   const atOnce = api.act && (await unless('UNIMPLEMENTED', api.act(act, call)));
-  return atOnce ?? performInSteps(store, act, call);
+  if (!atOnce) return performInSteps(store, act, call, onWritten);
+
+  // A deletion has a revision of its own, which is the last.
+  if (atOnce.succeeded) onWritten?.(act.thenDelete ? atOnce.revision - 1 : atOnce.revision);
+  return atOnce;
 }
 
-async function performInSteps(store: ActStore, act: ActRequest, call: CallOptions) {
+async function performInSteps(store: ActStore, act: ActRequest, call: CallOptions, onWritten?: OnWritten) {
   const { grant, release } = act;
   const ttlSeconds = grant ? (await store.api.leaseGrant(grant, call)).ttlSeconds : 0;
 
-  const { header, succeeded } = await write(store.api, act, call).catch(async (error) => {
+  const { header, succeeded } = await write(store.api, act, call, onWritten).catch(async (error) => {
     await takeBackGrant(store, act, call);
     throw error;
   });
@@ -35,8 +43,14 @@ async function performInSteps(store: ActStore, act: ActRequest, call: CallOption
   return { header, revision: header.revision ?? 0, succeeded, ttlSeconds };
 }
 
-async function write(api: EtcdApi, { compare, writes, thenDelete: key }: ActRequest, call: CallOptions) {
+async function write(
+  api: EtcdApi,
+  { compare, writes, thenDelete: key }: ActRequest,
+  call: CallOptions,
+  onWritten?: OnWritten,
+) {
   const written = await api.txn({ compare, success: writes, failure: [] }, call);
+  if (written.succeeded) onWritten?.(written.header.revision ?? 0);
   if (!key || !written.succeeded) return written;
 
   const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key } }];

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Prng, toSpan, utf8Text } from '@muster/base';
+import { KvError } from '@muster/contract';
 import { instanceKey, REGISTRY_PREFIX } from '@muster/services';
 import type { LocalApi } from '../../../member/src/index.ts';
 import { put, SimCluster, type SimMember } from '../../../member/test/sim-cluster.ts';
@@ -127,5 +128,22 @@ test('a deregistration that loses every race against updates still drains the in
   const { status, changedBy } = JSON.parse(utf8Text(last?.value ?? assert.fail()));
   assert.deepEqual([status, changedBy?.action, changedBy?.address], ['draining', 'deregister', CALL.source]);
   assert.deepEqual((await read(0)).kvs, []);
+  assert.equal(lines.length, 1);
+});
+
+test('a deregistration in steps is audited although its deletion fails', async (t) => {
+  const { cluster, leader, start } = await setup(t);
+  const api = leader.api as LocalApi;
+  const { txn } = api;
+  t.mock.method(api, 'act', () => Promise.reject(new KvError('UNIMPLEMENTED')));
+  t.mock.method(api, 'txn', (...[request, call]: Parameters<typeof txn>) =>
+    request.success[0]?.type === 'deleteRange' ? Promise.reject(new KvError('TIMEOUT')) : txn(request, call),
+  );
+  const { registry, lines } = start(leader);
+  await cluster.wait(registry.register(A, { url: 'http://10.0.0.1', ttl: '1m' }, {}));
+
+  await assert.rejects(cluster.wait(registry.deregister(A, undefined, CALL)), { code: 'TIMEOUT' });
+
+  assert.equal((await cluster.wait(registry.getInstance(A, {}))).instance.status, 'draining');
   assert.equal(lines.length, 1);
 });

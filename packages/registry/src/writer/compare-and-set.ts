@@ -99,12 +99,12 @@ export async function putIf(
     thenDelete,
     release,
   };
+  const audit = (revision: number): void => {
+    if (author && !call.internal) writer.audit.logChange(key, author, call, revision);
+  };
   try {
-    const result = await performAct(writer.store, act, call);
-    if (!result.succeeded) return 'conflict';
-
-    if (author && !call.internal) writer.audit.logChange(key, author, call, result.revision);
-    return result;
+    const result = await performAct(writer.store, act, call, audit);
+    return result.succeeded ? result : 'conflict';
   } catch (error) {
     if (KvError.from(error).code === 'LEASE_NOT_FOUND') return 'lease gone';
     throw error;
