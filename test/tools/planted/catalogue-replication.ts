@@ -95,7 +95,8 @@ export const REPLICATION: readonly Planted[] = [
         replace: 'acknowledge(s, m, log.lastIndex);',
       },
     ],
-    oracle: ['raft', 'store-hash'],
+    // A leader that believes a follower to be beyond its own log sends it nothing more.
+    oracle: ['raft', 'store-hash', 'liveness'],
     options: LEADERS_IN_TURN,
   },
   {
