@@ -12,7 +12,7 @@ import { CLIENT_LIMITS, type ClientTls, connectEtcd, type RemoteEtcd } from '@mu
 import type { VersionInfo } from '@muster/gateway';
 import { readPem, tlsReason } from '@muster/http-server';
 import type { CallOptions } from '@muster/kv';
-import { fitHeap, fitHeapSteeply, heapMib, StartRefused } from '@muster/process';
+import { expectServerName, fitHeap, fitHeapSteeply, heapMib, StartRefused } from '@muster/process';
 import type { FlagValues } from './flags.ts';
 import { createLentLoginCheck } from './lent-login.ts';
 import { scrapeMember } from './member-metrics.ts';
@@ -173,7 +173,12 @@ export class Upstream {
   #createRequestOptions(timeoutMs: number) {
     const { serverName, insecureSkipVerify, ...pems } = this.#tls;
     const signal = AbortSignal.timeout(timeoutMs);
-    return { ...trustListed(pems), servername: serverName, rejectUnauthorized: !insecureSkipVerify, signal };
+    return {
+      ...trustListed(pems),
+      ...expectServerName(serverName),
+      rejectUnauthorized: !insecureSkipVerify,
+      signal,
+    };
   }
 
   /** Reads the cluster's status, now and from then on. Resolves after the first attempt, even if that failed. */

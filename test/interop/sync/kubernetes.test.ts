@@ -323,6 +323,10 @@ describe('the Kubernetes source', { skip: skipWithoutKubernetes }, () => {
       await followAs(t, undefined, { 'tls-server-name': 'other.invalid' }).expectCalls(
         /^unreachable: .*other.invalid/m,
       );
+      await followAs(t, undefined, { 'tls-server-name': '192.0.2.1' }).expectCalls(
+        /^unreachable: .*192\.0\.2\.1 is not in/m,
+      );
+      await followAs(t, undefined, { 'tls-server-name': '127.0.0.1' }).expectCalls(/^replace/m);
       await followAs(t, undefined, { ...untrusted, 'insecure-skip-tls-verify': true }).expectCalls(
         /^replace/m,
       );

@@ -69,7 +69,10 @@ export async function overGrpc(
 ): Promise<string> {
   const createCredentials = () =>
     tls ? grpc.credentials.createSsl(tls.ca, tls.key, tls.cert) : grpc.credentials.createInsecure();
-  const client = clients.get(tls ?? url) ?? new grpc.Client(new URL(url).host, createCredentials());
+  // grpc-js would give an address as the name of the server, which Node 26 refuses.
+  const options = { 'grpc.ssl_target_name_override': 'localhost' };
+  const client =
+    clients.get(tls ?? url) ?? new grpc.Client(new URL(url).host, createCredentials(), tls && options);
   clients.set(tls ?? url, client);
   const answer = await firstAnswer(client, rpc, asked, token || undefined);
   return `${'code' in answer ? 'failed ' : ''}${readable(answer)}`;

@@ -1,4 +1,5 @@
 /** Finds the API server and the login as kubectl does. */
+
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -7,6 +8,7 @@ import { promisify } from 'node:util';
 import { abridged, orElse, withBrackets } from '@muster/base';
 import { readTextFile, TextMistake } from '@muster/files';
 import { CORE_DIALECT, parseYaml, toPlainValue } from '@muster/files/yaml';
+import { expectServerName } from '@muster/process';
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** Ignoring one of these would mean another route or another user than the file asks for. */
@@ -95,7 +97,7 @@ export class Kubeconfig {
       ca: readSetting(cluster, 'certificate-authority'),
       cert: readSetting(user, 'client-certificate'),
       key: readSetting(user, 'client-key'),
-      servername: cluster['tls-server-name'],
+      ...expectServerName(cluster['tls-server-name']),
       rejectUnauthorized: String(cluster['insecure-skip-tls-verify']) !== 'true',
     };
     return { server, tls, token: readSetting(user, 'tokenFile')?.trim() ?? user.token, user, cluster };
