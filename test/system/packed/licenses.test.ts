@@ -22,7 +22,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
     'hono',
     'jose',
     'ioredis',
-    'yaml',
+    'js-yaml',
     'dns-packet',
     'ws',
     'lmdb',

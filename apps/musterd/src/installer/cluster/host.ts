@@ -351,7 +351,8 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
     run(process.execPath, [process.argv[1] as string, 'ctl', 'snapshot', ...args], {
       ...owner,
       cwd: '/',
-      env: {},
+      // The cache would be created in that user's home, which is the data directory and must be empty.
+      env: { NODE_DISABLE_COMPILE_CACHE: '1' },
     });
   const revoked = readRevokedKeys(env.ETCD_DATA_DIR ?? '');
   const putBack = moveDataAside(env);
