@@ -27,6 +27,10 @@ const OPTIONAL_UPGRADE = /(?:^|[\s,])(?:h2c?|HTTP|TLS)\b/i;
 /** Other servers accept such a request line, also if Node does not know its method or if its target has bytes beyond ASCII. */
 const REQUEST_LINE = /^([A-Z][A-Z\d_-]{0,63}) ((?:\/|http:\/\/)[!-~\x80-\xff]*)(?= HTTP\/1\.[01]\r\n)/;
 
+/** This result of `on_headers_complete` tells llhttp to expect neither a body nor further messages. */
+const SKIP_BODY_AND_UPGRADE = 2;
+
+type UndocumentedParser = { onIncoming(request: { upgrade: boolean }, keepAlive: boolean): number };
 type ParseError = NodeJS.ErrnoException & { rawPacket?: Buffer; bytesParsed?: number };
 
 const hasBody = ({ headers }: IncomingMessage) =>
@@ -47,8 +51,6 @@ const server = createServer({
   requireHostHeader: false,
   insecureHTTPParser: false,
   optimizeEmptyRequests: true,
-  // Newer versions than Node 24 consume the body of an upgrade, so `receiveUpgrade` could not have it read again.
-  shouldUpgradeCallback: (request) => Number.parseInt(process.versions.node, 10) <= 24 || !hasBody(request),
 })
   .on('request', receive)
   .on('checkContinue', receive)
@@ -70,7 +72,21 @@ export function serveHttp1(socket: Socket, handle: (exchange: Exchange) => void)
 
 function startParser(socket: Socket): void {
   server.emit('connection', socket);
+  stopAtUpgrades(socket);
   socket.resume();
+}
+
+/**
+ * Makes the parser stop after the head of an upgrade, so that `receiveUpgrade` can have the request read again. Node 26 would consume
+ * the body. If `shouldUpgradeCallback` declined the upgrade, it would drop the requests that have arrived behind it.
+ */
+function stopAtUpgrades(socket: Socket): void {
+  const { parser } = socket as Socket & { parser: UndocumentedParser };
+  const { onIncoming } = parser;
+  parser.onIncoming = (request, keepAlive) => {
+    const verdict = onIncoming(request, keepAlive);
+    return request.upgrade ? SKIP_BODY_AND_UPGRADE : verdict;
+  };
 }
 
 /** Serves a connection's requests one after another. Node itself would start all pipelined requests at once. */
