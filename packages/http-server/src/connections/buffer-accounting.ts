@@ -16,7 +16,7 @@ const FREE_PIECES = 8;
 
 /** Charges for the input that Node goes on reading while `stream` is paused. */
 export function chargeUnread(stream: Readable, hold: Hold): void {
-  const { push, read } = stream;
+  const { push, read, _read } = stream;
   let pieces = 0;
   const account = (change: number): void => {
     const bytes = stream.readableLength;
@@ -33,6 +33,11 @@ export function chargeUnread(stream: Readable, hold: Hold): void {
     const piece = read.call(stream, size);
     if (piece !== null && pieces > 0) account(-1);
     return piece;
+  };
+  // When the stream flows again, Node 26 takes the last piece without `read`, and then asks for more.
+  stream._read = (size) => {
+    if (pieces > 0) account(0);
+    _read.call(stream, size);
   };
 }
 
