@@ -1,8 +1,9 @@
-/** Node 24.21 builds each tick from a literal with computed keys (`lib/internal/process/task_queues.js`). */
+/** Node 24.21 builds each tick from a literal with computed keys (`lib/internal/process/task_queues.js`). Node 26 has a class for it. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { nodeOf } from '../../support/npm.ts';
 
 /** Collects garbage as V8 does in an idle process, and returns the states of the literal's inline caches. */
 async function readInlineCaches(setUp: string): Promise<string> {
@@ -18,12 +19,11 @@ async function readInlineCaches(setUp: string): Promise<string> {
     %DebugPrint(process.nextTick);
   `;
   const flags = ['--expose-gc', '--allow-natives-syntax', '--input-type=module'];
-  const { stdout } = await promisify(execFile)(process.execPath, [...flags, '-e', program]);
+  const { stdout } = await promisify(execFile)(await nodeOf('24.21.0'), [...flags, '-e', program]);
   return [...new Set(stdout.match(/(?<=DefineKeyedOwnPropertyInLiteral )[A-Z]+/g))].join();
 }
 
 test('process.nextTick stays on its fast path when a caller has been idle', async () => {
-  if (!process.version.startsWith('v20.'))
-    assert.match(await readInlineCaches(''), /MEGAMORPHIC/, 'this Node does not need keepNextTickFast');
+  assert.match(await readInlineCaches(''), /MEGAMORPHIC/, 'this Node does not need keepNextTickFast');
   assert.equal(await readInlineCaches("connect({ endpoints: ['http://127.0.0.1:1'] })"), 'MONOMORPHIC');
 });
