@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
+import { until } from '../../../../test/support/until.ts';
 import { listListeners, MachinePorts } from './sockets.ts';
 
 const ON_LINUX = { skip: process.platform !== 'linux' };
@@ -35,7 +35,7 @@ test('a look at a port does not join a read that has begun before it', ON_LINUX,
   const open = t.mock.method(fs, 'open');
 
   const first = listListeners(port);
-  while (open.mock.callCount() === 0) await setImmediate();
+  await until(() => open.mock.callCount() > 0);
   await Promise.all([first, listListeners(port)]);
   assert.equal(open.mock.callCount(), 4);
 });
