@@ -13,7 +13,12 @@ print(f'a page has {PAGE_SIZE} items', flush=True)
 def app(environ, start_response):
     answer = {'currency': CURRENCY, 'pageSize': PAGE_SIZE}
     if environ['PATH_INFO'] == '/items':
-        answer['pages'] = math.ceil(ITEMS / PAGE_SIZE)
+        try:
+            answer['pages'] = math.ceil(ITEMS / PAGE_SIZE)
+        except ZeroDivisionError:
+            # A framework would answer so for any exception.
+            start_response('500 Internal Server Error', [('Content-Length', '0')])
+            return []
 
     body = f'{json.dumps(answer)}\n'.encode()
     start_response('200 OK', [('Content-Type', 'application/json'), ('Content-Length', str(len(body)))])
