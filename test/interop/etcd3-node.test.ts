@@ -203,7 +203,8 @@ for (const kind of KINDS) {
 
 function connect({ endpoints, tls }: Servers, auth?: { username: string; password: string }): Etcd3 {
   const options: IOptions = {
-    hosts: [...endpoints],
+    // grpc-js would give an address as the name of the server, which Node 26 refuses.
+    hosts: endpoints.map((endpoint) => (tls ? endpoint.replace('127.0.0.1', 'localhost') : endpoint)),
     ...(tls ? { credentials: { rootCertificate: tls.ca, certChain: tls.cert, privateKey: tls.key } } : {}),
     ...(auth ? { auth } : {}),
   };

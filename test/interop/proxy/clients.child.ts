@@ -58,8 +58,8 @@ const CLIENTS = (
     ['RestClient', 'of Spring 7.1.0', 'java', 'http', 'absolute form', 'http.proxyHost'],
     ['grpc-java', '1.85.1', 'java', 'grpc', 'CONNECT', 'https.proxyHost'],
     ['node:http', 'of Node 26', 'node', 'http', 'absolute form', 'http_proxy, with NODE_USE_ENV_PROXY'],
-    ['fetch', 'of Node 26', 'node', 'http', 'CONNECT', 'http_proxy, with NODE_USE_ENV_PROXY'],
-    ['WebSocket', 'of Node 26', 'node', 'ws', 'CONNECT', 'http_proxy, with NODE_USE_ENV_PROXY'],
+    ['fetch', 'of Node 26', 'node', 'http', 'absolute form', 'http_proxy, with NODE_USE_ENV_PROXY'],
+    ['WebSocket', 'of Node 26', 'node', 'ws', 'absolute form', 'http_proxy, with NODE_USE_ENV_PROXY'],
     ['grpc-js', '1.14.7', 'node', 'grpc', 'CONNECT', 'grpc_proxy before https_proxy'],
     ['curl', '7.88.1', 'node', 'http', 'absolute form', 'http_proxy in lowercase'],
   ] satisfies Row[]
