@@ -40,10 +40,14 @@ test('the young generation stops growing at 16 MiB, or at 32 if collections are 
     console.log(String(largest));
   `;
 
+  // V8 may otherwise begin to allocate these objects in the old generation, after which the young one never grows.
+  // And while it marks the old generation, it lets the young one overflow.
+  const steady = ['--no-allocation-site-pretenuring', '--no-incremental-marking'];
+
   const [calm, busy, chosen] = await Promise.all([
-    measure(createScript(16, 1000)),
-    measure(createScript(32, 1)),
-    measure(createScript(32, 1000, 200_000_000), '--max-semi-space-size=64'),
+    measure(createScript(16, 1000), ...steady),
+    measure(createScript(32, 1), ...steady),
+    measure(createScript(32, 1000, 200_000_000), ...steady, '--max-semi-space-size=64'),
   ]);
   assert.deepEqual([calm, busy], [16, 32]);
   assert.ok(chosen > 32, `${chosen} MiB`);
