@@ -2,7 +2,7 @@
  * `EtcdApi` promises the lease of each key in a range with `keysOnly`. Since 3.7, etcd answers such a range from its index, which has
  * no leases, unless the range is sorted by value. This layer gets the leases from such an etcd.
  */
-import { binaryString, compareBytes, keyAfter } from '@muster/base';
+import { binaryString, compareBytes, EMPTY_BYTES, keyAfter } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type {
   CallOptions,
@@ -17,7 +17,6 @@ import type {
 } from '@muster/kv';
 
 const BY_VALUE = { sortTarget: 'value', sortOrder: 'ascend' } as const;
-const NO_VALUE = new Uint8Array();
 
 /** `omitsLeases` says whether the cluster may be such an etcd. */
 export function withKeyLeases(api: EtcdApi, omitsLeases: () => boolean): EtcdApi {
@@ -41,7 +40,7 @@ function askForLeases(request: RangeRequest): RangeRequest {
 }
 
 function dropValues<T extends RangeResult>(result: T): T {
-  return { ...result, kvs: result.kvs.map((kv) => ({ ...kv, value: NO_VALUE })) };
+  return { ...result, kvs: result.kvs.map((kv) => ({ ...kv, value: EMPTY_BYTES })) };
 }
 
 /** Reads the keys, and then the leases in just their part of the range, so that no value travels. */

@@ -1,8 +1,7 @@
 /** Connects to the cluster behind the gateway, and tracks its version and reachability. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock, Timer } from '@muster/base';
-import { trustListed } from '@muster/base';
+import { type Clock, type Timer, trustListed } from '@muster/base';
 import { isAuthError, KvError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { fetchPage } from '@muster/daemon/http-client';
