@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { isLoopback, KvError, unless } from '@muster/contract';
+import { isLoopback, KvError } from '@muster/contract';
 import { assembleServer, createRuntime, type Runtime } from '@muster/daemon/assemble-server';
 import { misused } from '@muster/daemon/command-line';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
@@ -15,9 +15,8 @@ import { type CallOptions, type ConcurrencyApi, createConcurrency, type EtcdApi 
 import { EtcdAccounts } from './etcd-accounts.ts';
 import { EtcdIssuers } from './etcd-issuers.ts';
 import { type FlagValues, wantsTls } from './flags.ts';
-import { withKeyLeases } from './key-leases.ts';
+import { buildRemoteStore } from './remote-store.ts';
 import { countsFor, Upstream } from './upstream.ts';
-import { withClusterLimits } from './upstream-limits.ts';
 
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
@@ -126,25 +125,11 @@ function findPeerAddress(values: FlagValues): string {
 }
 
 function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
-  const { remote, tokenRemote, user } = upstream;
-  const adapt = (api: EtcdApi) => withKeyLeases(withClusterLimits(api, clock), () => upstream.omitsLeases);
-  const clients = adapt(remote.api);
-  const own = tokenRemote === remote ? clients : adapt(tokenRemote.api);
-  const issuers = new EtcdIssuers(own, clients, user, policy.tokenSecret, clock);
+  const { store, clients, own } = buildRemoteStore(upstream, clock);
+  const issuers = new EtcdIssuers(own, clients, upstream.user, policy.tokenSecret, clock);
   const accounts = new EtcdAccounts(issuers, clock, () => upstream.isMuster);
   const identities = new Identities(accounts, { clock, log, tokenFiles: policy.tokenFiles });
-  return { store: withStatusForAll(clients, own, upstream), ownApi: own, issuers, accounts, identities };
-}
-
-/** etcd 3.6.0 to 3.6.11 deny their status to valid logins but root's. Other releases tell it to them, and so does the gateway if `own` is root. */
-function withStatusForAll(api: EtcdApi, own: EtcdApi, upstream: Upstream): EtcdApi {
-  if (own === api) return api;
-  const status: EtcdApi['status'] = async (options = {}) => {
-    if (upstream.isMuster) return api.status(options);
-    const { token: _, ...ownOptions } = options;
-    return (await unless('PERMISSION_DENIED', api.status(options))) ?? own.status(ownOptions);
-  };
-  return { ...api, status };
+  return { store, ownApi: own, issuers, accounts, identities };
 }
 
 /** Returns the cluster's locks and elections, and those built on `api` for the logins that the cluster does not know. */

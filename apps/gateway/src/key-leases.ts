@@ -1,6 +1,6 @@
 /**
  * `EtcdApi` promises the lease of each key in a range with `keysOnly`. Since 3.7, etcd answers such a range from its index, which has
- * no leases, unless the range is sorted by value. This layer gets the leases from such an etcd.
+ * no leases, unless the range is sorted by value. This module gets the leases from such an etcd.
  */
 import { binaryString, compareBytes, EMPTY_BYTES, keyAfter } from '@muster/base';
 import { KvError } from '@muster/contract';
