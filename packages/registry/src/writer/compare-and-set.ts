@@ -39,17 +39,6 @@ export type Change = {
   readonly precondition: Precondition | undefined;
 };
 
-/** Returns the `changedBy` for a document that replaces `kv`. */
-export async function buildAuthor(
-  { writer, call }: Change,
-  action: Author['action'],
-  kv: KeyValue | undefined,
-  reason?: string,
-): Promise<Author> {
-  const { user, address }: Partial<Author> = call.internal ? {} : await writer.audit.describe(call);
-  return { action, replaces: kv?.modRevision ?? 0, user, address, reason };
-}
-
 /** What happens together with the write of an instance's key. */
 type Extras = Partial<ActRequest> & {
   /** The operator whom the new document names. */

@@ -12,8 +12,9 @@ import {
 } from '@muster/services';
 import { performAct, revokeUnused } from '@muster/store-access';
 import { CAS_ATTEMPTS } from '../store/conditions.ts';
+import { buildAuthor } from './authors.ts';
 import { deleteCheckKeys } from './checks.ts';
-import { buildAuthor, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
+import { type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { conflict, noSuchInstance, takenOver } from './errors.ts';
 
 /** A registered instance. `stored` is `undefined` if its value is no document. */

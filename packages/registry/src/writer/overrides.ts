@@ -23,7 +23,8 @@ import {
 } from '@muster/services';
 import { CAS_ATTEMPTS } from '../store/conditions.ts';
 import { encodeStored, isSameOverride, updateDocument } from '../store/instances.ts';
-import { buildAuthor, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
+import { buildAuthor } from './authors.ts';
+import { type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { conflict, malformed, noSuchInstance } from './errors.ts';
 import { deleteOrphanedOverride } from './override-pruner.ts';
 

@@ -6,11 +6,11 @@ import type { KeyValue, ResponseHeader } from '@muster/kv';
 import { decodeStored, hasAddress, parseRegistration, type StoredInstance } from '@muster/services';
 import { implicitLeaseId, isImplicitLease, revokePrevious } from '@muster/store-access';
 import { namesLogin, RequestLogin } from '../revocation/login-ids.ts';
-import { toLoginId } from '../revocation/revocations.ts';
 import { CAS_ATTEMPTS } from '../store/conditions.ts';
-import { buildDocument, encodeStored, isAt, isSameDocument, trackServing } from '../store/instances.ts';
+import { buildDocument, isAt, isSameDocument, trackServing } from '../store/instances.ts';
+import { recordAuthors, type SignedDocument } from './authors.ts';
 import { deleteCheckKeys, planCheckKeys } from './checks.ts';
-import { buildAuthor, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
+import { type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
 import { conflict, takesNoLease } from './errors.ts';
 import { type Lease, renewIfLate, renewOwnLease, reuseLease } from './leases.ts';
@@ -104,53 +104,73 @@ async function buildDraft(change: Change, registration: Registration, found: Fou
 /** `held` is a lease that exists. Without one, the write grants the lease. */
 type Attempt = Found & Draft & { readonly held: Lease | undefined; readonly login: RequestLogin | undefined };
 
+/** What an attempt sends to the store. */
+type Write = SignedDocument & {
+  /** The lease of the instance's key, or 0 for a permanent instance. */
+  readonly lease: bigint;
+  /** What becomes of the keys of the instance's health check. */
+  readonly checkKeys: Awaited<ReturnType<typeof planCheckKeys>>;
+};
+
 /** Writes the draft, unless the store has it already. A text says why another attempt is needed. */
 async function store(change: Change, registration: Registration, attempt: Attempt) {
-  const { context, name, key } = change;
+  const { context, key, call } = change;
+  const { header, kv, listed, stored, kept, held } = attempt;
+  const write = await planWrite(change, registration, attempt);
+  if (kv && kept && isStoredAlready(kv, attempt, write))
+    return { header, created: false, ...kept, modRevision: kv.modRevision };
+
+  const outcome = await performWrite(change, registration, attempt, write);
+  if (typeof outcome === 'string') return outcome;
+
+  const { lease } = write;
+  const modRevision = outcome.revision;
+  if (listed?.check) await deleteCheckKeys(change, modRevision, listed.check, stored.check);
+  if (listed?.check && kv && kv.lease !== lease) await revokePrevious(context, key, kv, call);
+
+  const { ttlSeconds } = held ?? outcome;
+  return { header: outcome.header, created: !kv, lease, ttlSeconds, modRevision };
+}
+
+async function planWrite(change: Change, registration: Registration, attempt: Attempt): Promise<Write> {
   const { put, ttlSeconds, lease: wanted } = registration;
-  const { header, kv, lasting, listed, stored, own, kept, held, login } = attempt;
-  const lease = held?.lease ?? wanted ?? implicitLeaseId(context.prng, key);
+  const { kv, stored, held, login } = attempt;
+  const lease = held?.lease ?? wanted ?? implicitLeaseId(change.context.prng, change.key);
   assert((lease === 0n) === Boolean(put.permanent), 'exactly the permanent instances have no lease');
   // A lease that the caller named may exist already with a shorter TTL.
   if (held && !put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
 
-  const registrant = login && (await login.identify(!put.permanent));
-  if (registrant) stored.loginId = toLoginId(registrant);
-  const author = put.permanent && (await buildAuthor(change, 'register', kv));
-  const value = encodeStored(author ? { ...stored, changedBy: author } : stored);
-  const index = await planCheckKeys(change, lease, stored, put.check?.headers);
+  const { value, registrant, author } = await recordAuthors(change, login, stored, kv);
+  const checkKeys = await planCheckKeys(change, lease, stored, put.check?.headers);
+  return { value, registrant, author, lease, checkKeys };
+}
 
+function isStoredAlready(kv: KeyValue, { stored, listed }: Attempt, write: Write): boolean {
   // Another login takes the instance over.
-  const isSameLogin = !registrant || stored.loginId === listed?.loginId;
-  const isSameLease = kept && kv?.lease === kept.lease && index.writes.length === 0;
-  if (isSameLease && isSameLogin && isSameDocument(kv, value, listed))
-    return { header, created: false, ...kept, modRevision: kv.modRevision };
+  const isSameLogin = !write.registrant || stored.loginId === listed?.loginId;
+  const isSameLease = kv.lease === write.lease && write.checkKeys.writes.length === 0;
+  return isSameLease && isSameLogin && isSameDocument(kv, write.value, listed);
+}
 
+async function performWrite(change: Change, { ttlSeconds }: Registration, attempt: Attempt, write: Write) {
+  const { name, key } = change;
+  const { kv, lasting, listed, stored, own, held, login } = attempt;
+  const { value, registrant, author, lease, checkKeys } = write;
   // The lease changes with the owner and with the TTL. The keys of a former check may still hold the previous lease.
-  const hasNewLease = kv !== undefined && kv.lease !== lease;
-  const release = hasNewLease && !listed?.check && isImplicitLease(kv.lease, key) ? kv.lease : undefined;
+  const endsLease = kv && kv.lease !== lease && !listed?.check && isImplicitLease(kv.lease, key);
+  const release = endsLease ? kv.lease : undefined;
   const grant = held ? undefined : { id: lease, ttlSeconds };
-  const compare = [...index.compare, ...lasting.unchanged];
-  const extras = { compare, grant, writes: index.writes, release, author: author || undefined };
-  if (registrant) await login.record(name, key, registrant);
-  const written = putIf(change, kv, { value, lease }, extras);
-  const outcome = await (login?.finish(written) ?? written).catch((error) =>
-    KvError.from(error).code === 'LEASE_EXISTS'
-      ? ('lease exists' as const)
-      : removeIfMisleading(change, error, own, stored),
-  );
-  if (typeof outcome === 'string') return outcome;
+  const compare = [...checkKeys.compare, ...lasting.unchanged];
+  const extras = { compare, grant, writes: checkKeys.writes, release, author };
 
-  const modRevision = outcome.revision;
-  if (listed?.check) await deleteCheckKeys(change, modRevision, listed.check, stored.check);
-  if (listed?.check && hasNewLease) await revokePrevious(context, key, kv, change.call);
-  return {
-    header: outcome.header,
-    created: !kv,
-    lease,
-    ttlSeconds: (held ?? outcome).ttlSeconds,
-    modRevision,
-  };
+  if (registrant) await login?.record(name, key, registrant);
+  try {
+    const written = putIf(change, kv, { value, lease }, extras);
+    return await (login?.finish(written) ?? written);
+  } catch (error) {
+    if (KvError.from(error).code === 'LEASE_EXISTS') return 'lease exists';
+    return removeIfMisleading(change, error, own, stored);
+  }
 }
 
 function keepHealth(stored: StoredInstance, { health, healthReason }: StoredInstance): void {
