@@ -239,6 +239,29 @@ export function configSuite(startCluster: StartCluster): void {
     assert.equal((await send(muster, configs.get({ name: 'long' }))).body, text);
   });
 
+  test('refuses a change with a new number that it would round, and takes it if it is forced', async () => {
+    const text = '{"shops":[{"id":12345678901234567891}]}';
+    await set('offered', '{"shops":[]}');
+    await using config = await muster.config(
+      'offered',
+      z.object({ shops: z.array(z.object({ id: z.number() })) }),
+    );
+    await assert.rejects(set('offered', text), (error: MusterError) => {
+      const said = JSON.stringify([error.message, error.problem]);
+      assert.match(said, /shops\[0\]\.id: JavaScript would round this number, so write it as a string/);
+      assert.doesNotMatch(error.message, /123456789/);
+      return error.code === 'CONFIG_REFUSED';
+    });
+    assert.deepEqual(config.value, { shops: [] });
+
+    await send(muster, configs.set({ name: 'offered' }, { text }, { force: true, now: true, wait: '30s' }));
+    assert.equal(config.value.shops[0]?.id, Number('12345678901234567891'));
+    assert.match(warnings.at(-1) ?? '', /config\/offered has a number that JavaScript rounds/);
+
+    await set('offered', '{"shops":[{"id":1},{"id":12345678901234567891}],"dropped":98765432109876543211}');
+    assert.equal(config.value.shops.length, 2);
+  });
+
   test('follows on after the registry was away', async () => {
     await write('away', '1');
     const config = await muster.config('away', z.number());

@@ -13,6 +13,7 @@ import type { Connection } from '../../transport/connection.ts';
 import { isSameStore } from '../discovery/cached-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { listIgnoredPaths } from './ignored-paths.ts';
+import { describeNewRounding } from './rounded-numbers.ts';
 import { nameRulesByMessage } from './rule-messages.ts';
 import type { SavedConfig, SavedValue } from './saved-config.ts';
 import { TriedConfig } from './tried-config.ts';
@@ -150,7 +151,7 @@ export class ConfigReader<T> {
   }
 
   async #onOffer(offer: ConfigStep): Promise<void> {
-    const verdict = await this.#check(offer);
+    const verdict = await this.#checkOffer(offer);
     if ('reason' in verdict) this.#answer(offer, { state: 'refused', reason: verdict.reason });
     else this.#answer(offer, { state: 'accepted', ignored: verdict.ignored });
   }
@@ -212,6 +213,15 @@ export class ConfigReader<T> {
 
     if (!source.trial && source !== this.#options.saved) this.#options.cache?.save(source);
     return this.#taken;
+  }
+
+  /** Only an offer is refused for a number that would be rounded, so that a promoted value keeps no program from starting. */
+  async #checkOffer(offer: ConfigValue): Promise<Verdict<T>> {
+    const verdict = await this.#check(offer);
+    if ('reason' in verdict) return verdict;
+
+    const reason = describeNewRounding(offer.text ?? '', this.#config.source?.text ?? '', verdict.value);
+    return reason ? { reason } : verdict;
   }
 
   async #check({ text }: ConfigValue): Promise<Verdict<T>> {
