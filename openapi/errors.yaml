@@ -299,7 +299,7 @@ Managing members:
     remedy: Do not use this command, because Muster refuses every target.
   DOWNGRADE_BAD_VERSION:
     cause: Muster refuses every target of `downgrade`.
-    remedy: To go back, [restore a backup](../operating/cluster.md#backups) that the older version saved.
+    remedy: To go back, [install the earlier release](../operating/upgrading.md#the-order) on one member at a time. If it refuses the data directory, replace the members one at a time. Only a single member needs a backup, which lacks the later writes.
   DOWNGRADE_NONE:
     cause: There is no downgrade to cancel.
     remedy: Nothing needs to be done.

@@ -3,8 +3,8 @@ module.exports = {
     {
       name: 'reports',
       script: 'dist/server.mjs',
-      // A drain takes up to 5 s for callers and 20 s for requests in flight. By default pm2 kills after 1.6 s.
-      kill_timeout: 30_000,
+      // Requests in flight get 30 s, and the instance deregisters after that. By default pm2 kills after 1.6 s.
+      kill_timeout: 45_000,
     },
   ],
 };
