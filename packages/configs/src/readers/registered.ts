@@ -4,6 +4,7 @@ import type { Session } from '@muster/registry';
 import { isInstanceKey, servicesPrefix } from '@muster/services';
 import { getScope, type Selection } from '../store/layer-id.ts';
 import type { ReaderFacts } from './facts.ts';
+import { hasLeft } from './standing.ts';
 
 /** Thousands of readers may have moved to another server, and a rollout asks about them many times a second. */
 const SHARED = { ms: 1000, services: 1000 };
@@ -28,7 +29,7 @@ export class RegisteredInstances {
     return keys?.has(prefix + instance.id) ?? true;
   }
 
-  /** Names the instances of the readers' services that are none of these readers. Resolves with `undefined` if the store cannot be asked. */
+  /** Names the other instances of the readers' services. Resolves with `undefined` if the store cannot be asked. */
   async listOthers(readers: readonly ReaderFacts[]): Promise<string[] | undefined> {
     const services = new Map<string, string>();
     const known = new Set<string>();
@@ -36,7 +37,8 @@ export class RegisteredInstances {
       for (const { service, id } of reader.instances) {
         const prefix = servicesPrefix(getScope(reader), service);
         services.set(prefix, service);
-        known.add(prefix + id);
+        // The instance may have restarted, and read at another server.
+        if (!hasLeft(reader)) known.add(prefix + id);
       }
 
     const listOthersOf = async ([prefix, service]: [string, string]) => {
