@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Rollout } from '@muster/contract';
-import { describeRoutes, setVersionShare } from '@muster/services';
+import { clearShares, describeRoutes, parseRules, setVersionShare } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
-import { planShare, planStart } from './plan.ts';
+import type { RulesDocument } from '../routing/rules-document.ts';
+import { planShare, planStart, planUnpin } from './plan.ts';
 
 const listInstances = (...versions: string[]) =>
   createFixedSource(
@@ -34,4 +35,45 @@ test('another spelling of a registered version is refused, and a version that is
   assert.throws(() => start('blue'), /Blue/);
   for (const version of ['2.0.0', '2.0.1', '20', '1.90'])
     assert.equal(start(version).rollout?.version, version);
+});
+
+/** Rolls `version` out beside the `running` versions, and ends with the given share. */
+function rollOut(before: RulesDocument, version: string, share: 0 | 100, running = ['1']): RulesDocument {
+  const { routes, rollout } = planStart(before.routes, { version }, listInstances(...running, version), '');
+  const state = share === 0 ? 'rolled-back' : 'promoted';
+  return planShare(parseRules({ routes }).routes, { ...(rollout as Rollout), state, share });
+}
+
+const listWithoutCalls = ({ routes }: RulesDocument) =>
+  routes.flatMap(({ to }) => to.filter(({ weight }) => weight === 0).map(({ version }) => version));
+
+test('a rollback outlasts a rollout that begins while its version has no instance', () => {
+  const { routes } = rollOut({ routes: [] }, '2', 0);
+  const next = planStart(routes, { version: '3' }, listInstances('1', '3'), '');
+  assert.equal(describeRoutes(next.routes), 'version=2 0 %, the rest 95 %, version=3 5 %');
+});
+
+test('a rollback outlasts the rule of a promotion, until the shares are cleared', () => {
+  const rolledBack = rollOut({ routes: [] }, '2', 0);
+  const { routes } = planUnpin(rollOut(rolledBack, '3', 100, ['1', '2']));
+  assert.equal(describeRoutes(routes), 'version=2 0 %, the rest 100 %');
+  assert.deepEqual(clearShares(routes).routes, []);
+});
+
+test('a version that was rolled back can be rolled out again, and then leaves no rule', () => {
+  const rolledBack = rollOut({ routes: [] }, '2', 0);
+  const again = planStart(rolledBack.routes, { version: '2' }, listInstances('1'), '');
+  assert.equal(describeRoutes(again.routes), 'the rest 95 %, version=2 5 %');
+  assert.deepEqual(planUnpin(rollOut(rolledBack, '2', 100)).routes, []);
+});
+
+test('a full route forgets the oldest rollback whose version has no instance', () => {
+  let rules: RulesDocument = { routes: [] };
+  for (const version of '23456789') rules = rollOut(rules, version, 0, ['1', '2']);
+  assert.deepEqual(listWithoutCalls(rules), [...'2456789']);
+});
+
+test('a range without calls does not keep them from a version in it that is promoted', () => {
+  const routes = [{ to: [{ version: '^2', weight: 0 }, {}] }];
+  assert.deepEqual(planUnpin(rollOut({ routes }, '2.1.0', 100)).routes, []);
 });

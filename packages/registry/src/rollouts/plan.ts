@@ -109,7 +109,18 @@ function parseSteps(given: Rollout['steps']): Rollout['steps'] {
   return steps;
 }
 
-/** The targets of the versions that have instances stay, so that a version which was rolled back or replaced does not get calls again. */
+const isRest = ({ weight: _, ...filter }: RouteTarget): boolean => Object.keys(filter).length === 0;
+
+/** Whether a target selects one exact version, and has no other filter. */
+const isPlain = ({ version, ...others }: RouteTarget): boolean =>
+  version !== undefined && !version.startsWith('^') && isRest(others);
+
+const isRolledBack = (target: RouteTarget): boolean => isPlain(target) && target.weight === 0;
+
+/**
+ * The targets of the versions that have instances stay, so that a version which was rolled back or replaced does not get calls again.
+ * A version that was rolled back may also return, so the latest of those without instances fill the room that is left.
+ */
 function listKeptTargets(
   routes: readonly RouteRule[],
   version: string,
@@ -121,10 +132,11 @@ function listKeptTargets(
     throw new FieldError('routes', `at most ${KEPT_TARGETS_MAX} targets in other clusters during a rollout`);
 
   const versions = new Set(instances.map((instance) => instance.version));
-  const isRest = ({ weight: _, ...filter }: RouteTarget) => Object.keys(filter).length === 0;
-  const isPlain = ({ weight: _, version: own, ...filter }: RouteTarget) =>
-    own !== undefined && own !== version && versions.has(own) && isRest(filter);
-  const kept = [...before.filter(isPlain).slice(0, room), ...before.filter(isRest)];
+  const others = before.filter((target) => isPlain(target) && target.version !== version);
+  const running = others.filter((target) => versions.has(target.version));
+  const gone = others.filter((target) => isRolledBack(target) && !versions.has(target.version));
+  const chosen = [...running, ...gone.toReversed()].slice(0, room);
+  const kept = [...others.filter((target) => chosen.includes(target)), ...before.filter(isRest)];
 
   return kept.some(({ weight }) => weight !== 0) ? kept : [...kept.filter((target) => !isRest(target)), {}];
 }
@@ -146,7 +158,12 @@ export function planShare(routes: readonly RouteRule[], rollout: Rollout): Rules
   };
 }
 
-/** Ends the preference for a promoted version. The preference would keep all calls on that version's last instance during the next deploy. */
+/**
+ * Ends the preference for a promoted version. The preference would keep all calls on that version's last instance during the next deploy.
+ * The versions that were rolled back stay without calls.
+ */
 export function planUnpin({ routes, rollout }: RulesDocument): RulesDocument {
-  return { ...clearShares(routes), rollout };
+  const rolledBack = splitCatchAll(routes).local.filter(isRolledBack);
+  if (rolledBack.length === 0) return { ...clearShares(routes), rollout };
+  return { routes: replaceCatchAll(routes, [...rolledBack, {}]), rollout };
 }

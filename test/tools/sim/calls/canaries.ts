@@ -17,7 +17,7 @@ import {
 } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
 import type { Dispatcher } from 'undici';
-import { planShare, planStart } from '../../../../packages/registry/src/rollouts/plan.ts';
+import { planShare, planStart, planUnpin } from '../../../../packages/registry/src/rollouts/plan.ts';
 import type { RulesDocument } from '../../../../packages/registry/src/routing/rules-document.ts';
 import {
   CANARY_FAILURE_EXCUSES,
@@ -68,7 +68,8 @@ class History {
   readonly #pool: ServicePool;
   #started = 0;
   #rules: RulesDocument;
-  #promised!: Promised;
+  /** Nothing is promised once the rule of a promotion has been removed. */
+  #promised: Promised | undefined;
   /** The versions that the operator has rolled back, and has given no share since. */
   readonly #rolledBack = new Set<string | undefined>();
   /** Once this is set, nothing is excused. */
@@ -93,6 +94,7 @@ class History {
 
     for (let step = 0; step < STEPS; step++) {
       if (step % 2 === 0) this.#changeRules();
+      else if (this.#rules.isPinned && this.#prng.chance(0.5)) this.#finishDeploy();
       else this.#changeFleet();
 
       this.#check();
@@ -133,6 +135,18 @@ class History {
     }
   }
 
+  /** Leaves only the promoted version, upon which the registry removes the rule of the promotion. */
+  #finishDeploy(): void {
+    const { version } = this.#promised as Promised;
+    if (!this.#isDeployed(version)) this.#deploy(version);
+    for (const instance of this.#source.all.filter((other) => other.version !== version))
+      this.#source.apply({ removed: [{ instance, reason: 'deregistered' }] });
+
+    this.#promised = undefined;
+    this.#rules = planUnpin(this.#rules);
+    this.#publishRules(`only ${version} is left`);
+  }
+
   #deploy(version: string): void {
     const given = Array.from({ length: this.#prng.int(1, 3) }, () => {
       const id = `i${++this.#started}`;
@@ -164,8 +178,6 @@ class History {
       share = { running: share, 'rolled-back': 0, promoted: 100 }[state];
       this.#rules = planShare(routes, { ...rollout, state, share });
     } else if (this.#prng.chance(0.5)) {
-      // A new rollout forgets the rollbacks of versions that are gone.
-      for (const old of this.#rolledBack) if (!this.#isDeployed(old)) this.#rolledBack.delete(old);
       this.#rules = planStart(
         routes,
         { version, steps: [share] },
@@ -180,21 +192,25 @@ class History {
     if (share === 0) this.#rolledBack.add(version);
     else this.#rolledBack.delete(version);
 
+    this.#publishRules(`${version} is to get ${share} %`);
+  }
+
+  #publishRules(cause: string): void {
     this.#pool.setRouting({
       ...parseRules({ routes: this.#rules.routes, canary: this.#rules.canary }),
       lanes: [],
     });
-    this.timeline.push(`${version} is to get ${share} %: ${describeRoutes(this.#rules.routes)}`);
+    this.timeline.push(`${cause}: ${describeRoutes(this.#rules.routes)}`);
   }
 
   #check(): void {
-    const { version, share } = this.#promised;
+    const promised = this.#promised;
     this.#call(CALLS.uncounted);
     this.#reached = [];
     this.#call(CALLS.counted);
 
-    this.#checkShare(version, share);
-    for (const old of this.#rolledBack) if (old !== version) this.#checkShare(old, 0);
+    if (promised) this.#checkShare(promised.version, promised.share);
+    for (const old of this.#rolledBack) if (old !== promised?.version) this.#checkShare(old, 0);
   }
 
   #checkShare(version: string | undefined, share: number): void {
@@ -217,7 +233,7 @@ class History {
     const up = this.#source.all.filter(({ status }) => status === 'up');
     const working = up.filter((instance) => this.#works(instance));
     const usual = working.filter(
-      ({ version }) => version !== this.#promised.version && !this.#rolledBack.has(version),
+      ({ version }) => version !== this.#promised?.version && !this.#rolledBack.has(version),
     );
     const versions = { working: working.length, usual: usual.length, dead: up.length - working.length };
     return !this.#isHealed && this.#tally.excuse(heading, excuses, versions);
