@@ -103,6 +103,29 @@ test('a view that is stale and empty leaves the channel with those that were the
   );
 });
 
+test('the channel loses its instances while the permission to look them up is taken', async (t) => {
+  const view = new ShownView();
+  view.all = [instance('a')];
+  const settled = await resolving(t, view);
+  const before = await settled();
+
+  t.mock.method(view, 'pick', () => {
+    throw Object.assign(new Error('may not look up orders'), { code: 'PERMISSION_DENIED' });
+  });
+  view.stale = { since: new Date(), cause: 'may not look up orders' };
+  view.all = [];
+  view.emit('change');
+  assert.deepEqual(
+    (await settled()).map((told) => (told.ok ? told.value : told.error.details)),
+    [[], [], 'may not look up orders; there are billing'],
+  );
+
+  view.stale = false;
+  view.all = [instance('a')];
+  view.emit('change');
+  assert.deepEqual(await settled(), before);
+});
+
 test('the channel hears of suspects that the view does not list', async (t) => {
   const view = new ShownView();
   view.all = [instance('a')];

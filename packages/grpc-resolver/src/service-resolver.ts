@@ -1,5 +1,5 @@
 import { type ChannelOptions, experimental, type ServiceConfig, status } from '@grpc/grpc-js';
-import type { Client, ServiceView } from '@muster/sdk';
+import type { Client, MusterError, ServiceView } from '@muster/sdk';
 import { toEndpoints } from './endpoints.ts';
 import { holding, picksFirst } from './holding-policy.ts';
 import { selectRouting, VIEW_OPTION } from './routing-policy.ts';
@@ -135,8 +135,7 @@ export class ServiceResolver implements experimental.Resolver {
 
   #publish(view: ServiceView): void {
     const endpoints = toEndpoints(view);
-    // An empty list from a stale view is not trustworthy, so the channel keeps its endpoints.
-    if (endpoints.length === 0 && view.stale && this.#published !== '') return;
+    if (endpoints.length === 0 && this.#published !== '' && isDoubtful(view)) return;
     const isRouted =
       view.routes.length > 0 ||
       view.lowLevel.readSession({}) !== undefined ||
@@ -198,12 +197,21 @@ export class ServiceResolver implements experimental.Resolver {
   }
 }
 
+/** A stale view may be empty by mistake, so the channel keeps its endpoints. One that has lost its permission is empty on purpose. */
+function isDoubtful(view: ServiceView): boolean {
+  return view.stale !== false && findPickError(view)?.code !== 'PERMISSION_DENIED';
+}
+
 function whyNoPick(view: ServiceView): string {
+  return findPickError(view)?.message ?? 'try again';
+}
+
+function findPickError(view: ServiceView): MusterError | undefined {
   try {
     view.pick();
-    return 'try again';
+    return undefined;
   } catch (error) {
-    return (error as Error).message;
+    return error as MusterError;
   }
 }
 

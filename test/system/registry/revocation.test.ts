@@ -7,8 +7,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
+import * as grpc from '@grpc/grpc-js';
 import { utf8 } from '@muster/base';
 import { connectEtcd } from '@muster/etcd-client';
+import { registerResolver } from '@muster/grpc-resolver';
 import { connect } from '@muster/sdk';
 import {
   forceDeregisterInstance,
@@ -310,6 +313,42 @@ describe('with users on', { concurrency: true }, () => {
 
       await applyAccess({ till: { calls: ['stock'] } });
       await awaitAnswer(till, 'stock', 'a');
+    });
+
+    test('ends the calls of a gRPC channel that has lost a name, until it gets the name back', async (t) => {
+      const server = new grpc.Server();
+      t.after(() => server.forceShutdown());
+      const answer: grpc.handleUnaryCall<string, string> = (_, done) => done(null, 'found');
+      server.register('/Prices/find', answer, Buffer.from, String, 'unary');
+      const port = await promisify(server.bindAsync).call(
+        server,
+        '127.0.0.1:0',
+        grpc.ServerCredentials.createInsecure(),
+      );
+      await admin.services.register({
+        name: 'prices',
+        url: `http://127.0.0.1:${port}`,
+        ttl: '10m',
+        shutdown: false,
+      });
+
+      await applyAccess({ till: { calls: ['prices'] } });
+      await using till = logIn('till');
+      registerResolver(till);
+      const channel = new grpc.Client('muster:///prices', grpc.credentials.createInsecure());
+      t.after(() => channel.close());
+      const find = () =>
+        new Promise<string>((resolve) =>
+          channel.makeUnaryRequest<string, string>('/Prices/find', Buffer.from, String, 'x', (error, found) =>
+            resolve(`${error?.message ?? found}`),
+          ),
+        );
+      assert.equal(await find(), 'found');
+
+      await applyAccess({ till: {} });
+      await until(async () => assert.match(await find(), /UNAVAILABLE.*permission/is));
+      await applyAccess({ till: { calls: ['prices'] } });
+      await until(async () => assert.equal(await find(), 'found'));
     });
   });
 });
