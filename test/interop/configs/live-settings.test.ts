@@ -1,15 +1,26 @@
 /** Changes the settings of nginx and gunicorn under steady requests. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { orElse } from '@muster/base';
 import { logIn } from '../../suites/conformance/scoped-tokens/suite.ts';
 import { createCommands } from '../../support/config-commands.ts';
 import { skipWithout } from '../../support/debian.ts';
 import { until } from '../../support/until.ts';
-import { GUNICORN, LiveSettings, SECRET } from './live-settings.ts';
+import {
+  type Edge,
+  GUNICORN,
+  LiveSettings,
+  listFilesBelow,
+  readGreeting,
+  SECRET,
+  TIMEOUT_MS,
+} from './live-settings.ts';
 
 const PAUSE_MS = 25;
+/** These take two seconds or more, which is longer than a new program takes to count as working. */
+const CALLS_AFTER_START = 80;
 
 function setPageSize({ ctl }: LiveSettings, size: number | string, every = '1s') {
   return ctl.run(['config', 'set', 'api', JSON.stringify({ page: { size } }), `--every=${every}`]);
@@ -32,31 +43,36 @@ async function assertPageSizes(example: LiveSettings, size: number): Promise<voi
   assert.deepEqual(await example.listPageSizes(), Array(example.apiCount).fill(size), example.log);
 }
 
+async function assertGreetings(example: LiveSettings, greeting: string): Promise<void> {
+  assert.deepEqual(await example.listGreetings(), Array(example.edges.length).fill(greeting), example.log);
+}
+
 async function makeGoodChanges(example: LiveSettings): Promise<void> {
   const { result, failures } = await callDuring(example, () =>
     Promise.all([editEdge(example, 'hello', 'hi'), setPageSize(example, 50)]),
   );
 
   for (const { status, stderr } of result) assert.equal(status, 0, stderr + example.log);
-  assert.equal(await example.readGreeting(), 'hi');
+  await assertGreetings(example, 'hi');
   await assertPageSizes(example, 50);
   assert.deepEqual(failures, []);
 }
 
 async function misspellDirective(example: LiveSettings): Promise<void> {
-  const describeFiles = () =>
-    example
-      .listFiles()
-      .filter((path) => path.endsWith('nginx.conf'))
-      .map((path) => [path, statSync(path).ino, readFileSync(path, 'utf8')]);
-  const before = describeFiles();
+  const listPaths = () => example.listFiles().filter((path) => path.endsWith('nginx.conf'));
+  const describeFile = (path: string) => [path, statSync(path).ino, readFileSync(path, 'utf8')];
+  const paths = listPaths();
+  const before = paths.map(describeFile);
 
   const { result, failures } = await callDuring(example, () => editEdge(example, 'add_header', 'add_haeder'));
   assert.equal(result.status, 6, result.stderr);
   assert.match(result.stderr, /unknown directive "add_haeder" in nginx.conf:18/);
-  assert.equal(before.length, 1);
-  assert.deepEqual(describeFiles(), before);
+  assert.equal(before.length, example.edges.length);
+  assert.deepEqual(paths.map(describeFile), before);
   assert.deepEqual(failures, []);
+
+  // The first refusal ends the command, so the other host may still be checking its candidate.
+  await until(() => assert.deepEqual(listPaths().map(describeFile), before));
 }
 
 async function breakStart(example: LiveSettings): Promise<void> {
@@ -77,18 +93,62 @@ async function breakCalls(example: LiveSettings): Promise<void> {
   await assertPageSizes(example, 50);
 }
 
-async function killRegistry(example: LiveSettings): Promise<void> {
+/** Resolves with the result of the command whose change was interrupted. */
+async function interruptChange(example: LiveSettings) {
   const { members } = example.cluster;
   const change = setPageSize(example, 25);
   await until(() => example.log.includes('a page has 25 items'));
   await Promise.all(members.map((member) => member.stop('SIGKILL')));
   await Promise.all(members.map((member) => member.start()));
+  return change;
+}
 
-  const { status, stderr } = await change;
+async function killRegistry(example: LiveSettings): Promise<void> {
+  const { result, failures } = await callDuring(example, () => interruptChange(example));
+
+  const { status, stderr } = result;
   assert.ok(status === 0 || status === 6, stderr + example.log);
   const { page } = JSON.parse(await example.ctl.config('get', 'api'));
   assert.equal(page.size, status === 0 ? 25 : 50);
   await assertPageSizes(example, page.size);
+  assert.deepEqual(failures, [], example.log);
+}
+
+/** Returns a request that expects `greeting`. It excuses a closed port only until that nginx has answered. */
+function expectGreeting(edge: Edge, greeting: string): () => Promise<void> {
+  let hasAnswered = false;
+  return async () => {
+    const mayBeClosed = !hasAnswered;
+    try {
+      assert.equal(await readGreeting(edge), greeting);
+      hasAnswered = true;
+    } catch (error) {
+      const isClosed = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED';
+      if (!(isClosed && mayBeClosed)) throw error;
+    }
+  };
+}
+
+/**
+ * Starts the programs under steady requests for these values, and resolves with the requests that have failed.
+ * Each program is asked at its own port, because only the registry could tell the proxy of gunicorn's new ports.
+ */
+async function startUnderRequests(example: LiveSettings, greeting: string, size: number): Promise<string[]> {
+  const edgeRequests = example.edges.map((edge) => expectGreeting(edge, greeting));
+  const askApis = async () => {
+    for (const served of await example.listPageSizes()) assert.equal(served, size);
+  };
+  const askAll = () => Promise.all([...edgeRequests, askApis].map((ask) => ask()));
+
+  const { counts, stop } = example.project.keepCalling(askAll, PAUSE_MS);
+  try {
+    await example.start();
+    const enough = counts.calls + CALLS_AFTER_START;
+    await until(() => counts.calls >= enough);
+  } finally {
+    await stop();
+  }
+  return stop();
 }
 
 async function startWithoutRegistry(example: LiveSettings): Promise<void> {
@@ -100,9 +160,10 @@ async function startWithoutRegistry(example: LiveSettings): Promise<void> {
   );
   await Promise.all(example.cluster.members.map((member) => member.stop('SIGKILL')));
 
-  await example.start();
-  assert.equal(await example.readGreeting(), 'hi');
+  const failures = await startUnderRequests(example, 'hi', size);
+  await assertGreetings(example, 'hi');
   await assertPageSizes(example, size);
+  assert.deepEqual(failures, [], example.log);
 }
 
 /** Returns the arguments of this test's processes. A watchdog has no variables to tell it by. */
@@ -112,6 +173,47 @@ function listArguments({ project }: LiveSettings): string[] {
     .map(read)
     .filter((line) => line.includes('list_marked'));
   return [...project.listProcesses().values(), ...watchdogs];
+}
+
+function holdsSecret(path: string): boolean {
+  return readFileSync(path).includes(SECRET);
+}
+
+function isPrivate(path: string): boolean {
+  return (statSync(path).mode & 0o077) === 0;
+}
+
+/** Tells whether those who can enter `folder` get to `path`, because neither it nor a folder between them is private. */
+function isExposed(path: string, folder: string): boolean {
+  if (path === folder) return true;
+  return !isPrivate(path) && isExposed(dirname(path), folder);
+}
+
+/** Each host of the API has the file and the cache, and no other host has the secret. */
+function searchHosts(example: LiveSettings): void {
+  const holders = example.listFiles().filter(holdsSecret);
+  assert.equal(holders.length, 2 * example.apiCount);
+  for (const path of holders) {
+    assert.match(readFileSync(path, 'utf8'), new RegExp(`${SECRET}2`));
+    assert.equal(statSync(path).mode & 0o777, 0o600, path);
+  }
+}
+
+function searchProject({ project }: LiveSettings): void {
+  assert.deepEqual(listFilesBelow(project.cwd).filter(holdsSecret), []);
+}
+
+/** A member's data directory is private. The secret must also be safe in one that an operator has created for all to enter. */
+async function searchMemberData(dataDir: string): Promise<void> {
+  assert.ok(isPrivate(dataDir), dataDir);
+
+  // The search is repeated if the member has yet to write the secret, or removes a file meanwhile.
+  const exposed = await until(() => {
+    const holders = listFilesBelow(dataDir).filter(holdsSecret);
+    assert.notDeepEqual(holders, []);
+    return holders.filter((path) => isExposed(path, dataDir));
+  });
+  assert.deepEqual(exposed, []);
 }
 
 async function searchForSecret(example: LiveSettings): Promise<void> {
@@ -142,7 +244,7 @@ async function searchForSecret(example: LiveSettings): Promise<void> {
     'configs/db/rollout',
   ];
   for (const path of paths) {
-    const response = await fetch(`${url}/v1/${path}`, { headers });
+    const response = await fetch(`${url}/v1/${path}`, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
     assert.equal(response.status, 200, path);
     seen.add(await response.text());
   }
@@ -154,13 +256,9 @@ async function searchForSecret(example: LiveSettings): Promise<void> {
     [],
   );
 
-  // Each host has the file and the cache.
-  const holders = example.listFiles().filter((path) => readFileSync(path, 'utf8').includes(SECRET));
-  assert.equal(holders.length, 2 * example.apiCount);
-  for (const path of holders) {
-    assert.match(readFileSync(path, 'utf8'), new RegExp(`${SECRET}2`));
-    assert.equal(statSync(path).mode & 0o777, 0o600, path);
-  }
+  searchHosts(example);
+  searchProject(example);
+  for (const { dataDir } of cluster.members) await searchMemberData(dataDir);
 }
 
 describe('nginx and gunicorn', { skip: !GUNICORN || skipWithout('nginx'), concurrency: true }, () => {

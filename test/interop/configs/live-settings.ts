@@ -22,10 +22,11 @@ import { enableAuth } from '../../support/users.ts';
 
 const EXAMPLE = new URL('../../../apps/examples/live-settings/', import.meta.url);
 const FILES = ['muster.yaml', 'app.py', 'config/edge.conf', 'config/shared.yaml', 'config/api.yaml'];
-const TIMEOUT_MS = 60_000;
 /** This keeps the cache of compiled code out of the hosts' folders. */
 const NODE_COMPILE_CACHE = process.env.NODE_COMPILE_CACHE || temporaryDirectory('code');
 
+/** No request waits longer than this. */
+export const TIMEOUT_MS = 60_000;
 export const GUNICORN = findDjangoPrograms();
 /** Each value of the secret begins with this. */
 export const SECRET = 'hunter-';
@@ -33,6 +34,15 @@ export const SECRET = 'hunter-';
 const ACCESS = {
   services: { edge: { calls: ['api'], config: ['edge'] }, api: { config: ['shared', 'api', 'db'] } },
   users: { ci: { role: 'operator' }, vera: { role: 'viewer' } },
+};
+
+/** An nginx listens on `port`, and reaches the API through Muster's proxy on `upstreamPort`. */
+export type Edge = { readonly port: number; readonly upstreamPort: number };
+
+/** Each nginx under `run` shares the machine with another, so it includes these directives from its working directory. */
+const HOST_DIRECTIVES = {
+  'listen.conf': 'listen 127.0.0.1:8080;',
+  'upstream.conf': 'proxy_pass http://127.0.0.1:8081/;',
 };
 
 const RUN_EDGE = [
@@ -57,15 +67,15 @@ export class LiveSettings {
   readonly hosts = temporaryDirectory('hosts');
   readonly ctl: Commands;
   readonly apiCount: number;
+  readonly edges: readonly Edge[];
   readonly cluster: MusterCluster;
   readonly project: Project;
   readonly #runner: 'up' | 'run';
-  readonly #ports: readonly number[];
   #children: Child[] = [];
 
-  private constructor(runner: 'up' | 'run', cluster: MusterCluster, project: Project, ports: number[]) {
+  private constructor(runner: 'up' | 'run', cluster: MusterCluster, project: Project, edges: Edge[]) {
     this.#runner = runner;
-    this.#ports = ports;
+    this.edges = edges;
     this.cluster = cluster;
     this.project = project;
     this.apiCount = runner === 'up' ? 3 : 2;
@@ -77,7 +87,8 @@ export class LiveSettings {
     const cluster = await startMuster(runner === 'up' ? 1 : 3, { flags: ['--bcrypt-cost=4'] });
     const PATH = [GUNICORN, dirname(debianProgram('nginx') ?? ''), process.env.PATH].join(delimiter);
     const project = await Project.create({ PATH, MUSTER_ENDPOINTS: `${cluster.endpoints}` });
-    const example = new LiveSettings(runner, cluster, project, await freePorts(2));
+    const edges = await Promise.all(Array.from({ length: runner === 'up' ? 1 : 2 }, reserveEdge));
+    const example = new LiveSettings(runner, cluster, project, edges);
 
     writeFiles(Object.fromEntries(FILES.map((file) => [file, example.read(file)])), project.cwd);
     for (const folder of [project.cwd, example.hosts]) chmodSync(folder, 0o755);
@@ -88,20 +99,20 @@ export class LiveSettings {
 
   /** Returns a file of the example, with free ports in place of its fixed ones. */
   read(file: string): string {
-    return this.#localize(readFileSync(new URL(file, EXAMPLE), 'utf8'));
+    const text = readFileSync(new URL(file, EXAMPLE), 'utf8');
+    return this.#runner === 'up' ? localize(text, this.edges[0] as Edge) : includeHostDirectives(text);
   }
 
-  /** Resolves when nginx and each gunicorn answer at their own ports. */
+  /** Resolves when each nginx and each gunicorn answer at their own ports. */
   async start(): Promise<void> {
     if (this.#runner === 'up') this.#spawn('host', {}, ['up', '--local-proxy=0']);
     else {
-      const logIn = (name: string) => ({ MUSTER_USER: name, MUSTER_PASSWORD: 'pw' });
-      this.#spawn('edge', logIn('edge'), ['run', ...RUN_EDGE.map((word) => this.#localize(word))]);
+      for (const edge of this.edges) this.#runEdge(edge);
       for (const host of ['a', 'b']) this.#spawn(host, logIn('api'), ['run', ...RUN_API]);
     }
 
     await until(async () => {
-      await this.readGreeting();
+      await this.listGreetings();
       assert.equal((await this.listPageSizes()).length, this.apiCount, this.log);
     });
   }
@@ -116,15 +127,14 @@ export class LiveSettings {
     this.project[Symbol.dispose]();
   }
 
-  /** Rejects unless the API answers through nginx. */
+  /** Rejects unless the API answers through each nginx. */
   async callApi(): Promise<void> {
-    const { status, body } = await request(this.#ports[0], '/api/items');
-    if (status !== 200) throw new Error(`status ${status}: ${body}`);
+    const answers = await Promise.all(this.edges.map(({ port }) => request(port, '/api/items')));
+    for (const { status, body } of answers) if (status !== 200) throw new Error(`status ${status}: ${body}`);
   }
 
-  async readGreeting(): Promise<unknown> {
-    const { headers } = await request(this.#ports[0], '/');
-    return headers['x-greeting'];
+  listGreetings(): Promise<unknown[]> {
+    return Promise.all(this.edges.map(readGreeting));
   }
 
   /** Asks each gunicorn that still runs. */
@@ -137,21 +147,26 @@ export class LiveSettings {
 
   /** Returns the paths of all files on the hosts. */
   listFiles(): string[] {
-    const entries = readdirSync(this.hosts, { recursive: true, withFileTypes: true });
-    return entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
+    return listFilesBelow(this.hosts);
   }
 
-  #localize(text: string): string {
-    return text.replace(/\b808([01])\b/g, (_, index) => `${this.#ports[index]}`);
+  #runEdge(edge: Edge): void {
+    const host = `edge-${edge.port}`;
+    const cwd = join(this.project.cwd, host);
+    for (const [file, directive] of Object.entries(HOST_DIRECTIVES))
+      writeFiles({ [file]: localize(directive, edge) }, cwd);
+
+    const args = RUN_EDGE.map((word) => localize(word, edge));
+    this.#spawn(host, logIn('edge'), ['run', ...args], cwd);
   }
 
-  #spawn(host: string, login: NodeJS.ProcessEnv, args: readonly string[]): void {
+  #spawn(host: string, login: NodeJS.ProcessEnv, args: readonly string[], cwd = this.project.cwd): void {
     const home = join(this.hosts, host);
     mkdirSync(home, { recursive: true });
     const folders = { TMPDIR: home, CACHE_DIRECTORY: home, NODE_COMPILE_CACHE };
     const env = { ...this.project.env, ...login, ...folders };
 
-    const child = new Child(process.execPath, [MUSTERD, ...args], { cwd: this.project.cwd, env });
+    const child = new Child(process.execPath, [MUSTERD, ...args], { cwd, env });
     for (const stream of [child.process.stdout, child.process.stderr])
       stream?.on('data', (text) => (this.log += text));
     this.#children.push(child);
@@ -167,12 +182,44 @@ export class LiveSettings {
   }
 }
 
+export async function readGreeting({ port }: Edge): Promise<unknown> {
+  const { status, headers } = await request(port, '/');
+  assert.equal(status, 204);
+  return headers['x-greeting'];
+}
+
+export function listFilesBelow(folder: string): string[] {
+  const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
+  return entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
+}
+
+async function reserveEdge(): Promise<Edge> {
+  const [port, upstreamPort] = (await freePorts(2)) as [number, number];
+  return { port, upstreamPort };
+}
+
+function localize(text: string, { port, upstreamPort }: Edge): string {
+  return text.replace(/\b808[01]\b/g, (fixed) => String(fixed === '8080' ? port : upstreamPort));
+}
+
+/** nginx would look for a relative path beside its configuration, and not in its working directory. */
+function includeHostDirectives(text: string): string {
+  let shared = text;
+  for (const [file, directive] of Object.entries(HOST_DIRECTIVES))
+    shared = shared.replace(directive, `include /proc/self/cwd/${file};`);
+  return shared;
+}
+
+function logIn(name: string): NodeJS.ProcessEnv {
+  return { MUSTER_USER: name, MUSTER_PASSWORD: 'pw' };
+}
+
 function isAlive(pid: number): boolean {
   return orElse(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('gunicorn'), false);
 }
 
 /** Each request has its own connection, and is not repeated. */
-async function request(port: number | undefined, path: string) {
+async function request(port: number, path: string) {
   const sent = get({ host: '127.0.0.1', port, path, agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) });
   const [response] = (await once(sent, 'response')) as [IncomingMessage];
   return { status: response.statusCode, headers: response.headers, body: await text(response) };
