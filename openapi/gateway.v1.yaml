@@ -1945,12 +1945,13 @@ paths:
                 schema: { type: string },
               }
           content:
+            # Some generators decode every response as the first type, and only this one fits both values and texts.
+            text/plain: { schema: { type: string } }
             application/json: { schema: {} }
             application/yaml: { schema: { type: string } }
             application/toml: { schema: { type: string } }
             text/x-java-properties: { schema: { type: string } }
             text/x-dotenv: { schema: { type: string } }
-            text/plain: { schema: { type: string } }
         "304": { $ref: "#/components/responses/NotModified" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -2000,14 +2001,14 @@ paths:
         - $ref: "#/components/parameters/ifNoneMatch"
       requestBody:
         required: true
-        description: The text.
+        description: |
+          The text. A generated client sends a file's bytes as `application/octet-stream`, with `format`. These content
+          types need no `format`: `application/yaml`, `application/toml`, `text/x-java-properties`, `text/x-dotenv` and
+          `text/plain`.
         content:
+          # Some generators cannot send the types of the formats, and warn if they are listed here.
+          application/octet-stream: { schema: { type: string, format: binary } }
           application/json: { schema: { $ref: "#/components/schemas/JsonObject" } }
-          application/yaml: { schema: { type: string } }
-          application/toml: { schema: { type: string } }
-          text/x-java-properties: { schema: { type: string } }
-          text/x-dotenv: { schema: { type: string } }
-          text/plain: { schema: { type: string } }
       responses:
         "200": { $ref: "#/components/responses/ConfigChangeDone" }
         "202": { $ref: "#/components/responses/ConfigChangeUnderWay" }

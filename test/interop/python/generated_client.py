@@ -1,6 +1,7 @@
 """Calls every operation of the generated client but the stream, after the example, and with the generator's defaults."""
 
 import io
+import json
 import pkgutil
 from importlib import import_module
 
@@ -18,11 +19,15 @@ modules = {
 uncalled = set(modules) - {"watch", "put_instance", "list_instances"}
 
 
-def call(operation, *path, expect=range(200, 300), **parameters):
+def send(operation, *path, expect=range(200, 300), **parameters):
     uncalled.discard(operation)
     response = modules[operation].sync_detailed(*path, client=client, **parameters)
     assert response.status_code in expect, (operation, response.content)
-    return response.parsed
+    return response
+
+
+def call(operation, *path, **parameters):
+    return send(operation, *path, **parameters).parsed
 
 
 # A stored value that looks like an entry, and keys that a path would lose.
@@ -92,6 +97,61 @@ call("put_lanes", body=m.LanesPut(allowed=True))
 assert call("list_lanes").allowed
 assert call("get_sync_status").origins == call("list_issuers").issuers == []
 call("get_user")
+
+
+def put_text(name, format_, text, **parameters):
+    body = File(io.BytesIO(text.encode()))
+    return call("put_config", name, format_=m.ConfigFormat(format_), body=body, **parameters)
+
+
+def read_config(name, **parameters):
+    return json.loads(call("get_config", name, **parameters))
+
+
+for format_, text, value in [
+    ("json", '{"city": "Köln"} // c', {"city": "Köln"}),
+    ("yaml", "# c\r\ncity: Köln\r\n", {"city": "Köln"}),
+    ("toml", 'city = "Köln" # c', {"city": "Köln"}),
+    ("properties", "# c\ncity: Köln", {"city": "Köln"}),
+    ("env", "CITY=Köln # c", {"CITY": "Köln"}),
+    ("text", "Köln\n", "Köln\n"),
+]:
+    assert put_text(f"formats/{format_}", format_, text).state == m.ConfigRolloutState.PROMOTED
+    assert read_config(f"formats/{format_}") == value
+    assert call("get_config", f"formats/{format_}", source=True) == text
+assert put_text("shop", "yaml", "rate: 1\nrate: 2", expect=[400]).mistakes[0].line == 2
+assert call("get_config", "shop", expect=[404]).code == "NOT_FOUND"
+
+call("put_config", "shop", body=m.JsonObject.from_dict({"rate": 10, "burst": 5}))
+files = [m.ConfigFile(name="shop", ns="staging", format_=m.ConfigFormat.TOML, text="rate = 1")]
+planned = call("apply_configs", body=m.ConfigApply(files), dry_run=True)
+assert [(effect.ns, effect.differences[0].after) for effect in planned.effects] == [("staging", "1")]
+assert call("apply_configs", body=m.ConfigApply(files)).layers[0].fields.added == ["rate"]
+assert read_config("shop", ns="staging") == {"rate": 1, "burst": 5}
+assert read_config("shop", over=["formats/yaml", "formats/env"]).keys() == {"city", "CITY", "rate", "burst"}
+origins = call("get_config_layers", "shop", ns="staging")
+assert {field.path: origins.layers[field.layer].ns for field in origins.values} == {"rate": "staging", "burst": "default"}
+assert [layer.ns for layer in call("list_configs", prefix="shop", all_=True).configs[0].layers] == ["default", "staging"]
+assert call("delete_config", "shop", ns="staging").layers[0].deleted
+assert read_config("shop", ns="staging") == {"rate": 10, "burst": 5}
+
+put_text("shop", "yaml", "rate: 20\nburst: 5", note="for the sale")
+diff = call("diff_config", "shop", from_=1, to=2)
+assert [(field.path, field.before, field.after) for field in diff.differences] == [("rate", "10", "20")]
+assert call("list_config_versions", "shop").versions[0].note == "for the sale"
+assert call("roll_back_config", "shop", version=1).layers[0].restores == 1
+assert read_config("shop")["rate"] == 10
+
+# A reader that does not answer the offer keeps the change under way.
+tag = send("get_config", "shop", reader="py").headers["etag"]
+send("get_config", "shop", reader="py", if_none_match=tag, expect=[304])
+assert [(reader.id, reader.state) for reader in call("list_config_readers", "shop").readers] == [("py", "taken")]
+change = put_text("shop", "yaml", "rate: 30", steps=[12.5, 50], prefer="respond-async", expect=[202])
+offered = call("get_config_rollout", "shop", id=change.id)
+assert (offered.state, offered.steps) == (m.ConfigRolloutState.OFFERED, [12.5, 50]), offered
+ending = m.ConfigRolloutPatch(state=m.ConfigRolloutPatchState.ROLLED_BACK)
+assert call("patch_config_rollout", "shop", id=change.id, body=ending).state == m.ConfigRolloutState.ROLLED_BACK
+assert read_config("shop")["rate"] == 10
 
 assert call("get_cluster_status").members[0].metrics.watchers >= 0
 assert call("list_members").leader == call("get_status").member_id

@@ -46,7 +46,21 @@ await client.PUT('/v1/services/{name}/instances/{id}', {
 for (const query of [{ meta: ['team=red', 'note=x=1, y+z'] }, { tag: ['a,b'] }]) {
   const { data } = await client.GET('/v1/services/{name}/instances', { params: { path: { name: 'orders' }, query } });
   assert.deepEqual(data?.instances.map(({ id }) => id), ['10.0.0.4:80']);
-}`;
+}
+const shop = { path: { name: 'team/shop' } };
+const config = { params: shop };
+await client.PUT('/v1/configs/{name}', { ...config, body: { rate: 10 } });
+const files = [{ name: 'team/shop', ns: 'staging', format: 'yaml' as const, text: 'burst: 5 # c' }];
+assert.equal((await client.POST('/v1/configs', { body: { files } })).data?.state, 'promoted');
+const merged = await client.GET('/v1/configs/{name}', { params: { ...shop, query: { ns: 'staging' } } });
+assert.deepEqual(merged.data, { rate: 10, burst: 5 });
+const text = 'rate = 20 # c';
+await client.PUT('/v1/configs/{name}', { params: { ...shop, query: { format: 'toml' } }, body: text, bodySerializer: String });
+const source = await client.GET('/v1/configs/{name}', { params: { ...shop, query: { source: true } }, parseAs: 'text' });
+assert.equal(source.data, text);
+assert.equal((await client.GET('/v1/configs/{name}/diff', config)).data?.differences[0].after, '20');
+await client.POST('/v1/configs/{name}/rollback', config);
+assert.deepEqual((await client.GET('/v1/configs/{name}', config)).data, { rate: 10 });`;
 
 let project: Promise<string> | undefined;
 

@@ -5445,12 +5445,12 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
+                    "text/plain": string;
                     "application/json": unknown;
                     "application/yaml": string;
                     "application/toml": string;
                     "text/x-java-properties": string;
                     "text/x-dotenv": string;
-                    "text/plain": string;
                 };
             };
             304: components["responses"]["NotModified"];
@@ -5512,15 +5512,15 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description The text. */
+        /**
+         * @description The text. A generated client sends a file's bytes as `application/octet-stream`, with `format`. These content
+         *     types need no `format`: `application/yaml`, `application/toml`, `text/x-java-properties`, `text/x-dotenv` and
+         *     `text/plain`.
+         */
         requestBody: {
             content: {
+                "application/octet-stream": string;
                 "application/json": components["schemas"]["JsonObject"];
-                "application/yaml": string;
-                "application/toml": string;
-                "text/x-java-properties": string;
-                "text/x-dotenv": string;
-                "text/plain": string;
             };
         };
         responses: {
