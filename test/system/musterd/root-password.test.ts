@@ -54,15 +54,23 @@ test('a container is neither ready nor healthy while it still refuses clients', 
   assert.match(await response.text(), /user name is empty/);
 });
 
-test('with ALLOW_NONE_AUTHENTICATION=no, users that keep authentication off do not open the store', async (t) => {
+test('users that keep authentication off open the store only with ALLOW_NONE_AUTHENTICATION=yes', async (t) => {
   const { url, run } = await container(t);
   const open = run({});
   const body = JSON.stringify({ name: 'early', options: { no_password: true } });
   await firstAnswer(t, `${url}/v3/auth/user/add`, { method: 'POST', body });
   await open.stop();
-  const closed = run({ ...PASSWORD, ALLOW_NONE_AUTHENTICATION: 'no' });
-  await closed.ready(async () => assert.match(closed.output, /`auth enable`/), 60_000);
-  const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ=="}' });
-  assert.equal(response.status, 503);
-  assert.equal((await fetch(`${url}/readyz`)).status, 503);
+  const read = { method: 'POST', body: '{"key":"YQ=="}' };
+
+  for (const variables of [{}, { ALLOW_NONE_AUTHENTICATION: 'no' }]) {
+    const closed = run({ ...PASSWORD, ...variables });
+    await closed.ready(async () => assert.match(closed.output, /`auth enable`/), 60_000);
+    assert.equal((await fetch(`${url}/v3/kv/range`, read)).status, 503);
+    assert.equal((await fetch(`${url}/readyz`)).status, 503);
+    assert.match(closed.output, /ALLOW_NONE_AUTHENTICATION=yes/);
+    await closed.stop();
+  }
+
+  run({ ...PASSWORD, ALLOW_NONE_AUTHENTICATION: 'yes' });
+  assert.match((await firstAnswer(t, `${url}/v3/kv/range`, read)) ?? '', /"revision"/);
 });

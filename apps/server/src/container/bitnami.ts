@@ -15,9 +15,9 @@ const REFUSED: Readonly<Record<string, string>> = {
 
 const isYes = (text: string | undefined) => /^(yes|true|1)$/i.test(text ?? '');
 
-/** Whether the operator has ruled out serving clients without authentication. */
+/** Whether a member that has a password for root must refuse clients while authentication is off. */
 export const needsLogin = ({ ALLOW_NONE_AUTHENTICATION: isOpen }: NodeJS.ProcessEnv): boolean =>
-  Boolean(isOpen) && !isYes(isOpen);
+  !isYes(isOpen);
 
 /** Removes Bitnami's own variables from `env` and returns the password for root. Throws `StartRefused`. */
 export function takeBitnamiVariables(env: NodeJS.ProcessEnv): string | undefined {
@@ -33,7 +33,7 @@ export function takeBitnamiVariables(env: NodeJS.ProcessEnv): string | undefined
     );
   }
   const { ALLOW_NONE_AUTHENTICATION: isOpen } = env;
-  if (!password && needsLogin(env)) {
+  if (!password && isOpen && !isYes(isOpen)) {
     throw new StartRefused(
       `ALLOW_NONE_AUTHENTICATION is "${isOpen}", and there is no password for root: set ETCD_ROOT_PASSWORD`,
     );

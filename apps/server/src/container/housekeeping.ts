@@ -12,8 +12,8 @@ const LOOK_EVERY_MS = 1_000;
 const IGNORED =
   'ETCD_ROOT_PASSWORD is ignored because there are users: authentication is off until `auth enable`';
 const CLOSED =
-  'clients are refused because authentication is off, and there are users besides root: start a member without ' +
-  'ALLOW_NONE_AUTHENTICATION, check the users and their roles there, and run `auth enable`';
+  'clients are refused because authentication is off, and there are users besides root: start a member with ' +
+  'ALLOW_NONE_AUTHENTICATION=yes, check the users and their roles there, and run `auth enable`';
 
 /** The errors of a step that another member has overtaken, by deleting root or by enabling authentication. */
 const OVERTAKEN = ['USER_NOT_FOUND', 'ROOT_USER_MISSING', 'ROOT_ROLE_MISSING', 'INVALID_AUTH_MANAGEMENT'];
