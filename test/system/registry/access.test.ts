@@ -210,13 +210,38 @@ test('a line is applied exactly, and what is left out is removed, though nothing
     assert.match(`${refused.status} ${refused.stderr}`, /^[1-9].*nothing was written.*\(legacy\).*--prune/s);
   }
   assert.equal(await readRevision(), before);
-  assert.match(
-    (await applyAccess(url, {}, ROOT, '--prune')).stderr,
-    /legacy stays a user, with the role own/,
-  );
+  for (const _ of ['first run', 'second run']) {
+    const kept = await runAccessApply(url, {}, ROOT, '--prune');
+    assert.match(`${kept.status} ${kept.stderr}`, /^1 .*legacy stays a user, with the role own/s);
+  }
   const { users } = await askAuth('user/list');
   assert.deepEqual(users, ['legacy', 'manual', 'root']);
   assert.deepEqual((await askAuth('user/get', { name: 'legacy' })).roles, ['own']);
+  assert.equal(await readCode('a'), 'PERMISSION_DENIED');
+
+  await asRoot(url, 'auth/user/delete', { name: 'legacy' });
+  await applyAccess(url, {}, ROOT, '--prune');
+  assert.ok(!(await askAuth('role/list')).roles?.includes('service:legacy'));
+});
+
+test('it fails until a removed user has lost the role that was given by hand', async () => {
+  await applyAccess(url, { users: { ann: { role: 'viewer' }, cid: { role: 'admin' } } }, ROOT);
+  await asRoot(url, 'auth/role/add', { name: 'extra' });
+  await asRoot(url, 'auth/user/grant', { user: 'cid', role: 'extra' });
+
+  const file = { users: { ann: { role: 'operator' } } };
+  for (const flags of [['--dry-run'], [], []]) {
+    const { status, stdout, stderr } = await runAccessApply(url, file, ROOT, ...flags);
+    assert.equal(status, 1);
+    assert.match(stdout, /^user, cid, not removed/m);
+    assert.match(stderr, /cid stays a user, with the role extra .*user delete cid/);
+  }
+  assert.deepEqual((await askAuth('user/get', { name: 'ann' })).roles, ['operator']);
+  assert.deepEqual((await askAuth('user/get', { name: 'cid' })).roles, ['extra']);
+
+  await asRoot(url, 'auth/user/revoke', { name: 'cid', role: 'extra' });
+  assert.match((await applyAccess(url, file, ROOT)).stdout, /^user, cid, removed, -user cid$/m);
+  await applyAccess(url, {}, ROOT, '--prune');
 });
 
 test('root is not reported as removed, because it stays', async () => {

@@ -45,7 +45,22 @@ export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
     call.io.err(
       'Warning: users are off, so everybody may do everything. Add the user root, and run auth enable.\n',
     );
+  requireRemovals(plan);
 };
+
+/** Throws if somebody who has left the file keeps access. */
+function requireRemovals({ remaining }: Plan): void {
+  if (remaining.size === 0) return;
+
+  const describe = ([name, roles]: [string, readonly string[]]) =>
+    `${name} stays a user, with the role ${roles.join(' and ')} that no file gave: run user delete ${name}, or list ${name} in the file`;
+  const lines = [
+    'not all access that has left the file is gone:',
+    ...[...remaining].map(describe),
+    'Then apply the file again',
+  ];
+  throw new Failure(lines.join('\n  '));
+}
 
 export async function readState({ api, options }: EtcdClient, signal: AbortSignal): Promise<AuthState> {
   const readAll = async <T>(names: readonly string[], read: (name: string) => Promise<T>) => {
@@ -73,7 +88,8 @@ export async function readState({ api, options }: EtcdClient, signal: AbortSigna
 /** Throws if the file keeps no entry of the former one, as an empty or a wrong file does. A deleted user's password is gone for good. */
 function refuseReplacement({ steps }: Plan, file: string): void {
   const former = steps.filter(({ kind, result }) => kind !== 'role' && result !== 'created');
-  if (former.length === 0 || former.some(({ result }) => result !== 'removed')) return;
+  const keepsAny = former.some(({ result }) => result === 'changed' || result === 'unchanged');
+  if (former.length === 0 || keepsAny) return;
   const names = former.map(({ name }) => name).join(', ');
   throw new Failure(
     `nothing was written, because ${file} would remove all that the former file has declared (${names}): if it is the right file, add --prune`,

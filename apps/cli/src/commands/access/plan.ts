@@ -49,7 +49,7 @@ type Write = (api: AuthWriter, options: CallOptions) => Promise<unknown>;
 export type Step = {
   readonly kind: 'role' | 'service' | 'user' | 'issuer';
   readonly name: string;
-  readonly result: 'created' | 'changed' | 'unchanged' | 'removed';
+  readonly result: 'created' | 'changed' | 'unchanged' | 'removed' | 'not removed';
   /** Each begins with `+` or `-`. */
   readonly changes: readonly string[];
 };
@@ -57,6 +57,8 @@ export type Step = {
 export type Plan = {
   readonly steps: readonly Step[];
   readonly warnings: readonly string[];
+  /** The users who have left the file and keep access, each with the roles that were given by hand. */
+  readonly remaining: ReadonlyMap<string, readonly string[]>;
   /** In this order nobody lacks, at any moment, a permission that both the old and the new file give. */
   readonly writes: readonly Write[];
   /** The users who lose the role root. */
@@ -91,7 +93,6 @@ export function planAccess(file: AccessFile, state: AuthState): Plan {
   const planning = { file, state, before, planner };
   const grantees = [...file.users.values(), ...file.issuers.flatMap(({ rules }) => rules)];
   const grants = grantees.flatMap((grantee) => grantee.grants ?? []);
-  const document = buildDocument(planning);
 
   const steps = [
     ...planRoles(planning, grants),
@@ -99,6 +100,7 @@ export function planAccess(file: AccessFile, state: AuthState): Plan {
     ...planIssuers(planning),
     ...planUnlisted(planning),
   ];
+  const document = buildDocument(planning);
   pruneRuleUsers(planning, document);
   steps.push(...pruneGrantRoles(planning, grants));
   const writes = planner.takeWrites();
@@ -110,6 +112,7 @@ export function planAccess(file: AccessFile, state: AuthState): Plan {
   return {
     steps,
     warnings: [...listWarnings(planning), ...planner.warnings],
+    remaining: planner.remaining,
     writes,
     demoted: planner.demoted,
     document,
@@ -191,9 +194,13 @@ function planUnlisted(planning: Planning): Step[] {
   const services = [...state.roles.keys()]
     .flatMap((role) => parseServiceRole(role) ?? [])
     .filter((name) => !file.services.has(name));
+  const toUserRemoval = (kind: Step['kind'], name: string, changes: readonly string[]): Step =>
+    planner.remaining.has(name)
+      ? { kind, name, result: 'not removed', changes }
+      : toRemoval(kind, name, changes);
   return [
-    ...services.map((name) => toRemoval('service', name, deleteService(planning, name))),
-    ...users.map((name) => toRemoval('user', name, planner.deleteUser(name))),
+    ...services.map((name) => toUserRemoval('service', name, deleteService(planning, name))),
+    ...users.map((name) => toUserRemoval('user', name, planner.deleteUser(name))),
     ...issuers.map(({ url }) => toRemoval('issuer', url, [])),
   ];
 }
@@ -204,9 +211,10 @@ function toRemoval(kind: Step['kind'], name: string, changes: readonly string[])
 
 function deleteService({ file, planner }: Planning, name: string): string[] {
   const role = toServiceRole(name);
-  const changes = planner.deleteRole(role);
-  if (!file.users.has(name)) changes.push(...planner.deleteUser(name, (held) => held === role));
-  return changes;
+  const ofUser = file.users.has(name) ? [] : planner.deleteUser(name, (held) => held === role);
+  // The empty role tells the next run that the user still has to go.
+  const ofRole = planner.remaining.has(name) ? planner.putRole(role, []) : planner.deleteRole(role);
+  return [...ofRole, ...ofUser];
 }
 
 function pruneRuleUsers({ state, planner }: Planning, document: AccessDocument): void {
@@ -221,12 +229,13 @@ function pruneGrantRoles({ state, planner }: Planning, grants: readonly string[]
     .map((name) => toRemoval('role', name, planner.deleteRole(name)));
 }
 
-/** Returns the new document, which still has the version of the old one. */
-function buildDocument({ file, before }: Planning): AccessDocument {
+/** Returns the new document, which still has the version of the old one. A user who could not be removed stays in it for the next run. */
+function buildDocument({ file, before, planner }: Planning): AccessDocument {
+  const remaining = before.users.filter((name) => planner.remaining.has(name));
   const calls = Object.entries(file.calls).sort();
   return {
     version: before.version,
-    users: [...file.users.keys()].sort(),
+    users: [...file.users.keys(), ...remaining].sort(),
     ...(calls.length > 0 && { calls: Object.fromEntries(calls) }),
     issuers: file.issuers,
   };
@@ -289,6 +298,7 @@ class Planner {
   readonly #removals: Write[] = [];
   readonly demoted = new Set<string>();
   readonly warnings: string[] = [];
+  readonly remaining = new Map<string, readonly string[]>();
   readonly #users: Map<string, readonly string[]>;
   readonly #roles: Map<string, readonly Permission[]>;
 
@@ -334,7 +344,7 @@ class Planner {
     for (const role of missing)
       this.#additions.push((api, options) => api.userGrantRole({ user: name, role }, options));
     this.#users.set(name, [...(held ?? []), ...missing]);
-    const revoked = this.#revoke(name, (role) => replaces && !roles.includes(role));
+    const revoked = this.#revoke(name, (role) => replaces && isUserRole(role) && !roles.includes(role));
     return [...missing.map((role) => `+role ${role}`), ...revoked];
   }
 
@@ -350,9 +360,7 @@ class Planner {
     // A gateway in front of etcd marks the issuers of scoped tokens with an empty role.
     const others = held.filter((role) => !isGiven(role) && !isTokenRole(role));
     if (others.length > 0) {
-      this.warnings.push(
-        `${name} stays a user, with the role ${others.join(' and ')} that no file gave: user delete ends that access`,
-      );
+      this.remaining.set(name, others);
       return this.#revoke(name, isGiven);
     }
     if (held.includes(ROOT)) this.demoted.add(name);
@@ -361,7 +369,7 @@ class Planner {
   }
 
   #revoke(name: string, isLost: (role: string) => boolean): string[] {
-    const revoked = this.#users.get(name)?.filter((role) => isUserRole(role) && isLost(role)) ?? [];
+    const revoked = this.#users.get(name)?.filter(isLost) ?? [];
     if (revoked.includes(ROOT)) this.demoted.add(name);
     for (const role of revoked)
       this.#removals.push((api, options) => api.userRevokeRole({ name, role }, options));

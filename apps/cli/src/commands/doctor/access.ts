@@ -23,13 +23,15 @@ export const checkAccess: Check = async (survey) => {
   if (root) return [{ problem: `The service ${root} may do everything.`, remedy: revoke }];
   const { steps, warnings, document } = planAccess(file, state);
   const ruleUsers = document.issuers.flatMap(({ rules }) => rules.map(toRuleUser));
-  const planned = steps.filter(({ kind }) => kind !== 'role').map(({ name }) => name);
+  // A user whom no apply can remove counts as one that the file does not have.
+  const feasible = steps.filter(({ result }) => result !== 'not removed');
+  const planned = feasible.filter(({ kind }) => kind !== 'role').map(({ name }) => name);
   const known = new Set([...FOUNDERS, ...ruleUsers, ...planned]);
   const apply = `musterd ctl access apply ${path}`;
   const remarks = warnings
     .filter((text) => text.includes('revoke-role'))
     .map((text) => ({ problem: `${text}.`, remedy: 'Revoke that role.' }));
-  for (const { kind, name, result } of steps.filter((step) => step.result !== 'unchanged'))
+  for (const { kind, name, result } of feasible.filter((step) => step.result !== 'unchanged'))
     remarks.push({ problem: `The ${kind} ${name} must be ${result} to match ${source}.`, remedy: apply });
   for (const user of [...state.users.keys()].filter((name) => !known.has(name))) {
     const remedy = `Declare it there, or run: musterd ctl user delete ${user}`;
