@@ -1,6 +1,7 @@
 /** The commands that change one instance. */
 import { randomBytes } from 'node:crypto';
 import { printable } from '@muster/base';
+import { CALLER_RETURN_MS } from '@muster/contract';
 import {
   type ApiRequest,
   clearOverride,
@@ -140,11 +141,13 @@ async function waitForCallers(
   };
   const getLeftMs = () => timeout.ms - (performance.now() - sinceMs);
   let answered: DrainReport | undefined;
+  let allReportedAtMs = sinceMs;
   const explainCalls = ({ stillCalled }: DrainReport) =>
     lane ? undefined : explainStillCalled(stillCalled, id);
   const poll = () =>
     pollObservers(restClient, service, Math.max(1, getLeftMs()), signal, (latest) => {
       answered = latest;
+      if (!latest.memberSilent) allReportedAtMs = performance.now();
       const calls = explainCalls(latest);
       showWait([
         ...listLateCallers(latest),
@@ -163,6 +166,7 @@ async function waitForCallers(
     throw new Failure(
       `the drain holds, but the registry has not said who has seen it: ${report.unknown.at(-1)}. Run the command again`,
     );
+  const silenceMs = performance.now() - allReportedAtMs;
   await pause(computeLingerMs(report, timeout.ms) - (performance.now() - sinceMs), signal);
   if (signal.aborted) return;
   for (const callers of report.unknown)
@@ -177,7 +181,20 @@ async function waitForCallers(
     throw new Failure(
       `the drain holds, but is not finished: ${calls}. Stopping it now would fail those calls. Run the command again to wait longer`,
     );
+  if (mayBeMoving(report, silenceMs))
+    throw new Failure(
+      `the drain holds, but callers that are moving to another server may not have seen it: ${printable(report.unknown.join('; '))}. ` +
+        `Run the command again with a --timeout of more than ${CALLER_RETURN_MS / 1000}s`,
+    );
   if (report.seen > 0) io.err(`Callers that have seen the drain: ${report.seen}\n`);
+}
+
+/** Whether callers may be between two servers. A server that stays down is no obstacle, because its callers report to another within `CALLER_RETURN_MS`. */
+function mayBeMoving(
+  { reconnecting = false, memberSilent = false }: DrainReport,
+  silenceMs: number,
+): boolean {
+  return reconnecting || (memberSilent && silenceMs < CALLER_RETURN_MS);
 }
 
 function listLateCallers({ observers, waiting }: DrainReport): string[] {
