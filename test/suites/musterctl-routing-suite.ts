@@ -5,8 +5,8 @@ import { run } from '../../apps/cli/src/run.ts';
 import { memoryIo } from '../../apps/cli/src/testing/memory-io.ts';
 
 /** Runs a command in this process, and resolves with its standard output. An error has the exit status as its `code`. */
-export async function runMusterctl(endpoint: string, line: string, input?: object): Promise<string> {
-  const io = memoryIo(JSON.stringify(input));
+export async function runMusterctl(endpoint: string, line: string, input?: object | string): Promise<string> {
+  const io = memoryIo(typeof input === 'string' ? input : JSON.stringify(input));
   const argv = [`--endpoints=${endpoint}`, '--command-timeout=30s', ...line.split(' ')];
   const code = await run({ name: 'musterctl', argv, io, signal: new AbortController().signal });
   if (code === 0) return io.outText();

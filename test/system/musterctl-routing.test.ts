@@ -78,6 +78,49 @@ test('service drain fails if the registry never says who has seen the drain', as
   assert.ok(polls > 0);
 });
 
+test('service drain fails while the callers of a member may be moving, but not because it stays down', async (t) => {
+  const three = await startMuster(3);
+  t.after(() => three.close());
+  const run = (line: string) => runMusterctl(three.endpoints[0] as string, line);
+  await run('service register stock --id a --url http://10.0.0.1:80 --permanent');
+
+  await three.members[2]?.stop();
+  await assert.rejects(run('service drain stock a --timeout 1s'), {
+    code: 1,
+    stderr: /the drain holds, but .*member m3, which did not report.*--timeout/,
+  });
+  await run('service drain stock a');
+
+  await three.members[2]?.start();
+  await assert.rejects(run('service drain stock a --timeout 1s'), {
+    code: 1,
+    stderr: /the drain holds, but .*callers that may still be reconnecting/,
+  });
+});
+
+test('del and txn delete the whole registry only with --all', async (t) => {
+  const own = await startMuster(1);
+  t.after(() => own.close());
+  const run = (line: string, input?: string) => runMusterctl(own.endpoints[0] as string, line, input);
+  const register = () => run('service register stock --id a --url http://10.0.0.1:80 --permanent');
+  await run('put /plain 1');
+  await run('del --prefix /');
+
+  await register();
+  const refusal = { code: 128, stderr: /this would delete the whole registry: .*--all/ };
+  for (const range of ['--prefix /', '--prefix /muster/', '--from-key /', '/a /z'])
+    await assert.rejects(run(`del ${range}`), refusal);
+  await assert.rejects(run('txn', '\nput a 1\n\ndel --prefix ""\n\n'), refusal);
+  await run('del --prefix /muster/other/');
+  await run('service pick stock');
+
+  await run('del --prefix / --all');
+  await assert.rejects(run('service pick stock'));
+  await register();
+  await run('txn', '\ndel --prefix / --all\n\n\n');
+  await assert.rejects(run('service pick stock'));
+});
+
 test('at a port that serves only gRPC, the commands for services name the flag of the other port', async (t) => {
   const [port] = await freePorts(1);
   const member = new Child(process.execPath, [

@@ -80,6 +80,16 @@ test('an answer in parts is printed as it comes, or as one where the format has 
   assert.match(await get('-w', 'fields'), /^"ClusterID" : 1\n[\s\S]*"Key" : "a"[\s\S]*"Count" : 9\n$/);
 });
 
+test("a user who may not read the registry gets the store's own answer to a deletion that covers it", async () => {
+  const range = () => Promise.reject(new KvError('PERMISSION_DENIED'));
+  const line = ['del', '--prefix', '/'];
+  const denied = await command(line, { range, deleteRange: range });
+  assert.deepEqual(denied, { code: 1, out: '', err: 'Error: etcdserver: permission denied\n' });
+
+  const deleteRange = async () => ({ header, revision: 5, deleted: 2, prevKvs: [] });
+  assert.equal((await command(line, { range, deleteRange })).out, '2\n');
+});
+
 test('a count alone is refused in the format that would print nothing', async () => {
   const { code, err } = await command(['get', 'k', '--count-only'], {});
   assert.equal(code, 128);

@@ -60,6 +60,7 @@ export {
   toSecretsKey,
 } from './keys/check-keys.ts';
 export { decodeOrigin, Origins, parseOriginKey, STOPPED } from './keys/origins.ts';
+export { coversRegistry, REGISTRY_KEYS } from './keys/registry-keys.ts';
 export {
   parseRoutingKey,
   ROUTING_PREFIX,

@@ -30,6 +30,7 @@ export const GET_FLAGS = {
 };
 
 export const DEL_FLAGS = {
+  all: bool('confirm a range that covers the whole registry, which is under /muster/'),
   'from-key': bool('delete keys that are greater than or equal to the given key using byte compare'),
   prefix: bool('delete keys with matching prefix'),
   'prev-kv': bool('return deleted key-value pairs'),

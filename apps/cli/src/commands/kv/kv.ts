@@ -18,6 +18,7 @@ import type { Call, Run } from '../../parser/command.ts';
 import { deleteView, getView, putView } from '../../print/kv-views.ts';
 import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
 import type { COMPACTION_FLAGS, DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './flags.ts';
+import { refuseRegistryDeletion } from './registry-guard.ts';
 
 const PUT_ARGS = 'put command needs 1 argument and input from stdin or 2 arguments';
 
@@ -151,6 +152,7 @@ function parseSort(order: string, by: string): Pick<RangeRequest, 'sortOrder' | 
 
 export const del: Run<typeof DEL_FLAGS> = async (call) => {
   const request = deleteRequest(call.args, call.flags);
+  if (!call.flags.all) await refuseRegistryDeletion(call, [request]);
   await call.printer.print(deleteView(await call.send((api, options) => api.deleteRange(request, options))));
 };
 

@@ -55,8 +55,11 @@ function parseOperand(target: Target, operand: Uint8Array, line: string): NonNul
 
 const OPERATIONS = { put: PUT_FLAGS, get: GET_FLAGS, del: DEL_FLAGS };
 
+/** A deletion is confirmed if its line has `--all`. */
+export type Operation = RequestOp & { readonly isConfirmed?: true };
+
 /** `put k v`, `get k`, `del k` with the flags that these commands have. */
-export function parseOperation(line: string): RequestOp {
+export function parseOperation(line: string): Operation {
   const words = splitWords(line);
   const invalid = (reason: string) =>
     new Failure(`invalid txn request: ${line} (${reason})`, Exit.INVALID_INPUT);
@@ -68,8 +71,12 @@ export function parseOperation(line: string): RequestOp {
   if (verb === 'get') {
     return { type: 'range', range: getRequest(args, values as FlagValues<typeof GET_FLAGS>) };
   }
-  const deleteRange = deleteRequest(args, values as FlagValues<typeof DEL_FLAGS>);
-  return { type: 'deleteRange', deleteRange };
+  const flags = values as FlagValues<typeof DEL_FLAGS>;
+  return {
+    type: 'deleteRange',
+    deleteRange: deleteRequest(args, flags),
+    ...(flags.all && { isConfirmed: true }),
+  };
 }
 
 function parseWords(

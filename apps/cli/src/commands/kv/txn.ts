@@ -1,10 +1,11 @@
-import type { TxnRequest } from '@muster/kv';
+import type { DeleteRangeRequest, TxnRequest } from '@muster/kv';
 import type { Run } from '../../parser/command.ts';
 import { txnView } from '../../print/kv-views.ts';
 import { badArgs, Exit, Failure } from '../../process/failure.ts';
 import { readLines } from '../../process/io.ts';
 import type { TXN_FLAGS } from './flags.ts';
-import { parseCompare, parseOperation } from './txn-parser.ts';
+import { refuseRegistryDeletion } from './registry-guard.ts';
+import { type Operation, parseCompare, parseOperation } from './txn-parser.ts';
 
 export const txn: Run<typeof TXN_FLAGS> = async (call) => {
   if (call.args.length > 0) throw badArgs('txn command does not accept argument');
@@ -18,9 +19,14 @@ export const txn: Run<typeof TXN_FLAGS> = async (call) => {
   const success = await paragraph(lines, parseOperation);
   prompt('failure requests (get, put, del)');
   const failure = await paragraph(lines, parseOperation);
+  await refuseRegistryDeletion(call, listUnconfirmedDeletions([...success, ...failure]));
   const request: TxnRequest = { compare, success, failure };
   await call.printer.print(txnView(await call.send((api, options) => api.txn(request, options))));
 };
+
+function listUnconfirmedDeletions(operations: readonly Operation[]): DeleteRangeRequest[] {
+  return operations.flatMap((op) => (op.type === 'deleteRange' && !op.isConfirmed ? [op.deleteRange] : []));
+}
 
 /** Lines up to an empty one. */
 async function paragraph<T>(lines: AsyncGenerator<string>, parse: (line: string) => T): Promise<T[]> {

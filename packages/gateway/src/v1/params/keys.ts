@@ -1,7 +1,6 @@
 /** Turns the parameters of a request into keys and key ranges. */
-import { compareBytes, EMPTY_BYTES, equalBytes, prefixEnd, toSpan, utf8 } from '@muster/base';
+import { compareBytes, EMPTY_BYTES, equalBytes, prefixEnd, utf8 } from '@muster/base';
 import { fromBase64, KvError, type KvSelection, leaseIdFromHex } from '@muster/contract';
-import { REGISTRY_PREFIX } from '@muster/services';
 import { badRequest } from '../../http/problem-details.ts';
 
 /** A range as etcd defines it. Without `rangeEnd` it is a single key. */
@@ -10,8 +9,6 @@ export type KeySpan = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array
 const ZERO = new Uint8Array([0]);
 
 export const ALL_KEYS: Required<KeySpan> = { key: ZERO, rangeEnd: ZERO };
-
-const REGISTRY_KEYS = toSpan(REGISTRY_PREFIX);
 
 function prefixSpan(prefix: Uint8Array): Required<KeySpan> {
   return prefix.length === 0 ? ALL_KEYS : { key: prefix, rangeEnd: prefixEnd(prefix) };
@@ -97,14 +94,6 @@ function overlap(a: Required<KeySpan>, b: Required<KeySpan>): Required<KeySpan> 
   const isOpen = ({ rangeEnd }: Required<KeySpan>) => equalBytes(rangeEnd, ZERO);
   const endsFirst = isOpen(b) || (!isOpen(a) && compareBytes(a.rangeEnd, b.rangeEnd) < 0);
   return { key: (compareBytes(a.key, b.key) > 0 ? a : b).key, rangeEnd: (endsFirst ? a : b).rangeEnd };
-}
-
-/** Whether a span has all keys of the registry, as the prefix `/$FOLDER` has if the variable is empty. */
-export function coversRegistry({ key, rangeEnd }: KeySpan): boolean {
-  if (rangeEnd === undefined) return false;
-
-  const common = overlap({ key, rangeEnd }, REGISTRY_KEYS);
-  return equalBytes(common.key, REGISTRY_KEYS.key) && equalBytes(common.rangeEnd, REGISTRY_KEYS.rangeEnd);
 }
 
 /**

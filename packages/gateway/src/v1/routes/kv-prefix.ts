@@ -4,6 +4,7 @@ import { binaryString, compareBytes, fromBinaryString, keyAfter, prefixEnd, utf8
 import { type KeyPage, KvError } from '@muster/contract';
 import { countBytes } from '@muster/etcd';
 import type { CallOptions, KeyValue, RangeResult, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
+import { coversRegistry } from '@muster/services';
 import { type Sample, scan, startingOver } from '@muster/store-access';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
@@ -23,7 +24,6 @@ import {
 import { hashSelection, parsePrefer } from '../params/etags.ts';
 import {
   ALL_KEYS,
-  coversRegistry,
   type KeySpan,
   parseQueryKey,
   parseQueryPrefix,

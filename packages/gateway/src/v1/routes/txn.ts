@@ -11,12 +11,13 @@ import {
 } from '@muster/contract';
 import { ITEM_BYTES, txnBytes } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
+import { coversRegistry } from '@muster/services';
 import { badRequest } from '../../http/problem-details.ts';
 import type { Reply } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import type { JsonMembers } from '../json/json-text.ts';
 import { type Encoding, toEntry } from '../json/kv-entries.ts';
-import { coversRegistry, namedLease, toKeySpan, valueBytes } from '../params/keys.ts';
+import { namedLease, toKeySpan, valueBytes } from '../params/keys.ts';
 import { storeHeaders } from '../responses/json-response.ts';
 import { lazy, lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
