@@ -10,9 +10,13 @@ import { SimulatedStore } from './store.ts';
 const QUIET_MS = 600_000;
 const BOOT_MS = 3_000;
 
-export async function runChanges(seed: number): Promise<Result> {
+export function runChanges(seed: number): Promise<Result> {
   const world = new World(seed, 'changes');
-  const run = new Run(world, drawScenario(world.prng));
+  return playChanges(world, drawScenario(world.prng));
+}
+
+export async function playChanges(world: World, scenario: Scenario): Promise<Result> {
+  const run = new Run(world, scenario);
   let isOver = false;
   void run.play().then(() => (isOver = true));
   await world.runUntil(() => isOver);
@@ -123,7 +127,8 @@ class Run {
     if (!supervisor) return;
 
     const canary = { rollout: 'running', fields: { version: `${world.nowMs}` } } as const;
-    const next = { ...spec, ...(isCanary && canary) };
+    // A service that stops first cannot join a rollout, so it gets a plain restart.
+    const next = { ...spec, ...(isCanary && !spec.isExclusive && canary) };
     const [wasCalm, sinceMs, writes] = [oracle.isCalm, world.nowMs, store.writes.length];
     const outcome = supervisor
       .restart(next, { timeoutMs: 300_000 }, world.log)
