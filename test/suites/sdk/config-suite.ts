@@ -252,7 +252,7 @@ export function configSuite(startCluster: StartCluster): void {
       assert.doesNotMatch(error.message, /123456789/);
       return error.code === 'CONFIG_REFUSED';
     });
-    assert.deepEqual(config.value, { shops: [] });
+    assert.equal(config.version, 1);
 
     await send(muster, configs.set({ name: 'offered' }, { text }, { force: true, now: true, wait: '30s' }));
     assert.equal(config.value.shops[0]?.id, Number('12345678901234567891'));
