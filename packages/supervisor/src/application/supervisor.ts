@@ -118,7 +118,7 @@ export class Supervisor {
 
     // New code may work with values that the old code has failed with. And if both attempts have failed, the values were not the cause.
     const isFresh = isRetried ? restart.error : !restart.error;
-    if (isFresh) this.#replicas.getFailures(spec.key).clear();
+    if (isFresh) this.#replicas.getFailures(spec.key).forgive();
     this.#loop.wake();
     if (restart.error) throw restart.error;
     return [...restart.cut];

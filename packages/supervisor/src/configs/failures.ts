@@ -1,3 +1,5 @@
+import type { ConfigValue } from '../core/host.ts';
+
 /** A service remembers this many failures. Only those of the latest versions matter. */
 const FAILURES_MAX = 32;
 
@@ -14,22 +16,34 @@ export type Failure = {
 /** The failures of one service, so that its replicas do not repeat them. */
 export class Failures {
   #all: readonly Failure[] = [];
+  /** The failures since the last `forgive`. */
+  #unforgiven: readonly Failure[] = [];
 
-  /** Returns false if the failure was known. */
+  /** Returns false if the failure was known, and has not been forgiven. */
   add(failure: Failure): boolean {
-    if (this.#all.some(({ suspects }) => suspects.join() === failure.suspects.join())) return false;
-    this.#all = [...this.#all, failure].slice(-FAILURES_MAX);
+    if (this.#unforgiven.some((known) => haveSameSuspects(known, failure))) return false;
+    this.#all = putLast(this.#all, failure);
+    this.#unforgiven = putLast(this.#unforgiven, failure);
     return true;
   }
 
-  /** Returns the failure of these `versions`. It lapses once any of its suspects is not among the `current` versions, because the successor may be the repair. */
-  find(versions: string, current: readonly string[]): Failure | undefined {
-    return this.#all.find(
+  /** Returns the failure of a value. It lapses once any of its suspects is not among the `current` versions, because the successor may be the repair. */
+  find({ versions, isTrial }: ConfigValue, current: readonly string[]): Failure | undefined {
+    const binding = isTrial ? this.#all : this.#unforgiven;
+    return binding.find(
       ({ suspects }) => suspects.includes(versions) && suspects.every((suspect) => current.includes(suspect)),
     );
   }
 
-  clear(): void {
-    this.#all = [];
+  /** Gives promoted values another chance. A trial gets none, because a second attempt would take back its `failed`, which the registry may not have heard yet. */
+  forgive(): void {
+    this.#unforgiven = [];
   }
+}
+
+const haveSameSuspects = (a: Failure, b: Failure): boolean => a.suspects.join() === b.suspects.join();
+
+function putLast(failures: readonly Failure[], failure: Failure): Failure[] {
+  const others = failures.filter((known) => !haveSameSuspects(known, failure));
+  return [...others, failure].slice(-FAILURES_MAX);
 }

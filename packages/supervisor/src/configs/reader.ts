@@ -226,11 +226,11 @@ export class Reader {
     const { delivery, hasCrashed, isUnhealthy, awaitsRegistry } = instance;
     if (hasCrashed || (isUnhealthy && !awaitsRegistry)) this.noteHarm(instance);
 
-    // The program does not come up with the values that have worked either, so the newer ones get another chance.
+    // The program does not come up with the values that have worked either, so the promoted ones get another chance.
     const hasFailedAnyway = hasCrashed && !delivery.isOnProbation && !this.#proven.has(instance);
     if (!hasFailedAnyway || this.#evaluated.has(instance)) return;
     this.#evaluated.add(instance);
-    this.history.failures.clear();
+    this.history.failures.forgive();
   }
 
   /** Only a value that the registry still names can be a suspect. */
@@ -245,8 +245,8 @@ export class Reader {
     this.#loop.wake();
   }
 
-  #findFailure({ versions }: ConfigValue): Failure | undefined {
-    return this.history.failures.find(versions, this.#listCurrentVersions());
+  #findFailure(value: ConfigValue): Failure | undefined {
+    return this.history.failures.find(value, this.#listCurrentVersions());
   }
 
   #listCurrentVersions(): string[] {

@@ -13,6 +13,8 @@ const FAILED_SEEDS = [
   10_555,
   // A restart that had failed halfway left two replicas with one number, and thus with one reader.
   12_878,
+  // A trial that had failed was repeated, because the old value failed too while the registry was away.
+  2_303_346,
 ];
 
 test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, async () => {

@@ -1,0 +1,86 @@
+/** Scenes that random seeds meet too rarely. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Version } from '../scenario.ts';
+import { World } from '../world.ts';
+import { playChanges } from './run.ts';
+import type { Event } from './scenario.ts';
+
+const WEB: Version = {
+  role: 'web',
+  isExclusive: false,
+  isRefused: false,
+  behaviour: {
+    loadMs: 1_000,
+    opensPortEarly: false,
+    flaw: 'none',
+    flawMs: 1,
+    answersError: false,
+    exitMs: 1,
+    isWrapped: false,
+    connection: 'none',
+  },
+  key: 'web',
+  name: 'web',
+  kind: 'server',
+  command: 'web',
+  directory: undefined,
+  env: {},
+  variables: {},
+  environment: {},
+  id: undefined,
+  port: undefined,
+  scheme: 'http',
+  fields: { version: '0' },
+  health: {
+    readiness: 'answer',
+    intervalMs: 5_000,
+    startIntervalMs: 1_000,
+    retries: 1,
+    startLimitMs: 20_000,
+  },
+  upstreams: [],
+  setsProxy: false,
+  cacheFile: undefined,
+  configs: [{ source: ['c0'], check: 'check', target: 'file', reload: undefined }],
+  replicas: 1,
+  restart: 'always',
+  dependsOn: [],
+  updateOrder: undefined,
+  stopSignal: undefined,
+  lingerMs: undefined,
+  finishMs: undefined,
+  graceMs: undefined,
+};
+
+/** Plays the events on one host of `musterd up`, and returns the timeline if all promises were kept. */
+async function play(events: readonly Event[]): Promise<readonly string[]> {
+  const scenario = { service: WEB, hosts: ['up'], events, lengthMs: 120_000 } as const;
+  const { violation, timeline } = await playChanges(new World(1), scenario);
+  assert.equal(violation, undefined, `${timeline.join('\n')}\n${violation?.text}`);
+  return timeline;
+}
+
+const countStarts = (timeline: readonly string[], versions: string) =>
+  timeline.filter((line) => line.endsWith(` has ${versions}`)).length;
+
+test('a trial that has failed is not repeated when the old value fails too', async () => {
+  const timeline = await play([
+    { atMs: 0, type: 'write', way: 'direct', flaws: { c0: 'failsToLoad' } },
+    { atMs: 20_000, type: 'write', way: 'rollout', flaws: { c0: 'failsToLoad' } },
+    // The trial has begun, and the registry cannot roll it back.
+    { atMs: 20_900, type: 'registry', state: 'hanging' },
+  ]);
+  assert.equal(countStarts(timeline, 'c0 v1'), 1);
+
+  const lastAnswer = timeline.findLast((line) => line.endsWith(' of c0 v1'));
+  assert.match(lastAnswer ?? '', /says failed/);
+});
+
+test('a promoted value gets another chance when the old value fails too', async () => {
+  const timeline = await play([
+    { atMs: 0, type: 'write', way: 'direct', flaws: { c0: 'failsToLoad' } },
+    { atMs: 20_000, type: 'write', way: 'direct', flaws: { c0: 'failsToLoad' } },
+  ]);
+  assert.ok(countStarts(timeline, 'c0 v1') > 1);
+});
