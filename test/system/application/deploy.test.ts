@@ -129,32 +129,6 @@ describe('a deploy', { concurrency: 2 }, () => {
     await awaitOutput(canary, /keeps running, because no old instance of web serves/);
   });
 
-  test('refuses a service that stops first during its rollout, until it is stopped or promoted', async (t) => {
-    const cluster = await startMuster(1);
-    t.after(() => cluster.close());
-    await using muster = connect({ endpoints: cluster.endpoints });
-    using project = await Project.create({ MUSTER_ENDPOINTS: `${cluster.endpoints}` });
-    const writeVersion = (version: string) => project.write({ web: { version, update_order: 'stop-first' } });
-    writeVersion('1');
-    await project.up();
-
-    for (const [version, remedy] of [
-      ['2', () => send(muster, patchRollout({ service: 'web' }, { state: 'promoted' }))],
-      ['3', () => project.command('stop', 'web')],
-    ] as const) {
-      const pids = await project.listPids('web');
-      writeVersion(version);
-      await send(muster, startRollout({ service: 'web' }, { version }));
-      const refused = await project.command('restart', 'web');
-      assert.match(refused.output, /web was not replaced, because it stops first/);
-      assert.deepEqual([refused.status, await project.listPids('web')], [1, pids]);
-
-      await remedy();
-      assert.equal((await project.command('restart', 'web')).status, 0);
-      assert.equal((await project.get('web')).version, version);
-    }
-  });
-
   test('follows the link `current`, also after the first release has been deleted', async (t) => {
     const cluster = await startMuster(1);
     t.after(() => cluster.close());

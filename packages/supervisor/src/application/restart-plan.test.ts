@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServiceSpec } from '../core/service-spec.ts';
 import type { Replica } from './replica.ts';
-import { decideJoining, findCanaryMistake, planRestart } from './restart-plan.ts';
+import { findCanaryMistake, planRestart } from './restart-plan.ts';
 
 const WEB = { kind: 'server', scheme: 'http', replicas: 1 };
 const DATABASE = { ...WEB, scheme: 'tcp' };
@@ -40,13 +40,4 @@ test('a successor has the number of its predecessor, in whatever order they are 
 test('a worker is refused as a canary before it is asked for a version', () => {
   const worker = { key: 'mailer', kind: 'worker', replicas: 1, fields: {} } as ServiceSpec;
   assert.match(findCanaryMistake(worker, []) ?? '', /mailer takes none: restart it without --canary/);
-});
-
-test('a service that stops first is not replaced before the verdict of its rollout', () => {
-  const spec = { ...WEB, key: 'web', name: 'web', port: 80, fields: { version: '2' } } as ServiceSpec;
-  const decide = (version: string, state: 'running' | 'promoted') =>
-    decideJoining(spec, [{ spec } as Replica], { version, state, share: 5, reason: '', changedAt: '' }, {});
-  assert.throws(() => decide('2', 'running'), /web was not replaced.*rollout promote web.*musterd stop web/);
-  assert.equal(decide('2', 'promoted'), false);
-  assert.equal(decide('3', 'running'), false);
 });

@@ -7,7 +7,7 @@ import { SupervisorError } from './supervisor-error.ts';
 export type RestartOptions = {
   /** A new instance has this long to become ready, or a job to end. `DEADLINES.restart` has the default. */
   readonly timeoutMs?: number | undefined;
-  /** The user has asked for a canary, so the restart fails unless the new version has a rollout. A plain restart joins a running rollout too. */
+  /** The user has asked for a canary, so the restart fails unless the new version has a rollout. A plain restart joins a running rollout too, unless it must stop first. */
   readonly isCanary?: boolean;
 };
 
@@ -101,16 +101,7 @@ export function decideJoining(
     throw new SupervisorError(
       `${refusal} its registry has no rollout of ${spec.fields.version}: does your MUSTER_ENDPOINTS name another?`,
     );
-  if (rollout?.state !== 'running') return false;
-  if (mustStopFirst(spec, old)) throw new SupervisorError(`${refusal} ${describeUnjoinable(spec, rollout)}`);
-  return true;
-}
-
-function describeUnjoinable({ key, name }: ServiceSpec, { version }: RolloutProgress): string {
-  const problem = `it stops first, so no old instance would be left here while the rollout of ${version} runs`;
-  const skipping = `To deploy without a verdict, run \`musterd ctl rollout promote ${name}\` first`;
-  const joining = `If other hosts keep the old version, run \`musterd stop ${key}\` first`;
-  return `${problem}. ${skipping}. ${joining}`;
+  return rollout?.state === 'running' && !mustStopFirst(spec, old);
 }
 
 export function describeRollback(service: string, { version, reason }: RolloutProgress): string {

@@ -20,9 +20,6 @@ type Replacement = {
   isCancelled: boolean;
 };
 
-/** A rollout compares two versions that run side by side. */
-const cannotJoinRollout = ({ rollout, isExclusive }: Version) => rollout === 'running' && isExclusive;
-
 export class Oracle {
   readonly programs: SimulatedProgram[] = [];
   readonly #world: World;
@@ -234,11 +231,6 @@ export class Oracle {
       'success',
       `${key} now has a version that was rolled back`,
     );
-    this.#world.check(
-      !(hasReplacedServer && cannotJoinRollout(version)),
-      'success',
-      `${key} was replaced before the verdict of its rollout`,
-    );
 
     const own = this.#list(key).filter((program) => program.version === version);
     const works = (program: SimulatedProgram) =>
@@ -264,7 +256,6 @@ export class Oracle {
       !options.isCanary &&
       !version.isRefused &&
       version.rollout !== 'rolled-back' &&
-      !cannotJoinRollout(version) &&
       version.dependsOn.length === 0;
     const wasAway = this.#registry.wasAwaySince(sinceMs);
     this.#world.check(

@@ -10,13 +10,9 @@ import { SimulatedStore } from './store.ts';
 const QUIET_MS = 600_000;
 const BOOT_MS = 3_000;
 
-export function runChanges(seed: number): Promise<Result> {
+export async function runChanges(seed: number): Promise<Result> {
   const world = new World(seed, 'changes');
-  return playChanges(world, drawScenario(world.prng));
-}
-
-export async function playChanges(world: World, scenario: Scenario): Promise<Result> {
-  const run = new Run(world, scenario);
+  const run = new Run(world, drawScenario(world.prng));
   let isOver = false;
   void run.play().then(() => (isOver = true));
   await world.runUntil(() => isOver);
@@ -127,8 +123,7 @@ class Run {
     if (!supervisor) return;
 
     const canary = { rollout: 'running', fields: { version: `${world.nowMs}` } } as const;
-    // A service that stops first cannot join a rollout, so it gets a plain restart.
-    const next = { ...spec, ...(isCanary && !spec.isExclusive && canary) };
+    const next = { ...spec, ...(isCanary && canary) };
     const [wasCalm, sinceMs, writes] = [oracle.isCalm, world.nowMs, store.writes.length];
     const outcome = supervisor
       .restart(next, { timeoutMs: 300_000 }, world.log)
