@@ -6,7 +6,7 @@ Requests:
     cause: A parameter, header, field or option is unknown or has a bad value. The SDK also raises it before it sends anything.
     remedy: Correct what the message names. Under `/v1`, `errors` lists each place as a JSON `pointer`, with what was expected there. An entry with the `code` `UNKNOWN_FIELD` names a parameter or field that the server does not know.
   NOT_FOUND:
-    cause: There is no such path, instance or override.
+    cause: There is no such path, instance, override or configuration.
     remedy: Check the path, the namespace, the service's name and the id. If the server does not know the path at all, `errors` has an entry with the `code` `UNKNOWN_PATH`.
   METHOD_NOT_ALLOWED:
     cause: The path exists, but not with this HTTP method.
