@@ -10,9 +10,13 @@ import { SimulatedStore } from './store.ts';
 const QUIET_MS = 600_000;
 const BOOT_MS = 3_000;
 
-export async function runChanges(seed: number): Promise<Result> {
+export function runChanges(seed: number): Promise<Result> {
   const world = new World(seed, 'changes');
-  const run = new Run(world, drawScenario(world.prng));
+  return playChanges(world, drawScenario(world.prng));
+}
+
+export async function playChanges(world: World, scenario: Scenario): Promise<Result> {
+  const run = new Run(world, scenario);
   let isOver = false;
   void run.play().then(() => (isOver = true));
   await world.runUntil(() => isOver);
