@@ -154,7 +154,7 @@ export const SUPERVISOR_BUGS = [
     'bad-value-ends-a-service',
     'fallback',
     'application/replica.ts',
-    'this.instance.hasCrashed && this.instance.delivery.isOnProbation',
+    'this.instance.hasCrashed && this.reader?.hasAlternative(this.instance)',
     'false',
   ),
   bug(

@@ -181,7 +181,7 @@ export class Replica {
   #classifyEnding({ status }: Ending): ReplicaStatus {
     const { restart } = this.spec;
     // A bad value must not end a service for good.
-    if (this.instance.hasCrashed && this.instance.delivery.isOnProbation) return 'restarting';
+    if (this.instance.hasCrashed && this.reader?.hasAlternative(this.instance)) return 'restarting';
     if (restart === 'always' || (restart === 'on-failure' && status !== 0)) return 'restarting';
     if (status !== 0 || takesCalls(this.spec)) return 'failed';
     return this.instance.hasEnded ? 'completed' : 'running';

@@ -36,6 +36,8 @@ export class Reader {
   /** The instances that have been ready for a moment, and those whose end has been evaluated. */
   readonly #proven = new WeakSet<Instance>();
   readonly #evaluated = new WeakSet<Instance>();
+  /** The instances that had yet to serve, and were due for other values, when they were last seen running. */
+  readonly #overtaken = new WeakSet<Instance>();
   /** The last values that each instance could not be changed to. */
   readonly #givenUp = new WeakMap<Instance, ConfigValues>();
   #openedAtMs: number | undefined;
@@ -118,6 +120,11 @@ export class Reader {
     return instance.isRunning && this.#hasGathered() && !isComplete(this.#findTarget(instance));
   }
 
+  /** Tells whether other values may mend a crash of the instance: the earlier ones, or newer ones that it was still to get. */
+  hasAlternative(instance: Instance): boolean {
+    return instance.delivery.isOnProbation || this.#overtaken.has(instance);
+  }
+
   /** Tells whether a change from the values `before` has lost its purpose, as after a rollback. A change that is only outdated is finished first. */
   isWithdrawn(values: ConfigValues, before: ConfigValues): boolean {
     if (!this.#hasGathered()) return false;
@@ -150,6 +157,7 @@ export class Reader {
     if (instance.program) this.#latest = instance;
     if (!isChanging) this.#confirm(instance);
     this.#detectHarm(instance);
+    if (instance.isRunning) this.#detectOvertaking(instance);
 
     this.#name(instance);
     this.#answerOffers(instance);
@@ -231,6 +239,12 @@ export class Reader {
     if (!hasFailedAnyway || this.#evaluated.has(instance)) return;
     this.#evaluated.add(instance);
     this.history.failures.forgive();
+  }
+
+  #detectOvertaking(instance: Instance): void {
+    const isOutdated = !haveSameTexts(this.#findTarget(instance), instance.delivery.values);
+    if (isOutdated && !instance.hasServed) this.#overtaken.add(instance);
+    else this.#overtaken.delete(instance);
   }
 
   /** Only a value that the registry still names can be a suspect. */

@@ -15,6 +15,8 @@ const FAILED_SEEDS = [
   12_878,
   // A trial that had failed was repeated, because the old value failed too while the registry was away.
   2_303_346,
+  // Replicas ended for good on a bad first value, while its repair waited for the change of another replica.
+  2_310_680,
 ];
 
 test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, async () => {

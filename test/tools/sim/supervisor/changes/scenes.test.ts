@@ -54,8 +54,8 @@ const WEB: Version = {
 };
 
 /** Plays the events on one host of `musterd up`, and returns the timeline if all promises were kept. */
-async function play(events: readonly Event[]): Promise<readonly string[]> {
-  const scenario = { service: WEB, hosts: ['up'], events, lengthMs: 120_000 } as const;
+async function play(events: readonly Event[], service = WEB): Promise<readonly string[]> {
+  const scenario = { service, hosts: ['up'], events, lengthMs: 120_000 } as const;
   const { violation, timeline } = await playChanges(new World(1), scenario);
   assert.equal(violation, undefined, `${timeline.join('\n')}\n${violation?.text}`);
   return timeline;
@@ -83,4 +83,31 @@ test('a promoted value gets another chance when the old value fails too', async 
     { atMs: 20_000, type: 'write', way: 'direct', flaws: { c0: 'failsToLoad' } },
   ]);
   assert.ok(countStarts(timeline, 'c0 v1') > 1);
+});
+
+/** Its replicas are still loading when the first of them is replaced. */
+const SLOW_WEB: Version = {
+  ...WEB,
+  behaviour: { ...WEB.behaviour, loadMs: 11_000 },
+  replicas: 3,
+  restart: 'no',
+};
+
+test('replicas that do not come up while a repair waits for them are started with it', async () => {
+  const events: Event[] = [
+    { atMs: 0, type: 'write', way: 'direct', flaws: { c0: 'failsToLoad' } },
+    { atMs: 5_000, type: 'write', way: 'direct', flaws: { c0: 'none' } },
+  ];
+  const timeline = await play(events, SLOW_WEB);
+  assert.equal(countStarts(timeline, 'c0 v0'), SLOW_WEB.replicas);
+});
+
+test('with `restart: no`, replicas end if neither value works', async () => {
+  const events: Event[] = [
+    { atMs: 0, type: 'write', way: 'direct', flaws: { c0: 'failsToLoad' } },
+    { atMs: 5_000, type: 'write', way: 'direct', flaws: { c0: 'failsToLoad' } },
+  ];
+  const timeline = await play(events, SLOW_WEB);
+  const endings = timeline.filter((line) => /web-\d: the program ended with exit status \d+$/.test(line));
+  assert.ok(endings.length >= SLOW_WEB.replicas, timeline.join('\n'));
 });
