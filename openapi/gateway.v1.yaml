@@ -2407,6 +2407,10 @@ paths:
           in: query
           description: With `config`, the lane of the reader.
           schema: { $ref: "#/components/schemas/LaneName" }
+        - name: format
+          in: query
+          description: With `config`, the format of the file that the client writes. A value of one layer in this format comes as a string with that layer's text.
+          schema: { type: string, enum: [yaml, toml, properties, env] }
         - name: cluster
           in: query
           description: Alone, `true` selects the members and the leader. With `service` it is the filter of a lookup.

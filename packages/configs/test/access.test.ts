@@ -40,6 +40,16 @@ test('a layer that exists and may not be read is an error, and one that does not
   );
 });
 
+test('the text of a layer needs the permission for its history, because it may have comments', async () => {
+  const { configs, set, ann, root, wait } = await startWithAnn(['read', 'config/orders']);
+  await set('orders', 'mode: 0644 # why', { format: 'yaml' });
+  const read = (call: CallOptions) =>
+    wait(configs.following.read({ names: ['orders'], ns: 'default', format: 'yaml' }, call));
+
+  assert.equal((await read(root)).value.json, '"mode: 0644 # why"');
+  await assert.rejects(read(ann), { code: 'PERMISSION_DENIED', detail: /the history of orders/ });
+});
+
 test('a pipeline publishes only to its namespace, as its login', async () => {
   const { configs, set, versions, lines, ann, wait } = await startWithAnn([
     'readwrite',

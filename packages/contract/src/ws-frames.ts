@@ -123,6 +123,8 @@ export type ConfigSelection = {
   readonly names: readonly string[];
   readonly ns?: string;
   readonly lane?: string;
+  /** The format of the file that the client writes. A value that depends on its layers' spelling then comes as a string with the file's content. */
+  readonly format?: 'yaml' | 'toml' | 'properties' | 'env';
   /** The tag of the value that the client uses, also one from its cache. */
   readonly tag?: string;
   /** The client takes part in changes, and answers. Without this it gets only promoted values. */

@@ -191,6 +191,13 @@ describe('streams', () => {
     await events(/event: config\ndata: \{.*"value":\{"a":1,"b":2\}\}\n\n/);
   });
 
+  test('a stream with a format carries a single layer in that format as it was written', async (t) => {
+    const headers = { 'content-type': 'application/yaml' };
+    await fetch(`${url}/v1/configs/modes`, { method: 'PUT', headers, body: 'mode: 0644' });
+    const lines = await openStream('config=modes&format=yaml', 'application/x-ndjson', t.signal);
+    await lines(/"value":"mode: 0644"\}\n/);
+  });
+
   test('one socket follows more configurations than its limit of watches', async () => {
     const { watcher } = await SocketReader.open(url, { names: ['tenants/0'] });
     for (let i = 1; i < 300; i++)

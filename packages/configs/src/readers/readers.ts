@@ -173,8 +173,8 @@ export class Readers {
 
   #addTopic(selection: Selection): Topic {
     this.#requireRoom();
-    const { names, ns, lane } = selection;
-    const topic = new Topic(this.#options.source, { names, ns, lane });
+    const { names, ns, lane, format } = selection;
+    const topic = new Topic(this.#options.source, { names, ns, lane, format });
     this.#topics.set(identifySelection(selection), topic);
     for (const name of names)
       this.#topicsByName.set(name, (this.#topicsByName.get(name) ?? new Set()).add(topic));

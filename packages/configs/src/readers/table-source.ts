@@ -55,10 +55,8 @@ export class TableSource implements ConfigSource {
     );
     const reason = this.#explainInvalid(selection);
 
-    return {
-      ...describeValue(selection, await values.merge(table.select(selection, change)), stamps),
-      reason,
-    };
+    const value = await values.merge(table.select(selection, change), selection.format);
+    return { ...describeValue(selection, value, stamps), reason };
   }
 
   /** Describes a value that was merged a moment ago. */

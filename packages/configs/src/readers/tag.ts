@@ -31,7 +31,10 @@ type OfferTag = {
 const TAG = /^([pt])\.(\w+)\.([\w-]*)\.([\w~]*)\.([\w~]*)$/;
 const OFFER_TAG = /^([ox])\.([\w-]+)\.(.*)$/;
 
-export const identifySelection = ({ names, ns, lane }: Selection) => `${ns} ${lane ?? ''} ${names.join(' ')}`;
+export function identifySelection({ names, ns, lane, format }: Selection): string {
+  const layers = `${ns} ${lane ?? ''} ${names.join(' ')}`;
+  return format === undefined ? layers : `${layers} @${format}`;
+}
 
 const hashText = (text: string) => crc32c(utf8(text)).toString(36);
 const formatNumber = (number: number) => (number === 0 ? '' : number.toString(36));

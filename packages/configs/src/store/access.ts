@@ -75,10 +75,13 @@ export class ConfigAccess {
     const { names } = selection;
     const others = layers.filter((layer) => !isDefaultLayer(layer));
     const secrets = layers.filter(({ secret }) => secret);
-    const probes = [...names.map(toDefaultLayer), ...others].map(probeValue);
+    const ids = [...names.map(toDefaultLayer), ...others];
+    const probes = ids.map(probeValue);
 
     const { header, revisions } = await this.#read([...probes, ...secrets.map(probeSecret)], call);
     if (secrets.length > 0) await this.#context.refuseScopedToken(call);
+    // With a format, the value may be a layer's source.
+    if (selection.format) await this.checkHistory(ids, call);
     return { header, keyRevisions: revisions.slice(0, names.length) };
   }
 

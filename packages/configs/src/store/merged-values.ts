@@ -1,5 +1,5 @@
-import { unless } from '@muster/contract';
-import { mergeLayers } from '../values/index.ts';
+import { type ConfigFormat, unless } from '@muster/contract';
+import { mergeLayers, writeAsSpelled } from '../values/index.ts';
 import type { Selection } from './layer-id.ts';
 import { type Change, hashValue, type Version } from './records.ts';
 import { SizedCache } from './sized-cache.ts';
@@ -34,7 +34,7 @@ export class MergedValues {
 
   /** Resolves with a reader's value in the table's revision, or with what it would be after the promotion of `change`. */
   async resolve(selection: Selection, change?: Change): Promise<Value> {
-    const merge = async () => this.merge(this.#table.select(selection, change));
+    const merge = async () => this.merge(this.#table.select(selection, change), selection.format);
     const value = await unless('READ_OVERTAKEN', merge());
     if (value) return value;
 
@@ -42,23 +42,33 @@ export class MergedValues {
     return merge();
   }
 
-  /** Rejects with READ_OVERTAKEN if one of the versions has been dropped from its history. */
-  merge(layers: readonly Version[]): Value | Promise<Value> {
+  /**
+   * With a `format`, the value may be a string with a file's content, so that offers, trials and caches treat it like any text.
+   * Rejects with READ_OVERTAKEN if one of the versions has been dropped from its history.
+   */
+  merge(layers: readonly Version[], format?: ConfigFormat): Value | Promise<Value> {
     if (layers.length === 0) return NO_VALUE;
 
-    const key = layers.map(({ textId }) => textId).join();
+    const key = [format, ...layers.map(({ textId }) => textId)].join();
     const known = this.#cache.get(key) ?? this.#merging.get(key);
     if (known) return known;
 
-    const merging = this.#loadAndMerge(key, layers).finally(() => this.#merging.delete(key));
+    const merging = this.#loadAndMerge(key, layers, format).finally(() => this.#merging.delete(key));
     this.#merging.set(key, merging);
     return merging;
   }
 
-  async #loadAndMerge(key: string, layers: readonly Version[]): Promise<Value> {
+  async #loadAndMerge(
+    key: string,
+    layers: readonly Version[],
+    format: ConfigFormat | undefined,
+  ): Promise<Value> {
     const texts = await Promise.all(layers.map((version) => this.#texts.load(version)));
-    const json = mergeLayers(texts.map((text) => text.json));
-    const hash = (layers.length === 1 && layers[0]?.hash) || hashValue(json);
+    const spellings = texts.map((text, at) => ({ ...text, format: layers[at]?.format }));
+    const file = format && writeAsSpelled(format, spellings);
+    const json = file === undefined ? mergeLayers(texts.map((text) => text.json)) : JSON.stringify(file);
+    const isOfOneLayer = file === undefined && layers.length === 1;
+    const hash = (isOfOneLayer && layers[0]?.hash) || hashValue(json);
 
     const value = { json, hash, layers, secret: layers.some(({ secret }) => secret) };
     this.#cache.set(key, value, ENTRY_CHARS + json.length);

@@ -12,4 +12,4 @@ export { CONFIG_BYTES_MAX } from './limits.ts';
 export { ConfigMistake } from './mistake.ts';
 export { checkPlainJson, parseConfig } from './parse.ts';
 export { toVariables } from './variables.ts';
-export { writeConfig } from './write.ts';
+export { writeAsSpelled, writeConfig } from './write.ts';

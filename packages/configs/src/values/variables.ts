@@ -57,8 +57,8 @@ function findProblem(name: string, value: string): string | undefined {
   return undefined;
 }
 
-/** A list is one variable with JSON, and `null` is none. */
-export function listVariables(root: Tree): Map<string, Variable> {
+/** A list is one variable with JSON, and `null` is none. `keptNames` are names at the top that stay as they are. */
+export function listVariables(root: Tree, keptNames?: ReadonlySet<string>): Map<string, Variable> {
   if (!(root instanceof Map))
     throw new ConfigMistake('the value is not an object, so it has no fields to make variables of');
 
@@ -73,7 +73,8 @@ export function listVariables(root: Tree): Map<string, Variable> {
   };
 
   for (const [name, member] of root) {
-    const isKept = VARIABLE_NAME.test(name) && !(member instanceof Map);
+    const isVariableName = VARIABLE_NAME.test(name) || keptNames?.has(name);
+    const isKept = isVariableName && !(member instanceof Map);
     visit(isKept ? name : toCapitals(name), extendPath('', name), member);
   }
   return variables;
@@ -88,7 +89,7 @@ function addVariable(variables: Map<string, Variable>, name: string, variable: V
     throw new ConfigMistake(`${describeField(variable.path)} ${problem}`);
   };
 
-  if (!/^[A-Z_]/.test(name)) refuse('cannot be a variable, whose name must begin with a letter or _');
+  if (!/^[A-Za-z_]/.test(name)) refuse('cannot be a variable, whose name must begin with a letter or _');
   if (name.length > NAME_CHARS_MAX)
     refuse(`cannot be a variable, whose name may have ${NAME_CHARS_MAX} characters`);
   if (/[\0\p{Cs}]/u.test(variable.value))

@@ -1,6 +1,6 @@
 /** Shells, Compose and the dotenv libraries disagree about escapes, so none is written. */
 import { ConfigMistake, describeField } from './mistake.ts';
-import type { Members } from './tree.ts';
+import type { Tree } from './tree.ts';
 import { listVariables } from './variables.ts';
 
 const PLAIN = /^[\w.,:/@%+-]*$/;
@@ -10,8 +10,10 @@ const UNSAFE_IN_SINGLE_QUOTES = /['\r]|\\(?:\\|$)/;
 const UNSAFE_IN_DOUBLE_QUOTES = /["\\$`\r]/;
 
 /** Returns the lines, with the names that the fields have as variables. */
-export function writeEnv(root: Members): string[] {
-  return [...listVariables(root)].map(([name, { path, value }]) => `${name}=${quoteValue(path, value)}`);
+export function writeEnv(root: Tree, keptNames?: ReadonlySet<string>): string[] {
+  return [...listVariables(root, keptNames)].map(
+    ([name, { path, value }]) => `${name}=${quoteValue(path, value)}`,
+  );
 }
 
 function quoteValue(path: string, value: string): string {

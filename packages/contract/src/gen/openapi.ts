@@ -6056,6 +6056,8 @@ export interface operations {
                 config?: string[];
                 /** @description With `config`, the lane of the reader. */
                 lane?: components["schemas"]["LaneName"];
+                /** @description With `config`, the format of the file that the client writes. A value of one layer in this format comes as a string with that layer's text. */
+                format?: "yaml" | "toml" | "properties" | "env";
                 /** @description Alone, `true` selects the members and the leader. With `service` it is the filter of a lookup. */
                 cluster?: string;
                 /** @description Namespace of services. */

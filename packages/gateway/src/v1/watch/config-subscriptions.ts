@@ -93,14 +93,14 @@ export class ConfigSubscriptions {
 
   #create(
     id: string,
-    { names, ns = DEFAULT_NAMESPACE, lane, tag, reader }: ConfigSelection,
+    { names, ns = DEFAULT_NAMESPACE, lane, format, tag, reader }: ConfigSelection,
   ): ConfigSubscription {
     const { context, call } = this.#hooks;
     const isOpen = () => this.#byId.get(id) === subscription;
     const claims = reader && { id: reader.id, instances: reader.instances ?? [], connection: this };
 
     const follower = context.configs.following.follow(
-      { names, ns, lane, tag, reader: this.#isPage ? undefined : claims },
+      { names, ns, lane, format, tag, reader: this.#isPage ? undefined : claims },
       {
         call,
         hasRoom: () => isOpen() && this.#findRoom(id),
@@ -108,7 +108,7 @@ export class ConfigSubscriptions {
         end: (error) => isOpen() && this.#end(id, error),
       },
     );
-    const readerKey = reader && `${reader.id} ${ns} ${lane} ${names.join(' ')}`;
+    const readerKey = reader && `${reader.id} ${ns} ${lane} ${format} ${names.join(' ')}`;
     const subscription: ConfigSubscription = { follower, readerKey, hasBegun: false };
     return subscription;
   }

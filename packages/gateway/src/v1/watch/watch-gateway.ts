@@ -170,8 +170,9 @@ function streamSelection({ registry }: V1Context, request: WatchRequest): Stream
     return 'cluster';
   }
   if (query.config !== undefined) {
-    requireAllowedParams(query, 'a watch of configurations', ['config', 'ns', 'lane']);
-    return { names: requireConfigNames('config', query.config), ns: request.ns, lane: query.lane };
+    requireAllowedParams(query, 'a watch of configurations', ['config', 'ns', 'lane', 'format']);
+    const names = requireConfigNames('config', query.config);
+    return { names, ns: request.ns, lane: query.lane, format: query.format };
   }
   if (query.service !== undefined) {
     requireAllowedParams(query, 'a watch of services', [...SERVICE_PARAMETERS, ...STREAM_PARAMETERS]);
