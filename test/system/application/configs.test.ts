@@ -1,10 +1,11 @@
 /** `configs` under `musterd up`, `run` and `exec`, with real processes. `test/interop/configs` has nginx and gunicorn. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { Project } from '../../support/application.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
+import type { Child } from '../../support/child.ts';
 import { createCommands, writeFiles } from '../../support/config-commands.ts';
 import { startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
@@ -163,6 +164,107 @@ async function waitForRegistry(t: TestContext): Promise<void> {
   await awaitOutput(run, /started with \{"file":"rate = 1\\n"/);
 }
 
+/** Runs the server as the service `api`, with the first file of these `--config` flags. */
+function runServer(project: Project, ...configs: string[]): Child {
+  const flags = configs.map((config) => `--config=${config}`);
+  return project.spawn('run', 'api', ...flags, '--', process.execPath, 'server.cjs', '$MUSTER_CONFIG_FILE');
+}
+
+function listStartedFiles({ output }: Child): string[] {
+  return [...output.matchAll(/^started with (.*)\n/gm)].map(([, json = '']) => JSON.parse(json).file);
+}
+
+const awaitFile = (run: Child, file: string) => until(() => assert.equal(listStartedFiles(run).at(-1), file));
+
+/** Starts the project's own registry, and names it in `MUSTER_ENDPOINTS`. */
+async function startNamedRegistry(t: TestContext) {
+  const { project, ctl } = await createProject(t, {}, { XDG_CACHE_HOME: temporaryDirectory('cache') });
+  const registry = project.spawn(...project.portFlags);
+  await until(() => assert.ok(existsSync(join(project.cwd, '.muster/registry.json'))));
+  project.env.MUSTER_ENDPOINTS = project.registry;
+  return { project, ctl, registry };
+}
+
+async function keepCacheFolder(t: TestContext): Promise<void> {
+  const { project, ctl, registry } = await startNamedRegistry(t);
+  await ctl.config('set', 'api', '{"rate":1}');
+  const first = runServer(project, 'api=api.json');
+  await awaitFile(first, '{"rate":1}');
+  await first.stop('SIGINT');
+  await registry.stop('SIGINT');
+
+  const second = runServer(project, 'api=api.json');
+  await awaitOutput(second, /started with|waits/);
+  assert.deepEqual(listStartedFiles(second), ['{"rate":1}']);
+  await second.stop('SIGINT');
+
+  const other = await createProject(t, {}, project.env);
+  await awaitOutput(runServer(other.project, 'api=api.json'), /none is cached/);
+  rmSync(join(project.cwd, '.muster'), { recursive: true });
+  await awaitOutput(runServer(project, 'api=api.json'), /none is cached/);
+}
+
+async function keepStrangerApart(t: TestContext): Promise<void> {
+  const cluster = await startMuster(1);
+  t.after(() => cluster.close());
+  const url = `${cluster.endpoints}`;
+  const note = { '.muster/registry.json': JSON.stringify({ urls: [url] }) };
+  const { project, ctl } = await createProject(t, note, { MUSTER_ENDPOINTS: url });
+  await ctl.config('set', 'api', '{"rate":1}');
+
+  await awaitFile(runServer(project, 'api=api.json'), '{"rate":1}');
+  assert.equal(existsSync(join(project.cwd, '.muster/config-cache')), false);
+}
+
+async function deliverAsWritten(t: TestContext): Promise<void> {
+  const { project, ctl, registry } = await startNamedRegistry(t);
+  const publish = (input: string) =>
+    ctl.run(['config', 'set', 'api', '--format=yaml', '--every=1s'], { input });
+  const first = '# Modes\r\nmode: 0644\r\ndebug: off\r\nports:\r\n  80: web';
+  const second = first.replace('off', '"off"');
+  const start = () => {
+    const check = '--config-check=! grep 00644 "$MUSTER_CONFIG_FILE"';
+    const command = [process.execPath, 'server.cjs', '$MUSTER_CONFIG_FILE'];
+    return project.spawn('run', 'api', '--config=api=api.yaml', '--config=api', check, '--', ...command);
+  };
+
+  await publish(first);
+  const run = start();
+  await awaitFile(run, first);
+  await awaitOutput(run, /is registered/);
+
+  assert.equal((await publish(first.replace('0644', '00644'))).status, 6);
+  assert.equal((await publish(second)).status, 0);
+  assert.deepEqual(listStartedFiles(run), [first, second]);
+
+  await run.stop('SIGINT');
+  await registry.stop('SIGINT');
+  await awaitFile(start(), second);
+}
+
+async function keepNamesOfEnvFile(t: TestContext): Promise<void> {
+  const { project, ctl } = await startNamedRegistry(t);
+  const input = `DB_URL=postgres://\${DB_HOST}/x\nlower_key=1\n`;
+  await ctl.succeed(['set', 'api', '--format=env'], { input });
+  const run = runServer(project, 'shared,api=.env');
+  await awaitFile(run, input);
+
+  await ctl.config('set', 'shared', '{"host":"db"}', '--now');
+  await awaitFile(run, `HOST=db\nDB_URL='postgres://\${DB_HOST}/x'\nlower_key=1\n`);
+}
+
+async function nameMissingSource(t: TestContext): Promise<void> {
+  const { project, ctl } = await startNamedRegistry(t);
+  await ctl.config('set', 'shop', '{"rate":1}');
+  const run = runServer(project, 'shop,shpo=api.json');
+  await awaitOutput(run, /is registered/);
+  await ctl.config('set', 'shop', '{"rate":2}', '--now');
+
+  assert.deepEqual(run.output.match(/^.*does not exist.*$/gm), [
+    'musterd: the configuration shpo does not exist, so api gets nothing from it',
+  ]);
+}
+
 describe('configs', { concurrency: true }, () => {
   it('up applies the named files of config/ at each save, and leaves all others alone', followFolder);
   it('an edit by hand outlasts a start of up, and gives way to a save', keepEditByHand);
@@ -171,4 +273,12 @@ describe('configs', { concurrency: true }, () => {
     useSharedRegistry,
   );
   it('without a cache and a registry, the program waits and says why', waitForRegistry);
+});
+
+describe('configs of run', { concurrency: 3 }, () => {
+  it("the cache of a project's own registry is found while that is off, and by no other", keepCacheFolder);
+  it("another registry at the project's address stays out of the project's cache", keepStrangerApart);
+  it('a single layer arrives as written, at the check, on trial and from the cache', deliverAsWritten);
+  it('the names of a .env keep their case, also in a merged value', keepNamesOfEnvFile);
+  it('a name that does not exist is told once', nameMissingSource);
 });

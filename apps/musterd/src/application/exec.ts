@@ -13,7 +13,7 @@ import {
 } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import type { CommandBody } from '../process/command.ts';
-import { Agent } from '../supervisor/agent.ts';
+import { type Access, Agent } from '../supervisor/agent.ts';
 import { ConfigDelivery } from '../supervisor/config-delivery.ts';
 import { awaitEnding, exitLike, passSignals, say } from '../supervisor/foreground.ts';
 import { createHost } from '../supervisor/host.ts';
@@ -103,7 +103,8 @@ async function runService(context: ServiceContext, path: string): Promise<Ending
   );
   const agent = new Agent(registry, say);
   // The program calls others through the proxy of `up`, whose ports may be fixed.
-  const access = { agent, mayRegister, ports: new Map(Object.entries(context.ports)) };
+  const ports = new Map(Object.entries(context.ports));
+  const access: Access = { agent, mayRegister, ports, hasMetOtherRegistry: false };
   const host = createHost({ say, openAccess: async () => access, openStreams: () => ({ stdio: 'inherit' }) });
   await host.registry.prepare(spec);
 

@@ -1,10 +1,11 @@
-import { waitAtMost } from '@muster/base';
+import { orElse, waitAtMost } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, isLoopback } from '@muster/contract';
 import type { ServiceProxy } from '@muster/proxy';
 import { MusterError } from '@muster/sdk';
 import { listLanes, send } from '@muster/sdk/admin';
 import { foregroundClock } from '@muster/sdk/node-clock';
+import { runningFor } from '@muster/sdk/project';
 import { describeLanesOff } from '@muster/services';
 import { DEADLINES, type Say, type ServiceSpec, takesCalls } from '@muster/supervisor';
 import { describeForeign, endpoints } from '../client/project.ts';
@@ -22,6 +23,8 @@ export type Access = {
   readonly ports: ProxyPorts;
   /** Whether the login may register the service. A worker or a job also runs without that permission. */
   readonly mayRegister: boolean;
+  /** Whether a registry has answered while the project's own was off, such as the end of a tunnel. */
+  readonly hasMetOtherRegistry: boolean;
 };
 
 type AgentOptions = {
@@ -30,6 +33,11 @@ type AgentOptions = {
   /** The foreign origins whose pages may use the proxy. */
   readonly origins?: readonly string[];
 };
+
+/** The working directory may have been deleted. */
+export function isOwnRegistryRunning(): boolean {
+  return orElse(() => runningFor(), undefined) !== undefined;
+}
 
 /** The client and the proxy that the programs with one login share. */
 export class Agent {
@@ -61,7 +69,9 @@ export class Agent {
 
   /** Checks that a service may register, and opens the ports through which it calls others. Rejects with a `Failure`. */
   async prepare(spec: ServiceSpec): Promise<Access> {
-    const refusal = await this.#findRefusal(spec);
+    const isReachable = await this.isRegistryReachable();
+    const hasMetOtherRegistry = isReachable && !isOwnRegistryRunning();
+    const refusal = isReachable ? await this.#findRefusal(spec) : undefined;
     if (refusal !== undefined && takesCalls(spec)) {
       // `up` says itself what follows from the refusal.
       const subject = this.#isShared ? spec.name : `${spec.name} was not started, because it`;
@@ -75,7 +85,7 @@ export class Agent {
       ports.set(service, await this.#findPort(spec.name, port, service));
     }
     if (spec.setsProxy) ports.set(ALL_SERVICES, await this.#findPort(spec.name, 0));
-    return { agent: this, ports, mayRegister: refusal === undefined };
+    return { agent: this, ports, mayRegister: refusal === undefined, hasMetOtherRegistry };
   }
 
   /** Returns this machine's addresses on the routes to the members that answer. Loopback addresses come last. */
@@ -124,7 +134,6 @@ export class Agent {
 
   /** Returns advice if the registry refuses the login, the permission, the certificate or the lane. */
   async #findRefusal({ name, fields }: ServiceSpec): Promise<string | undefined> {
-    if (!(await this.isRegistryReachable())) return undefined;
     try {
       await checkPermission(this.registry, name, 'readwrite', LOGIN_TIMEOUT_MS);
       if (fields.lane) await this.#checkLanesAllowed();

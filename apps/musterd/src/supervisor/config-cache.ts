@@ -5,9 +5,11 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { orElse } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { findRegistry } from '@muster/sdk/project';
 import type { ConfigSpec, ConfigValue, Say, ServiceSpec } from '@muster/supervisor';
-import { endpoints, Project } from '../client/project.ts';
-import type { OpenRegistry } from '../client/registry-client.ts';
+import { describeForeign, endpoints, Project } from '../client/project.ts';
+import { type Access, isOwnRegistryRunning } from './agent.ts';
+import { findWrittenFormat } from './config-delivery.ts';
 
 /** Where one value is kept. */
 type Slot = {
@@ -19,13 +21,32 @@ type Slot = {
 
 const hash = (text: string) => createHash('sha256').update(text).digest('hex');
 
-export function findSlot(registry: OpenRegistry, spec: ServiceSpec, { source }: ConfigSpec): Slot {
-  const { project, env } = registry;
+export function findSlot(access: Access, spec: ServiceSpec, entry: ConfigSpec): Slot {
+  const { registry } = access.agent;
+  const project = findProject(access);
   // A project's registry may move to another port.
   const members = project ? [] : endpoints(registry).toSorted();
-  const namespace = env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE;
-  const identity = [members, namespace, spec.fields.lane, spec.name, spec.key, source];
+  const namespace = registry.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE;
+  const identity = [
+    members,
+    namespace,
+    spec.fields.lane,
+    spec.name,
+    spec.key,
+    entry.source,
+    findWrittenFormat(entry),
+  ];
   return { name: hash(JSON.stringify(identity)), project };
+}
+
+/** Returns the project if the registry is its own. The project's note has the address, whether or not that registry runs. */
+function findProject({ agent: { registry }, hasMetOtherRegistry }: Access): string | undefined {
+  if (registry.project) return registry.project;
+  if (hasMetOtherRegistry && !isOwnRegistryRunning()) return undefined;
+
+  const own = findRegistry({});
+  const hasOwnAddress = endpoints(own).join() === endpoints(registry).join();
+  return hasOwnAddress && !describeForeign(own) ? own.project : undefined;
 }
 
 /** Each value has a file, with a checksum in its first line and JSON in its second. */

@@ -1,7 +1,7 @@
 /** Turns the values of a service's `configs` into files and variables, and runs the commands that see them. */
 import { join } from 'node:path';
 import { ConfigMistake, toVariables, writeConfig } from '@muster/configs/values';
-import { getFormatOfFile } from '@muster/contract';
+import { type ConfigSelection, getFormatOfFile } from '@muster/contract';
 import { FieldError } from '@muster/services';
 import type {
   Command,
@@ -22,6 +22,12 @@ import {
   planLaunch,
 } from './launch.ts';
 import { PrivateFolder } from './private-folder.ts';
+
+/** Returns the format in which an entry asks for its layers as they were written. Plain JSON and texts arrive so anyway, and comments would break most readers of JSON. */
+export function findWrittenFormat({ target }: ConfigSpec): ConfigSelection['format'] {
+  const format = target === undefined ? undefined : getFormatOfFile(target);
+  return format === 'json' || format === 'text' ? undefined : format;
+}
 
 /** What one program has got of its `configs`. A service without files has no folder on the disk. */
 export class ConfigDelivery implements ConfigFolder {

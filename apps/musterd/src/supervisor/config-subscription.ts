@@ -18,6 +18,7 @@ import {
   type ServiceSpec,
 } from '@muster/supervisor';
 import type { Agent } from './agent.ts';
+import { findWrittenFormat } from './config-delivery.ts';
 
 /** A rollout waits for a reader for as long as that repeats `checking` or `taking`. */
 const PROGRESS_MS = 1_000;
@@ -92,11 +93,13 @@ export class SdkConfigSubscription implements ConfigSubscription {
   #select(): ConfigSelection {
     const { reader } = this.#following;
     const { lane } = this.#spec.fields;
+    const format = findWrittenFormat(this.#entry);
     const instances = [{ service: this.#spec.name, id: this.#instanceId ?? '' }];
     return {
       names: [...this.#entry.source],
       ns: this.#agent.registry.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE,
       ...(lane && { lane }),
+      ...(format && { format }),
       ...(reader && { reader: { id: reader.id, instances } }),
     };
   }
@@ -141,6 +144,13 @@ export class SdkConfigSubscription implements ConfigSubscription {
       ...(reason && { reason: reason.slice(0, REASON_CHARS_MAX).toWellFormed() }),
     });
   }
+}
+
+/** Lists the names of an entry that give its value nothing. An entry without any value says so itself. */
+export function listMissingNames({ source }: ConfigSpec, value: ConfigValue): string[] {
+  const { text, layers } = value as Value;
+  if (text === undefined) return [];
+  return source.filter((name) => !layers.some((layer) => layer.name === name));
 }
 
 function convertValue(value: FeedValue): Value {

@@ -8,6 +8,7 @@ import {
   type ConfigSpec,
   type ConfigSubscription,
   type Configs,
+  type ConfigValue,
   DEADLINES,
   type Following,
   type Host,
@@ -23,7 +24,7 @@ import {
 import type { Access, Agent } from './agent.ts';
 import { ConfigCache, findSlot } from './config-cache.ts';
 import { ConfigDelivery, checkValues } from './config-delivery.ts';
-import { SdkConfigSubscription } from './config-subscription.ts';
+import { listMissingNames, SdkConfigSubscription } from './config-subscription.ts';
 import { type LaunchContext, planLaunch } from './launch.ts';
 import { createListing } from './listing.ts';
 import { ProgramProbe } from './probe.ts';
@@ -44,7 +45,7 @@ type HostOptions = {
 };
 
 export function createHost({ say, openAccess, openStreams }: HostOptions): Host {
-  const registry = new SdkRegistry(openAccess);
+  const registry = new SdkRegistry(openAccess, say);
   const processes: Processes = {
     start(spec, launch) {
       const access = registry.getAccess(spec);
@@ -66,8 +67,7 @@ export function createHost({ say, openAccess, openStreams }: HostOptions): Host 
 
 function createConfigs(registry: SdkRegistry, say: Say): Configs {
   const cache = new ConfigCache(say);
-  const locate = (spec: ServiceSpec, entry: ConfigSpec) =>
-    findSlot(registry.getAccess(spec).agent.registry, spec, entry);
+  const locate = (spec: ServiceSpec, entry: ConfigSpec) => findSlot(registry.getAccess(spec), spec, entry);
 
   return {
     check: (spec, values) =>
@@ -95,8 +95,12 @@ class SdkRegistry implements Registry {
   readonly #openAccess: HostOptions['openAccess'];
   readonly #accesses = new WeakMap<ServiceSpec, Access>();
   readonly #agents = new Set<Agent>();
+  readonly #say: Say;
+  /** The lines that have been said, which every replica and every change would repeat. */
+  readonly #said = new Set<string>();
 
-  constructor(openAccess: HostOptions['openAccess']) {
+  constructor(openAccess: HostOptions['openAccess'], say: Say) {
+    this.#say = say;
     this.#openAccess = openAccess;
   }
 
@@ -159,11 +163,21 @@ class SdkRegistry implements Registry {
   }
 
   followConfig(spec: ServiceSpec, entry: ConfigSpec, following: Following): ConfigSubscription {
-    return new SdkConfigSubscription(this.getAccess(spec).agent, spec, entry, following);
+    const onTake = (value: ConfigValue): void => {
+      for (const name of listMissingNames(entry, value))
+        this.#sayOnce(`the configuration ${name} does not exist, so ${spec.key} gets nothing from it`);
+      following.onTake(value);
+    };
+    return new SdkConfigSubscription(this.getAccess(spec).agent, spec, entry, { ...following, onTake });
   }
 
   takeTurn(spec: ServiceSpec): Turn {
     return new LockTurn(this.getAccess(spec).agent, spec);
+  }
+
+  #sayOnce(line: string): void {
+    if (!this.#said.has(line)) this.#say(line);
+    this.#said.add(line);
   }
 
   #getClient(spec: ServiceSpec) {
