@@ -176,6 +176,17 @@ test('a member that was frozen while the socket opened is not taken for a proxy'
   assert.deepEqual([opened(), heard.length, transport.socket.closed, told], [1, 1, undefined, []]);
 });
 
+test('a configuration that has a value already is asked for with the parameters that streams take', async () => {
+  const { transport, open, refuse } = setup();
+  const { send } = open();
+  await refuse(2);
+  await send({ t: 'hello', v: 1 });
+
+  const config = { names: ['shared', 'orders'], ns: 'prod', tag: 'p.1...', reader: { id: 'r1' } };
+  await send({ t: 'sub', id: 's1', sel: { config } });
+  assert.equal(transport.streams[0]?.url.search, '?config=shared&config=orders&ns=prod');
+});
+
 test('a slow consumer holds the stream back, and a revision in parts comes whole', async () => {
   const { transport, open, refuse } = setup();
   const { heard, send } = open();

@@ -203,6 +203,8 @@ function toQuery({ sel, from, snapshot }: SubFrame): URLSearchParams {
       for (const item of [value].flat()) query.append(PARAMETERS[name] ?? name, String(item));
     else for (const [key, metaValue] of Object.entries(value)) query.append(`meta.${key}`, String(metaValue));
   }
+  // A stream of a configuration always begins with the whole value, whichever one the client has.
+  if ('config' in sel) query.delete('tag');
   if (from !== undefined) query.set('since', from);
   if (snapshot) query.set('snapshot', 'true');
   return query;
