@@ -8,7 +8,8 @@ import type { Environment, StoreDatabase, StoreKey } from './schema.ts';
 
 /** With a byte for each key, a full filter passes 3 % of the absent keys on to be verified. */
 const PROBES = 3;
-const CAPACITY_MIN = 2 ** 16;
+/** A new filter has to read all keys again. This one takes 1 MiB, and a registry of 100,000 instances does not outgrow it. */
+const CAPACITY_MIN = 2 ** 20;
 /** A larger table gets no filter, because all of it would have to be read from the disk. */
 const CAPACITY_MAX = 2 ** 23;
 /** Each absent key pays for reading this many records, until the filter has them all. So a start reads none. */
@@ -24,9 +25,9 @@ export class KeyFilter {
   #next: Uint8Array | undefined = new Uint8Array(0);
 
   /** From now on, `add` must get every key that is committed to the table. */
-  constructor({ tables }: Environment, table: number) {
+  constructor({ tables }: Environment, table: number, capacityMin = CAPACITY_MIN) {
     const { entryCount } = (tables[table] as StoreDatabase).getStats() as { readonly entryCount: number };
-    const capacity = Math.max(CAPACITY_MIN, 2 ** Math.ceil(Math.log2(2 * entryCount)));
+    const capacity = Math.max(capacityMin, 2 ** Math.ceil(Math.log2(2 * entryCount)));
     this.table = table;
     this.#bits = new Uint8Array(capacity > CAPACITY_MAX ? 0 : capacity);
   }

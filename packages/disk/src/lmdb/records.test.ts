@@ -36,7 +36,7 @@ async function storeAndChange(t: TestContext, rows: readonly Row[], change: (fil
   assert.ok(changed !== file && changed.length === file.length, 'the change does not fit the file');
   writeFileSync(path, changed, 'latin1');
   return (): LmdbEngine => {
-    engine = openEngine(directory);
+    engine = openEngine(directory, { filterCapacityMin: 2 ** 16 });
     return engine;
   };
 }

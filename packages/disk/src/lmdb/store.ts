@@ -78,6 +78,8 @@ type Waiter = { readonly unit: number; readonly done: (error?: Error) => void };
 export type StoreOptions = {
   readonly flushDelayMs?: number;
   readonly retryDelayMs?: number;
+  /** The least number of keys for which the filter of absent keys has room. It is a power of two. */
+  readonly filterCapacityMin?: number;
   /** Called for every failed commit, including retries. */
   readonly onError?: (error: StoreError) => void;
   /** Receives the duration of each background commit, in seconds. */
@@ -375,7 +377,8 @@ export class Store {
   /** A large layer is written in slices. Reads between the slices are pinned to LMDB's previous state. */
   async #write(layer: Layer): Promise<void> {
     const environment = this.#environment;
-    if (this.#filter?.isFull !== false) this.#filter = new KeyFilter(environment, KEYS);
+    if (this.#filter?.isFull !== false)
+      this.#filter = new KeyFilter(environment, KEYS, this.#options.filterCapacityMin);
     const filter = this.#filter;
     if (layer.changes < SLICED_CHANGES_MIN) return writeLayer(environment, layer, filter);
     const { root } = environment;
