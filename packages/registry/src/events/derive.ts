@@ -69,15 +69,20 @@ export function* deriveEvents(changes: readonly Event[]): Steps<Finding[]> {
       const describe = isOverride ? describeOverrideKey : describeInstanceKey;
       const events = isKnown ? [] : describe(change);
       if (!events) found.push(buildGap(revision));
-      for (const { writtenAt, type, ...rest } of events ?? [])
-        found.push({ ns, writtenAt, event: { type, service, instance, ...rest, revision } });
+      for (const { writtenAt, type, version, user, address, from, to, reason } of events ?? []) {
+        const event = { type, service, instance, version, user, address, from, to, reason, revision };
+        found.push({ ns, writtenAt, event });
+      }
     }
     previous = { revision, key };
   }
   return found;
 }
 
-type Description = Fields & Pick<RegistryEvent, 'type'> & Pick<Finding, 'writtenAt'>;
+/** What an event says about an instance, besides its name. */
+type Description = Pick<Fields, 'version' | 'user' | 'address' | 'from' | 'to' | 'reason'> &
+  Pick<RegistryEvent, 'type'> &
+  Pick<Finding, 'writtenAt'>;
 
 const MALFORMED: StoredInstance = { status: 'down', health: 'unknown' };
 const abridge = (text: string | undefined) => text && abridged(text, TEXT_MAX).toWellFormed();

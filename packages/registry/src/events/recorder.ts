@@ -333,8 +333,8 @@ export class Recorder {
 function* deriveAll(batches: readonly Batch[], revision: number): Steps<Timed[]> {
   const found: Timed[] = [];
   for (const { changes, revision: last, wallMs: timeMs } of batches)
-    for (const finding of changes ? yield* deriveEvents(changes) : [buildGap(last)])
-      if (finding.event.revision <= revision) found.push({ ...finding, timeMs });
+    for (const { ns, event, writtenAt } of changes ? yield* deriveEvents(changes) : [buildGap(last)])
+      if (event.revision <= revision) found.push({ ns, event, writtenAt, timeMs });
   const sorted = yield* sortInSteps(found, (a, b) => a.event.revision - b.event.revision);
   return sorted.filter(({ event }, at) => event.type !== 'gap' || sorted[at - 1]?.event.type !== 'gap');
 }
