@@ -17,10 +17,17 @@ type MemoryPolicy = {
   readonly youngBytesMax: number;
   /** The young generation grows beyond this size only while collections are frequent. */
   readonly calmYoungBytesMax: number;
+  /** The rate of garbage collections from which a larger young generation is worth its memory. */
+  readonly busyCollectionsPerSecond: number;
   /** How far the heap may grow beyond what survived the last full collection. V8 would allow 300 percent. */
   readonly growthPercent: number;
   /** This replaces `growthPercent` from `LARGE_HEAP_BYTES` on, where a full collection takes long. */
   readonly largeGrowthPercent: number;
+  /**
+   * Whether V8 may create objects in the old generation if earlier ones from the same place have lived long. What a server makes for
+   * a request lives for a few milliseconds or for good, and dead objects there keep young ones alive until a full collection.
+   */
+  readonly pretenures: boolean;
   /** Whether the process keeps little outside its heap. */
   readonly startsSmall: boolean;
   /** Whether V8 only interprets until the process is busy for the first time after its start, and then compiles little at a time. */
@@ -31,8 +38,10 @@ type MemoryPolicy = {
 export const SERVER_POLICY: MemoryPolicy = {
   youngBytesMax: 32 * MIB,
   calmYoungBytesMax: 16 * MIB,
+  busyCollectionsPerSecond: 20,
   growthPercent: 50,
   largeGrowthPercent: 100,
+  pretenures: false,
   startsSmall: false,
   delaysCompilers: false,
 };
@@ -41,9 +50,11 @@ export const SERVER_POLICY: MemoryPolicy = {
 export const SIDECAR_POLICY: MemoryPolicy = {
   youngBytesMax: 16 * MIB,
   calmYoungBytesMax: 0,
+  busyCollectionsPerSecond: 50,
   // Buffers count towards this limit. With less, large bodies cause several full collections a second.
   growthPercent: 150,
   largeGrowthPercent: 150,
+  pretenures: true,
   startsSmall: true,
   delaysCompilers: false,
 };
@@ -59,14 +70,13 @@ export const PROJECT_POLICY: MemoryPolicy = {
 const LARGE_HEAP_BYTES = 256 * MIB;
 /** The share of one core from which compiled code is worth its memory. */
 const BUSY_CPU_SHARE = 0.1;
-/** The rate of garbage collections from which a larger young generation is worth its memory. */
-const BUSY_COLLECTIONS_PER_SECOND = 50;
 
 /** The flags of V8 that this module sets. Each is left alone if a flag of the operator matches its pattern. */
 const OVERRIDDEN_BY = {
   'semi-space-growth-factor': /semi-space/,
   'scavenger-max-new-space-capacity-mb': /semi-space|new-space/,
   'heap-growing-percent': /heap-growing/,
+  'allocation-site-pretenuring': /pretenuring/,
   'sparkplug-filter': /sparkplug/,
   'maglev-filter': /maglev/,
   'maglev-inlining': /maglev/,
@@ -101,6 +111,7 @@ export function limitMemory(policy: MemoryPolicy): void {
 
   if (policy.delaysCompilers) limitCompilers();
   if (policy.startsSmall) limitMemoryOutsideHeap();
+  if (!policy.pretenures) setFlag('allocation-site-pretenuring', false);
   limitHeap(policy, false);
 
   const trim = prepareMallocTrim();
@@ -112,7 +123,7 @@ export function limitMemory(policy: MemoryPolicy): void {
     activity.recordCollections(collections.getEntries().length, cpuMs, performance.now());
 
     if (policy.delaysCompilers && activity.cpuShare >= BUSY_CPU_SHARE) allowCompilers(true);
-    limitHeap(policy, activity.collectionsPerSecond >= BUSY_COLLECTIONS_PER_SECOND);
+    limitHeap(policy, activity.collectionsPerSecond >= policy.busyCollectionsPerSecond);
     trimSoon?.();
   }).observe({ type: 'gc' });
 }
