@@ -61,12 +61,7 @@ export async function register(change: Change, fields: InstancePut): Promise<Reg
     // A repeated registration may be its owner's only renewal. But only a registration that names its lease is known to come from the owner.
     const found = await (wanted === undefined ? read : renewIfLate(change, wanted, read));
     const draft = await buildDraft(change, registration, found);
-    const outcome = await store(change, registration, {
-      ...found,
-      ...draft,
-      held: draft.kept ?? reused,
-      login,
-    });
+    const outcome = await store(change, registration, { found, draft, held: draft.kept ?? reused, login });
     if (typeof outcome === 'object') return outcome;
 
     if (outcome === 'lease gone') reused = undefined;
@@ -101,8 +96,17 @@ async function buildDraft(change: Change, registration: Registration, found: Fou
   return { stored, own, kept };
 }
 
-/** `held` is a lease that exists. Without one, the write grants the lease. */
-type Attempt = Found & Draft & { readonly held: Lease | undefined; readonly login: RequestLogin | undefined };
+/** One attempt to register. */
+type Attempt = {
+  /** What the store had. */
+  readonly found: Found;
+  /** What it is to get. */
+  readonly draft: Draft;
+  /** A lease that exists. Without one, the write grants the lease. */
+  readonly held: Lease | undefined;
+  /** The request's login, if this server is the one to name it. */
+  readonly login: RequestLogin | undefined;
+};
 
 /** What an attempt sends to the store. */
 type Write = SignedDocument & {
@@ -115,7 +119,8 @@ type Write = SignedDocument & {
 /** Writes the draft, unless the store has it already. A text says why another attempt is needed. */
 async function store(change: Change, registration: Registration, attempt: Attempt) {
   const { context, key, call } = change;
-  const { header, kv, listed, stored, kept, held } = attempt;
+  const { header, kv, listed } = attempt.found;
+  const { stored, kept } = attempt.draft;
   const write = await planWrite(change, registration, attempt);
   if (kv && kept && isStoredAlready(kv, attempt, write))
     return { header, created: false, ...kept, modRevision: kv.modRevision };
@@ -128,33 +133,36 @@ async function store(change: Change, registration: Registration, attempt: Attemp
   if (listed?.check) await deleteCheckKeys(change, modRevision, listed.check, stored.check);
   if (listed?.check && kv && kv.lease !== lease) await revokePrevious(context, key, kv, call);
 
-  const { ttlSeconds } = held ?? outcome;
+  const { ttlSeconds } = attempt.held ?? outcome;
   return { header: outcome.header, created: !kv, lease, ttlSeconds, modRevision };
 }
 
 async function planWrite(change: Change, registration: Registration, attempt: Attempt): Promise<Write> {
   const { put, ttlSeconds, lease: wanted } = registration;
-  const { kv, stored, held, login } = attempt;
+  const { found, draft, held, login } = attempt;
+  const { stored } = draft;
   const lease = held?.lease ?? wanted ?? implicitLeaseId(change.context.prng, change.key);
   assert((lease === 0n) === Boolean(put.permanent), 'exactly the permanent instances have no lease');
   // A lease that the caller named may exist already with a shorter TTL.
   if (held && !put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
 
-  const { value, registrant, author } = await recordAuthors(change, login, stored, kv);
+  const { value, registrant, author } = await recordAuthors(change, login, stored, found.kv);
   const checkKeys = await planCheckKeys(change, lease, stored, put.check?.headers);
   return { value, registrant, author, lease, checkKeys };
 }
 
-function isStoredAlready(kv: KeyValue, { stored, listed }: Attempt, write: Write): boolean {
+function isStoredAlready(kv: KeyValue, { found, draft }: Attempt, write: Write): boolean {
+  const { listed } = found;
   // Another login takes the instance over.
-  const isSameLogin = !write.registrant || stored.loginId === listed?.loginId;
+  const isSameLogin = !write.registrant || draft.stored.loginId === listed?.loginId;
   const isSameLease = kv.lease === write.lease && write.checkKeys.writes.length === 0;
   return isSameLease && isSameLogin && isSameDocument(kv, write.value, listed);
 }
 
 async function performWrite(change: Change, { ttlSeconds }: Registration, attempt: Attempt, write: Write) {
   const { name, key } = change;
-  const { kv, lasting, listed, stored, own, held, login } = attempt;
+  const { found, draft, held, login } = attempt;
+  const { kv, lasting, listed } = found;
   const { value, registrant, author, lease, checkKeys } = write;
   // The lease changes with the owner and with the TTL. The keys of a former check may still hold the previous lease.
   const endsLease = kv && kv.lease !== lease && !listed?.check && isImplicitLease(kv.lease, key);
@@ -169,7 +177,7 @@ async function performWrite(change: Change, { ttlSeconds }: Registration, attemp
     return await (login?.finish(written) ?? written);
   } catch (error) {
     if (KvError.from(error).code === 'LEASE_EXISTS') return 'lease exists';
-    return removeIfMisleading(change, error, own, stored);
+    return removeIfMisleading(change, error, draft.own, draft.stored);
   }
 }
 
