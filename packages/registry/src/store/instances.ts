@@ -1,7 +1,7 @@
 /** Builds, changes and compares the stored documents of instances. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, EMPTY_BYTES, equalBytes, utf8 } from '@muster/base';
+import { type Clock, equalBytes, utf8 } from '@muster/base';
 import {
   type Heartbeat,
   type Instance,
@@ -184,13 +184,10 @@ export function decodeChange(kv: KeyValue, ns: string): Instance | undefined {
 }
 
 const documents = new WeakMap<Uint8Array, ReturnType<typeof decodeWithAuthor>>();
-/** The value that was decoded last. A deregistration's mark comes again at once, as the previous value of the deletion. */
-let lastValue: Uint8Array = EMPTY_BYTES;
 
 /** Like `decodeWithAuthor`, for a value in a watch's event. The recorder of events shares the result with `decodeChange`. */
 export function decodeDocument(value: Uint8Array) {
-  const document = documents.get(equalBytes(value, lastValue) ? lastValue : value) ?? decodeWithAuthor(value);
+  const document = documents.get(value) ?? decodeWithAuthor(value);
   documents.set(value, document);
-  lastValue = value;
   return document;
 }
