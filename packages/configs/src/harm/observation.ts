@@ -40,7 +40,7 @@ export class Observation {
   readonly #own: Analysis<Step>;
   readonly #outgoing = new OutgoingLog();
   readonly #periods: readonly Period[];
-  /** The calls that callers had counted, but not reported, when the step began. */
+  /** The calls that callers had just reported when the step began, and those that they had only counted. */
   readonly #latest: ReportRow[] = [];
   readonly #followsTrialValue: boolean;
   #past: Past | undefined;
@@ -49,7 +49,12 @@ export class Observation {
   constructor(
     question: TrialQuestion,
     clock: Pick<Clock, 'nowMs'>,
-    start: { sinceMs: number; periods: readonly Period[]; followsTrialValue: boolean },
+    start: {
+      sinceMs: number;
+      periods: readonly Period[];
+      latest: readonly ReportRow[];
+      followsTrialValue: boolean;
+    },
   ) {
     this.question = question;
     this.sinceMs = start.sinceMs;
@@ -58,6 +63,7 @@ export class Observation {
     this.#own = createAnalysis(clock);
     this.#periods = start.periods;
     this.#followsTrialValue = start.followsTrialValue;
+    for (const row of start.latest) this.#addLatest(row);
   }
 
   /** The periods before the change, newest first. */

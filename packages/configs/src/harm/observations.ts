@@ -1,6 +1,6 @@
 /** The trials that this server observes. A question begins an observation, and the lack of questions ends it. */
 import { type Clock, groupBy, setRecent, type Timer } from '@muster/base';
-import type { TrialFrame } from '@muster/contract';
+import type { ReportRow, TrialFrame } from '@muster/contract';
 import type { Report, Reporter, TrafficTable } from '@muster/registry/verdicts';
 import { Observation } from './observation.ts';
 import { addRecentCalls, type CallsByService, countCalls } from './outgoing-calls.ts';
@@ -22,6 +22,8 @@ const REGISTERED_MAX = 16;
 const PERIODS_MAX = 32;
 /** A service's callers are told of at most this many instances on trial. */
 const NAMED_MAX = 2000;
+/** The reports of the last `ms` show how a service does at a change, which a whole period may not. At most `count` are kept. */
+const LAST_REPORTS = { ms: 1000, count: 64 };
 
 type StepId = Pick<ServiceTrial, 'ns' | 'service' | 'rollout' | 'step'>;
 
@@ -34,6 +36,8 @@ type Observed = {
 /** A trial that has not reached its end. The traffic since its beginning does not show how the service does with its promoted value. */
 type Aborted = { readonly periods: readonly Period[]; readonly endedMs: number };
 
+type TimedReport = Pick<Report, 'ns' | 'rows'> & { readonly atMs: number };
+
 const toKey = ({ ns, service }: Pick<StepId, 'ns' | 'service'>) => `${ns}/${service}`;
 
 export class Observations {
@@ -43,6 +47,7 @@ export class Observations {
   readonly #observed = new Map<string, Observed>();
   readonly #aborted = new Map<string, Aborted>();
   readonly #recentCalls = new WeakMap<Reporter, Map<string, CallsByService>>();
+  readonly #lastReports: TimedReport[] = [];
   #sinceMs = 0;
 
   /** `announce` passes a frame on to the callers of its service. */
@@ -90,8 +95,15 @@ export class Observations {
     const aborted = noted && this.#clock.wallMs() - noted.endedMs < ABORTED.ms ? noted : undefined;
     const since = listPeriods(this.#table, question, aborted ? aborted.endedMs + REPORTED_MS : 0);
     const periods = [...since, ...(aborted?.periods ?? [])].slice(0, PERIODS_MAX);
-    const start = { sinceMs: this.#nextSince(), periods, followsTrialValue: Boolean(aborted) };
+    const latest = this.#listLastRows(question);
+    const start = { sinceMs: this.#nextSince(), periods, latest, followsTrialValue: Boolean(aborted) };
     return new Observation(question, this.#clock, start);
+  }
+
+  #listLastRows({ ns, service }: TrialQuestion): ReportRow[] {
+    const fromMs = this.#clock.nowMs() - LAST_REPORTS.ms;
+    const reports = this.#lastReports.filter((report) => report.ns === ns && report.atMs >= fromMs);
+    return reports.flatMap(({ rows }) => rows).filter((row) => row.service === service && !row.remote);
   }
 
   /** A trial that has lasted its time is taken for promoted, unless it `goesOn` in a further step. */
@@ -133,6 +145,9 @@ export class Observations {
   }
 
   #take(report: Report): void {
+    this.#lastReports.push({ ns: report.ns, rows: report.rows, atMs: this.#clock.nowMs() });
+    if (this.#lastReports.length > LAST_REPORTS.count) this.#lastReports.shift();
+
     if (report.reporter) this.#takeOutgoing(report, report.reporter);
     if (this.#observed.size === 0) return;
 

@@ -142,6 +142,13 @@ export function testSpecialCases(count: number): void {
       assertFew(expected === 'harm' ? passed : harmed, 0);
     });
 
+  test('the start or the end of an outage is seen although a caller has reported just before the change', () => {
+    const seed = 5;
+    const afterOutage = { ...alone, spells: outage(-20_000, 17_000), after: FAILS };
+    assert.equal(simulateTrial(afterOutage, seed).verdict, 'harm');
+    assert.equal(simulateTrial({ ...alone, spells: outage(-2000) }, seed).verdict, 'fine');
+  });
+
   test('a bad value is not excused by the errors of its earlier trials', () => {
     for (const world of [alone, { ...busy, instances: busy.instances.slice(0, 2) }])
       for (const pauseMs of [0, 500, 5000, 15_000]) {
