@@ -23,10 +23,7 @@ type MemoryPolicy = {
   readonly growthPercent: number;
   /** This replaces `growthPercent` from `LARGE_HEAP_BYTES` on, where a full collection takes long. */
   readonly largeGrowthPercent: number;
-  /**
-   * Whether V8 may create objects in the old generation if earlier ones from the same place have lived long. What a server makes for
-   * a request lives for a few milliseconds or for good, and dead objects there keep young ones alive until a full collection.
-   */
+  /** Whether V8 may create objects in the old generation if earlier ones from the same place have lived long. */
   readonly pretenures: boolean;
   /** Whether the process keeps little outside its heap. */
   readonly startsSmall: boolean;
@@ -41,6 +38,7 @@ export const SERVER_POLICY: MemoryPolicy = {
   busyCollectionsPerSecond: 20,
   growthPercent: 50,
   largeGrowthPercent: 100,
+  // With pretenuring, a member's writes take about a tenth more CPU time.
   pretenures: false,
   startsSmall: false,
   delaysCompilers: false,

@@ -9,7 +9,7 @@ import { encodeStored } from '../store/instances.ts';
 import type { Change } from './compare-and-set.ts';
 
 /** A registration's document, and who is behind it. */
-export type SignedDocument = {
+export type AuthoredDocument = {
   /** The document's bytes, which name its authors. */
   readonly value: Uint8Array;
   /** The login that registers the instance. It is absent where the servers tell no logins apart. */
@@ -24,7 +24,7 @@ export async function recordAuthors(
   login: RequestLogin | undefined,
   stored: StoredInstance,
   kv: KeyValue | undefined,
-): Promise<SignedDocument> {
+): Promise<AuthoredDocument> {
   const registrant = login && (await login.identify(!stored.permanent));
   if (registrant) stored.loginId = toLoginId(registrant);
 

@@ -8,7 +8,7 @@ import { implicitLeaseId, isImplicitLease, revokePrevious } from '@muster/store-
 import { namesLogin, RequestLogin } from '../revocation/login-ids.ts';
 import { CAS_ATTEMPTS } from '../store/conditions.ts';
 import { buildDocument, isAt, isSameDocument, trackServing } from '../store/instances.ts';
-import { recordAuthors, type SignedDocument } from './authors.ts';
+import { type AuthoredDocument, recordAuthors } from './authors.ts';
 import { deleteCheckKeys, planCheckKeys } from './checks.ts';
 import { type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
@@ -109,7 +109,7 @@ type Attempt = {
 };
 
 /** What an attempt sends to the store. */
-type Write = SignedDocument & {
+type Write = AuthoredDocument & {
   /** The lease of the instance's key, or 0 for a permanent instance. */
   readonly lease: bigint;
   /** What becomes of the keys of the instance's health check. */
