@@ -79,6 +79,16 @@ function keepWriting(stream: Http2Stream, index: number) {
   return written;
 }
 
+const sumBytes = (streams: readonly { bytes: number }[]) =>
+  streams.reduce((sum, { bytes }) => sum + bytes, 0);
+
+/** A stream has the proxy's window, and a chunk each at its writer, in the proxy and at its reader. A connection's windows share a reserve. */
+function checkHeldBack(streams: readonly { bytes: number }[]) {
+  const bytesMax = streams.length * (64 + 3 * 16) * KIB + 16 * MIB;
+  const bytes = sumBytes(streams);
+  assert.ok(bytes <= bytesMax, `${streams.length} writers on one connection have sent ${bytes} bytes`);
+}
+
 async function readAll(stream: Http2Stream) {
   const read = { bytes: 0, checksum: 0 };
   stream.on('data', (chunk: Buffer) => {
@@ -99,13 +109,14 @@ for (const direction of ['downloads', 'uploads']) {
       await awaitStream(999);
       const [writers, readers] = direction === 'uploads' ? [calls, arrived] : [arrived, calls];
 
-      // A stream has the proxy's window, and a chunk each at its writer, in the proxy and at its reader. The windows share a reserve.
-      const bytesMax = 1000 * (64 + 3 * 16) * KIB + 16 * MIB;
       const written = writers.map(keepWriting);
+      // Uploads come on the client's one connection, and downloads on several from the instance.
+      const connections = Map.groupBy(written, (_, index) => writers[index]?.session);
       for (let [before, stillCalls] = [0, 0]; stillCalls < 10;) {
         await checkServed();
-        const total = written.reduce((sum, { bytes }) => sum + bytes, 0);
-        assert.ok(total <= bytesMax, `the writers have sent ${total} bytes`);
+        for (const streams of connections.values()) checkHeldBack(streams);
+
+        const total = sumBytes(written);
         stillCalls = total === before ? stillCalls + 1 : 0;
         before = total;
       }
