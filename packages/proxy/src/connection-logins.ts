@@ -1,11 +1,10 @@
 /**
- * NTLM and Negotiate log in a connection and not a request (RFC 4559, 6). So from its first such request on, a client's connection has
- * its own connection to that destination, and the two end together.
+ * From its first request that logs in a connection, as NTLM does, a client's connection has its own connection to that destination,
+ * and the two end together.
  */
-import { DedicatedConnection } from '@muster/calls';
+import { DedicatedConnection, logsInConnection } from '@muster/calls';
 import type { ClientConnection, Exchange } from './exchange.ts';
 
-const CONNECTION_LOGIN = /(?:^|,)\s*(?:NTLM|Negotiate|Nego2|Kerberos)\b/i;
 /** A client's connection is ended once it has logged in at this many destinations. */
 const DESTINATIONS_MAX = 16;
 
@@ -16,7 +15,7 @@ export function chooseConnection(exchange: Exchange, destination: string): Dedic
   const { client, method, parsedHeaders } = exchange;
   if (method === 'CONNECT') return undefined;
 
-  const logsIn = CONNECTION_LOGIN.test(parsedHeaders.authorization ?? '');
+  const logsIn = logsInConnection(parsedHeaders.authorization);
   // HTTP/2 has no such logins, but the server may still take its connection for logged in.
   if (!client) return logsIn ? new DedicatedConnection() : undefined;
 

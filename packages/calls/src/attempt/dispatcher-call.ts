@@ -1,5 +1,6 @@
 import type { Off } from '@muster/contract/client';
 import type { Dispatcher } from 'undici';
+import { logsInConnection } from '../transport/connection-login.ts';
 import type { LegacyHandler } from '../transport/handler.ts';
 import { copyHeaders, HOST_PARAMETER, parseGrpcTimeoutMs, readHeader } from '../transport/headers.ts';
 import { dispatchWithNode, needsNode, type ProxyOptions } from '../transport/node-request.ts';
@@ -134,6 +135,9 @@ export class DispatcherCall extends Call {
     if (options.body) options.body = this.#body.forAttempt() ?? null;
 
     if (needsNode(options) && !attempt.isHttp2) return dispatchWithNode(options, handler, connections.tls);
+    // With `reset`, undici closes the connection after the response, so that no other call inherits the login.
+    if (logsInConnection(this.readHeader('authorization'))) options.reset = true;
+
     const pool = connections.getPool(attempt.isHttp2);
     if (this.#laneTracing)
       this.#laneTracing.dispatch(options, (traced) => this.#dispatch(pool, traced, handler));

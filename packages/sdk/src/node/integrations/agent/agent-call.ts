@@ -1,7 +1,15 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
-import { type Attempt, Call, isConnectionLost, isIdempotent, readHeader, type Scheme } from '@muster/calls';
+import {
+  type Attempt,
+  Call,
+  isConnectionLost,
+  isIdempotent,
+  logsInConnection,
+  readHeader,
+  type Scheme,
+} from '@muster/calls';
 import { abridgeForCloseReason } from '../../calls/close-reason.ts';
 import { bindToLane } from '../../process/lane-context.ts';
 import { failRequest } from '../../process/private-names.ts';
@@ -78,7 +86,10 @@ export class AgentCall extends Call {
       attempt.sent();
       report(this.#request, attempt, {
         afterError: (error) => this.#retry(attempt, error),
-        afterResponse: (response) => this.#askOtherVersion(attempt, response),
+        afterResponse: (response) => {
+          this.#retireLoggedInConnection();
+          return this.#askOtherVersion(attempt, response);
+        },
       });
       return true;
     };
@@ -92,6 +103,14 @@ export class AgentCall extends Call {
     } catch (error) {
       failed(error as Error);
     }
+  }
+
+  /**
+   * Makes Node close the connection after the response, so that no other call inherits a login. This must wait for the response,
+   * because a request can get its headers after its connection.
+   */
+  #retireLoggedInConnection(): void {
+    if (logsInConnection(this.readHeader('authorization'))) this.#request.shouldKeepAlive = false;
   }
 
   /** Returns whether a copy has taken the request's place, which reports the error if it cannot be sent. */
