@@ -333,5 +333,5 @@ Only in the SDK:
     cause: The lock was not free within `wait`.
     remedy: Try again later, or wait longer. The lock of a holder that died is free once its lease has ended.
   LOCK_LOST:
-    cause: The lock was released, its key or lease was removed, or it could not be renewed in time. This is the reason of the lock's `signal`.
+    cause: The lock was released, its key or lease was removed, or it could not be renewed in time. This is the reason of the lock's `signal`. `lock` and `semaphore` also reject with it if the lock was lost before their function returned.
     remedy: Stop the work that it guards, and take the lock again; see [locks](../guide/locks.md).

@@ -131,6 +131,7 @@ async function runImporter(
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof MusterError) || error.code === 'CONFLICT') throw error;
+      if (error.code === 'LOCK_LOST') continue;
       // The importer may start before the access file that permits it has been applied.
       const text = await explain(error);
       if (text !== said) say(`${name} cannot be imported until this is mended: ${text}`);

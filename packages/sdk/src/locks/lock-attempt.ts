@@ -110,7 +110,19 @@ export class LockAttempt implements Lock {
     this.check();
   }
 
+  /** Throws the signal's reason if another holder may have had the lock before this one let go of it. */
+  throwIfLost(): void {
+    this.check();
+    const { lost, deadlineMs } = this.#session.lease;
+    const wasTaken = lost !== undefined && lost !== 'revoked';
+    // `stop` ends the renewals, so the lock then lasts only as long as its lease.
+    const hasOutlastedStop = this.#why !== '' && this.#options.clock.nowMs() >= deadlineMs;
+    if (wasTaken || hasOutlastedStop) throw this.signal.reason;
+  }
+
   release(): Promise<void> {
+    // A loss that no timer has noticed yet must not pass for a release.
+    this.check();
     this.#handle({ type: 'left' });
     return this.ended;
   }

@@ -5,6 +5,7 @@ import { ManualClock } from '@muster/base/testing';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
 import { Endpoints } from '../transport/endpoints.ts';
 import { RestClient } from '../transport/rest-client.ts';
+import type { Lock } from './lock-attempt.ts';
 import { LockManager, type LockManagerOptions } from './lock-manager.ts';
 import { LockStore } from './lock-store.ts';
 import { createLocks } from './locks.ts';
@@ -112,6 +113,56 @@ test('a holder whose watch was refused still learns that its key is deleted', as
   const { signal } = await manager.acquire({ name: 'job' });
   for (let ticks = 0; ticks < 2; ticks++, await settle()) clock.advance(1_000);
   assert.equal(signal.reason?.code, 'LOCK_LOST');
+});
+
+type Work = (world: ReturnType<typeof setup>, lock: Lock) => unknown;
+
+/** Does `work` under a lock whose renewals get no answer, and returns how the call has ended. */
+async function endOfLock(t: TestContext, work: Work): Promise<string> {
+  t.mock.method(LockStore.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const world = setup();
+  const call = createLocks(world.manager).lock('job', async (lock) => {
+    world.transport.respond = ({ method }) =>
+      method === 'DELETE' ? { status: 204 } : deferred<Answer>().promise;
+    await work(world, lock);
+    return 'done';
+  });
+  return call.catch((error) => error.code ?? error.message);
+}
+
+test('a call fails if its lock was lost before its function returned', async (t) => {
+  const deleted = t.mock.method(LockStore.prototype, 'untilDeleted', () => deferred<void>().promise);
+  const outlastTtl: Work = ({ clock }) => clock.advance(16_000);
+  assert.equal(await endOfLock(t, outlastTtl), 'LOCK_LOST');
+
+  const outlastClosing: Work = ({ clock, manager }) => {
+    void manager.close();
+    clock.advance(16_000);
+  };
+  assert.equal(await endOfLock(t, outlastClosing), 'LOCK_LOST');
+
+  deleted.mock.mockImplementation(async () => {});
+  const awaitDeletion: Work = ({ clock }) => {
+    clock.advance(20);
+    return settle();
+  };
+  assert.equal(await endOfLock(t, awaitDeletion), 'LOCK_LOST');
+});
+
+test('a call keeps its result if the lock was given up in time, and always its own error', async (t) => {
+  t.mock.method(LockStore.prototype, 'untilDeleted', () => deferred<void>().promise);
+  const releaseEarly: Work = async ({ clock }, lock) => {
+    await lock.release();
+    clock.advance(16_000);
+  };
+  assert.equal(await endOfLock(t, releaseEarly), 'done');
+  assert.equal(await endOfLock(t, ({ manager }) => void manager.close()), 'done');
+
+  const failLate: Work = ({ clock }) => {
+    clock.advance(16_000);
+    throw new Error('its own');
+  };
+  assert.equal(await endOfLock(t, failLate), 'its own');
 });
 
 test('a candidate for leader outlasts a full store', async (t) => {

@@ -91,12 +91,13 @@ export class LockManager {
   /**
    * Acquires the lock and runs `run` under it, or returns the lock if there is no `run`. Other code or a pause of the
    * process can come between the two steps. If the lock is lost there, the call queues again for the rest of its `wait`.
+   * If it is lost while `run` runs, the call rejects with `LOCK_LOST`.
    */
   async hold<T>(request: LockRequest, run?: (lock: Lock) => T | Promise<T>): Promise<T | Lock> {
     const sinceMs = this.options.clock.nowMs();
     for (;;) {
       const lock = await this.acquire(request, sinceMs);
-      if (!lock.signal.aborted) return run ? this.during(lock, run) : lock;
+      if (!lock.signal.aborted) return run ? this.during(lock, () => runWhileHeld(lock, run)) : lock;
       await lock.release();
     }
   }
@@ -277,6 +278,13 @@ export class LockManager {
     const text = `${what}${by}: it was not released within ${durationMs(wait, 'wait')} ms. Raise \`wait\` to wait longer`;
     return new MusterError('LOCKED', text, { retryable: true });
   }
+}
+
+/** Resolves with the result of `run` only if the lock has protected all of it. */
+async function runWhileHeld<T>(lock: LockAttempt, run: (lock: Lock) => T | Promise<T>): Promise<T> {
+  const result = await run(lock);
+  lock.throwIfLost();
+  return result;
 }
 
 /** Returns the key of the local queue that a call waits in. */

@@ -45,8 +45,9 @@ export type Run<T> = (lock: Lock) => T | Promise<T>;
 
 export interface Locks {
   /**
-   * Runs a function while holding the named lock, and resolves with its result. Without a function it resolves with the
-   * lock, which you release with `release()` or `await using`.
+   * Runs a function while holding the named lock, and resolves with its result. It rejects with `LOCK_LOST` if the lock was
+   * lost before the function returned. Without a function it resolves with the lock, which you release with `release()` or
+   * `await using`.
    *
    * @example
    * await muster.lock('migration', { wait: '30s' }, ({ signal }) => migrate(signal));
