@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 
-/** The best time of `PIECE` on the machine of docs/benchmarks.md, where it varied from 200 to 320 ms when idle. */
+/** The best time of `PIECE` on the reference machine, where it varied from 200 to 320 ms when idle. */
 const REFERENCE_MS = 200;
 /** A calibration task that starts Node, compiles and computes, like the things that tests measure. */
 const PIECE = `

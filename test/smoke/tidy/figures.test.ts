@@ -1,29 +1,78 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { copyFigures, PAGE, README } from '../../tools/bench/readme.ts';
+import {
+  findSection,
+  findTables,
+  PAGE,
+  parseTable,
+  replaceSetup,
+  replaceTables,
+} from '../../tools/bench/page.ts';
+import { CHART, copyChart, copyFigures, README } from '../../tools/bench/readme.ts';
+import { chooseSections, listSections } from '../../tools/bench/sections.ts';
 
 const [page, readme] = [readFileSync(PAGE, 'utf8'), readFileSync(README, 'utf8')];
 
 test("the README's figures are those of the benchmarks", () => {
   assert.equal(copyFigures(page, readme), readme, 'run node test/tools/bench/readme.ts');
+  assert.equal(copyChart(page), readFileSync(CHART, 'utf8'), 'run node test/tools/bench/readme.ts');
 });
 
 test('the README says whether Muster is ahead or behind, and calls a difference under a fifth level', () => {
-  for (const [figures, verdict] of [
-    ['9000/s | etcd: 15.0 k/s', '**behind**'],
-    ['15.0 k/s | etcd: 9000/s', 'ahead'],
-    ['121 µs | Envoy: 100 µs', '**behind**'],
-    ['119 µs | Envoy: 100 µs', 'level'],
-    ['100 ms | etcd: 119 ms', 'level'],
-    ['100 ms | etcd: 121 ms', 'ahead'],
+  for (const [own, peer, verdict] of [
+    ['9000/s', '15.0 k/s', '**behind**'],
+    ['15.0 k/s', '9000/s', 'ahead'],
+    ['121 µs', '100 µs', '**behind**'],
+    ['119 µs', '100 µs', 'level'],
+    ['100 ms', '119 ms', 'level'],
+    ['100 ms', '121 ms', 'ahead'],
   ]) {
-    const changed = page.replace(/^\| Registrations .*/m, `| Work | ${figures} |`);
+    const changed = page.replace(/^\| Registrations .*/m, `| Registrations | ${own} | ${peer} | |`);
     assert.equal(
-      /^\| Work .*/m.exec(copyFigures(changed, readme))?.[0],
-      `| Work | ${figures} | ${verdict} |`,
+      /^\| Registrations .*/m.exec(copyFigures(changed, readme))?.[0],
+      `| Registrations | ${own} | etcd: ${peer} | ${verdict} |`,
     );
   }
+});
+
+test('the command measures every section of the page', () => {
+  const headings = listSections().map(({ heading }) => `## ${heading}`);
+  assert.deepEqual(page.match(/^## .*/gm), headings);
+});
+
+test('no row of the page is there twice, and only its top names a machine', () => {
+  const tables = findTables(page)
+    .map(parseTable)
+    .filter(([head]) => head?.[0] === 'what');
+  const titles = tables.flatMap((table) => table.slice(1).map(([title = '']) => title));
+  const whole = titles.filter((title) => !title.startsWith('- '));
+  assert.deepEqual(whole, [...new Set(whole)]);
+  assert.doesNotMatch(replaceSetup(page, ''), /Linux \d|Node \d|\d{4}-\d\d-\d\d/);
+});
+
+test("a measurement replaces only its section's tables, and all of them", () => {
+  const tables = ['| first |\n| --- |\n| $& |', '| second |\n| --- |\n| 2 |'];
+  const changed = replaceTables(page, 'Configurations', tables);
+  assert.deepEqual(findTables(findSection(changed, 'Configurations')), tables);
+
+  const earlier = findTables(findSection(page, 'Configurations'));
+  assert.equal(replaceTables(changed, 'Configurations', earlier), page);
+  assert.throws(() => replaceTables(page, 'Configurations', tables.slice(1)), /has 2 tables, and got 1/);
+});
+
+test('long sections run on request, and that of the checksums needs a checkout', () => {
+  const choose = (names?: string[], checkout?: string): string[] =>
+    chooseSections(names, checkout).map(({ name }) => name);
+  const left = listSections().filter(({ name }) => !choose().includes(name));
+  assert.deepEqual(
+    left.map(({ name }) => name),
+    ['large-fleet', 'checksums', 'huge-store'],
+  );
+  assert.ok(choose(undefined, 'other').includes('checksums'));
+  assert.deepEqual(choose(['huge-store']), ['huge-store']);
+  assert.throws(() => choose(['checksums']), /needs --against/);
+  assert.throws(() => choose(['stroe']), /no section stroe/);
 });
 
 test('the benchmarks show figures beside a peer, without targets or commits', () => {

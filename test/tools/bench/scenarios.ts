@@ -9,7 +9,7 @@ import { leaderGaps } from './leader-gap.ts';
 import { median } from './median.ts';
 import { APPLICATION_ROWS, measureApplication } from './registry/application.ts';
 import { DEPLOY_ROWS, deploy } from './registry/deploy.ts';
-import { FLEET_ROWS, measureFleet, measureLargeFleet } from './registry/fleet.ts';
+import { FLEET_ROWS, measureFleet, measureFleetRestart, measureLargeFleet } from './registry/fleet.ts';
 import { LARGE_ROWS, largeRegistry, REQUEST_ROWS, requests } from './registry/requests.ts';
 import { SUBSCRIBER_ROWS, subscribers } from './registry/subscribers.ts';
 import { type Cluster, leaderOf, type Node, post, residentBytes, restartSeconds } from './servers.ts';
@@ -19,6 +19,8 @@ import { measureWriteLatency, WRITE_LATENCY_ROWS } from './write-latency.ts';
 import { load, type WrkOptions } from './wrk.ts';
 
 export type Size = {
+  /** How often a stage that is repeated runs. */
+  readonly rounds: number;
   readonly seconds: number;
   /** Of the same load before what counts; 0 for none. */
   readonly warmUpSeconds: number;
@@ -35,9 +37,7 @@ export type Size = {
   readonly pageKeys: number;
   readonly leaderKills: number;
   /** Each service has 100 instances. */
-  readonly registry: Readonly<
-    Record<'services' | 'manyServices' | 'seconds' | 'warmUpSeconds' | 'rounds', number>
-  >;
+  readonly registry: Readonly<Record<'services' | 'manyServices' | 'seconds' | 'warmUpSeconds', number>>;
   /** The numbers of clients are multiples of 20, the instances of one service. */
   readonly fleet: Readonly<
     Record<
@@ -53,8 +53,9 @@ export type Size = {
 };
 
 export const FULL: Size = {
-  seconds: 10,
-  warmUpSeconds: 3,
+  rounds: 3,
+  seconds: 5,
+  warmUpSeconds: 2,
   connections: 64,
   threads: 1,
   keys: 100_000,
@@ -63,15 +64,15 @@ export const FULL: Size = {
   manyKeys: 1_000_000,
   hugeKeys: 10_000_000,
   pageKeys: 10_000,
-  leaderKills: 10,
-  registry: { services: 200, manyServices: 2500, seconds: 4, warmUpSeconds: 2, rounds: 3 },
+  leaderKills: 5,
+  registry: { services: 200, manyServices: 2500, seconds: 3, warmUpSeconds: 1 },
   fleet: {
     clients: 2000,
     manyClients: 5000,
     processes: 4,
     cpuShare: 0.5,
     ttlSeconds: 15,
-    idleSeconds: 20,
+    idleSeconds: 10,
     outageSeconds: 5,
   },
   deploy: { small: 250, medium: 1000, large: 4000 },
@@ -79,6 +80,7 @@ export const FULL: Size = {
 };
 
 export const QUICK: Size = {
+  rounds: 1,
   seconds: 1,
   warmUpSeconds: 0,
   connections: 8,
@@ -90,7 +92,7 @@ export const QUICK: Size = {
   hugeKeys: 2000,
   pageKeys: 300,
   leaderKills: 1,
-  registry: { services: 2, manyServices: 5, seconds: 1, warmUpSeconds: 0, rounds: 1 },
+  registry: { services: 2, manyServices: 5, seconds: 1, warmUpSeconds: 0 },
   fleet: {
     clients: 100,
     manyClients: 120,
@@ -123,6 +125,8 @@ export type Row = {
     | undefined;
   /** The row of Muster's own that the ratio refers to, instead of etcd. */
   readonly against?: string;
+  /** The row that has Muster's figure for the ratio, if only etcd has one in this row. */
+  readonly own?: string;
 };
 
 export type Figure = { readonly id: string; readonly value: number; readonly note?: string };
@@ -134,23 +138,14 @@ const rate = (id: string, title: string, least?: number): Row => ({
   target: least === undefined ? undefined : { least },
 });
 
-export const REGISTRY_ROWS: readonly Row[] = [
-  ...REQUEST_ROWS,
-  ...FLEET_ROWS,
-  ...DEPLOY_ROWS,
-  ...APPLICATION_ROWS,
-  ...SUBSCRIBER_ROWS,
-  ...LARGE_ROWS,
-];
-
-export const STORE_ROWS: readonly Row[] = [
-  rate('put1', 'JSON put, one node, durable', 2.5),
+const STORE_ROWS: readonly Row[] = [
+  rate('put1', 'JSON put, one member, durable', 2.5),
   { id: 'put1.p99', title: '- p99', unit: 'ms', target: { most: 1 } },
-  rate('range1', 'JSON linearizable range, one node', 6),
+  rate('range1', 'JSON linearizable range, one member', 6),
   { id: 'range1.p99', title: '- p99', unit: 'ms', target: undefined },
-  rate('serializable1', 'JSON serializable range, one node', 6),
-  rate('grpc.put', 'gRPC put, one node, durable', 1.5),
-  rate('grpc.range', 'gRPC linearizable range, one node', 2),
+  rate('serializable1', 'JSON serializable range, one member', 6),
+  rate('grpc.put', 'gRPC put, one member, durable', 1.5),
+  rate('grpc.range', 'gRPC linearizable range, one member', 2),
   { id: 'grpc.range.cpu', title: '- CPU of the server', unit: 'CPU-s per million', target: { limit: 10 } },
   rate('http', 'Events delivered, watches as HTTP streams (/v3/watch)', 10),
   { id: 'http.cpu', title: '- CPU of the server', unit: 'CPU-s per million', target: undefined },
@@ -158,8 +153,8 @@ export const STORE_ROWS: readonly Row[] = [
   { id: 'socket.cpu', title: '- CPU of the server', unit: 'CPU-s per million', target: undefined },
   rate('v1', 'Events delivered, watches as WebSockets (/v1/watch)'),
   { id: 'v1.cpu', title: '- CPU of the server', unit: 'CPU-s per million', target: undefined },
-  rate('bulk', 'Bulk load, 100 puts a txn, 8 in flight, one node, puts', 1),
-  { id: 'memory', title: 'Resident memory with many keys of 256 B', unit: 'MB', target: { most: 0.5 } },
+  rate('bulk', 'Bulk load, 100 puts a txn, 8 in flight, one member, puts', 1),
+  { id: 'memory', title: 'Resident memory with a million keys', unit: 'MB', target: { most: 0.5 } },
   { id: 'memory.anonymous', title: '- without pages of files', unit: 'MB', target: undefined },
   { id: 'memory.restarted', title: '- after a restart', unit: 'MB', target: undefined },
   {
@@ -168,45 +163,54 @@ export const STORE_ROWS: readonly Row[] = [
     unit: 's',
     target: { limit: 0.5 },
   },
-  rate('put3', 'JSON put, three nodes on the machine', 2.5),
+  rate('put3', 'JSON put, three members', 2.5),
   ...WRITE_LATENCY_ROWS,
-  { id: 'gap', title: 'Leader killed: writes accepted again, median', unit: 'ms', target: { limit: 200 } },
+  { id: 'gap', title: "Time without writes after the leader's death", unit: 'ms', target: { limit: 200 } },
   ...STORED_RECORD_ROWS,
-  { id: 'huge.start', title: 'Huge store: restart, to the first read', unit: 's', target: { limit: 1 } },
-  { id: 'huge.paged', title: 'Huge store: all keys in pages', unit: 's', target: undefined },
+  { id: 'huge.start', title: 'Restart, to the first read', unit: 's', target: { limit: 1 } },
+  { id: 'huge.paged', title: 'All keys in pages of 10,000', unit: 's', target: undefined },
   { id: 'huge.paged.first', title: '- the first page, which counts them', unit: 's', target: undefined },
   { id: 'huge.paged.wait', title: '- longest put beside the pages', unit: 'ms', target: { limit: 100 } },
   { id: 'huge.paged.memory', title: '- peak resident memory', unit: 'MB', target: { limit: 1000 } },
   { id: 'huge.paged.anonymous', title: '- without pages of files', unit: 'MB', target: { limit: 1000 } },
-  { id: 'huge.whole', title: 'Huge store: all keys at once, or the refusal', unit: 's', target: undefined },
+  { id: 'huge.whole', title: 'All keys in one response, until the refusal', unit: 's', target: undefined },
   { id: 'huge.whole.wait', title: '- longest put beside the range', unit: 'ms', target: { limit: 100 } },
   { id: 'huge.whole.anonymous', title: '- peak without pages of files', unit: 'MB', target: { limit: 1000 } },
 ];
 
-export const ROWS: readonly Row[] = [...REGISTRY_ROWS, ...STORE_ROWS];
+export const ROWS: readonly Row[] = [
+  ...REQUEST_ROWS,
+  ...SUBSCRIBER_ROWS,
+  ...LARGE_ROWS,
+  ...FLEET_ROWS,
+  ...DEPLOY_ROWS,
+  ...APPLICATION_ROWS,
+  ...STORE_ROWS,
+];
 
 export type Stage = {
   readonly name: string;
   readonly nodes: number;
-  /** The table that it belongs to. A stage without one is long: it runs only if it is named, and its data can be kept. */
-  readonly part?: 'registry' | 'store';
+  /** The stage runs for several rounds, and gives their medians. */
+  readonly isRepeated?: boolean;
   run(cluster: Cluster, size: Size, wrk: string): Promise<Figure[]>;
 };
 
 export const STAGES: readonly Stage[] = [
-  { name: 'requests', part: 'registry', nodes: 1, run: requests },
-  { name: 'large registry', part: 'registry', nodes: 1, run: largeRegistry },
-  { name: 'fleet', part: 'registry', nodes: 3, run: measureFleet },
-  { name: 'large fleet', part: 'registry', nodes: 3, run: measureLargeFleet },
-  { name: 'deploy', part: 'registry', nodes: 1, run: deploy },
-  { name: 'application', part: 'registry', nodes: 0, run: measureApplication },
-  { name: 'subscribers', part: 'registry', nodes: 1, run: subscribers },
-  { name: 'put and range', part: 'store', nodes: 1, run: putAndRange },
-  { name: 'gRPC', part: 'store', nodes: 1, run: grpc },
-  { name: 'watch', part: 'store', nodes: 1, run: watch },
-  { name: 'many keys', part: 'store', nodes: 1, run: manyKeys },
-  { name: 'three nodes', part: 'store', nodes: 3, run: threeNodes },
-  { name: 'write latency', part: 'store', nodes: 3, run: measureWriteLatency },
+  { name: 'requests', nodes: 1, isRepeated: true, run: requests },
+  { name: 'large registry', nodes: 1, run: largeRegistry },
+  { name: 'fleet', nodes: 3, isRepeated: true, run: measureFleet },
+  { name: 'fleet restart', nodes: 3, run: measureFleetRestart },
+  { name: 'large fleet', nodes: 3, run: measureLargeFleet },
+  { name: 'deploy', nodes: 1, run: deploy },
+  { name: 'application', nodes: 0, run: measureApplication },
+  { name: 'subscribers', nodes: 1, run: subscribers },
+  { name: 'put and range', nodes: 1, run: putAndRange },
+  { name: 'gRPC', nodes: 1, run: grpc },
+  { name: 'watch', nodes: 1, run: watch },
+  { name: 'many keys', nodes: 1, run: manyKeys },
+  { name: 'three nodes', nodes: 3, run: threeNodes },
+  { name: 'write latency', nodes: 3, isRepeated: true, run: measureWriteLatency },
   { name: 'stored records', nodes: 1, run: measureStoredRecords },
   { name: 'huge store', nodes: 1, run: hugeStore },
 ];
@@ -307,7 +311,7 @@ async function threeNodes(cluster: Cluster, size: Size, wrk: string): Promise<Fi
   return [{ id: 'put3', value: put.perSecond }, ...(await measureLeaderGap(cluster, size))];
 }
 
-export async function measureLeaderGap(cluster: Cluster, size: Size): Promise<Figure[]> {
+async function measureLeaderGap(cluster: Cluster, size: Size): Promise<Figure[]> {
   const gaps = await leaderGaps(cluster, size.leaderKills);
   return [{ id: 'gap', value: median(gaps), note: `tries: ${gaps.map((gap) => gap.toFixed(0)).join(', ')}` }];
 }

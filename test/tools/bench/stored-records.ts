@@ -14,11 +14,11 @@ const NEW_KEYS = 1e9;
 const row = (id: string, title: string): Row => ({ id, title, unit: 'CPU-s per million', target: undefined });
 
 export const STORED_RECORD_ROWS: readonly Row[] = [
-  row('stored.small.cpu', 'Stored records: read of 64 B'),
-  row('stored.absent.cpu', '- read of an absent key'),
-  row('stored.large.cpu', '- read of 8 KiB'),
-  row('stored.put.cpu', '- put of 64 B over a key'),
-  row('stored.create.cpu', '- put of 64 B under a new key'),
+  row('stored.small.cpu', 'Read of 64 B'),
+  row('stored.absent.cpu', 'Read of an absent key'),
+  row('stored.large.cpu', 'Read of 8 KiB'),
+  row('stored.put.cpu', 'Put of 64 B over a key'),
+  row('stored.create.cpu', 'Put of 64 B under a new key'),
 ];
 
 export async function measureStoredRecords(cluster: Cluster, size: Size, wrk: string): Promise<Figure[]> {

@@ -94,28 +94,30 @@ function whole(value: number): string {
   return Math.round(value).toLocaleString('en-US');
 }
 
-const COLUMNS: Readonly<Record<string, (figures: Figures) => string>> = {
-  'longest wait, ms': ({ waits }) =>
-    whole(waits.longestMs) + (waits.failed > 0 ? ` (${waits.failed} failed)` : ''),
-  'longest iteration, ms of CPU': ({ turnMs }) => (turnMs === undefined ? '-' : whole(turnMs)),
-  'peak memory, MB': ({ peakBytes }) => whole(peakBytes / 1e6),
-  'leader changes': ({ leaderChanges }) => whole(leaderChanges),
-};
+function formatWait({ waits, leaderChanges }: Figures): string {
+  const failed = waits.failed > 0 ? ` (${waits.failed} failed)` : '';
+  const changes = leaderChanges > 0 ? ` (changes of leader: ${leaderChanges})` : '';
+  return whole(waits.longestMs) + failed + changes;
+}
+
+const formatTurn = ({ turnMs }: Figures): string => whole(turnMs ?? 0);
+const formatMemory = ({ peakBytes }: Figures): string => whole(peakBytes / 1e6);
 
 function printRow(cells: readonly string[]): void {
   console.log(`| ${cells.join(' | ')} |`);
 }
 
-/** Prints one row. Returns whether the scenario was played and the leader stayed. */
-async function report(program: Program, scenario: Scenario, options: Options): Promise<boolean> {
-  const names = [`\`${scenario.name}\``, program.name];
+/** Resolves with `undefined` if the scenario could not be played. */
+async function tryToMeasure(
+  program: Program,
+  scenario: Scenario,
+  options: Options,
+): Promise<Figures | undefined> {
   try {
-    const figures = await measure(program, scenario, options);
-    printRow([...names, ...Object.values(COLUMNS).map((cell) => cell(figures))]);
-    return figures.leaderChanges === 0;
+    return await measure(program, scenario, options);
   } catch (error) {
-    printRow([...names, `failed: ${(error as Error).message}`, '', '', '']);
-    return false;
+    console.error(`${scenario.name} failed at ${program.name}: ${(error as Error).message}`);
+    return undefined;
   }
 }
 
@@ -143,10 +145,26 @@ const scenarios = values.only?.split(',').map(named) ?? SCENARIOS;
 const muster = measuredMuster();
 const etcdPath = values['no-etcd'] ? undefined : goProgram('etcd-3.7.5');
 const etcd = etcdPath === undefined ? undefined : etcdProgram(etcdPath);
-const heads = ['scenario', 'program', ...Object.keys(COLUMNS)];
+const heads = [
+  'scenario',
+  'longest wait, ms',
+  "etcd's",
+  'longest iteration, ms of CPU',
+  'peak memory, MB',
+  "etcd's",
+];
 printRow(heads);
 printRow(heads.map(() => '---'));
 for (const scenario of scenarios) {
-  if (!(await report(muster, scenario, options))) process.exitCode = 1;
-  if (etcd && !scenario.onlyMuster) await report(etcd, scenario, options);
+  const own = await tryToMeasure(muster, scenario, options);
+  if (own?.leaderChanges !== 0) process.exitCode = 1;
+  const hasPeer = etcd !== undefined && !scenario.onlyMuster;
+  const peer = hasPeer ? await tryToMeasure(etcd, scenario, options) : undefined;
+
+  const ownCell = (format: (figures: Figures) => string): string => (own ? format(own) : 'failed');
+  const peerCell = (format: (figures: Figures) => string): string =>
+    peer ? format(peer) : hasPeer ? 'failed' : '-';
+  const waits = [ownCell(formatWait), peerCell(formatWait)];
+  const memory = [ownCell(formatMemory), peerCell(formatMemory)];
+  printRow([`\`${scenario.name}\``, ...waits, ownCell(formatTurn), ...memory]);
 }

@@ -1,8 +1,7 @@
 /**
- * `node test/tools/bench/adapters/main.ts [--write]`
+ * `node test/tools/bench/adapters/main.ts [--quick]`
  *
- * Measures the answers of DNS and of Consul's API beside Consul itself, with the same instances in both. With `--write` the
- * result goes into `docs/benchmarks.md`.
+ * Measures the answers of DNS and of Consul's API beside Consul itself, with the same instances in both.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -12,18 +11,19 @@ import { promisify } from 'node:util';
 import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { debianProgram } from '../../../support/debian.ts';
 import { median } from '../median.ts';
-import { HEADINGS, writePart } from '../page.ts';
-import { machine } from '../report.ts';
+import { formatTable } from '../page.ts';
 import { load } from '../wrk.ts';
 import { type Registry, type Service, startConsul, startMember } from './registries.ts';
 
-const ROUNDS = 3;
-const SECONDS = 4;
+const IS_QUICK = process.argv.includes('--quick');
+const ROUNDS = IS_QUICK ? 1 : 3;
+const SECONDS = IS_QUICK ? 1 : 2;
+const WARM_UP_SECONDS = 1;
 const IN_FLIGHT = 32;
 
 const servicesOf = (count: number, size: number): Service[] =>
   Array.from({ length: count }, (_, i) => ({ name: `of${size}-${i}`, size }));
-const [small, large] = [servicesOf(1000, 10), servicesOf(100, 100)];
+const [small, large] = [servicesOf(IS_QUICK ? 10 : 1000, 10), servicesOf(IS_QUICK ? 1 : 100, 100)];
 
 const [dnsperf, wrk] = [debianProgram('dnsperf'), debianProgram('wrk')];
 assert(dnsperf && wrk);
@@ -58,33 +58,23 @@ const ROWS = [
 
 await using muster = await startMember([...small, ...large]);
 await using consul = await startConsul([...small, ...large]);
-const lines: string[] = [];
+const lines: string[][] = [];
 for (const [label, measure] of ROWS) {
   for (const services of [small, large]) {
     const rates = new Map([muster, consul].map((registry) => [registry, [] as number[]]));
-    for (const registry of rates.keys()) await measure(registry, services, 2);
+    for (const registry of rates.keys()) await measure(registry, services, WARM_UP_SECONDS);
     for (let round = 0; round < ROUNDS; round++)
       for (const [registry, seen] of rates) seen.push(await measure(registry, services, SECONDS));
     const [ours = 0, theirs = 0] = [...rates.values()].map(median);
-    const cells = [label, services[0]?.size, ours.toFixed(0), theirs.toFixed(0), (ours / theirs).toFixed(1)];
-    lines.push(`| ${cells.join(' | ')} |`);
-    console.error(lines.at(-1));
+    lines.push([
+      label,
+      `${services[0]?.size}`,
+      ours.toFixed(0),
+      theirs.toFixed(0),
+      (ours / theirs).toFixed(1),
+    ]);
   }
 }
 
-const text = `${HEADINGS.adapters}
-
-One member and one server of Consul 1.7.3 hold the same 20,000 instances: 1,000 services of 10, and 100 services of 100. Written
-by \`node test/tools/bench/adapters/main.ts --write\` on ${machine()}.
-
-| question | instances of the service | Muster, answers/s | Consul, answers/s | ratio |
-| --- | --- | --- | --- | --- |
-${lines.join('\n')}
-
-dnsperf (UDP with EDNS) and wrk keep ${IN_FLIGHT} questions in flight, and ask for the services in turn. Each figure is the median of
-${ROUNDS} alternating rounds of ${SECONDS} s, during which no instance changes. Consul has its default settings, under which it builds each answer
-anew, and its HTTP answers have more fields. Muster keeps an encoded answer until the service changes. Both confirm an HTTP answer with their store first.
-For DNS, the system call that sends an answer is the largest cost, and a bare socket server in Node that sends a constant is less than twice as fast.
-`;
-if (process.argv.includes('--write')) writePart('adapters', text);
-else console.log(text);
+const head = ['question', 'instances of the service', 'Muster, answers/s', 'Consul, answers/s', 'ratio'];
+console.log(formatTable([head, ...lines]));

@@ -1,6 +1,7 @@
 /** Draws groups of horizontal bars as SVG, on a background of its own so that it suits light and dark pages. */
+import type { Table } from '../page.ts';
 
-export type Bar = {
+type Bar = {
   readonly label: string;
   readonly value: number;
   readonly text: string;
@@ -8,12 +9,10 @@ export type Bar = {
 };
 
 const SIZE = { width: 720, margin: 20, labels: 190, texts: 90, row: 20, bar: 14, heading: 34 };
+const TITLE = 'p99 of calls in ms: 60 callers share 12 instances at 85 % of their capacity';
+const LONGEST_BAR_MS = 1200;
 
-export function drawChart(
-  title: string,
-  groups: ReadonlyMap<string, readonly Bar[]>,
-  valueMax: number,
-): string {
+function drawChart(title: string, groups: ReadonlyMap<string, readonly Bar[]>, valueMax: number): string {
   const { width, margin, labels, texts, row, bar, heading } = SIZE;
   const scale = (width - 2 * margin - labels - texts) / valueMax;
   const write = (x: number, y: number, text: string, more = '') =>
@@ -40,4 +39,23 @@ export function drawChart(
 ${parts.join('\n')}
 </svg>
 `;
+}
+
+/** A cell has the median and the 99th percentile, like `85, 1,254` or `97, timeouts`. */
+function toBar(label: string, cell: string): Bar {
+  const [, text = ''] = cell.split(', ');
+  const value = text === 'timeouts' ? LONGEST_BAR_MS : Number(text.replaceAll(',', ''));
+  return { label, value, text, isOwn: label === 'Muster' };
+}
+
+/** Draws the 99th percentiles in the table of `main.ts`. */
+export function drawLatencies([head = [], ...rows]: Table): string {
+  const ways = head.slice(1);
+  const groups = new Map<string, Bar[]>();
+  for (const [scene = '', ...cells] of rows)
+    groups.set(
+      scene,
+      ways.map((way, i) => toBar(way, cells[i] as string)),
+    );
+  return drawChart(TITLE, groups, LONGEST_BAR_MS);
 }

@@ -1,10 +1,9 @@
 /**
- * `node test/tools/bench/busy/main.ts [--write] [--earlier SDK] [--callers n] [--instances n] [--load part] [--silent n] …`
+ * `node test/tools/bench/busy/main.ts [--earlier SDK] [--callers n] [--instances n] [--load part] [--silent n] …`
  *
  * Measures how long calls take when many callers share a busy service. `--earlier` adds the entry module of another build's
  * SDK, and `--silent` is the number of instances that answer no load probes. `--cpu-share 0.5` gives callers and
- * instances half their CPU. With `--write` the result goes into
- * `docs/benchmarks.md` and into the README's chart.
+ * instances half their CPU.
  */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -20,16 +19,13 @@ import { debianProgram } from '../../../support/debian.ts';
 import { startMuster } from '../../../support/muster.ts';
 import { freePorts } from '../../../support/ports.ts';
 import { median } from '../median.ts';
-import { HEADINGS, writePart } from '../page.ts';
-import { machine } from '../report.ts';
+import { formatTable } from '../page.ts';
 import { throttle } from '../throttle.ts';
-import { drawChart } from './chart.ts';
 import { SCENES, type SceneName } from './scenes.ts';
 
 const text = (usual: string | number) => ({ type: 'string', default: String(usual) }) as const;
 const { values } = parseArgs({
   options: {
-    write: { type: 'boolean' },
     earlier: { type: 'string' },
     ways: text('muster,earlier,random,haproxy,all-knowing'),
     scenes: text(Object.keys(SCENES).join()),
@@ -48,7 +44,6 @@ const [callers, count, load] = [Number(values.callers), Number(values.instances)
 const WORK_MS = 20;
 const WARM_MS = 3000;
 const TIMEOUT_MS = 3000;
-const CHART = new URL('../../../../docs/images/busy-service.svg', import.meta.url);
 
 /** `draw` is uniform in [0, 1). */
 type Send = (scene: SceneName, path: string, init: RequestInit, draw: number) => Promise<unknown>;
@@ -171,35 +166,11 @@ for (const scene of values.scenes.split(',') as SceneName[]) {
 const format = (ms: number) => (ms >= TIMEOUT_MS ? 'timeouts' : ms.toLocaleString('en'));
 const lines = [
   ['scene', ...ways.map(({ label }) => label)],
-  Array(ways.length + 1).fill('---'),
   ...[...results].map(([title, row]) => [
     title,
     ...row.map((one) => `${format(one.medianMs)}, ${format(one.p99Ms)}`),
   ]),
 ];
-const table = lines.map((cells) => `| ${cells.join(' | ')} |`).join('\n');
-console.log(table);
-if (values.write) {
-  const setting = `${callers} callers share ${count} instances at ${load * 100} % of their capacity`;
-  const bars = [...results].map(([title, row]) => {
-    const toBar = ({ label, p99Ms }: (typeof row)[number]) => {
-      return { label, value: p99Ms, text: format(p99Ms), isOwn: label === 'Muster' };
-    };
-    return [title, row.map(toBar)] as const;
-  });
-  writeFileSync(CHART, drawChart(`p99 of calls in ms: ${setting}`, new Map(bars), 1200));
-  writePart(
-    'busy',
-    `${HEADINGS.busy}
-
-${setting}. A request takes ${WORK_MS} ms of work on average. Each cell has the median and the 99th
-percentile of the latency in milliseconds, ${values.runs === '1' ? 'from one run' : `as medians of ${values.runs} runs`} with the same requests for all. HAProxy and the all-knowing chooser
-see every request, and the chooser costs nothing. Written by \`node test/tools/bench/busy/main.ts --write --runs ${values.runs} --seconds ${values.seconds}\` on ${new Date().toISOString().slice(0, 10)}, with Node
-${process.versions.node} on ${machine()}.
-
-${table}
-`,
-  );
-}
+console.log(formatTable(lines));
 await cluster.close();
 process.exit(0);

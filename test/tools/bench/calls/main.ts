@@ -1,8 +1,7 @@
 /**
- * `node --expose-gc test/tools/bench/calls/main.ts [--write | --speed-only]`
+ * `node --expose-gc test/tools/bench/calls/main.ts [--speed-only] [--quick]`
  *
- * Measures what a call by name costs compared with undici's `Pool` and Node's `http.Agent`, and what it costs to have many services in view. With `--write`
- * the result goes into `docs/benchmarks.md`.
+ * Measures what a call by name costs compared with undici's `Pool` and Node's `http.Agent`, and what it costs to have many services in view.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,18 +10,18 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
 import { type Dispatcher, Pool } from 'undici';
 import { startMuster } from '../../../support/muster.ts';
-import { HEADINGS, writePart } from '../page.ts';
-import { machine } from '../report.ts';
+import { formatTable } from '../page.ts';
 import { compare, type Send } from './compare.ts';
 
-const CONCURRENT = { inFlight: 50, requests: 400, pairs: 600 };
-const SEQUENTIAL = { inFlight: 1, requests: 10, pairs: 800 };
-const SERVICES = 1_000;
+const IS_QUICK = process.argv.includes('--quick');
+const CONCURRENT = { inFlight: 50, requests: 400, pairs: IS_QUICK ? 10 : 300 };
+const SEQUENTIAL = { inFlight: 1, requests: 10, pairs: IS_QUICK ? 10 : 800 };
+const SERVICES = IS_QUICK ? 10 : 1_000;
 const INSTANCES_EACH = 10;
 /** For how long the processor is watched while nothing changes. */
-const QUIET_MS = 20_000;
+const QUIET_MS = IS_QUICK ? 100 : 20_000;
 /** Within this time, kept connections close by themselves and V8 shrinks the heap. */
-const SETTLE_MS = 30_000;
+const SETTLE_MS = IS_QUICK ? 0 : 30_000;
 
 if (!globalThis.gc) throw new Error('memory cannot be measured without node --expose-gc');
 
@@ -64,7 +63,7 @@ const ways: Record<'request' | 'fetch' | 'http.get', readonly [Send, Send]> = {
     () => read(muster.fetch('http://bench.muster/')),
   ],
 };
-const rows: string[] = [];
+const rows: string[][] = [];
 for (const [api, load] of [
   ['request', CONCURRENT],
   ['request', SEQUENTIAL],
@@ -72,7 +71,7 @@ for (const [api, load] of [
   ['http.get', CONCURRENT],
   ['http.get', SEQUENTIAL],
 ] as const) {
-  rows.push(`| \`${api}\` | ${load.inFlight} | ${(await compare(...ways[api], load)).join(' | ')} |`);
+  rows.push([`\`${api}\``, `${load.inFlight}`, ...(await compare(...ways[api], load))]);
 }
 
 /** Registers them, and resolves with what it costs this process to have them in view. */
@@ -105,30 +104,30 @@ async function inView(): Promise<{ readonly megabytes: number; readonly cpuPerce
   return { megabytes, cpuPercent: (user + system) / QUIET_MS / 10 };
 }
 
-async function section(): Promise<string> {
+async function measureViews(): Promise<string> {
   const { megabytes, cpuPercent } = await inView();
-  return `${HEADINGS.calls}
-
-This compares calls by name with direct calls to the same two instances, through undici's \`Pool\` or, for \`http.get\`, a
-keep-alive \`http.Agent\`. Written by
-\`node --expose-gc test/tools/bench/calls/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node ${process.versions.node} on
-${machine()}.
-
-| API | in flight | direct, requests/s | by name, requests/s | ratio | added to the median latency, µs |
-| --- | --- | --- | --- | --- | --- |
-${rows.join('\n')}
-
-The two alternate in short rounds: ${CONCURRENT.pairs} pairs of ${CONCURRENT.requests} concurrent requests, and ${SEQUENTIAL.pairs} pairs of ${SEQUENTIAL.requests} sequential ones. The last two
-columns are medians over the pairs, with 95 % confidence intervals.
-With ${CONCURRENT.inFlight} in flight, the latency also includes the wait behind the other requests.
-
-${SERVICES.toLocaleString('en')} services with ${(SERVICES * INSTANCES_EACH).toLocaleString('en')} instances in view take ${megabytes.toFixed(0)} MB of heap, and ${cpuPercent.toFixed(2)} % of one core while nothing changes.
-`;
+  const instances = (SERVICES * INSTANCES_EACH).toLocaleString('en');
+  return formatTable([
+    ['what', 'Muster'],
+    [
+      `Heap for ${SERVICES.toLocaleString('en')} services with ${instances} instances in view`,
+      `${megabytes.toFixed(0)} MB`,
+    ],
+    ['- share of one core while nothing changes', `${cpuPercent.toFixed(2)} %`],
+  ]);
 }
 
-if (process.argv.includes('--speed-only')) console.log(rows.join('\n'));
-else if (process.argv.includes('--write')) writePart('calls', await section());
-else console.log(await section());
+const head = [
+  'API',
+  'in flight',
+  'direct, requests/s',
+  'by name, requests/s',
+  'ratio',
+  'added to the median latency, µs',
+];
+console.log(formatTable([head, ...rows]));
+if (!process.argv.includes('--speed-only')) console.log(`\n${await measureViews()}`);
+
 for (const child of children) child.kill();
 await Promise.all(pools.map((pool) => pool.close()));
 keepAlive.destroy();

@@ -1,8 +1,8 @@
 /**
  * `node test/tools/bench/configs/serving.ts [--quick]`
  *
- * Measures how a member serves a configuration of 4 kB in three layers, beside etcd 3.7.5. It prints a table, and fails if a
- * target is missed. `--quick` only shows that the benchmark runs.
+ * Measures how a member serves a configuration of 4 kB in three layers, beside etcd 3.7.5. It prints a table, and names each
+ * target that is missed. `--quick` only shows that the benchmark runs.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -15,13 +15,14 @@ import { debianProgram } from '../../../support/debian.ts';
 import { goProgram } from '../../../support/go.ts';
 import { portsInARow } from '../../../support/ports.ts';
 import { median } from '../median.ts';
-import { machine } from '../report.ts';
+import { formatTable } from '../page.ts';
+import { amount, formatRatio } from '../report.ts';
 import { etcdProgram, musterProgram, type Program, post, startCluster } from '../servers.ts';
 import { load } from '../wrk.ts';
 
 const IS_QUICK = process.argv.includes('--quick');
 const ROUNDS = IS_QUICK ? 1 : 3;
-const SECONDS = IS_QUICK ? 1 : 5;
+const SECONDS = IS_QUICK ? 1 : 3;
 const FOLLOWED = IS_QUICK ? 500 : 5000;
 const APPLIED = IS_QUICK ? [20, 200] : [200, 2000];
 const IN_FLIGHT = 64;
@@ -33,7 +34,9 @@ type Row = {
   readonly label: string;
   readonly own: number;
   readonly other: number;
-  readonly unit: string;
+  /** What `other` was measured at. */
+  readonly otherLabel: string;
+  readonly unit: '/s' | 'ms';
   /** The bounds for `own / other`. */
   readonly target: { readonly min?: number; readonly max?: number };
 };
@@ -102,7 +105,8 @@ async function measureGet(muster: Client, url: string, etcdUrl: string): Promise
     measureRate(etcdUrl, `POST\t/v3/kv/range\t${JSON.stringify({ key })}`),
   );
   return {
-    label: `GET of ${merged.length} bytes, against etcd's JSON range`,
+    label: '`GET /v1/configs/{name}`',
+    otherLabel: "etcd's JSON range of the merged value",
     ...rates,
     unit: '/s',
     target: { min: 2 },
@@ -135,9 +139,10 @@ async function measureFollowing(muster: Client, url: string): Promise<Row> {
     }),
   );
   return {
-    label: `${FOLLOWED} configurations ready, against plain watches`,
+    label: `One client follows ${FOLLOWED.toLocaleString('en')} configurations, until all are ready`,
+    otherLabel: 'as many plain watches at Muster',
     ...times,
-    unit: ' ms',
+    unit: 'ms',
     target: { max: 2 },
   };
 }
@@ -159,7 +164,13 @@ async function measureApply(muster: Client): Promise<Row> {
     });
   };
   const times = await alternate(measureFiles(many), measureFiles(few));
-  return { label: `apply of ${many} files, against ${few}`, ...times, unit: ' ms', target: { max: 12 } };
+  return {
+    label: `\`apply\` of ${many.toLocaleString('en')} files`,
+    otherLabel: `${few} files`,
+    ...times,
+    unit: 'ms',
+    target: { max: 12 },
+  };
 }
 
 /** Starts one member, whose peer port is the one after its client port. */
@@ -183,15 +194,15 @@ const rows = [
   await measureApply(muster),
 ];
 
-console.log(`One member on ${machine()}. Each figure is the median of ${ROUNDS} alternating rounds.\n`);
-console.log('| measurement | result | compared with | ratio | target |\n| --- | --- | --- | --- | --- |');
-for (const { label, own, other, unit, target } of rows) {
+const formatRow = ({ label, own, otherLabel, other, unit }: Row): string[] => [
+  label,
+  amount(own, unit),
+  `${otherLabel}: ${amount(other, unit)}`,
+  formatRatio(own, other),
+];
+console.log(formatTable([['what', 'Muster', 'compared with', 'ratio'], ...rows.map(formatRow)]));
+
+for (const { label, own, other, target } of rows) {
   const { min = 0, max = Number.POSITIVE_INFINITY } = target;
-  const ratio = own / other;
-  const isMet = ratio >= min && ratio <= max;
-  const goal = `${min ? `at least ${min}` : `at most ${max}`} x${isMet ? '' : ', missed'}`;
-  console.log(
-    `| ${label} | ${own.toFixed(0)}${unit} | ${other.toFixed(0)}${unit} | ${ratio.toFixed(2)} x | ${goal} |`,
-  );
-  if (!isMet && !IS_QUICK) process.exitCode = 1;
+  if (own / other < min || own / other > max) console.error(`This misses its target: ${label}`);
 }

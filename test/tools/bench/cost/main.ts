@@ -14,7 +14,8 @@ import { goProgram } from '../../../support/go.ts';
 import { packed } from '../../../support/packed.ts';
 import { portsInARow } from '../../../support/ports.ts';
 import { median } from '../median.ts';
-import { machine } from '../report.ts';
+import { formatTable } from '../page.ts';
+import { formatRatio } from '../report.ts';
 import { type Cluster, etcdProgram, type Program, startCluster } from '../servers.ts';
 import { compact, installMusterd, listMemory, perform } from './meter.ts';
 import { OPERATIONS } from './operations.ts';
@@ -39,48 +40,58 @@ assert(
 );
 
 const ROWS = {
-  register: 'CPU of all members for a registration, µs',
+  register: 'CPU of all members for a registration',
   heartbeat: '- for a heartbeat',
   update: '- for an update of an instance',
   deregister: '- for a deregistration',
   put: '- for a put',
-  empty: 'Memory of an empty member without pages of files, MiB',
-  full: `- with ${instances} instances`,
+  empty: 'Memory of an empty member, without pages of files',
+  full: `- with ${instances.toLocaleString('en')} instances`,
   emptied: `- ${waitSeconds} s after they and their history have gone`,
-  kept: "- the same, as a multiple of the empty member's",
 };
 type Figures = Record<keyof typeof ROWS, number>;
 
 const averageMemory = (cluster: Cluster) => listMemory(cluster).reduce((sum, mib) => sum + mib) / MEMBERS;
 
-async function measure(program: Program): Promise<Figures> {
-  const cluster = await startCluster(program, MEMBERS, await portsInARow(2 * MEMBERS));
-  try {
-    await sleep(START_MS);
-    const figures = { empty: averageMemory(cluster) } as Figures;
+async function measureWork(cluster: Cluster): Promise<Figures> {
+  await sleep(START_MS);
+  const figures = { empty: averageMemory(cluster) } as Figures;
 
-    for (const operation of OPERATIONS)
-      await perform(cluster, operation, WARM_UP_SHARE * instances, instances);
-    for (const operation of OPERATIONS) {
-      figures[operation] = await perform(cluster, operation, instances);
-      if (operation === 'register') figures.full = averageMemory(cluster);
-    }
-
-    await compact(cluster);
-    await sleep(1000 * waitSeconds);
-    figures.emptied = averageMemory(cluster);
-    figures.kept = figures.emptied / figures.empty;
-    return figures;
-  } finally {
-    await cluster.close();
+  for (const operation of OPERATIONS) await perform(cluster, operation, WARM_UP_SHARE * instances, instances);
+  for (const operation of OPERATIONS) {
+    figures[operation] = await perform(cluster, operation, instances);
+    if (operation === 'register') figures.full = averageMemory(cluster);
   }
+
+  await compact(cluster);
+  return figures;
 }
 
-function formatRow(id: keyof Figures, results: readonly Figures[][]): string {
+async function addEmptiedMemory(cluster: Cluster, figures: Figures): Promise<Figures> {
+  await sleep(1000 * waitSeconds);
+  const emptied = averageMemory(cluster);
+  await cluster.close();
+  return { ...figures, emptied };
+}
+
+/** A cluster that has done its work waits idly while the next one works. */
+async function measureRun(programs: readonly Program[]): Promise<Figures[]> {
+  await using stack = new AsyncDisposableStack();
+  const waiting: Promise<Figures>[] = [];
+  for (const program of programs) {
+    console.error(`cost: ${program.name}`);
+    const cluster = await startCluster(program, MEMBERS, await portsInARow(2 * MEMBERS));
+    stack.defer(cluster.close);
+    waiting.push(addEmptiedMemory(cluster, await measureWork(cluster)));
+  }
+  return await Promise.all(waiting);
+}
+
+function formatRow(id: keyof Figures, results: readonly Figures[][]): string[] {
   const [own = 0, ...others] = results.map((ofProgram) => median(ofProgram.map((figures) => figures[id])));
-  const format = (value: number) => value.toFixed(id === 'kept' ? 2 : 0);
-  const compared = others.flatMap((other) => [format(other), (own / other).toFixed(2)]);
-  return `| ${[ROWS[id], format(own), ...compared].join(' | ')} |`;
+  const unit = OPERATIONS.some((operation) => operation === id) ? 'µs' : 'MiB';
+  const format = (value: number): string => `${value.toFixed(0)} ${unit}`;
+  return [ROWS[id], format(own), ...others.flatMap((other) => [format(other), formatRatio(own, other)])];
 }
 
 const etcdPath = goProgram('etcd-3.7.5');
@@ -90,13 +101,8 @@ if (flags.against) programs.push({ ...(await installMusterd(resolve(flags.agains
 
 const results = programs.map((): Figures[] => []);
 for (let run = 1; run <= runs; run++)
-  for (const [i, program] of programs.entries()) {
-    const figures = await measure(program);
-    results[i]?.push(figures);
-    console.error(`run ${run}, ${program.name}: ${JSON.stringify(figures)}`);
-  }
+  for (const [i, figures] of (await measureRun(programs)).entries()) results[i]?.push(figures);
 
 const columns = programs.flatMap(({ name }, i) => (i === 0 ? [name] : [name, 'ratio']));
-console.log(`${programs.map(({ version }) => version).join('; ')}; on ${machine()}\n`);
-console.log(`| on ${MEMBERS} members | ${columns.join(' | ')} |\n|${'---|'.repeat(columns.length + 1)}`);
-for (const id of Object.keys(ROWS) as (keyof Figures)[]) console.log(formatRow(id, results));
+const rows = (Object.keys(ROWS) as (keyof Figures)[]).map((id) => formatRow(id, results));
+console.log(formatTable([['what', ...columns], ...rows]));

@@ -1,10 +1,18 @@
 /** The writes of a registry, each in the cheapest way that its server offers: REST for Muster, and gRPC for etcd. */
 import assert from 'node:assert/strict';
+import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '@muster/base';
-import { connectEtcd } from '@muster/etcd-client';
 import { Client } from 'undici';
-import { buildDocument, MUSTER, type Request, toPath, VALUE_BYTES } from '../registry/workload.ts';
+import {
+  LeaseGrantRequestSchema,
+  LeaseKeepAliveRequestSchema,
+  LeaseKeepAliveResponseSchema,
+  LeaseRevokeRequestSchema,
+  PutRequestSchema,
+} from '../../../../packages/etcd/src/gen/rpc_pb.js';
+import { buildDocument, MUSTER, type Request, toEtcdKey, toPath, VALUE_BYTES } from '../registry/workload.ts';
 import type { Node, Program } from '../servers.ts';
+import { GrpcConnection } from './grpc-connection.ts';
 
 /** The operations in the order of an instance's life, and then a plain write. */
 export const OPERATIONS = ['register', 'heartbeat', 'update', 'deregister', 'put'] as const;
@@ -13,7 +21,7 @@ export type Operation = (typeof OPERATIONS)[number];
 /** One connection. An operation takes the number of an instance or a key, and rejects if the server refuses it. */
 export type Connection = Record<Operation, (i: number) => Promise<unknown>> & { close(): unknown };
 
-const TTL_SECONDS = 3600;
+const TTL_SECONDS = 3600n;
 const CHANGE = { weight: 2 };
 
 export const connect = ({ hasV1 }: Program, { url }: Node): Connection =>
@@ -38,22 +46,33 @@ function connectToMuster(url: string): Connection {
   };
 }
 
+const encode = <D extends DescMessage>(schema: D, fields: MessageInitShape<D>): Uint8Array =>
+  toBinary(schema, create(schema, fields));
+const toLease = (i: number): bigint => BigInt(i + 1);
+
+/** An instance is a key with a lease of its own. etcd neither reads nor compares anything for it. */
 function connectToEtcd(url: string): Connection {
-  const remote = connectEtcd({ endpoints: [url] });
-  const etcd = remote.api;
-  const toLease = (i: number) => BigInt(i + 1);
-  const putInstance = (i: number, fields: object) =>
-    etcd.put({ key: utf8(toPath(i)), value: utf8(JSON.stringify(fields)), lease: toLease(i) });
+  const grpc = new GrpcConnection(url);
+  const put = (key: string, value: string, lease = 0n): Promise<void> =>
+    grpc.call('etcdserverpb.KV/Put', encode(PutRequestSchema, { key: utf8(key), value: utf8(value), lease }));
+  const putInstance = (i: number, fields: object): Promise<void> =>
+    put(toEtcdKey(i), JSON.stringify(fields), toLease(i));
 
   return {
     async register(i) {
-      await etcd.leaseGrant({ id: toLease(i), ttlSeconds: TTL_SECONDS });
+      const grant = encode(LeaseGrantRequestSchema, { ID: toLease(i), TTL: TTL_SECONDS });
+      await grpc.call('etcdserverpb.Lease/LeaseGrant', grant);
       await putInstance(i, buildDocument(i));
     },
-    heartbeat: (i) => etcd.leaseKeepAlive({ id: toLease(i) }),
+    async heartbeat(i) {
+      const renewal = encode(LeaseKeepAliveRequestSchema, { ID: toLease(i) });
+      const response = await grpc.exchange('etcdserverpb.Lease/LeaseKeepAlive', renewal);
+      assert(fromBinary(LeaseKeepAliveResponseSchema, response).TTL > 0n, 'a lease is unknown');
+    },
     update: (i) => putInstance(i, { ...buildDocument(i), ...CHANGE }),
-    deregister: (i) => etcd.leaseRevoke({ id: toLease(i) }),
-    put: (i) => etcd.put({ key: utf8(`k${i}`), value: utf8('v'.repeat(VALUE_BYTES)) }),
-    close: () => remote.close(),
+    deregister: (i) =>
+      grpc.call('etcdserverpb.Lease/LeaseRevoke', encode(LeaseRevokeRequestSchema, { ID: toLease(i) })),
+    put: (i) => put(`k${i}`, 'v'.repeat(VALUE_BYTES)),
+    close: () => grpc.close(),
   };
 }

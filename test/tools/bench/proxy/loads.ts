@@ -11,15 +11,29 @@ import type { Ports } from './proxies.ts';
 type Load = {
   /** What is counted. */
   readonly title: string;
+  /** What is in flight. */
+  readonly flow: string;
   /** Resolves with the count. Rejects if a call fails. */
   run(ports: Ports, seconds: number): Promise<number>;
 };
 
 export const LOADS = {
-  http: { title: 'a request of HTTP/1.1', run: sendRequests },
-  unary: { title: 'a unary gRPC call', run: (...how) => sendCalls('unary', ...how) },
-  small: { title: 'a message of 100 B in a gRPC stream', run: (...how) => sendCalls('small', ...how) },
-  large: { title: 'a message of 256 KiB in a gRPC stream', run: (...how) => sendCalls('large', ...how) },
+  http: { title: 'a request of HTTP/1.1', flow: '32 requests of HTTP/1.1', run: sendRequests },
+  unary: {
+    title: 'a unary gRPC call',
+    flow: '32 unary gRPC calls',
+    run: (...how) => sendCalls('unary', ...how),
+  },
+  small: {
+    title: 'a message of 100 B in a gRPC stream',
+    flow: '32 streams of small messages',
+    run: (...how) => sendCalls('small', ...how),
+  },
+  large: {
+    title: 'a message of 256 KiB in a gRPC stream',
+    flow: '32 streams of large messages',
+    run: (...how) => sendCalls('large', ...how),
+  },
 } satisfies Record<string, Load>;
 
 export type LoadName = keyof typeof LOADS;

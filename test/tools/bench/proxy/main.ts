@@ -1,8 +1,7 @@
 /**
- * `node test/tools/bench/proxy/main.ts [--write] [--only http,unary,small,large] [--rounds n] [--seconds n] [--envoy path | --against folder]`
+ * `node test/tools/bench/proxy/main.ts [--only http,unary,small,large] [--rounds n] [--seconds n] [--envoy path | --against folder]`
  *
  * Measures the CPU time and the memory of the packed `musterd proxy`, beside Envoy or beside the proxy of another installed checkout.
- * With `--write` the result goes into `docs/benchmarks.md`.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,8 +11,8 @@ import { ROOT } from '../../../../apps/dev/src/repository.ts';
 import { startMuster } from '../../../support/muster.ts';
 import { findEnvoy } from '../../../support/python.ts';
 import { median } from '../median.ts';
-import { HEADINGS, writePart } from '../page.ts';
-import { machine } from '../report.ts';
+import { formatTable } from '../page.ts';
+import { amount, formatRatio } from '../report.ts';
 import { cpuSeconds, residentBytes } from '../servers.ts';
 import { LOADS, type LoadName } from './loads.ts';
 import { type Ports, type RunningProxy, SCHEMES, startEnvoy, startPackedProxy } from './proxies.ts';
@@ -37,7 +36,7 @@ type Comparison = {
   readonly peer: Cost;
   readonly ratios: number[];
 };
-export type ProxyResults = { readonly peerName: string; readonly comparisons: readonly Comparison[] };
+type ProxyResults = { readonly peerName: string; readonly comparisons: readonly Comparison[] };
 
 const SAMPLE_MS = 100;
 
@@ -90,7 +89,7 @@ function startPeer({ against, envoy }: Options, endpoints: readonly string[], in
   return startEnvoy(program, instances);
 }
 
-export async function measureProxies(options: Options): Promise<ProxyResults> {
+async function measureProxies(options: Options): Promise<ProxyResults> {
   await using stack = new AsyncDisposableStack();
   const { endpoints } = stack.adopt(await startMuster(1), (cluster) => cluster.close());
   await using muster = connect({ endpoints });
@@ -119,35 +118,27 @@ export async function measureProxies(options: Options): Promise<ProxyResults> {
   return { peerName: peer.name, comparisons };
 }
 
-function formatRow({ load, own, peer, ratios }: Comparison): string {
-  const cpu = [own, peer].map(({ cpuUs }) => Number(cpuUs.toPrecision(3)));
-  const ratio = `${median(ratios).toFixed(2)} x (${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`;
-  const memory = [own, peer].map(({ peakMegabytes }) => peakMegabytes.toFixed(0));
-  return `| ${[LOADS[load].title, ...cpu, ratio, ...memory].join(' | ')} |`;
+function formatCpu({ load, own, peer, ratios }: Comparison): string[] {
+  const times = [own, peer].map(({ cpuUs }) => `${Number(cpuUs.toPrecision(3))} µs`);
+  const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
+  return [`CPU of the proxy for ${LOADS[load].title}`, ...times, `${median(ratios).toFixed(2)} x (${range})`];
 }
 
-/** Returns the proxy's section of the page. */
-export function formatProxies({ peerName, comparisons }: ProxyResults, { rounds, seconds }: Options): string {
-  return `${HEADINGS.proxy}
+function formatMemory({ load, own, peer }: Comparison): string[] {
+  const peaks = [own, peer].map(({ peakMegabytes }) => amount(peakMegabytes, 'MB'));
+  const ratio = formatRatio(own.peakMegabytes, peer.peakMegabytes);
+  return [`Peak memory of the proxy, ${LOADS[load].flow} at a time`, ...peaks, ratio];
+}
 
-\`wrk\` and \`h2load\` keep 32 calls in flight to two instances that answer at once. A stream flows from the instance to the caller. Each proxy
-serves on one thread, and its CPU time includes all its other threads. Measured by \`test/tools/bench/proxy/main.ts\` on ${new Date().toISOString().slice(0, 10)}, with Node
-${process.versions.node} on ${machine()}.
-
-| what | CPU of Muster, µs | of ${peerName} | ratio | peak memory of Muster, MB | of ${peerName} |
-| --- | --- | --- | --- | --- | --- |
-${comparisons.map(formatRow).join('\n')}
-
-CPU times and ratios are medians of ${rounds} paired rounds of ${seconds} s, with the range in brackets. One process of each proxy serves the rows in this
-order. Its memory is resident memory without the pages of files, which processes share.
-`;
+function formatProxies({ peerName, comparisons }: ProxyResults): string {
+  const head = ['what', 'Muster', peerName, 'ratio'];
+  return formatTable([head, ...comparisons.map(formatCpu), ...comparisons.map(formatMemory)]);
 }
 
 async function main(): Promise<void> {
   const names = Object.keys(LOADS).join();
   const { values } = parseArgs({
     options: {
-      write: { type: 'boolean' },
       only: { type: 'string', default: names },
       rounds: { type: 'string', default: '3' },
       seconds: { type: 'string', default: '5' },
@@ -157,13 +148,9 @@ async function main(): Promise<void> {
   });
   const loads = values.only.split(',') as LoadName[];
   if (!loads.every((load) => load in LOADS)) throw new Error(`--only takes some of ${names}`);
-  if (values.write && (values.against || values.only !== names))
-    throw new Error('the page shows all loads beside Envoy, so --write takes neither --only nor --against');
 
   const options = { ...values, loads, rounds: Number(values.rounds), seconds: Number(values.seconds) };
-  const text = formatProxies(await measureProxies(options), options);
-  console.log(text);
-  if (values.write) writePart('proxy', text);
+  console.log(formatProxies(await measureProxies(options)));
 }
 
-if (import.meta.main) await main();
+await main();

@@ -1,5 +1,4 @@
 /** The proxies under measurement. Each has one port for HTTP/1.1 and one for gRPC. */
-import { execFileSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { NAMES } from '../../../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../../../support/at-exit.ts';
@@ -49,11 +48,7 @@ export async function startPackedProxy(name: string, checkout: string, endpoints
 
 /** Starts Envoy with one worker, and with the least that it needs to balance over fixed instances. */
 export function startEnvoy(program: string, instances: readonly Ports[]) {
-  const version = /\d+\.\d+\.\d+(?=[-/])/.exec(
-    execFileSync(program, ['--version'], { encoding: 'utf8' }),
-  )?.[0];
-
-  return start(`Envoy ${version}`, (ports) => {
+  return start('Envoy', (ports) => {
     const listeners = SCHEMES.map((scheme) => configureListener(scheme, ports));
     const clusters = SCHEMES.map((scheme) => configureCluster(scheme, instances));
     const config = JSON.stringify({ static_resources: { listeners, clusters } });

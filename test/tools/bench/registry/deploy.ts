@@ -15,12 +15,12 @@ const CHANGES_PER_INSTANCE = 3;
 export const DEPLOY_ROWS: readonly Row[] = [
   {
     id: 'deploy',
-    title: 'Deploy of 1,000 instances, CPU of 10 callers, to an earlier SDK',
+    title: 'Deploy of 1,000 instances, CPU of 10 callers',
     unit: 's',
     target: { most: 0.05 },
     against: 'deploy.earlier',
   },
-  { id: 'deploy.earlier', title: '- the earlier SDK', unit: 's', target: undefined },
+  { id: 'deploy.earlier', title: '- with an earlier SDK', unit: 's', target: undefined },
   {
     id: 'deploy.large',
     title: 'Changes that a caller follows among 4,000 instances, to 250',

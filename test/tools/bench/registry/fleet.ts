@@ -15,13 +15,13 @@ const listRestartRows = (id: string, title: string): Row[] => [
 ];
 
 export const FLEET_ROWS: readonly Row[] = [
-  { id: 'fleet.idle', title: 'Idle fleet, CPU of the members', unit: 's', target: undefined },
-  { id: 'fleet.start', title: 'Start of the fleet, CPU of the members', unit: 's', target: undefined },
+  { id: 'fleet.start', title: 'CPU of the members while 2,000 clients start', unit: 's', target: undefined },
+  { id: 'fleet.idle', title: '- in 10 s while the fleet is idle', unit: 's', target: undefined },
   { id: 'fleet.memory', title: 'Memory that the fleet adds', unit: 'MB', target: undefined },
   ...listRestartRows('fleet', "Restart of all members, their CPU, to the fleet's start"),
   {
     id: 'large-fleet.start',
-    title: 'Start of a large fleet, CPU of the members',
+    title: 'CPU of the members while 5,000 clients start',
     unit: 's',
     target: undefined,
   },
@@ -29,7 +29,7 @@ export const FLEET_ROWS: readonly Row[] = [
   ...SLOWED.map(
     (slowed): Row => ({
       id: `slow-${slowed}.restart.time`,
-      title: `- until every client has recovered, with slow ${slowed}, to full speed`,
+      title: `- until every client has recovered, with slowed ${slowed}, to full speed`,
       unit: 's',
       target: { most: 3 },
       against: 'large-fleet.restart.time',
@@ -71,16 +71,15 @@ export async function measureFleet(cluster: Cluster, size: Size): Promise<Figure
       value: (idle.bytes - empty.bytes) / 1e6,
       note: `${connections} connections for each client`,
     },
-    ...(cluster.program.hasV1 ? await measureRestart('fleet', cluster, fleet, size) : []),
   ];
 }
 
-/** Measures only the start of `measureFleet`. */
-export async function measureFleetStart(cluster: Cluster, size: Size): Promise<Figure[]> {
+/** Only Muster runs this stage. */
+export async function measureFleetRestart(cluster: Cluster, size: Size): Promise<Figure[]> {
+  if (!cluster.program.hasV1) return [];
   await using fleet = await forkOnCluster(cluster, size.fleet.clients, size);
-  const empty = readUsage(cluster);
   await fleet.start();
-  return [{ id: 'fleet.start', value: readUsage(cluster).cpu - empty.cpu }];
+  return await measureRestart('fleet', cluster, fleet, size);
 }
 
 /** Only Muster runs this stage. */

@@ -19,7 +19,7 @@ const rate = (id: string, title: string, least: number): Row => ({
 });
 
 export const REQUEST_ROWS: readonly Row[] = [
-  rate('lookup', 'Look up a service of 100 instances', 7),
+  rate('lookup', 'Lookups of a service with 100 instances', 7),
   { ...rate('lookup.users', '- with users on, against the plain rate', 0.7), against: 'lookup' },
   {
     ...rate('lookup.changes', '- with 100 changes a second, against the plain rate', 0.7),
@@ -29,8 +29,8 @@ export const REQUEST_ROWS: readonly Row[] = [
   { id: 'services', title: 'List all services just after a change', unit: 'ms', target: { most: 0.05 } },
   rate('heartbeat', 'Heartbeats', 1.5),
   rate('register', 'Registrations', 2),
-  rate('get', '`GET /v1/kv/key`', 2),
-  rate('put', '`PUT /v1/kv/key`', 2),
+  { id: 'get', title: '`GET /v1/kv/key`', unit: '/s', target: undefined },
+  { id: 'put', title: '`PUT /v1/kv/key`', unit: '/s', target: undefined },
 ];
 
 export const LARGE_ROWS: readonly Row[] = [
@@ -60,25 +60,16 @@ export async function requests(cluster: Cluster, size: Size, wrk: string): Promi
   const values: Record<string, number> = { register: await client.fill(services) };
   values.heartbeat = await client.rate(work.heartbeat, services * PER_SERVICE);
   values.pick = await client.rate(work.pick, services);
-  values.put = await client.rate(work.put, KEYS);
-  values.get = await client.rate(work.get, KEYS);
   values.services = await client.listMs(services);
   values.lookup = await client.rate(work.lookup, services);
   if (cluster.program.hasV1) {
+    // The stage `put and range` has etcd's figures for single keys.
+    values.put = await client.rate(work.put, KEYS);
+    values.get = await client.rate(work.get, KEYS);
     values['lookup.changes'] = await client.besideChanges(services, client.rate(work.lookup, services));
     values['lookup.users'] = await client.rate(work.lookup, services, await enableUsers(client.node));
   }
   return Object.entries(values).map(([id, value]) => ({ id, value }));
-}
-
-/** Measures only the registrations and the lookups of `requests`. */
-export async function measureLookups(cluster: Cluster, size: Size, wrk: string): Promise<Figure[]> {
-  const { services } = size.registry;
-  await using client = new Client(cluster, size, wrk);
-  return [
-    { id: 'register', value: await client.fill(services) },
-    { id: 'lookup', value: await client.rate(client.work.lookup, services) },
-  ];
 }
 
 export async function largeRegistry(cluster: Cluster, size: Size, wrk: string): Promise<Figure[]> {

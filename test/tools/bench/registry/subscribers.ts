@@ -11,11 +11,17 @@ export type SubscriberSettings = Size['subscribers'] & {
 export const SUBSCRIBER_ROWS: readonly Row[] = [
   {
     id: 'subscribers.p99',
-    title: 'One change reaches 5,000 subscribers on WebSockets, p99',
+    title: 'Time until a change has reached 5,000 WebSockets, p99',
     unit: 'ms',
     target: { most: 0.5 },
   },
-  { id: 'subscribers.grpc', title: "- with etcd's subscribers on gRPC", unit: 'ms', target: undefined },
+  {
+    id: 'subscribers.grpc',
+    title: "- with etcd's subscribers on gRPC",
+    unit: 'ms',
+    target: undefined,
+    own: 'subscribers.p99',
+  },
 ];
 
 async function measureP99Ms(
@@ -28,14 +34,12 @@ async function measureP99Ms(
   return await child.ask<number>('measure');
 }
 
-export async function measureWebSockets(cluster: Cluster, size: Size): Promise<[Figure]> {
-  const protocol = cluster.program.hasV1 ? 'v1' : 'json';
-  return [{ id: 'subscribers.p99', value: await measureP99Ms(cluster, size, protocol) }];
-}
-
-/** Muster's subscribers use `/v1/watch` in both rows, as its SDK does. */
+/** Muster's subscribers use `/v1/watch`, as its SDK does. */
 export async function subscribers(cluster: Cluster, size: Size): Promise<Figure[]> {
-  const grpc = cluster.program.hasV1 ? undefined : await measureP99Ms(cluster, size, 'grpc');
-  const [webSockets] = await measureWebSockets(cluster, size);
-  return [webSockets, { id: 'subscribers.grpc', value: grpc ?? webSockets.value }];
+  if (cluster.program.hasV1)
+    return [{ id: 'subscribers.p99', value: await measureP99Ms(cluster, size, 'v1') }];
+  return [
+    { id: 'subscribers.grpc', value: await measureP99Ms(cluster, size, 'grpc') },
+    { id: 'subscribers.p99', value: await measureP99Ms(cluster, size, 'json') },
+  ];
 }

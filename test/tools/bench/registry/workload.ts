@@ -36,7 +36,8 @@ export const MUSTER: Workload = {
   get: (i) => ['GET', `/v1/kv/k${i}`],
 };
 
-const key = (i: number) => base64(`r/${service(i)}/i${i}`);
+export const toEtcdKey = (i: number): string => `r/${service(i)}/i${i}`;
+const key = (i: number) => base64(toEtcdKey(i));
 const under = (prefix: string) => ({ key: base64(`${prefix}/`), range_end: base64(`${prefix}0`) });
 
 export const ETCD: Workload = {
