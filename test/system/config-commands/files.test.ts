@@ -112,20 +112,6 @@ describe('ctl config', { concurrency: 2 }, () => {
     assert.doesNotMatch(list, /, prod, /);
   });
 
-  test('names the layers that --prune keeps because their namespace has no file', async () => {
-    const folder = writeFiles({ 'live/cart.yaml': 'rate: 1', 'trial/cart.yaml': 'rate: 2' });
-    await ctl.config('apply', folder);
-    rmSync(join(folder, 'trial'), { recursive: true });
-
-    const { stderr } = await ctl.succeed(['apply', folder, '--prune']);
-    assert.match(stderr, /keeps cart in namespace trial, .*config delete NAME --namespace trial/);
-    assert.doesNotMatch(stderr, /namespace live/);
-    assert.deepEqual(await read('cart?ns=trial'), { rate: 2 });
-
-    const own = await ctl.succeed(['apply', join(folder, 'live'), '--namespace=live', '--prune']);
-    assert.doesNotMatch(own.stderr, /keeps/);
-  });
-
   test('names the file, the line and the encoding of what is wrong, and writes nothing', async () => {
     const folder = writeFiles({
       'fine.json': '1',

@@ -1,36 +1,81 @@
-/** Names the layers that `config apply --prune` does not look at. */
+/** Keeps `config apply --prune` from reporting success while the layers of a removed folder stay in use. */
 
+import { randomUUID } from 'node:crypto';
 import { groupBy, printable } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
-import type { RegistryClient } from '../../client/registry.ts';
+import { configs } from '@muster/sdk/admin';
+import { isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import type { Call } from '../../parser/command.ts';
-import { describeScope, type Layer } from '../../print/config-words.ts';
+import { describeScope, type Layer, type Scope } from '../../print/config-words.ts';
+import { Failure } from '../../process/failure.ts';
+import { readNamespaceFlag } from '../service/service.ts';
 import { listConfigs, readScope } from './layer.ts';
 
 const NAMES_SHOWN = 10;
 
 /**
- * Warns of each namespace that has layers but no file. Its folder may have been removed, or another pipeline may apply it, and the
- * store cannot tell which. A folder that is applied to one named namespace says nothing about the others.
+ * Throws a `Failure` if a namespace without a file has layers that an `apply` wrote. Its folder may have been removed, or another
+ * pipeline may apply it. The store cannot tell which, so these layers are neither deleted nor passed over.
  */
-export async function warnOfUnpruned(
+export async function refuseUnpruned(
   call: Call,
   registry: RegistryClient,
   files: readonly Layer[],
 ): Promise<void> {
-  const { ns: topNs, lane } = readScope(call);
-  if (topNs !== DEFAULT_NAMESPACE) return;
+  if (isForOneNamespace(call, files)) return;
 
-  const applied = new Set(files.map(({ ns }) => ns));
+  const { lane } = readScope(call);
+  const covered = new Set(files.map(({ ns }) => ns));
   const stored = (await listConfigs(registry, { all: true })).flatMap(({ layers }) => layers);
-  const kept = stored.filter((layer) => layer.lane === lane && !applied.has(layer.ns));
+  const uncovered = stored.filter((layer) => layer.lane === lane && !covered.has(layer.ns));
 
-  for (const [ns, layers] of groupBy(kept, (layer) => layer.ns)) {
-    const what = `${listNames(layers)} in ${describeScope({ ns, lane })}`;
-    const remedy = `config delete NAME --namespace ${ns}${lane ? ` --lane ${lane}` : ''}`;
-    const warning = `--prune keeps ${what}, for which the folder has no file. If you have removed those files, run ${remedy}`;
-    call.io.err(`Warning: ${printable(warning)}\n`);
+  const findings: string[] = [];
+  for (const [ns, layers] of groupBy(uncovered, (layer) => layer.ns)) {
+    const leftOver = (await listPrunable(registry, { ns, lane })) ?? layers;
+    if (leftOver.length > 0) findings.push(describeLeftOver({ ns, lane }, leftOver));
   }
+  if (findings.length === 0) return;
+
+  const lines = [
+    'nothing was written, because --prune would leave these layers, whose namespaces have no file in the folder:',
+    ...findings,
+    'If another pipeline applies them, apply each of your own namespaces by itself, with --namespace',
+  ];
+  throw new Failure(lines.map(printable).join('\n'));
+}
+
+/** A folder that is applied to one named namespace says nothing about the others. */
+function isForOneNamespace(call: Call, files: readonly Layer[]): boolean {
+  const { ns } = readScope(call);
+  const isNamed = ns !== DEFAULT_NAMESPACE || readNamespaceFlag(call) === ns;
+  return isNamed && files.every((file) => file.ns === ns);
+}
+
+/**
+ * Lists what `--prune` would delete in a scope, or returns `undefined` if this login may not ask. Only the server knows which layers
+ * an `apply` wrote, and it prunes only scopes that have a file. So this is a dry run with a stand-in for that file.
+ */
+async function listPrunable(registry: RegistryClient, { ns, lane }: Scope): Promise<Layer[] | undefined> {
+  const standIn = {
+    name: `stand-in-${randomUUID()}`,
+    ns,
+    ...(lane && { lane }),
+    format: 'json',
+    text: '{}',
+  } as const;
+  const request = configs.apply({ files: [standIn], prune: true, overwrite: true }, { dryRun: true });
+  try {
+    const { body } = await registry.send(request);
+    return body.layers.filter(({ deleted }) => deleted);
+  } catch (error) {
+    if (isRefusedWith(error, 'PERMISSION_DENIED')) return undefined;
+    throw error;
+  }
+}
+
+function describeLeftOver(scope: Scope, layers: readonly Layer[]): string {
+  const remedy = `config delete NAME --namespace ${scope.ns}${scope.lane ? ` --lane ${scope.lane}` : ''}`;
+  return `  ${listNames(layers)} in ${describeScope(scope)}: if you have removed their files, run ${remedy}`;
 }
 
 function listNames(layers: readonly Layer[]): string {

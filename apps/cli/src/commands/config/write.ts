@@ -22,7 +22,7 @@ import type { APPLY_FLAGS, CHANGE_FLAGS, SET_FLAGS, TRIAL_FLAGS } from './flags.
 import { readConfigFolder } from './folder.ts';
 import { readConfigInput } from './input.ts';
 import { parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
-import { warnOfUnpruned } from './unpruned.ts';
+import { refuseUnpruned } from './unpruned.ts';
 
 export const setConfig: Run<typeof SET_FLAGS> = async (call) => {
   const layer = readLayer(call, 'set', 2);
@@ -76,7 +76,7 @@ export const applyFolder: Run<typeof APPLY_FLAGS> = async (call) => {
     ...(secret !== undefined && { secret }),
   }));
   const registry = await openRegistry(call);
-  if (prune) await warnOfUnpruned(call, registry, layers);
+  if (prune) await refuseUnpruned(call, registry, layers);
   const request = configs.apply({ files: layers, prune, overwrite }, options);
   const { body } = await registry.send(request).catch((error) => explainMistakes(error, folder));
 
