@@ -11,7 +11,7 @@ export function toCurlCommand(request: ApiRequest, needsToken: boolean): string 
   const isPiped = body !== undefined && body.length > ARGUMENT_CHARS_MAX;
   return [
     ...(isPiped ? [`printf %s ${quote(body)} |`] : []),
-    `curl ${method === 'GET' ? '' : `-X ${method} `}${quote(endpoint.peek() + path)}`,
+    `curl --fail-with-body ${method === 'GET' ? '' : `-X ${method} `}${quote(endpoint.peek() + path)}`,
     ...(needsToken ? ['-H "authorization: Bearer $MUSTER_TOKEN"'] : []),
     ...Object.entries(headers).map(([name, value]) => `-H ${quote(`${name}: ${value}`)}`),
     ...(body === undefined ? [] : [isPiped ? '--data-binary @-' : `--data-raw ${quote(body)}`]),

@@ -13,13 +13,19 @@ export type GuardedRequest = ApiRequest & {
   readonly guard?: () => Promise<Headers>;
 };
 
-/** Sends a request on the condition that its target is still as its guard has just found it. */
-export async function sendGuarded({ guard, ...request }: GuardedRequest): Promise<ApiResponse<unknown>> {
-  if (!guard) return call(request);
+/** Returns the request with the condition that its target is still as its guard has just found it. Rejects as the guard does. */
+export async function addPrecondition({ guard, ...request }: GuardedRequest): Promise<ApiRequest> {
+  if (!guard) return request;
+  return { ...request, headers: { ...request.headers, ...(await guard()) } };
+}
+
+/** Sends a request with its precondition, and asks the guard again if that fails. */
+export async function sendGuarded(request: GuardedRequest): Promise<ApiResponse<unknown>> {
+  if (!request.guard) return call(request);
   for (let attempt = 1; ; attempt++) {
-    const headers = { ...request.headers, ...(await guard()) };
+    const conditional = await addPrecondition(request);
     try {
-      return await call({ ...request, headers });
+      return await call(conditional);
     } catch (error) {
       if (getErrorCode(error) !== 'PRECONDITION_FAILED' || attempt === ATTEMPTS_MAX) throw error;
     }

@@ -2,18 +2,16 @@
 
 import { type ApiRequest, encodeQuery } from '@muster/sdk/admin';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
-import { toCurlCommand } from '../api/curl.ts';
+import { useEffect, useState } from 'preact/hooks';
 import { getErrorMessage } from '../api/errors.ts';
 import { type GuardedRequest, sendGuarded } from '../api/guard.ts';
+import { mapInParallel } from '../api/parallel.ts';
 import { refresh } from '../api/resource.ts';
-import { session } from '../api/session.ts';
+import { CopyAsCurl } from './copy-as-curl.tsx';
 import { Dialog } from './dialog.tsx';
 import { FormError } from './form-error.tsx';
 import { number } from './format.ts';
 
-/** A browser has six connections to a host, and the views need some. */
-const PARALLEL_REQUESTS = 3;
 const FAILURES_SHOWN = 3;
 
 type Requests = GuardedRequest | GuardedRequest[];
@@ -70,7 +68,12 @@ export function ActionDialog(props: ActionProps) {
         <button type="button" onClick={onClose}>
           Cancel
         </button>
-        {!(request instanceof Error) && <CopyAsCurl request={request} />}
+        {!(request instanceof Error) && (
+          <CopyAsCurl
+            requests={[request].flat()}
+            onChecked={(error) => setState((state) => ({ ...state, error }))}
+          />
+        )}
       </footer>
     </Dialog>
   );
@@ -87,54 +90,18 @@ async function sendAll(
   batch: Batch,
   onProgress: () => void,
 ): Promise<void> {
-  const queue = requests.filter((request) => !batch.done.has(toUrl(request))).values();
+  const unsent = requests.filter((request) => !batch.done.has(toUrl(request)));
   const failures: string[] = [];
-  const work = async () => {
-    for (const request of queue) {
-      if (batch.isClosed) return;
-      await sendGuarded(request).then(
-        () => batch.done.add(toUrl(request)),
-        (error) =>
-          failures.push(`${decodeURIComponent(request.path.replace(/.*\//, ''))}: ${getErrorMessage(error)}`),
-      );
-      if (batch.done.size % 10 === 0) onProgress();
-    }
-  };
-  await Promise.all(Array.from({ length: PARALLEL_REQUESTS }, work));
+  await mapInParallel(unsent, async (request) => {
+    if (batch.isClosed) return;
+    await sendGuarded(request).then(
+      () => batch.done.add(toUrl(request)),
+      (error) =>
+        failures.push(`${decodeURIComponent(request.path.replace(/.*\//, ''))}: ${getErrorMessage(error)}`),
+    );
+    if (batch.done.size % 10 === 0) onProgress();
+  });
   if (failures.length === 0) return;
   const summary = `${number(failures.length)} of ${number(requests.length)} failed, and only those are sent if you try again.`;
   throw new Error(`${summary} ${failures.slice(0, FAILURES_SHOWN).join('; ')}`);
-}
-
-/** Copies the command, and shows it, so that the person sees what was copied. */
-function CopyAsCurl({ request }: { readonly request: Requests }) {
-  const ref = useRef<HTMLPreElement>(null);
-  const [copied, setCopied] = useState<string>();
-  const needsToken = session.value !== undefined;
-  const command = [request]
-    .flat()
-    .map((part) => toCurlCommand(part, needsToken))
-    .join('\n');
-  const copy = async () => {
-    setCopied(command);
-    try {
-      await navigator.clipboard.writeText(command);
-    } catch {
-      // A page without TLS has no `navigator.clipboard`.
-      if (ref.current) ref.current.hidden = false;
-      if (ref.current) getSelection()?.selectAllChildren(ref.current);
-      document.execCommand('copy');
-    }
-  };
-  return (
-    <>
-      <button type="button" class="quiet copy" onClick={copy}>
-        {copied === command ? 'Copied' : 'Copy as curl'}
-      </button>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, which needs the focus */}
-      <pre ref={ref} class="curl" hidden={copied === undefined} tabIndex={0}>
-        {command}
-      </pre>
-    </>
-  );
 }

@@ -29,6 +29,13 @@ const card = (name: string) => page.getByRole('region', { name });
 const button = (name: string) => page.getByRole('button', { name, exact: true });
 const confirm = (name: string) => page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
 const goTo = (hash: string) => page.goto(`${world.cluster.endpoints[0]}/ui/${hash}`);
+const runInShell = (command: string) => promisify(execFile)('sh', ['-c', command]);
+
+async function copyAsCurl(): Promise<string> {
+  await button('Copy as curl').click();
+  await button('Copied').waitFor();
+  return page.evaluate(() => navigator.clipboard.readText());
+}
 
 describe('the registry in the console', NEEDS_CHROMIUM, () => {
   before(async () => {
@@ -195,10 +202,28 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await page.getByRole('alert').getByText('weight').waitFor();
     assert.equal(await weight.inputValue(), '-3');
     await weight.fill('7');
-    await button('Copy as curl').click();
-    await promisify(execFile)('sh', ['-c', await page.evaluate(() => navigator.clipboard.readText())]);
+    await runInShell(await copyAsCurl());
     await page.keyboard.press('Escape');
     await card('Registration').getByText('7 (set by an operator)').waitFor();
+  });
+
+  test("a curl command does not overwrite a colleague's change, whether it came before or after the copy", async () => {
+    await register('copied/c1');
+    await goTo('#/services/copied/c1');
+    await button('Weight').click();
+    await page.getByRole('dialog').getByLabel('Weight').fill('5');
+    const command = await copyAsCurl();
+
+    await world.admin.call('PATCH', at('copied/c1'), { weight: 9 });
+    await assert.rejects(runInShell(command), { stdout: /PRECONDITION_FAILED/ });
+    assert.equal((await stored('copied/c1')).weight, 9);
+
+    await button('Copied').click();
+    await page.getByRole('alert').getByText('Its weight was set to 9 meanwhile').waitFor();
+    await page.keyboard.press('Escape');
+    await world.admin.call('DELETE', `${at('copied/c1')}/override`);
+    await world.admin.call('DELETE', at('copied/c1'));
+    await goTo('#/services/orders/o1');
   });
 
   test('maintenance and removal work, and the events outlast the instance', async () => {
