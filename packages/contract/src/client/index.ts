@@ -1,5 +1,5 @@
 /** What the SDK shares with `packages/calls` and the other clients. */
-export { findRoundedNumbers, restoreNumbers } from '../json/exact-json.ts';
+export { findRoundedNumbers, findUnsafeIntegers, restoreNumbers } from '../json/exact-json.ts';
 export { getErrorCode } from './error-code.ts';
 export { Listeners, type Off } from './listeners.ts';
 export {

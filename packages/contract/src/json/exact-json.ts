@@ -111,6 +111,20 @@ export function findRoundedNumbers(text: string): string[] {
   return rounded;
 }
 
+/** JavaScript writes a number beyond 2^53 with at least 16 digits, or with a positive exponent. */
+const LARGE_NUMBER = /\d{16}|e\+/;
+
+/** Lists the numbers in valid JSON that are so large that JavaScript cannot tell them from the next integer. */
+export function findUnsafeIntegers(text: string): number[] {
+  const unsafe: number[] = [];
+  if (!LARGE_NUMBER.test(text)) return unsafe;
+  replaceNumbers(text, (number) => {
+    if (Math.abs(Number(number)) > Number.MAX_SAFE_INTEGER) unsafe.push(Number(number));
+    return '';
+  });
+  return unsafe;
+}
+
 /**
  * Gives the numbers in `written` the digits that they had in `source`, before JavaScript rounded them. A number is recognised
  * by its value and its member's name, and a long one that has moved by its value alone. Positions in arrays are no help,

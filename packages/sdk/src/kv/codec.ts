@@ -83,7 +83,7 @@ export type JsonFormat = {
 /**
  * Returns a JSON codec that validates with `schema`, which must be synchronous. Numbers with more than 15 digits are
  * rounded when read. `update`, and a `put` of the key that was read, store their original digits, or fail if they cannot.
- * To compute with such numbers, pass a lossless `format`.
+ * A write of a rounded integer to another key fails. To copy such numbers or compute with them, pass a lossless `format`.
  */
 export function jsonCodec<T>(schema?: StandardSchema<T>, format: JsonFormat = JSON): Codec<T> {
   const codec: Codec<T> = {

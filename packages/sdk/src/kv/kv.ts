@@ -15,7 +15,7 @@ import {
 import type { RetryPolicy } from '../transport/retry.ts';
 import { type Codec, chooseCodec, type RawValue, rawCodec } from './codec.ts';
 import { type Entry, encodeBase64, type Key, toEntry } from './entry.ts';
-import { roundedReads } from './rounded-reads.ts';
+import { keepDigits } from './rounded-reads.ts';
 
 export type GetOptions<T> = CallOptions & {
   /** Decodes the values, as `jsonCodec()` does. Default: `textCodec`. */
@@ -453,7 +453,7 @@ function encodeValue<T>(key: Key, value: T, codec: Codec<T> | undefined): RawVal
     throw new MusterError('BAD_REQUEST', `value: expected text, bytes or JSON, got ${raw}`);
   requireCharacters(raw, 'value');
   if (isRaw && !codec) return raw;
-  return roundedReads.get(formatKey(key))?.restore(raw as string, codec) ?? raw;
+  return keepDigits?.(formatKey(key), raw as string, codec) ?? raw;
 }
 
 /** Returns a key as `Entry.key` has it. */

@@ -87,16 +87,36 @@ test('text, and what another format writes, is stored as it is', async () => {
   assert.deepEqual(written, [text, text]);
 });
 
-test('only the last read of a key counts, and the oldest reads are forgotten first', async () => {
-  const id = Number(ID);
-  const { kv, written } = storing('');
-  codec.decode(`{"id":${ID}}`, 'replaced');
-  codec.decode('{"id":1}', 'replaced');
-  await kv.put('replaced', { id });
+test('a rounded integer is not written under another key', async () => {
+  for (const number of ['2234567890123456789', '-9007199254740993', '100000000000000000000001']) {
+    const { kv, written } = storing(`{"id":${number}}`);
+    const id = (await kv.get('original', { codec }))?.value.id;
+    const refusal = { code: 'BAD_REQUEST', message: new RegExp(`copy .*${number}.* original`) };
+    await assert.rejects(kv.put('copy', { owner: id }, { codec }), refusal);
+    await assert.rejects(kv.put('copy', [id]), refusal);
+    assert.deepEqual(written, []);
+  }
+});
 
-  const large = `{"id":${ID},"text":"${'x'.repeat(2 ** 20)}"}`;
-  for (let i = 0; i < 20; i++) codec.decode(large, `large/${i}`);
-  await kv.put('large/0', { id });
-  await kv.put('large/19', { id });
-  assert.deepEqual(written, [`{"id":${id}}`, `{"id":${id}}`, `{"id":${ID}}`]);
+test('a long integer is written if no read has rounded it, or if its key has had it', async () => {
+  const exact = '3234567890123457000';
+  const { kv, written } = storing(`{"id":${exact}}`);
+  codec.decode('{"id":3234567890123457001}', 'neighbour');
+  await kv.update('exact', (old) => ({ ...old, visits: 1 }), { codec });
+  await kv.put('computed', [2 ** 60, 1e21]);
+  assert.deepEqual(written, [`{"id":${exact},"visits":1}`, '[1152921504606847000,1e+21]']);
+});
+
+test('only the last read of a key counts, and the oldest reads are forgotten first', async () => {
+  const [replaced, oldest, latest] = ['4234567890123456789', '5234567890123456789', '6234567890123456789'];
+  const { kv, written } = storing('');
+  codec.decode(`{"id":${replaced}}`, 'replaced');
+  codec.decode('{"id":1}', 'replaced');
+  await kv.put('replaced', { id: Number(replaced) });
+
+  const large = (id: string) => `{"id":${id},"text":"${'x'.repeat(2 ** 20)}"}`;
+  for (let i = 0; i < 20; i++) codec.decode(large(i === 0 ? oldest : latest), `large/${i}`);
+  await kv.put('large/0', { id: Number(oldest) });
+  await kv.put('large/19', { id: Number(latest) });
+  assert.deepEqual(written, [`{"id":${Number(replaced)}}`, `{"id":${Number(oldest)}}`, `{"id":${latest}}`]);
 });
