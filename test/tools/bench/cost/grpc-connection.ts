@@ -1,6 +1,6 @@
 /**
  * A connection of gRPC that does as little as it can. A full client shares the cores with the members and feeds them more slowly, so
- * they batch less and spend more CPU time on each call.
+ * they flush their logs in smaller batches, and spend more CPU time on each call.
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 

@@ -64,6 +64,7 @@ export async function requests(cluster: Cluster, size: Size, wrk: string): Promi
   values.lookup = await client.rate(work.lookup, services);
   if (cluster.program.hasV1) {
     // The stage `put and range` has etcd's figures for single keys.
+    await client.sendEach(work.put, KEYS);
     values.put = await client.rate(work.put, KEYS);
     values.get = await client.rate(work.get, KEYS);
     values['lookup.changes'] = await client.besideChanges(services, client.rate(work.lookup, services));
@@ -132,6 +133,15 @@ class Client {
     const text = await response.body.text();
     if (response.statusCode >= 300) throw new Error(`${method} ${path}: ${text.slice(0, 300)}`);
     return text;
+  }
+
+  /** Sends `count` different requests, each once. */
+  async sendEach(request: (i: number) => Request, count: number): Promise<void> {
+    let next = 0;
+    const send = async (): Promise<void> => {
+      while (next < count) await this.send(request(next++));
+    };
+    await Promise.all(Array.from({ length: this.#size.connections }, send));
   }
 
   async timeMs(request: Request): Promise<number> {
