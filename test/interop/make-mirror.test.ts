@@ -142,3 +142,22 @@ test('make-mirror refuses to lose layers unasked, and the destination makes its 
   assert.partialDeepStrictEqual(versions, [{ version: 2, note: 'why' }, { version: 1 }]);
   await until(() => /prod\/orders has changed, and is not copied/.test(mirror.output));
 });
+
+test('make-mirror brings the history of configurations along', async (t) => {
+  const clusters = await Promise.all([startServers('muster'), startServers('muster')]);
+  t.after(() => Promise.all(clusters.map((cluster) => cluster.stop())));
+  const [from, to] = clusters.map(({ endpoints }) => `${endpoints[0]}/v1/configs`);
+  const names = ['shop', ...Array.from({ length: 20 }, (_, index) => `shop-${index}`)];
+  for (const rate of [1, 2, 3])
+    for (const name of names) await callRest(`${from}/${name}?note=n${rate}`, undefined, 'PUT', { rate });
+
+  const mirror = startMirror(t, clusters, '--prefix=config/');
+  for (const name of names) {
+    await mirror.ready(async () => assert.deepEqual(await callRest(`${to}/${name}`), { rate: 3 }));
+    const { versions } = await callRest<ConfigHistory>(`${to}/${name}/versions`);
+    assert.deepEqual(
+      versions.map(({ version, note }) => `${version} ${note}`),
+      ['3 n3', '2 n2', '1 n1'],
+    );
+  }
+});

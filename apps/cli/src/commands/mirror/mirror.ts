@@ -10,6 +10,7 @@ import { canceledWatchText } from '../../print/kv-views.ts';
 import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
 import { connectDestination } from './destination.ts';
 import type { MIRROR_FLAGS } from './flags.ts';
+import { type Copy, HistoryFirst } from './history-first.ts';
 import { keepLastPerKey, toOperation } from './replay.ts';
 import { withRetries } from './retries.ts';
 import { findLostLayer, isCopied } from './server-keys.ts';
@@ -103,15 +104,22 @@ async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
   const { source, target, signal } = mirror;
   let revision = 0;
   const span = prefixRange(flags.prefix);
+  const order = new HistoryFirst();
+  const putAll = async (copies: readonly Copy[]) => {
+    for (const copy of copies) {
+      await target.api.put(copy, target.options(signal));
+      mirror.count++;
+    }
+  };
+
   for await (const page of scan(source.api, { span }, PAGE_LIMITS, source.options(signal))) {
     revision = page.revision;
     for (const kv of page.kvs) {
       const key = mirror.rename(kv.key);
-      if (!isCopied(key)) continue;
-      await target.api.put({ key, value: kv.value }, target.options(signal));
-      mirror.count++;
+      if (isCopied(key)) await putAll(order.add({ key, value: kv.value }));
     }
   }
+  await putAll(order.end());
   return revision;
 }
 
