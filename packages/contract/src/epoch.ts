@@ -20,6 +20,6 @@ export function formatEpoch({
  * store's epoch (`formatEpoch`) back under the same name. If its value is an epoch, only that store accepts the call.
  */
 export const EPOCH_METADATA = 'muster-epoch';
-/** A client that has sent `EPOCH_METADATA` finds here, percent-encoded, why its login or permission was refused. */
+/** A client that has sent `EPOCH_METADATA` finds here, percent-encoded, why its login or permission was refused, or why the member is not capable. */
 export const DETAIL_METADATA = 'muster-detail';
 export const ANY_EPOCH = '?';

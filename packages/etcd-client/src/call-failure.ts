@@ -21,7 +21,7 @@ export class CallFailure extends Error {
   readonly code: number;
   /** True when the request cannot have been carried out. */
   readonly notSent: boolean;
-  /** Why a member of Muster has refused the login or the permission. */
+  /** Why a member of Muster has refused the login or the permission, or is not capable. */
   detail: string | undefined;
 
   constructor(code: number, text: string, notSent = false) {

@@ -151,7 +151,7 @@ export abstract class ServerCall implements Caller, RequestListener {
   fail(thrown: unknown): void {
     if (this.#over) return;
     const status = toGrpcStatus(thrown);
-    if (this.#wantsEpoch && thrown instanceof KvError && isRefusal(thrown)) status.detail = thrown.detail;
+    if (this.#wantsEpoch && needsDetail(thrown)) status.detail = thrown.detail;
     if (status.fault !== undefined) this.host.onFault(status.fault, this.#method.path);
     this.conclude(status.code);
     this.sendError(status);
@@ -197,4 +197,9 @@ export abstract class ServerCall implements Caller, RequestListener {
     this.conclude(GrpcCode.CANCELLED);
     this.#abort?.abort(new KvError('CANCELED'));
   }
+}
+
+/** etcd's text for these errors does not say what the client has to do. */
+function needsDetail(thrown: unknown): thrown is KvError {
+  return thrown instanceof KvError && (isRefusal(thrown) || thrown.code === 'NOT_CAPABLE');
 }
