@@ -4314,6 +4314,9 @@ components:
         by:
           type: string
           description: The login that made it.
+        applied:
+          type: boolean
+          description: Whether an `apply` has written the layer, so that `prune` may delete it. Only a list of configurations says so.
     ConfigFields:
       type: object
       description: The paths of the fields that a change touches, such as `limits.rate`.

@@ -200,10 +200,14 @@ export class ConfigQueries {
     const layers = versions.filter(({ state }) => state === 'promoted').sort(byPlace);
     const changes = versions.flatMap((id) => table.findNewest(id) ?? []).sort((a, b) => a.order - b.order);
     const change = changes.findLast(({ progress }) => !progress.done) ?? changes.at(-1);
+    const summarize = (layer: Version) => ({
+      ...summarizeLayer(layer),
+      ...(table.getHead(layer)?.applied !== undefined && { applied: true }),
+    });
     return {
       name,
       ...(table.isSecret(name) && { secret: true }),
-      layers: layers.map(summarizeLayer),
+      layers: layers.map(summarize),
       ...(change && { rollout: { id: change.id, state: change.progress.state } }),
     };
   }

@@ -2067,6 +2067,8 @@ export interface components {
             at?: string;
             /** @description The login that made it. */
             by?: string;
+            /** @description Whether an `apply` has written the layer, so that `prune` may delete it. Only a list of configurations says so. */
+            applied?: boolean;
         };
         /** @description The paths of the fields that a change touches, such as `limits.rate`. */
         ConfigFields: {

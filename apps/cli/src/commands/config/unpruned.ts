@@ -1,10 +1,8 @@
 /** Keeps `config apply --prune` from reporting success while the layers of a removed folder stay in use. */
 
-import { randomUUID } from 'node:crypto';
 import { groupBy, printable } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
-import { configs } from '@muster/sdk/admin';
-import { isRefusedWith, type RegistryClient } from '../../client/registry.ts';
+import type { RegistryClient } from '../../client/registry.ts';
 import type { Call } from '../../parser/command.ts';
 import { describeScope, type Layer, type Scope } from '../../print/config-words.ts';
 import { Failure } from '../../process/failure.ts';
@@ -27,15 +25,11 @@ export async function refuseUnpruned(
   const { lane } = readScope(call);
   const covered = new Set(files.map(({ ns }) => ns));
   const stored = (await listConfigs(registry, { all: true })).flatMap(({ layers }) => layers);
-  const uncovered = stored.filter((layer) => layer.lane === lane && !covered.has(layer.ns));
+  const leftOver = stored.filter((layer) => layer.applied && layer.lane === lane && !covered.has(layer.ns));
+  if (leftOver.length === 0) return;
 
-  const findings: string[] = [];
-  for (const [ns, layers] of groupBy(uncovered, (layer) => layer.ns)) {
-    const leftOver = (await listPrunable(registry, { ns, lane })) ?? layers;
-    if (leftOver.length > 0) findings.push(describeLeftOver({ ns, lane }, leftOver));
-  }
-  if (findings.length === 0) return;
-
+  const byNamespace = groupBy(leftOver, (layer) => layer.ns);
+  const findings = [...byNamespace].map(([ns, layers]) => describeLeftOver({ ns, lane }, layers));
   const lines = [
     'nothing was written, because --prune would leave these layers, whose namespaces have no file in the folder:',
     ...findings,
@@ -49,28 +43,6 @@ function isForOneNamespace(call: Call, files: readonly Layer[]): boolean {
   const { ns } = readScope(call);
   const isNamed = ns !== DEFAULT_NAMESPACE || readNamespaceFlag(call) === ns;
   return isNamed && files.every((file) => file.ns === ns);
-}
-
-/**
- * Lists what `--prune` would delete in a scope, or returns `undefined` if this login may not ask. Only the server knows which layers
- * an `apply` wrote, and it prunes only scopes that have a file. So this is a dry run with a stand-in for that file.
- */
-async function listPrunable(registry: RegistryClient, { ns, lane }: Scope): Promise<Layer[] | undefined> {
-  const standIn = {
-    name: `stand-in-${randomUUID()}`,
-    ns,
-    ...(lane && { lane }),
-    format: 'json',
-    text: '{}',
-  } as const;
-  const request = configs.apply({ files: [standIn], prune: true, overwrite: true }, { dryRun: true });
-  try {
-    const { body } = await registry.send(request);
-    return body.layers.filter(({ deleted }) => deleted);
-  } catch (error) {
-    if (isRefusedWith(error, 'PERMISSION_DENIED')) return undefined;
-    throw error;
-  }
 }
 
 function describeLeftOver(scope: Scope, layers: readonly Layer[]): string {
