@@ -22,6 +22,8 @@ export class ChangeOracle {
   readonly #store: SimulatedStore;
   /** The first program that some values have broken, by those values, its code and the calm period. */
   readonly #firstBroken = new Map<string, ConfiguredProgram>();
+  /** The programs that have failed before any value had worked on their machine. */
+  readonly #failedWithoutFallback = new WeakSet<ConfiguredProgram>();
   /** Since when all replicas have served, with no mishap since. Whatever stops an instance then is a change. */
   #calmSinceMs: number | undefined;
   #wholeSinceMs: number | undefined;
@@ -90,6 +92,7 @@ export class ChangeOracle {
     };
     // A program that crashes after it has served is beyond any order of steps.
     void program.exited.then(() => {
+      if (program.failedAtMs !== undefined && !hasFallback(machine)) this.#failedWithoutFallback.add(program);
       if (findFlaw(program.values) === 'crashesLate') void this.disturb();
     });
   }
@@ -160,15 +163,23 @@ export class ChangeOracle {
   /** Call it long after the last event. */
   checkFallback(): void {
     for (const machine of this.machines) {
-      const cached = [...machine.cache.values()];
-      if (machine.spec.kind === 'job' || cached.length === 0 || findFlaw(cached) !== 'none') continue;
+      if (machine.spec.kind === 'job' || !hasFallback(machine)) continue;
       const serving = listAlive(machine).filter(({ isServing }) => isServing);
       this.#world.check(
-        serving.length === machine.spec.replicas,
+        serving.length === machine.spec.replicas - this.#countEndedForGood(machine),
         'fallback',
         `${machine.name} does not serve`,
       );
     }
+  }
+
+  /** Counts the replicas that never had good values, and that `restart: no` leaves stopped. */
+  #countEndedForGood({ spec, programs }: Machine): number {
+    if (spec.restart !== 'no') return 0;
+
+    const replicas = [...Map.groupBy(programs, ({ launch }) => launch.label).values()];
+    return replicas.filter((starts) => starts.every((program) => this.#failedWithoutFallback.has(program)))
+      .length;
   }
 
   /** Call it long after good values were written. */
@@ -237,3 +248,5 @@ export class ChangeOracle {
 }
 
 const listAlive = ({ programs }: Machine): ConfiguredProgram[] => programs.filter(({ isAlive }) => isAlive);
+
+const hasFallback = ({ cache }: Machine) => cache.size > 0 && findFlaw([...cache.values()]) === 'none';
