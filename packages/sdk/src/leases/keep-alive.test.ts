@@ -158,3 +158,24 @@ test('an answer to an old request does not move a deadline back', () => {
   assert.equal(session.lose('revoked'), false);
   assert.equal(session.lost, 'expired');
 });
+
+test('adding or removing a lease looks at no other lease', (t) => {
+  const { add, keepAlive } = setup();
+  const renewAtMs = t.mock.getter(add('first', 15), 'renewAtMs');
+
+  for (let i = 0; i < 100; i++) add(`l${i}`, 15);
+  for (let i = 0; i < 100; i++) keepAlive.remove(`l${i}`);
+  assert.equal(renewAtMs.mock.callCount(), 0);
+});
+
+test('a short lease is renewed in time beside a long one, also after the first has gone', async () => {
+  const { add, keepAlive, pass, lost, renewals } = setup();
+  add('long', 600);
+  add('gone', 3);
+  add('short', 6);
+  keepAlive.remove('gone');
+
+  await pass(10_000);
+  assert.equal(lost.size, 0);
+  assert.deepEqual(new Set(renewals.flat()), new Set(['short']));
+});

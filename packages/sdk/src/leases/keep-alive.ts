@@ -62,7 +62,7 @@ export class KeepAliveManager {
   add(lease: KeptLease): void {
     this.#noticeSuspension();
     this.#leases.set(lease.id, lease);
-    this.#schedule();
+    this.#schedule([lease], this.#dueAtMs);
   }
 
   /** Records that the server has renewed the lease. The other arguments are those of `LeaseSession.confirmed`. */
@@ -74,7 +74,8 @@ export class KeepAliveManager {
   /** Stops renewing the lease without revoking it. */
   remove(id: string): void {
     this.#leases.delete(id);
-    this.#schedule();
+    // A timer that fires too early only sets the next one.
+    if (this.#leases.size === 0) this.#schedule();
   }
 
   close(): void {
@@ -83,10 +84,11 @@ export class KeepAliveManager {
     this.#schedule();
   }
 
-  #schedule(): void {
+  /** Sets the timer for the first of `leases` that needs attention, or for `latestMs`. */
+  #schedule(leases: Iterable<KeptLease> = this.#leases.values(), latestMs = Number.POSITIVE_INFINITY): void {
     const { clock } = this.#options;
-    let due = Number.POSITIVE_INFINITY;
-    for (const lease of this.#leases.values()) {
+    let due = latestMs;
+    for (const lease of leases) {
       due = Math.min(due, Math.max(this.#renewAtMs(lease), this.#notBeforeMs));
       if (!this.#doubted.has(lease)) due = Math.min(due, lease.session.deadlineMs);
     }

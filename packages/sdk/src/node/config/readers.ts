@@ -95,10 +95,16 @@ export class ConfigReaders {
     for (const reader of this.#readers.values()) reader.renew();
   }
 
+  /** It runs at every registration, so it looks only at the instances that it returns. */
   #listInstances(): readonly Instance[] {
-    const all = [...(this.#supervised ? [this.#supervised] : []), ...this.#registered];
-    const distinct = new Map(all.map((instance) => [`${instance.service}/${instance.id}`, instance]));
-    return [...distinct.values()].slice(0, CONFIG_INSTANCES_MAX);
+    const distinct = new Map<string, Instance>();
+    const add = (instance: Instance) => distinct.set(`${instance.service}/${instance.id}`, instance);
+    if (this.#supervised) add(this.#supervised);
+    for (const instance of this.#registered) {
+      if (distinct.size === CONFIG_INSTANCES_MAX) break;
+      add(instance);
+    }
+    return [...distinct.values()];
   }
 
   #add(key: string, reader: Reader): void {
