@@ -120,6 +120,11 @@ export const MEMBER: readonly Planted[] = [
         find: 'const flushed = engine.flushedTag;',
         replace: 'const flushed = Math.max(engine.flushedTag, log.lastIndex - 1);',
       },
+      {
+        file: 'packages/member/src/replication/log-compaction.ts',
+        find: ' || index > engine.flushedTag',
+        replace: '',
+      },
     ],
     oracle: ['raft', 'durability', 'fatal'],
   },
@@ -161,8 +166,8 @@ export const MEMBER: readonly Planted[] = [
         replace: '      count++;',
       },
     ],
-    // In some runs the clients get stuck first.
-    oracle: ['memory', 'liveness'],
+    // In some runs the clients get stuck first, also those that wait for a lock.
+    oracle: ['memory', 'liveness', 'lock'],
   },
   {
     id: 'writes-wait-without-a-bound',

@@ -69,7 +69,8 @@ export const STORE: readonly Planted[] = [
         replace: 'createRevision: head?.createRevision ?? this.main,',
       },
     ],
-    oracle: ['linearizability'],
+    // The workload of acts may notice first, by a lease that outlives its key.
+    oracle: ['linearizability', 'lease'],
   },
   {
     id: 'delete-range-takes-its-end',
