@@ -100,7 +100,9 @@ test('a quick run prints a section and its time, and leaves the page alone', {
 }, async () => {
   const before = readFileSync(PAGE, 'utf8');
   const main = join(import.meta.dirname, '../tools/bench/main.ts');
-  const { stdout } = await promisify(execFile)(process.execPath, [main, '--quick', '--only=calls']);
+  const { stdout } = await promisify(execFile)(process.execPath, [main, '--quick', '--only=calls'], {
+    timeout: 300_000,
+  });
   assert.match(stdout, /^\| API \|.*^calls took \d+ s$/ms);
   assert.equal(readFileSync(PAGE, 'utf8'), before);
 });

@@ -32,7 +32,7 @@ describe('ctl config apply --prune', () => {
     await ctl.config('delete', 'cart', '--namespace=trial');
     await ctl.config('apply', folder, '--prune');
     assert.deepEqual(await read('cart?ns=live'), { rate: 3 });
-    assert.doesNotMatch(await ctl.config('list', '--all'), /stand-in/);
+    assert.deepEqual(await read('manual?ns=trial'), {});
   });
 
   test('leaves other namespaces to their pipelines if --namespace limits it to one', async () => {

@@ -116,7 +116,10 @@ async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
     revision = page.revision;
     for (const kv of page.kvs) {
       const key = mirror.rename(kv.key);
-      if (isCopied(key)) await putAll(order.add({ key, value: kv.value }));
+      if (!isCopied(key)) continue;
+
+      const due = order.add({ key, value: kv.value });
+      await putAll(due);
     }
   }
   await putAll(order.end());
