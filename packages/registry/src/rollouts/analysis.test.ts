@@ -264,6 +264,11 @@ test('the failures of many visitors roll a version back, but not those of a few'
   assert.match(judgeVisitors([200, 200, 200]), /^wait/);
 });
 
+test('a very busy visitor does not use up the allowance for an unlucky one', () => {
+  assert.match(judgeVisitors([10_000, 40]), /^advance: 2 is no worse/);
+  assert.match(judgeVisitors([10_000, ...Array(12).fill(2)]), /^roll back: 2 fails more often/);
+});
+
 test('a common outage does not hide another answer', () => {
   const { report, judge } = createRig();
   report('shop', 'GET /a', { 200: 400, 404: 600 }, { 204: 400, 404: 600 });

@@ -11,6 +11,8 @@ const SIZE_MAX = 3;
 const BAD_PART_MAX = 0.25;
 
 type Count = Table['canary'];
+/** The calls that count, and their cohorts, beginning with the one that has the most bad calls. */
+type Trimmed = Count & { readonly cohorts: readonly Count[] };
 
 /** The calls of one side, and the part of them that each cohort has made. Calls without a visitor are in no cohort. */
 export class CohortCounters {
@@ -26,7 +28,7 @@ export class CohortCounters {
   }
 
   /** Scales down the busiest cohorts, and leaves out the worst one if it stands out. One visitor can then neither feign nor hide a defect. */
-  trim(): Count & { readonly cohorts: readonly Count[] } {
+  trim(): Trimmed {
     if (this.#cohorts.length === 0) return { bad: this.bad, all: this.all, cohorts: [] };
 
     const bySize = this.#cohorts.filter(({ all }) => all > 0).sort((a, b) => b.all - a.all);
@@ -37,10 +39,17 @@ export class CohortCounters {
 
     const independent = bySize.reduce<Count>(subtract, this);
     const { bad, all } = cohorts.reduce(add, independent);
-    const [worst, ...others] = cohorts;
-    if (!worst || worst.bad <= BAD_PART_MAX * bad) return { bad, all, cohorts };
-    return { ...subtract({ bad, all }, worst), cohorts: others };
+    const trimmed = omitOutlier({ bad, all, cohorts });
+    // A very busy visitor stays for long, and must not use up the allowance for an ordinary one.
+    const isWorstBusy = cohorts[0]?.all === most;
+    return isWorstBusy ? omitOutlier(trimmed) : trimmed;
   }
+}
+
+function omitOutlier(side: Trimmed): Trimmed {
+  const [worst, ...others] = side.cohorts;
+  if (!worst || worst.bad <= BAD_PART_MAX * side.bad) return side;
+  return { ...subtract(side, worst), cohorts: others };
 }
 
 const add = (a: Count, b: Count): Count => ({ bad: a.bad + b.bad, all: a.all + b.all });
@@ -60,7 +69,7 @@ export function computeEffectiveTable(sides: Sides<CohortCounters>): Table {
 }
 
 /** Returns how many calls are worth one independent call. The jackknife measures how far the rate moves without each cohort. */
-function estimateDesignEffect(side: ReturnType<CohortCounters['trim']>): number {
+function estimateDesignEffect(side: Trimmed): number {
   const { bad, all, cohorts } = side;
   if (cohorts.length === 0 || bad === 0) return 1;
   if (cohorts[0]?.all === all) return all;
