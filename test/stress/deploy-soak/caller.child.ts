@@ -1,15 +1,20 @@
 /**
  * Sends POSTs, which nobody may repeat, to the URL of `web`, and GETs to the URL of `catalog` if it is given one. It prints each
- * failure, and the number of calls now and then.
+ * failure, and the number of calls now and then. A user of the SDK also prints each change of the configuration that it uses.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
+import { followSettings } from './settings.ts';
 
 const CONCURRENCY = 2;
 const PAUSE_MS = 50;
 const [web = '', catalog] = process.argv.slice(2);
-const send = web.includes('.muster') ? connect().fetch : fetch;
+const muster = web.includes('.muster') ? connect() : undefined;
+const send = muster?.fetch ?? fetch;
 let calls = 0;
+
+const settings = muster && (await followSettings(muster));
+settings?.on('change', ({ value }) => console.log(`change ${value.change}`));
 
 async function keepCalling(url: string, request: { method: string; body?: string }): Promise<never> {
   for (;;) {

@@ -1,5 +1,6 @@
 /**
- * Instances are replaced, versions are rolled out and members restart, all the time and under calls. `SOAK_MINUTES` sets the length.
+ * Instances are replaced, versions are rolled out, a configuration changes and members restart, all the time and under calls.
+ * `SOAK_MINUTES` sets the length.
  *
  * The instances of `web` and `orders` always drain, so no call to them may fail, although nobody may repeat it. Their callers are the
  * SDK, Muster's proxy, HAProxy (DNS), Traefik (Consul's API) and gRPC's libraries (xDS), each configured as its guide says.
@@ -28,12 +29,14 @@ import { configOf } from '../../support/proxies.ts';
 import { prepareTraefik } from '../../support/traefik.ts';
 import { until } from '../../support/until.ts';
 import { fillHistoryRing, Instances, locate, makeLeader, putKey, Rollouts } from './changes.ts';
+import { ConfigChanges } from './config-changes.ts';
 import { Samples } from './samples.ts';
 
 const LENGTH_MS = Number(process.env.SOAK_MINUTES ?? 6) * 60_000;
 const RESTARTS = 16;
 const WEB_INSTANCES = 4;
 const DEPLOY_EVERY_MS = 8000;
+const CONFIG_EVERY_MS = 7000;
 const WRITE_EVERY_MS = 200;
 /** These bounds let the stores of events, of history and of the log reach their steady state within the first quarter of the run. */
 const EVENT_LIMIT = '--event-limit=100';
@@ -120,9 +123,10 @@ async function startServers(t: TestContext) {
 function startHttpCaller(t: TestContext, name: string, urls: readonly string[], endpoints = '') {
   const env = { ...samples.getEnv(name), MUSTER_ENDPOINTS: endpoints };
   const child = start(t, process.execPath, [locate('caller.child.ts'), ...urls], { env });
-  const caller = { name, child, calls: 0 };
+  const caller = { name, child, calls: 0, changes: [] as number[] };
   createInterface(child.process.stdout as Readable).on('line', (line) => {
     if (line.startsWith('calls ')) caller.calls = Number(line.slice(6));
+    else if (line.startsWith('change ')) caller.changes.push(Number(line.slice(7)));
     else faults.add(name, line);
   });
   return caller;
@@ -139,16 +143,19 @@ async function startAllCallers(t: TestContext, servers: Awaited<ReturnType<typeo
   await Promise.all(grpc.map((caller) => caller.next(1)));
   const byName = ['http://web.muster/', 'http://catalog.muster/'];
   const viaProxy = ['web', 'catalog'].map((name) => `http://127.0.0.1:${proxy.findUpstream(name)}/`);
-  const http = [
+  const sdk = [
     startHttpCaller(t, 'SDK', byName, restarting.join()),
     startHttpCaller(t, 'SDK-at-m1', byName, lasting),
     startHttpCaller(t, 'SDK-at-gateway', byName, gateway.url),
+  ];
+  const http = [
+    ...sdk,
     startHttpCaller(t, 'via-proxy', viaProxy),
     startHttpCaller(t, 'via-HAProxy', [foreign.viaDns]),
     startHttpCaller(t, 'via-Traefik', [foreign.viaConsul]),
   ];
   await until(() => http.every(({ calls }) => calls > 0));
-  return { http, grpc };
+  return { sdk, http, grpc };
 }
 
 /**
@@ -176,7 +183,7 @@ async function repeat(name: string, startMs: number, periodMs: number, step: (nu
   }
 }
 
-test('no call fails and no heap grows under deploys, rollouts and restarts of members', {
+test('no call fails and no heap grows under deploys, rollouts, changes of configuration and restarts of members', {
   skip: lacksGrpc || !haproxy || !traefik,
   timeout: LENGTH_MS + 900_000,
 }, async (t) => {
@@ -190,7 +197,9 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
   t.after(() => muster.close());
   const rollouts = new Rollouts(muster, instances);
   await rollouts.deployFirstVersion();
-  const { http, grpc } = await startAllCallers(t, servers);
+  const { sdk, http, grpc } = await startAllCallers(t, servers);
+  const configChanges = new ConfigChanges(muster, sdk);
+  const countAll = () => ({ ...instances.counts, ...rollouts.counts, ...configChanges.counts });
 
   const deploy = async () => {
     web.push(await startWeb());
@@ -203,7 +212,7 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
   };
   const noteProgress = () => {
     const calls = Object.fromEntries(http.map(({ name, calls }) => [name, calls]));
-    note(JSON.stringify({ ...instances.counts, ...rollouts.counts, calls, faults: faults.list().length }));
+    note(JSON.stringify({ ...countAll(), calls, faults: faults.list().length }));
     note(samples.describeLatest());
   };
   const startMs = Date.now();
@@ -211,6 +220,7 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
   await Promise.all([
     repeat('a deploy', startMs, DEPLOY_EVERY_MS, deploy),
     repeat('a rollout', startMs, DEPLOY_EVERY_MS, () => rollouts.runNext()),
+    repeat('a change of configuration', startMs, CONFIG_EVERY_MS, () => configChanges.runNext()),
     repeat('a restart', startMs, LENGTH_MS / RESTARTS, (number) => restartMember(cluster, number)),
     repeat('a write', startMs, WRITE_EVERY_MS, (number) => putKey(lasting, number)),
     repeat('the journal', startMs, 1000, collectGrpcFailures),
@@ -230,6 +240,5 @@ test('no call fails and no heap grows under deploys, rollouts and restarts of me
   await Promise.all([...http, ...grpc].map(({ child }) => child.stop('SIGKILL')));
   collectGrpcFailures();
   assert.deepEqual(faults.list(), []);
-  for (const [name, count] of Object.entries({ ...instances.counts, ...rollouts.counts }))
-    assert.ok(count > 0, `nothing was ${name}`);
+  for (const [name, count] of Object.entries(countAll())) assert.ok(count > 0, `nothing was ${name}`);
 });

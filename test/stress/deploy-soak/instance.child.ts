@@ -4,12 +4,15 @@ import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
 import { serveGrpc } from '../../interop/adapters/xds-callers.ts';
+import { followSettings } from './settings.ts';
 
 const [id = '', host = ''] = process.argv.slice(2);
-const { services } = connect();
+const muster = connect();
+const { services } = muster;
+const settings = await followSettings(muster);
 const server = createServer(async (request, response) => {
   request.resume();
-  await sleep(Math.random() * 200);
+  await sleep(Math.random() * settings.value.delayMs);
   response.end(id);
 }).listen(0, host);
 await once(server, 'listening');
