@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { join, relative } from 'node:path';
+import { join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onNpmGone } from './npm-gone.mjs';
 
@@ -51,6 +51,7 @@ const PROGRAMS = {
   'power-cut': 'test/tools/power-cut/main.ts',
   coverage: 'test/tools/coverage/main.ts',
   release: 'apps/dev/src/release/main.ts',
+  prepare: 'apps/dev/src/release/from-git.ts',
 };
 /**
  * Almost nothing outlives a simulation run. If a whole run fits into the young generation, the garbage collector has
@@ -68,6 +69,10 @@ if (Number(process.versions.node.split('.')[0]) < 20) {
   console.error(`Muster needs Node 20 or newer to start; this is ${process.versions.node}.`);
   process.exit(2);
 }
+
+// Each installation within a clone runs `prepare` too, but only another project needs what that builds.
+const isStartedInClone = join(process.env.INIT_CWD ?? ROOT, sep).startsWith(ROOT);
+if (target === 'prepare' && isStartedInClone) process.exit(0);
 
 /** The program that runs now. They run one after another. */
 let child;
