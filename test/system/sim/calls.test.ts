@@ -54,6 +54,10 @@ test('a call that connects to a vanished host goes on looking while only drainin
   await assertFinds('slow-call-looks-only-once', `--from=${seed}`, '--seeds=1');
 });
 
+test("the heir of a port keeps its calls if its registration goes before the dead instance's", async () => {
+  assert.equal((await runCallsSeed(276163353, new Tally())).violation, undefined);
+});
+
 for (const bug of [
   'running-rollout-starves-the-other-versions',
   'promotion-forgets-a-rollback',

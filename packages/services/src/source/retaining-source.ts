@@ -41,6 +41,9 @@ type Retained = {
   cancel: Off;
 };
 
+/** An instance that expired while another was registered at its URL. */
+type Sharer = { readonly instance: Instance; readonly expiredAtMs: number };
+
 /**
  * Adds the expired instances that still run to the source of one service. An expiry shows only that an instance has lost contact with
  * the registry. `Standing` says whether it is still that instance which has the address, and probes say whether it answers. While such
@@ -69,7 +72,7 @@ export class RetainingSource implements Source {
   /** The instances that the next emitted change includes, by identity. */
   readonly #touched = new Map<string, Instance>();
   /** By URL, the latest instance that expired while another was registered there too, as a dead one is whose port it had inherited. */
-  readonly #sharers = new Map<string, Instance>();
+  readonly #sharers = new Map<string, Sharer>();
   #revoked: Revoked | 'all' | undefined;
   readonly #off: Off;
   #unfiltered: Promise<Source | undefined> | undefined;
@@ -206,6 +209,9 @@ export class RetainingSource implements Source {
     if (this.#registered.has(identity) || this.#registeredAt.has(url)) return;
     if ((this.#vacant.get(url) ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs()) return;
 
+    const heir = this.#findHeir(instance);
+    if (heir) return this.#retain(heir, leaseLeftMs);
+
     this.#dropLike(instance);
     const name = toConfirmedName(namespace, instance.service, instance.id);
     const standing = new Standing({
@@ -254,12 +260,21 @@ export class RetainingSource implements Source {
   }
 
   #noteSharer(url: string, instance: Instance): void {
-    if (this.#findOwner(instance) === instance) setRecent(this.#sharers, url, instance, VACANT_URLS_MAX);
+    const sharer = { instance, expiredAtMs: this.#options.clock.nowMs() };
+    if (this.#findOwner(instance) === instance) setRecent(this.#sharers, url, sharer, VACANT_URLS_MAX);
+  }
+
+  /** Returns the instance that has inherited this one's port, and has expired first. Only a living instance outlasts that by a whole lease. */
+  #findHeir(instance: Instance): Instance | undefined {
+    const owner = this.#findOwner(instance);
+    const sharer = this.#sharers.get(instance.url ?? '');
+    if (!sharer || owner === instance) return undefined;
+    return this.#options.clock.nowMs() - sharer.expiredAtMs < getLeaseMs(instance) ? owner : undefined;
   }
 
   /** Returns the instance whose server answers at this instance's URL, which is the one that was last written. */
   #findOwner(instance: Instance): Instance {
-    const sharer = this.#sharers.get(instance.url ?? '');
+    const sharer = this.#sharers.get(instance.url ?? '')?.instance;
     // After a wipe, an instance's own earlier registration may have the higher revision.
     if (!sharer || sharer.id === instance.id) return instance;
     return sharer.modRevision > instance.modRevision ? sharer : instance;
