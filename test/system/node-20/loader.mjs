@@ -2,12 +2,15 @@
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const CACHE = fileURLToPath(new URL('../../../node_modules/.cache/muster-test-node-20', import.meta.url));
 
-/** Some helpers of the tests import `globSync`, which Node 20 lacks, for functions that are not called here. */
 export function resolve(specifier, context, resolveNext) {
+  if (specifier === 'fast-check')
+    return resolveNext(specifier, { parentURL: pathToFileURL(`${process.env.FAST_CHECK_PROJECT}/`).href });
+
+  // Some helpers of the tests import `globSync`, which Node 20 lacks, for functions that are not called here.
   const isStubbed = specifier === 'node:fs' && context.parentURL?.includes('/test/support/');
   return resolveNext(
     isStubbed ? 'data:text/javascript,export * from "node:fs"; export let globSync;' : specifier,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { files, ROOT } from '../../../apps/dev/src/repository.ts';
 import { Child } from '../../support/child.ts';
-import { nodeOf } from '../../support/npm.ts';
+import { nodeOf, projectWith } from '../../support/npm.ts';
 import { IS_STRESS } from '../../support/stress.ts';
 
 /** These tests depend most on Node's own HTTP, sockets and asynchronous context. */
@@ -21,6 +21,8 @@ const env = {
   NODE_TEST_CONTEXT: undefined,
   // The time limits of the stress tier do not allow for compiling.
   TEST_TIER: 'system',
+  // fast-check 5 needs iterator helpers, and a polyfill would hide the product's use of them.
+  FAST_CHECK_PROJECT: await projectWith('fast-check@4'),
   PROGRAMS_UNDER_TEST:
     process.env.PROGRAMS_UNDER_TEST ??
     (await (await import('../../tools/runner/programs.ts')).bundlePrograms()),
