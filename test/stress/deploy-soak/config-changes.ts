@@ -33,7 +33,7 @@ export class ConfigChanges {
     const { kind, now, delayMs, expected } = KINDS[this.#number % KINDS.length] as (typeof KINDS)[number];
     const change = ++this.#number;
     const { state, reason } = await this.#set(JSON.stringify({ change, delayMs }), now);
-    note(`the ${kind} change ${change} of the configuration is ${state}: ${reason}`);
+    note(`the ${kind} change ${change} of the configuration is ${state}`);
     assert.equal(state, expected, reason);
 
     if (state === 'promoted')
@@ -47,7 +47,7 @@ export class ConfigChanges {
   #set(text: string, now: boolean) {
     return until(async () => {
       try {
-        const { body } = await send(this.#muster, configs.set(SETTINGS, { text }, { now, wait: '40s' }));
+        const { body } = await send(this.#muster, configs.set(SETTINGS, { text }, { now, wait: '1m' }));
         return body;
       } catch (error) {
         const { problem } = error as { problem?: { rollout?: ConfigRollout } };

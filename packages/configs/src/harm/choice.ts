@@ -42,6 +42,8 @@ export function rankInstances(
     (row?.errors ?? 0) / (row?.calls || 1) <= usualErrorRate,
     (row?.p50Ms ?? 0) <= usualMs,
     computeSlowStart(instance, wallMs).part === 1,
+    // A deployment stops the oldest instances first, and their trial would have to begin again.
+    instance.createRevision,
   ];
   const candidates = ids.map((id) => {
     const instance = byId.get(id);

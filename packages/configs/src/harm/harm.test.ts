@@ -102,6 +102,12 @@ test('a trial prefers ordinary instances that get calls, and avoids a canary', (
   ]);
 });
 
+test('among equal instances, a trial prefers those that a deployment stops last', () => {
+  const instances = toInstances({ old: { createRevision: 5 }, young: { createRevision: 9 } });
+  const state = { instances, traffic: [], canary: undefined, wallMs: 0 };
+  assert.deepEqual(rankInstances(['old', 'young'], state), ['young', 'old']);
+});
+
 test('an instance is compared with the serving ones of its version', () => {
   const instances = toInstances({
     a: { version: '1' },
