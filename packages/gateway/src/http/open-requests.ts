@@ -100,7 +100,7 @@ function countPieces(open: OpenRequest): void {
 
 /**
  * Detects a disconnected client. Its EOF comes only after the buffered body, which takes minutes to read in one-byte
- * chunks, but a write fails at once. Clients ignore 102 (Processing), whereas undici's `fetch` fails on an unexpected
+ * chunks before Node 26, but a write fails at once. Clients ignore 102 (Processing), whereas undici's `fetch` fails on an unexpected
  * 100 (Continue): see `findings/undici-unexpected-continue.sh`.
  */
 function probeClient({ req, res, pieces, bytes }: OpenRequest): void {
