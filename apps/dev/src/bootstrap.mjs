@@ -51,7 +51,7 @@ const PROGRAMS = {
   'power-cut': 'test/tools/power-cut/main.ts',
   coverage: 'test/tools/coverage/main.ts',
   release: 'apps/dev/src/release/main.ts',
-  prepare: 'apps/dev/src/release/from-git.ts',
+  prepare: 'apps/dev/src/from-git/main.ts',
 };
 /**
  * Almost nothing outlives a simulation run. If a whole run fits into the young generation, the garbage collector has

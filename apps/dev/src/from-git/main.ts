@@ -5,9 +5,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { packPackage } from '../release/pack.ts';
+import { NAMES, PUBLISHED } from '../release/published.ts';
 import { ROOT } from '../repository.ts';
-import { packPackage } from './pack.ts';
-import { NAMES, PUBLISHED } from './published.ts';
 
 const BUILT = join(ROOT, 'apps/dev/dist');
 const OUT = join(BUILT, 'from-git');
