@@ -15,13 +15,15 @@ type ServiceState = {
   readonly traffic: readonly InstanceTraffic[];
   /** The version of the code that a running canary tries. */
   readonly canary: string | undefined;
+  /** Whether the instances that tried the change before have all stopped. Default: false. */
+  readonly isDeploying?: boolean;
   readonly wallMs: number;
 };
 
 /** Orders instances so that a trial on the first ones shows most. Equal instances keep their order. */
 export function rankInstances(
   ids: readonly string[],
-  { instances, traffic, canary, wallMs }: ServiceState,
+  { instances, traffic, canary, isDeploying, wallMs }: ServiceState,
 ): string[] {
   const byId = new Map(instances.map((instance) => [instance.id, instance]));
   const rows = new Map(traffic.map((row) => [row.instance, row]));
@@ -38,12 +40,12 @@ export function rankInstances(
     !row?.avoided,
     Boolean(row?.calls),
     !row?.failingShare,
+    // A deployment would stop the older instances too, and the trial would have to begin yet again.
+    isDeploying ? instance.createRevision : 0,
     versions.get(getVersion(instance))?.length ?? 0,
     (row?.errors ?? 0) / (row?.calls || 1) <= usualErrorRate,
     (row?.p50Ms ?? 0) <= usualMs,
     computeSlowStart(instance, wallMs).part === 1,
-    // A deployment stops the oldest instances first, and their trial would have to begin again.
-    instance.createRevision,
   ];
   const candidates = ids.map((id) => {
     const instance = byId.get(id);

@@ -102,10 +102,13 @@ test('a trial prefers ordinary instances that get calls, and avoids a canary', (
   ]);
 });
 
-test('among equal instances, a trial prefers those that a deployment stops last', () => {
-  const instances = toInstances({ old: { createRevision: 5 }, young: { createRevision: 9 } });
+test('a trial whose instances have stopped goes on with the newest, although their version is still rare', () => {
+  const old = { version: '1', createRevision: 5 };
+  const instances = toInstances({ a: old, b: old, fresh: { version: '2', createRevision: 9 } });
   const state = { instances, traffic: [], canary: undefined, wallMs: 0 };
-  assert.deepEqual(rankInstances(['old', 'young'], state), ['young', 'old']);
+  const ids = ['a', 'b', 'fresh'];
+  assert.deepEqual(rankInstances(ids, state), ['a', 'b', 'fresh']);
+  assert.deepEqual(rankInstances(ids, { ...state, isDeploying: true }), ['fresh', 'a', 'b']);
 });
 
 test('an instance is compared with the serving ones of its version', () => {

@@ -36,7 +36,7 @@ export class Harm implements TrialEvaluator {
     });
   }
 
-  async rank({ ns, service }: ServiceId, ids: readonly string[]): Promise<string[]> {
+  async rank({ ns, service }: ServiceId, ids: readonly string[], isDeploying: boolean): Promise<string[]> {
     if (ids.length < 2) return [...ids];
 
     const { context, routing } = this.#registry;
@@ -52,6 +52,7 @@ export class Harm implements TrialEvaluator {
       instances,
       traffic: traffic?.result.rows ?? [],
       canary: canary?.rollout.version,
+      isDeploying,
       wallMs,
     });
   }

@@ -27,8 +27,15 @@ export type TrialVerdict = {
 
 /** Evaluates trials. Neither method rejects: what cannot be read is no evidence. */
 export type TrialEvaluator = {
-  /** Orders some instances of a service by how much a trial on them would show. A trial takes its instances from the front. */
-  rank(service: Pick<ServiceTrial, 'ns' | 'service'>, instances: readonly string[]): Promise<string[]>;
+  /**
+   * Orders some instances of a service by how much a trial on them would show. A trial takes its instances from the front.
+   * `isDeploying` says that those which it had before have all stopped.
+   */
+  rank(
+    service: Pick<ServiceTrial, 'ns' | 'service'>,
+    instances: readonly string[],
+    isDeploying: boolean,
+  ): Promise<string[]>;
   /** Has all servers and callers observe the step, unless they do already, and gives the verdict on what they have seen. */
   evaluate(trial: ServiceTrial): Promise<TrialVerdict>;
 };

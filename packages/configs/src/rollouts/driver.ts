@@ -77,11 +77,11 @@ export class Driver {
       case 'end':
         return planEnd(situation, layers, decision, getWallMs());
       case 'step': {
-        const rankings = await this.#rank(cohorts, [...cohorts.keys()]);
+        const rankings = await this.#rank(cohorts, [...cohorts.keys()], { isDeploying: false });
         return this.#announce(change, cohorts, planStep(situation, layers, rankings, getWallMs()));
       }
       case 'mend': {
-        const rankings = await this.#rank(cohorts, decision.refill);
+        const rankings = await this.#rank(cohorts, decision.refill, { isDeploying: true });
         return this.#announce(change, cohorts, planMending(situation, rankings));
       }
       default:
@@ -95,12 +95,16 @@ export class Driver {
     return next;
   }
 
-  async #rank(cohorts: Situation['cohorts'], keys: readonly string[]): Promise<Map<string, string[]>> {
+  async #rank(
+    cohorts: Situation['cohorts'],
+    keys: readonly string[],
+    { isDeploying }: { isDeploying: boolean },
+  ): Promise<Map<string, string[]>> {
     const rankings = keys.map(async (key) => {
       const cohort = cohorts.get(key) as Cohort;
       const candidates = listCandidates(cohort).sort();
       const ranked = isEvaluated(cohort.name)
-        ? await this.#host.evaluator.rank(cohort.name, candidates)
+        ? await this.#host.evaluator.rank(cohort.name, candidates, isDeploying)
         : candidates;
       return [key, ranked] as const;
     });
