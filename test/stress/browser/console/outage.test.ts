@@ -20,9 +20,11 @@ const rowOf = (page: Page, name: string) => page.getByRole('row').filter({ has: 
 const noQuorum = (page: Page) =>
   page.getByRole('alert').filter({ hasText: 'No quorum. This server reaches 1 of 3 voting members' });
 
-async function stop(...indexes: number[]): Promise<void> {
+const stop = (...indexes: number[]) => stopBy('SIGKILL', indexes);
+
+async function stopBy(signal: 'SIGKILL' | 'SIGTERM', indexes: number[]): Promise<void> {
   for (const index of indexes) stopped.add(index);
-  await Promise.all(indexes.map((index) => world.cluster.members[index]?.stop('SIGKILL')));
+  await Promise.all(indexes.map((index) => world.cluster.members[index]?.stop(signal)));
 }
 
 async function restart(...indexes: number[]): Promise<void> {
@@ -120,7 +122,8 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
 
     test('a reloaded tab keeps its login when the majority returns, which has forgotten the token', async () => {
       const page = await openReloaded('#/members');
-      await stop(1, 2);
+      // A member that is killed just after the login would replay it from its log, and know the token again.
+      await stopBy('SIGTERM', [1, 2]);
       await page.reload();
       await noQuorum(page).waitFor();
 
