@@ -61,6 +61,10 @@ export type ReportRow = {
   readonly trial?: number;
   /** The calls went to instances that this frame names. */
   readonly onTrial?: boolean;
+  /** The instance has counted these answers itself. Such a row names both its instance and its operation, and each answer is in one row. */
+  readonly served?: boolean;
+  /** In a row with `served`, callers may have reported the same calls, so the traffic figures leave the row out. */
+  readonly overlaps?: boolean;
   readonly calls: number;
   readonly errors: number;
   /** The number of calls with each `CallStatus`. */

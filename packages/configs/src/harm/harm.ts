@@ -8,7 +8,7 @@ import { findPeers, rankInstances } from './choice.ts';
 import type { Observation } from './observation.ts';
 import { Observations } from './observations.ts';
 import type { TrialFindings, TrialQuestion } from './question.ts';
-import type { ServiceTrial, TrialEvaluator, TrialVerdict } from './trial.ts';
+import type { RankedInstance, ServiceTrial, TrialEvaluator, TrialVerdict } from './trial.ts';
 import { decide } from './verdict.ts';
 import { type Ailment, findAilments, measureCheckMs, noteVitals } from './vitals.ts';
 
@@ -36,9 +36,11 @@ export class Harm implements TrialEvaluator {
     });
   }
 
-  async rank({ ns, service }: ServiceId, ids: readonly string[], isDeploying: boolean): Promise<string[]> {
-    if (ids.length < 2) return [...ids];
-
+  async rank(
+    { ns, service }: ServiceId,
+    ids: readonly string[],
+    isDeploying: boolean,
+  ): Promise<RankedInstance[]> {
     const { context, routing } = this.#registry;
     const [instances = [], traffic] = await Promise.all([
       this.#listInstances({ ns, service }),
@@ -48,13 +50,10 @@ export class Harm implements TrialEvaluator {
       .listRunningRollouts()
       .find((running) => running.ns === ns && running.service === service);
     const wallMs = context.clock.wallMs();
-    return rankInstances(ids, {
-      instances,
-      traffic: traffic?.result.rows ?? [],
-      canary: canary?.rollout.version,
-      isDeploying,
-      wallMs,
-    });
+    const rows = traffic?.result.rows ?? [];
+    const state = { instances, traffic: rows, canary: canary?.rollout.version, isDeploying, wallMs };
+    const seen = new Set(rows.filter(({ calls }) => calls > 0).map(({ instance }) => instance));
+    return rankInstances(ids, state).map((id) => ({ id, isSeen: seen.has(id) }));
   }
 
   async evaluate(trial: ServiceTrial): Promise<TrialVerdict> {

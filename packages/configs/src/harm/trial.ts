@@ -19,23 +19,33 @@ export type ServiceTrial = {
 };
 
 export type TrialVerdict = {
-  /** `harm` rolls the change back, `wait` lets the step go on, and `fine` ends the step for this service. */
-  readonly verdict: 'harm' | 'wait' | 'fine';
+  /**
+   * `harm` rolls the change back, `wait` lets the step go on, and `fine` ends the step for this service. `untried` says that the
+   * service has had calls which did not reach the trial's instances, so that others must take their place.
+   */
+  readonly verdict: 'harm' | 'wait' | 'fine' | 'untried';
+  /** The calls that were seen to reach the instances with the new value in this step. Each call counts once. */
+  readonly calls: number;
+  /** How many of those calls were errors. */
+  readonly errors: number;
   /** Says why in words, without the service's name and without any value of the configuration. */
   readonly reason: string;
 };
+
+/** An instance that could try a change. It `isSeen` if some source has reported calls to it lately. */
+export type RankedInstance = { readonly id: string; readonly isSeen: boolean };
 
 /** Evaluates trials. Neither method rejects: what cannot be read is no evidence. */
 export type TrialEvaluator = {
   /**
    * Orders some instances of a service by how much a trial on them would show. A trial takes its instances from the front.
-   * `isDeploying` says that those which it had before have all stopped.
+   * `isDeploying` says that those which it had before have all stopped, or have got no calls.
    */
   rank(
     service: Pick<ServiceTrial, 'ns' | 'service'>,
     instances: readonly string[],
     isDeploying: boolean,
-  ): Promise<string[]>;
+  ): Promise<RankedInstance[]>;
   /** Has all servers and callers observe the step, unless they do already, and gives the verdict on what they have seen. */
   evaluate(trial: ServiceTrial): Promise<TrialVerdict>;
 };

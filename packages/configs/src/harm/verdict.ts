@@ -34,11 +34,13 @@ type TrialFacts = {
 };
 
 export function decide(trial: ServiceTrial, { findings, ailment, checkMs = 0 }: TrialFacts): TrialVerdict {
-  if (ailment) return harm(`${ailment.id} ${AILMENTS[ailment.kind]}`);
-
   const who = nameInstances(trial.instances);
   const isLate = trial.overtimeMs >= PROLONGED_MS;
   const { difference, ejection, failsWithoutStandard, calls, errors } = assess(findings, isLate);
+  const harm = (reason: string): TrialVerdict => ({ verdict: 'harm', reason, calls, errors });
+  const wait = (reason: string): TrialVerdict => ({ verdict: 'wait', reason, calls, errors });
+  if (ailment) return harm(`${ailment.id} ${AILMENTS[ailment.kind]}`);
+
   const outgoing = findFailingCalls(findings.flatMap((part) => part.outgoing));
   if (difference?.isProven)
     return harm(describe(who, difference) + (difference.aspect === 'errors' ? '' : IF_MEANT));
@@ -51,16 +53,13 @@ export function decide(trial: ServiceTrial, { findings, ailment, checkMs = 0 }: 
   if (trial.overtimeMs < 0) return wait(figures);
   if (difference && !isLate) return wait(`comparing for longer, because ${difference.describe()}`);
   if (outgoing && !isLate) return wait(`comparing for longer, because ${outgoing.text}`);
-  if (calls > 0) return { verdict: 'fine', reason: `${figures}, which is no worse` };
+  if (calls > 0) return { verdict: 'fine', reason: `${figures}, which is no worse`, calls, errors };
 
   const elapsedMs = Math.max(0, ...findings.map((part) => part.elapsedMs));
   if (elapsedMs < Math.min(checkMs, CHECKS_MAX_MS))
     return wait(`waiting for the health checks, because ${figures}`);
-  return { verdict: 'fine', reason: `${figures}, so only health and crashes have counted` };
+  return { verdict: 'fine', reason: `${figures}, so only health and crashes have counted`, calls, errors };
 }
-
-const harm = (reason: string): TrialVerdict => ({ verdict: 'harm', reason });
-const wait = (reason: string): TrialVerdict => ({ verdict: 'wait', reason });
 
 function describe(who: string, { aspect, standard, describe }: Difference): string {
   return `calls to ${who} ${ASPECTS[aspect]}: ${describe()} ${standard === 'past' ? 'before the change' : 'to the other instances'}`;

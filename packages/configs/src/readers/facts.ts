@@ -33,6 +33,8 @@ export type ReaderFacts = {
   readonly reason?: string;
   /** The paths that its schema dropped from the last value that it accepted or took. */
   readonly ignored?: readonly string[];
+  /** Its HTTP instance gets requests whose answers it cannot count. */
+  readonly isUncounted?: true;
 };
 
 /** The reports of all servers, in which each subscription occurs once. */

@@ -252,7 +252,7 @@ describe('the trial', () => {
 
   test('is rolled back by the verdict on one service, and done when its readers are back', () => {
     const scene = new Scene([...makeFleet('orders', 3), ...makeFleet('web', 3)]).step();
-    scene.verdicts.set('default//web', { verdict: 'harm', reason: 'calls fail' });
+    scene.verdicts.set('default//web', { verdict: 'harm', reason: 'calls fail', calls: 9, errors: 9 });
     assert.equal(scene.run(), 0);
     assert.equal(scene.progress.reason, 'web: calls fail');
 

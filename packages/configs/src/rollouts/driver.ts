@@ -104,7 +104,7 @@ export class Driver {
       const cohort = cohorts.get(key) as Cohort;
       const candidates = listCandidates(cohort).sort();
       const ranked = isEvaluated(cohort.name)
-        ? await this.#host.evaluator.rank(cohort.name, candidates, isDeploying)
+        ? (await this.#host.evaluator.rank(cohort.name, candidates, isDeploying)).map(({ id }) => id)
         : candidates;
       return [key, ranked] as const;
     });

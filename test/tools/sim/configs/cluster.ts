@@ -97,12 +97,14 @@ export class Cluster {
 
   /** Finds harm where an instance uses a value with which its calls fail. `packages/configs/src/harm` has a simulator of its own. */
   readonly evaluator: TrialEvaluator = {
-    rank: async (_, instances) => this.#world.prng.shuffle([...instances]),
+    rank: async (_, instances) =>
+      this.#world.prng.shuffle([...instances]).map((id) => ({ id, isSeen: true })),
     evaluate: async ({ instances, overtimeMs }) => {
       const isErring = ({ program, isErring }: SimReader) => isErring && instances.includes(program.name);
-      if (this.#oracle.living.some(isErring)) return { verdict: 'harm', reason: 'calls fail' };
+      if (this.#oracle.living.some(isErring))
+        return { verdict: 'harm', reason: 'calls fail', calls: 1, errors: 1 };
 
-      return { verdict: overtimeMs < 0 ? 'wait' : 'fine', reason: 'no calls fail' };
+      return { verdict: overtimeMs < 0 ? 'wait' : 'fine', reason: 'no calls fail', calls: 1, errors: 0 };
     },
   };
 
