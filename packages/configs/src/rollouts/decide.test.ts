@@ -4,10 +4,10 @@ import type { TrialVerdict } from '../harm/trial.ts';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
 import { isNamed, type Progress } from '../progress/progress.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
-import { decide, PATIENCE_MS, type Situation } from './decide.ts';
+import { decide, type Situation } from './decide.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
 import { listCandidates, listCohorts } from './trial.ts';
-import { advanceTiming, listWaits, type Timing } from './waits.ts';
+import { advanceTiming, listWaits, PATIENCE_MS, type Timing } from './waits.ts';
 
 const ROUND_MS = 250;
 const LAYERS = [{ name: 'orders', ns: 'default', fields: { added: ['a.b', 'c'], removed: [], changed: [] } }];

@@ -2,23 +2,12 @@
 
 import type { TrialVerdict } from '../harm/trial.ts';
 import { hashReader, isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
-import { SILENCE_MS } from '../readers/absent-members.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { isConcerned } from '../readers/standing.ts';
+import { findLoss } from './losses.ts';
 import * as reasons from './reasons.ts';
 import { type Cohort, hasAccepted, listCandidates, toGroupKey } from './trial.ts';
-import { measureOvertimeMs, measureSilenceMs, type Timing, type Waits } from './waits.ts';
-
-export const PATIENCE_MS = {
-  /** A silent reader or server is waited for this long, which lets a reader find another server. */
-  silent: SILENCE_MS,
-  /** A change with `now` waits no longer than this for the remaining answers to its offer, once a reader has accepted it. */
-  urgent: 2000,
-  /** A trial reader whose connection has broken, although no server is away, has crashed unless it returns within this time. */
-  crashed: 3000,
-  /** A phase waits this long for readers that are checking or taking the value. */
-  slow: 15 * 60_000,
-};
+import { isOutOfTime, measureOvertimeMs, PATIENCE_MS, type Timing, type Waits } from './waits.ts';
 
 /** The trial of a service begins again at most this often, because all its trial readers have left. */
 const REPEATS_MAX = 2;
@@ -115,24 +104,6 @@ function findHarm({ progress, census, verdicts }: Situation): string | undefined
   return undefined;
 }
 
-/** Looks for a trial reader that has crashed or hangs. */
-function findLoss({ progress, waits, timing }: Situation): string | undefined {
-  const lostMs = waits.gaps.length > 0 ? PATIENCE_MS.silent : PATIENCE_MS.crashed;
-
-  for (const { reader, kind } of waits.readers) {
-    if (!isNamed(progress, reader.id)) continue;
-
-    const silenceMs = measureSilenceMs(timing, reader.id);
-    if (reader.presence === 'lost' && silenceMs >= lostMs) return reasons.describeCrash(reader);
-    if (silenceMs >= PATIENCE_MS.silent) return reasons.describeHang(reader);
-    if (kind === 'slow' && isOutOfTime(progress, timing)) return reasons.describeHang(reader);
-  }
-
-  const missing = waits.missing.find((hash) => measureSilenceMs(timing, hash) >= PATIENCE_MS.silent);
-  const group = progress.trial.find(({ readers }) => missing !== undefined && readers.includes(missing));
-  return group && reasons.describeDisappearance(group);
-}
-
 /** Looks for trial readers that have left in order. A service that has none left needs others, or its trial would show nothing. */
 function findMending({ progress, census, cohorts }: Situation): Decision | undefined {
   const staying = census.readers.filter((reader) => isConcerned(reader) && reader.proposed !== 'refused');
@@ -174,10 +145,4 @@ function choosePatienceMs({ progress, census }: Situation): number {
   if (!isOpen(progress)) return census.isReconnecting ? PATIENCE_MS.silent : PATIENCE_MS.crashed;
 
   return progress.plan.now && census.readers.some(hasAccepted) ? PATIENCE_MS.urgent : PATIENCE_MS.silent;
-}
-
-/** The time for which a step is watched does not count. */
-function isOutOfTime({ plan }: Progress, { nowMs, turnSinceMs, watchedSinceMs }: Timing): boolean {
-  const sinceMs = watchedSinceMs === undefined ? turnSinceMs : watchedSinceMs + plan.every * 1000;
-  return nowMs - Math.max(sinceMs, turnSinceMs) >= PATIENCE_MS.slow;
 }

@@ -7,10 +7,9 @@ import { isOpen, type Progress } from '../progress/progress.ts';
 import { summarizeFinally } from '../readers/standing.ts';
 import type { LayerId } from '../store/layer-id.ts';
 import type { Change } from '../store/records.ts';
-import { PATIENCE_MS } from './decide.ts';
 import { describeChange, describeLive } from './describe.ts';
 import { Driver, type RolloutHost } from './driver.ts';
-import { listWaits } from './waits.ts';
+import { listWaits, PATIENCE_MS } from './waits.ts';
 
 /** How often a server asks whether it is elected while a change is under way. The first pause covers a gateway's entry into the election. */
 const ELECTION_PAUSE_MS = { first: 5, most: 250 };

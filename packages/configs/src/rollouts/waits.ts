@@ -4,8 +4,20 @@
  */
 
 import { hashReader, isNamed, isOpen, type Progress } from '../progress/progress.ts';
+import { SILENCE_MS } from '../readers/absent-members.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { hasLeft, isConcerned } from '../readers/standing.ts';
+
+export const PATIENCE_MS = {
+  /** A silent reader or server is waited for this long, which lets a reader find another server. */
+  silent: SILENCE_MS,
+  /** A change with `now` waits no longer than this for the remaining answers to its offer, once a reader has accepted it. */
+  urgent: 2000,
+  /** A trial reader whose connection has broken, although no server is away, has crashed unless it returns within this time. */
+  crashed: 3000,
+  /** A phase waits this long for readers that are checking or taking the value. */
+  slow: 15 * 60_000,
+};
 
 /** A `silent` reader owes an answer, a `slow` one has said that it needs time, and a `busy` one deals with another change first. */
 export type Wait = { readonly reader: ReaderFacts; readonly kind: 'silent' | 'slow' | 'busy' };
@@ -125,4 +137,10 @@ export function measureOvertimeMs(
 
 export function measureSilenceMs({ nowMs, silentSinceMs }: Timing, key: string): number {
   return nowMs - (silentSinceMs.get(key) ?? nowMs);
+}
+
+/** The time for which a step is watched does not count. */
+export function isOutOfTime({ plan }: Progress, { nowMs, turnSinceMs, watchedSinceMs }: Timing): boolean {
+  const sinceMs = watchedSinceMs === undefined ? turnSinceMs : watchedSinceMs + plan.every * 1000;
+  return nowMs - Math.max(sinceMs, turnSinceMs) >= PATIENCE_MS.slow;
 }
