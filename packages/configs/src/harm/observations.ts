@@ -145,6 +145,7 @@ export class Observations {
   }
 
   #take(report: Report): void {
+    if (report.rows.some(({ served }) => served)) return;
     this.#lastReports.push({ ns: report.ns, rows: report.rows, atMs: this.#clock.nowMs() });
     if (this.#lastReports.length > LAST_REPORTS.count) this.#lastReports.shift();
 

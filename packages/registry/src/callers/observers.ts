@@ -64,6 +64,9 @@ export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
   readonly sync?: SyncFrame | undefined;
 };
 
+/** A client that registers instances. `onTrial` holds the frame's instances. */
+export type Registrant = { tellOwnTrial(frame: TrialFrame, onTrial: ReadonlySet<string>): void };
+
 /** The service that a client follows, which may be `*`. The client has its `token`, or else `credentials`. */
 type Followed = {
   readonly ns: string;
@@ -140,6 +143,8 @@ export class Observers {
   readonly clock: Clock;
   readonly #countMax: number;
   readonly #byService = new Map<string, Set<TrackedObserver>>();
+  /** For each service, an entry for each instance whose key is watched here. */
+  readonly #registrants = new Map<string, Set<{ readonly client: Registrant }>>();
   /** Disconnected clients, oldest first. */
   readonly #lost = new Set<TrackedObserver>();
   readonly #lostLimiter: Limiter;
@@ -264,8 +269,24 @@ export class Observers {
     );
   }
 
-  /** Passes a frame on to the connected clients that follow its service. */
+  /** Has a client told of the trials of a service in which it registers an instance. Returns a function that ends that. */
+  addRegistrant(ns: string, service: string, client: Registrant): () => void {
+    const key = toKey(ns, service);
+    const entry = { client };
+    const entries = this.#registrants.get(key) ?? new Set();
+    this.#registrants.set(key, entries.add(entry));
+    return () => {
+      if (entries.delete(entry) && entries.size === 0) this.#registrants.delete(key);
+    };
+  }
+
+  /** Passes a frame on to the connected clients that follow its service, or register one of its instances. */
   announceTrial(frame: TrialFrame): void {
+    const entries = this.#registrants.get(toKey(frame.ns, frame.service)) ?? [];
+    const registrants = new Set(Array.from(entries, ({ client }) => client));
+    const onTrial = new Set(frame.instances);
+    for (const client of registrants) client.tellOwnTrial(frame, onTrial);
+
     for (const name of [frame.service, '*'])
       for (const { client, lostAtMs } of this.#byService.get(toKey(frame.ns, name)) ?? [])
         if (lostAtMs === undefined) client.tellTrial?.(frame);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { deferred } from '@muster/base';
+import { deferred, utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { TrafficTable } from '../traffic/traffic-table.ts';
+import { OUTSIDERS, TrafficTable } from '../traffic/traffic-table.ts';
 import type { Users } from './logins.ts';
 import { Observers } from './observers.ts';
 import { SocketClient } from './socket-client.ts';
@@ -49,4 +49,86 @@ test('a shared client names the caller of each row, unless it has a user', async
     await setImmediate();
     assert.deepEqual(callers, expected);
   }
+});
+
+/** Returns a server's tables, and a way to connect a client whose token is its user. Only `orders` may write that service's keys. */
+function createServer() {
+  const clock = new ManualClock();
+  const range = {
+    key: utf8('/muster/default/services/orders/'),
+    rangeEnd: utf8('/muster/default/services/orders0'),
+  };
+  const api = {
+    userGet: async ({ name }: { name: string }) => ({ roles: [name] }),
+    roleGet: async ({ role }: { role: string }) => ({
+      permissions: [{ ...range, type: role === 'orders' ? 'readwrite' : 'read' }],
+    }),
+  };
+  const identify = async ({ token }: { token: string }) => ({ user: token });
+  const users = { api, accounts: { access: { users: [], calls: { shop: ['default/orders'] } } }, identify };
+  const observers = new Observers(clock, 100, users as unknown as Users);
+  const traffic = new TrafficTable(clock, 100);
+  const connect = (user: string, id: string) => {
+    const client = new SocketClient(observers, traffic, '10.0.0.1');
+    const told: (readonly string[])[] = [];
+    client.onTrial = ({ instances }) => told.push(instances);
+    client.add('s1', { kv: { key: `/muster/default/services/orders/${id}` } }, user, () => 1, {} as never);
+    return { client, told };
+  };
+  return { observers, traffic, connect };
+}
+
+const SERVED = { service: 'orders', served: true, operation: 'GET /', calls: 3, errors: 0 };
+
+test('only a client that registers an instance and may write its key reports its answers', async () => {
+  const { traffic, connect } = createServer();
+  const heard: unknown[] = [];
+  traffic.listeners.add(({ rows }) => heard.push(...rows.map(({ instance }) => instance)));
+  const owner = connect('orders', 'a').client;
+  const caller = connect('shop', 'c').client;
+  caller.add('s2', { service: { name: 'orders', calls: true } }, 'shop', () => 1, { delivered: 1 } as never);
+
+  owner.report(['a', 'b'].map((instance) => ({ ...SERVED, instance })));
+  caller.report([{ ...SERVED, instance: 'c' }]);
+  await setImmediate();
+  owner.report([{ ...SERVED, instance: 'a' }], 'other');
+  owner.delete('s1', false);
+  owner.report([{ ...SERVED, instance: 'a' }]);
+  assert.deepEqual([heard, traffic.reporters], [['a'], 1]);
+});
+
+test('an answer counts once in each kind of row, and not at all if its caller may have reported it', async () => {
+  const { traffic, connect } = createServer();
+  const row = { ...SERVED, instance: 'a', version: '2', zone: 'eu' };
+  connect('orders', 'a').client.report([row, { ...row, overlaps: true }]);
+  await setImmediate();
+
+  const { timeMs: _, lane, ...tables } = traffic.listSlots('default', 'orders')[0] ?? assert.fail('no slot');
+  const counted = Object.values(tables).flatMap((table) =>
+    [...table].map(([label, { calls }]) => [label, calls]),
+  );
+  const labels = [null, '2', 'a', 'eu', OUTSIDERS, 'GET /'];
+  assert.deepEqual([counted, lane.size], [labels.map((label) => [label, 3]), 0]);
+});
+
+test('an instance learns of a trial when that begins or when it connects, without the long list', async () => {
+  const { observers, traffic, connect } = createServer();
+  const early = [connect('orders', 'b'), connect('orders', 'z'), connect('shop', 'b')];
+  await setImmediate();
+  const frame = {
+    t: 'trial',
+    ns: 'default',
+    service: 'orders',
+    since: 5,
+    instances: ['a', 'b', 'c'],
+  } as const;
+  traffic.trials.set('default/orders', frame);
+  observers.announceTrial(frame);
+  const late = connect('orders', 'c');
+  await setImmediate();
+  late.client.close(false);
+  observers.announceTrial({ ...frame, since: 6, instances: [] });
+
+  const told = [...early, late].map((socket) => socket.told);
+  assert.deepEqual(told, [[['b'], []], [['a'], []], [], [['c']]]);
 });

@@ -7,10 +7,11 @@ import {
   type WatchSelection,
 } from '@muster/contract';
 import { instanceOfKey } from '@muster/services';
-import { PROGRAM, type Reporter, type TrafficTable } from '../traffic/traffic-table.ts';
+import { OUTSIDERS, PROGRAM, type Reporter, type TrafficTable } from '../traffic/traffic-table.ts';
 import { listCallers, toCaller } from './calls.ts';
 import type { CallerLogin } from './logins.ts';
 import type { ObserverClient, Observers, Permission } from './observers.ts';
+import { OwnInstances } from './own-instances.ts';
 import { StillCalledReports } from './still-called.ts';
 
 /** Each service that a client registers counts as a caller of every service that the client calls, so their number is bounded. */
@@ -47,12 +48,15 @@ export class SocketClient implements ObserverClient, Reporter {
   readonly #calling = new Map<string, Calling>();
   #hasReported = false;
   #hasWaited = false;
+  /** Whether a report on the client's own answers waits until the store has said what the client may write. */
+  #isAnswerWaiting = false;
+  #isClosed = false;
   /** The callers that reports have named, by the namespace and the name of the called service. */
   #named: Map<string, Set<string>> | undefined;
   #namedCount = 0;
   #stillCalled: StillCalledReports | undefined;
-  /** The instances whose keys the client watches, by the id of the subscription. Most sockets have none. */
-  #instances: Map<string, ReturnType<Reporter['listInstances']>[number]> | undefined;
+  /** The instances whose keys the client watches. Most sockets have none. */
+  #instances: OwnInstances | undefined;
   /** The running trials that the client has been told of, by the namespace and the name of the service. */
   #told: Map<string, TrialFrame> | undefined;
 
@@ -76,7 +80,15 @@ export class SocketClient implements ObserverClient, Reporter {
       this.#calling.set(id, { ns, name, feed, login: this.#observers.findLogin({ token }), leave });
     }
     const instance = 'kv' in selection && instanceOfKey(selection.kv.key ?? '');
-    if (instance) (this.#instances ??= new Map()).set(id, instance);
+    if (instance) (this.#instances ??= this.#createInstances()).add(id, instance, token);
+  }
+
+  #createInstances(): OwnInstances {
+    return new OwnInstances(this.#observers, this.#traffic, {
+      calls: (ns, service) =>
+        [...this.#calling.values()].some((own) => own.ns === ns && [service, '*'].includes(own.name)),
+      send: (frame) => this.#isClosed || this.onTrial?.(frame),
+    });
   }
 
   /** Removes a subscription. `isLost` says that the client may go on calling. */
@@ -90,12 +102,44 @@ export class SocketClient implements ObserverClient, Reporter {
   close(isLost: boolean): void {
     for (const { leave } of this.#calling.values()) leave(isLost);
     this.#calling.clear();
+    this.#instances?.close();
+    this.#isClosed = true;
     if (this.#hasReported) this.#traffic.reporters--;
     this.#hasReported = false;
   }
 
-  /** Adds a report on traffic. Only the rows of services that the client follows as a declared caller count. */
-  report(all: readonly ReportRow[], ns = DEFAULT_NAMESPACE): void {
+  /** Adds a report on traffic. */
+  report(rows: readonly ReportRow[], ns = DEFAULT_NAMESPACE): void {
+    const answers = rows.filter(({ served }) => served);
+    const calls = rows.filter(({ served }) => !served);
+    if (answers.length > 0) this.#reportAnswers(answers, ns);
+    this.#reportCalls(calls, ns);
+  }
+
+  /** Only the rows of instances that the client registers, and whose keys it may write, count. */
+  #reportAnswers(rows: readonly ReportRow[], ns: string): void {
+    const { permits = () => false, checking } = this.#instances?.createPermit(ns) ?? {};
+    const add = () => {
+      if (rows.some(permits)) this.#countReporter();
+      this.#traffic.add(ns, OUTSIDERS, rows, (_, row) => permits(row), undefined, this);
+    };
+    if (!checking || this.#isAnswerWaiting) return add();
+
+    this.#isAnswerWaiting = true;
+    void checking.then(() => {
+      this.#isAnswerWaiting = false;
+      add();
+    });
+  }
+
+  #countReporter(): void {
+    if (this.#hasReported || this.#isClosed) return;
+    this.#hasReported = true;
+    this.#traffic.reporters++;
+  }
+
+  /** Only the rows of services that the client follows as a declared caller count. */
+  #reportCalls(all: readonly ReportRow[], ns: string): void {
     for (const { service, from } of all) if (from !== undefined) this.#name(`${ns}/${service}`, from);
     for (const row of all) this.#noteStillCalled(ns, row);
 
@@ -143,7 +187,7 @@ export class SocketClient implements ObserverClient, Reporter {
   }
 
   listInstances() {
-    return [...(this.#instances?.values() ?? [])];
+    return this.#instances?.list() ?? [];
   }
 
   /** The news counts only while the client is among the service's observers. */
@@ -172,10 +216,7 @@ export class SocketClient implements ObserverClient, Reporter {
     const called = new Set(open.map(({ name }) => name));
     const mayReport = (name: string) =>
       (called.has(name) || called.has('*')) && !!login?.isCallerOf(ns, name);
-    if (!this.#hasReported && this.#calling.size > 0 && [...called].some(mayReport)) {
-      this.#hasReported = true;
-      this.#traffic.reporters++;
-    }
+    if (!this.#hasReported && [...called].some(mayReport)) this.#countReporter();
     const user = login?.user;
     const byCaller = new Map<string | undefined, ReportRow[]>();
     for (const row of rows) {
@@ -194,8 +235,7 @@ export class SocketClient implements ObserverClient, Reporter {
   /** Returns the sorted names of the client's services in a namespace. */
   readonly registers = (ns: string): string[] => {
     const names = new Set<string>();
-    for (const { namespace, service } of this.#instances?.values() ?? [])
-      if (namespace === ns) names.add(service);
+    for (const { namespace, service } of this.listInstances()) if (namespace === ns) names.add(service);
     return [...names].sort().slice(0, SERVICES_MAX);
   };
 }

@@ -100,7 +100,7 @@ export class Analysis<Own extends Step = Rollout> {
     const atMs = this.#clock.nowMs();
     for (const reported of rows) {
       // An instance that is trying a new configuration is no example of its version.
-      if (reported.remote || reported.onTrial) continue;
+      if (reported.remote || reported.onTrial || reported.served) continue;
 
       const isAccepted = this.step.accept?.includes(reported.operation ?? '');
       const row = isAccepted ? acceptChanges(reported) : reported;

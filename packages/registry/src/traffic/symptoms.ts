@@ -45,6 +45,7 @@ export class Incident {
 /** The counters of one label in one slot. The first error or ejection sets `incident`. */
 export class Cell extends Counters {
   incident: Incident | undefined;
+  /** The number of callers' reports. */
   reports = 0;
   /** How many of the reports avoid the instance, and the latest reason. */
   avoidances = 0;
@@ -63,7 +64,7 @@ export function findSymptoms(cells: readonly (Cell | undefined)[]): Symptoms {
   const incident = cells[incidentAge]?.incident;
   const isFailing = incident && sum('errors') >= FAILING.errors && hasExcessErrors(cells);
   const failingShare = isFailing && incident.measureShare(sum('calls', incidentAge));
-  const unlistedUrl = cells.slice(0, UNLISTED_SLOTS).find((cell) => cell?.calls)?.unlistedUrl;
+  const unlistedUrl = cells.slice(0, UNLISTED_SLOTS).find((cell) => cell?.calls && cell.reports)?.unlistedUrl;
   return {
     ...(unlistedUrl && { unlistedUrl }),
     ...(failingShare && { failingShare, failingSince: incident.since }),

@@ -16,6 +16,8 @@ export const WINDOW_MS = 300_000;
 export const ROWS_MAX = { counts: 5000, points: 20 };
 /** The prefix of the label of a caller that registers no service. It cannot clash with a service's name, which has no space. */
 export const PROGRAM = 'program ';
+/** The caller of the calls that only their instances have reported. */
+export const OUTSIDERS = `${PROGRAM}outside callers`;
 
 /** The limits on one service's rows of one kind, such as instances or callers, in a slot. Any request can make up a lane. */
 const LABELS_MAX = 2000;
@@ -66,7 +68,7 @@ export type Reporter = {
   listInstances(): readonly { readonly namespace: string; readonly service: string; readonly id: string }[];
 };
 
-/** The permitted rows of one report, without those of lanes. */
+/** The permitted rows of one report, without those of lanes. Either all of them are `served`, or none is. */
 export type Report = {
   readonly ns: string;
   readonly caller: string;
@@ -106,12 +108,12 @@ export class TrafficTable {
     return PACE.intervalsMs.find((ms) => ms >= neededMs) ?? PACE.intervalsMs.at(-1);
   }
 
-  /** Adds a report that has passed its schema. `mayReport` says whether its client calls a service. */
+  /** Adds a report that has passed its schema. `mayReport` says whether its client may report a row of a service. */
   add(
     ns: string,
     caller: string,
     rows: readonly ReportRow[],
-    mayReport: (service: string) => boolean,
+    mayReport: (service: string, row: ReportRow) => boolean,
     user?: string,
     reporter?: Reporter,
   ): void {
@@ -120,11 +122,12 @@ export class TrafficTable {
     const slot = this.#openSlot(nowMs);
     let result: keyof typeof this.reports = 'accepted';
     for (const row of rows) {
-      if (!mayReport(row.service)) result = 'forbidden';
+      if (!mayReport(row.service, row)) result = 'forbidden';
+      else if (row.served && row.overlaps) continue;
       else if (!this.#addRow(slot, ns, caller, row, nowMs)) result = 'full';
     }
     this.reports[result]++;
-    const permitted = rows.filter(({ service, lane }) => !lane && mayReport(service));
+    const permitted = rows.filter((row) => !row.lane && mayReport(row.service, row));
     for (const listener of this.listeners) listener({ ns, caller, rows: permitted, user, reporter });
   }
 
@@ -195,8 +198,9 @@ export class TrafficTable {
     const { service, instance, lane, version = '', zone = '', calls, errors, latency = [] } = row;
     const name = `${ns}/${service}`;
     let cells = slot.services.get(name);
-    const used = row.operation ? 'operations' : 'cells';
-    if (!cells && slot[used] >= this.#cellsMax) return false;
+    // A caller reports each call twice, and an instance reports each answer once.
+    const isOnlyOperation = row.operation !== undefined && !row.served;
+    if (!cells && slot[isOnlyOperation ? 'operations' : 'cells'] >= this.#cellsMax) return false;
     if (!cells) {
       cells = {
         service: new Map(),
@@ -214,6 +218,7 @@ export class TrafficTable {
     const counts = { calls, errors, noInstance, latency, statuses: row.statuses };
     const count = (by: Kind, wanted: Label): void => {
       const table = cells[by];
+      const used = by === 'operation' ? 'operations' : 'cells';
       // A quarter of the room is reserved for versions and errors, which matter most, and another quarter for further services.
       const isUrgent = errors > 0 || row.avoided || row.unlistedUrl || by === 'version';
       const room = this.#cellsMax * (isUrgent ? 0.75 : 0.5);
@@ -227,7 +232,11 @@ export class TrafficTable {
       // An ejected instance gets no calls that could fail, which is no recovery.
       if (errors > 0 || row.ejected) cell.incident ??= this.#joinIncident(name, by, label, nowMs);
       cell.incident?.add(counts, nowMs);
-      cell.add(counts).reports++;
+      cell.add(counts);
+      // Only callers know whether they avoid an instance, or call it although it is unlisted.
+      if (row.served) return;
+
+      cell.reports++;
       if (by === 'instance' && label !== null && calls > 0) cell.unlistedUrl = row.unlistedUrl;
       if (row.avoided && by === 'instance') {
         cell.avoided = row.avoided;
@@ -238,10 +247,9 @@ export class TrafficTable {
       if (instance || cells.lane.size < LANE_LABELS_MAX) count('lane', `${lane} ${instance} ${caller}`);
       return true;
     }
-    if (row.operation) {
-      count('operation', row.operation);
-      return true;
-    }
+    if (row.operation) count('operation', row.operation);
+    if (isOnlyOperation) return true;
+
     count('service', null);
     count('version', isFound ? version : null);
     count('zone', isFound ? zone : null);

@@ -167,7 +167,7 @@ function buildClient(
   options: ViewManagerOptions,
 ): ClientWithCalls {
   const { client: common, watchOnAnySocket: watch } = core;
-  const { restClient, namespace, prng, logger, cache } = options;
+  const { restClient, namespace, prng, logger, cache, reportTraffic } = options;
   const kv = withListRetry(common.kv);
   const calls = new CallsByName(common, INTEGRATIONS, options);
   calls.lane = lane;
@@ -176,7 +176,7 @@ function buildClient(
   const adoptLane = createLaneAdopter(calls);
   const register = async (given: RegisterOptions) => {
     const what = prepareRegistration(given, lane, logger);
-    const context = { client: common, restClient, namespace, logger, readTls };
+    const context = { client: common, restClient, namespace, logger, readTls, reportTraffic };
     const registration = await adoptLane(what.lane, registerInstance(what, context));
     // Instances of another lane have other layers.
     if ((what.lane || undefined) === lane) readers.addInstance(registration);

@@ -91,6 +91,8 @@ export class Reconciler {
   readonly watched: Deferred<void> = deferred();
   /** Says which fields an older registry may lack. */
   readonly needs = { ...listInstanceNeeds() };
+  /** The connection that watches the instance's key, from the first put on. A permanent instance has none. */
+  declare connection: Connection | undefined;
   /** Whether leaving keeps the instance in the registry. */
   protected isKept: boolean;
   readonly #options: RegistrarOptions;
@@ -134,6 +136,10 @@ export class Reconciler {
 
   get leaseId(): string {
     return this.#session.leaseId;
+  }
+
+  get desired(): InstanceDocument {
+    return this.#session.desired;
   }
 
   get state(): RegistrationState {
@@ -302,8 +308,9 @@ export class Reconciler {
     const { pickConnection, clock, prng, warnings = CONSOLE, namespace = DEFAULT_NAMESPACE } = this.#options;
     const key = servicesPrefix(toLaneNamespace(namespace, this.#session.desired.lane), this.name) + this.id;
     const selection = { kv: { key, keysOnly: true } };
+    const connection = (this.connection ??= pickConnection());
     return new Subscription(
-      { connection: pickConnection(), clock, selection, shape: KV_SHAPE, snapshot: true, keepItems: false },
+      { connection, clock, selection, shape: KV_SHAPE, snapshot: true, keepItems: false },
       {
         onBatch: (batch) => {
           const { epoch, rev } = batch.at;

@@ -11,38 +11,63 @@ const KEPT_MS = 60_000;
 /** This leaves room for the rest of the frame. */
 const ROWS_BYTES_MAX = REPORT_BYTES_MAX - 128;
 
+/** Counts the calls to one service, or the answers of one of its instances. */
+type Meter = Pick<TrafficMeter, 'hasTrial' | 'setTrial' | 'take'>;
+
 type Pending = { readonly view: Pick<View, 'stale'>; readonly sinceMs: number };
 
-/** Sends what a client's calls have met to the server of its socket, as often as that asks for. An idle client sends nothing. */
+const reporters = new WeakMap<Connection, TrafficReporter>();
+
+/** Sends what a client's calls and answers have met to the server of its socket, as often as that asks for. An idle client sends nothing. */
 export class TrafficReporter {
   readonly #connection: Connection;
   readonly #namespace: string | undefined;
-  readonly #pending = new Map<TrafficMeter, Pending>();
+  readonly #pending = new Map<Meter, Pending>();
   /** The service of each open meter. */
-  readonly #services = new Map<TrafficMeter, string>();
+  readonly #services = new Map<Meter, string>();
+  /** The running trials that the socket's server has named, by service. */
+  readonly #trials = new Map<string, TrialFrame>();
   readonly #declared: ReportRow[] = [];
   #timer: NodeJS.Timeout | undefined;
   #link: ReturnType<Connection['link']>;
 
-  constructor(connection: Connection, namespace: string | undefined) {
+  /** Returns the one reporter of a connection. */
+  static of(connection: Connection, namespace: string | undefined): TrafficReporter {
+    const reporter = reporters.get(connection) ?? new TrafficReporter(connection, namespace);
+    reporters.set(connection, reporter);
+    return reporter;
+  }
+
+  private constructor(connection: Connection, namespace: string | undefined) {
     this.#connection = connection;
     this.#namespace = namespace;
     connection.onStatus(({ state }) => state !== 'draining' && this.#followTrials());
+    this.#followTrials();
   }
 
   /** The server accepts the meter's rows only while `view` is subscribed. */
   createMeter(service: string, view: Pending['view']): TrafficMeter {
-    const meter = new TrafficMeter(service, () => {
-      this.#pending.set(meter, { view, sinceMs: performance.now() });
-      this.#schedule();
-    });
+    const meter = new TrafficMeter(service, () => markDue());
+    const markDue = this.addMeter(service, meter, view);
     meter.onUrgent = () => this.flush([meter]);
-    this.#services.set(meter, service);
     return meter;
   }
 
+  /** Returns the function to call whenever the meter begins to need a `take`. */
+  addMeter(service: string, meter: Meter, view: Pending['view']): () => void {
+    this.#services.set(meter, service);
+    return () => {
+      if (!this.#pending.has(meter)) this.#pending.set(meter, { view, sinceMs: performance.now() });
+      this.#schedule();
+    };
+  }
+
+  findTrial(service: string): TrialFrame | undefined {
+    return this.#trials.get(service);
+  }
+
   /** Reports the last calls of a meter, and forgets it. */
-  closeMeter(meter: TrafficMeter): void {
+  closeMeter(meter: Meter): void {
     this.flush([meter]);
     this.#services.delete(meter);
   }
@@ -52,12 +77,15 @@ export class TrafficReporter {
     const link = this.#connection.link();
     if (link?.onTrial) return;
 
+    this.#trials.clear();
     for (const meter of this.#services.keys()) meter.setTrial({ since: 0, instances: [] });
     if (link) link.onTrial = (frame) => this.#setTrial(frame);
   }
 
   #setTrial(frame: TrialFrame): void {
     if (frame.ns !== (this.#namespace ?? DEFAULT_NAMESPACE)) return;
+    if (frame.instances.length > 0) this.#trials.set(frame.service, frame);
+    else this.#trials.delete(frame.service);
     for (const [meter, service] of this.#services) if (service === frame.service) meter.setTrial(frame);
 
     // All callers get the frame at once, and must not all report at once.
@@ -75,7 +103,7 @@ export class TrafficReporter {
   }
 
   /** Reports now what can be reported, of all meters or of one. */
-  flush(meters: Iterable<TrafficMeter> = this.#pending.keys()): void {
+  flush(meters: Iterable<Meter> = this.#pending.keys()): void {
     const link = this.#connection.link();
     const rows: ReportRow[] = [];
     for (const meter of [...meters]) {

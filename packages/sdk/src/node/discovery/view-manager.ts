@@ -72,7 +72,7 @@ export class ViewManager {
       openProbeConnection: openUntraced,
     };
     this.#memberCheck = new MemberCheck(options.connection, nodeClock);
-    if (options.reportTraffic) this.reporter = new TrafficReporter(options.connection, options.namespace);
+    if (options.reportTraffic) this.reporter = TrafficReporter.of(options.connection, options.namespace);
     this.#discoverLive = discover;
 
     const isWithdrawn = createWithdrawalTest(options.connection);

@@ -13,6 +13,7 @@ import type {
 } from '../../services/services.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
 import type { Tls } from '../process/environment.ts';
+import { allowAnswerReports } from './answer-reports.ts';
 import { AppServer, type BunServer, type DenoServer, type NodeServer } from './app-server.ts';
 import { Confirmer } from './confirmer.ts';
 import {
@@ -66,6 +67,7 @@ export type RegisterContext = {
   readonly namespace: string | undefined;
   readonly logger: Logger;
   readonly readTls: () => Tls;
+  readonly reportTraffic: boolean;
 };
 
 /** Adds what only Node can do to the common `register`: it derives the URL, runs the check and shuts down gracefully. */
@@ -109,6 +111,7 @@ export async function registerInstance(
       graceful = new GracefulShutdown(begun, context, settings, say, own);
       if (shutdown !== false) graceful.addHooks();
     });
+    if (context.reportTraffic) allowAnswerReports(registration, namespace);
     warnOfLoss(registration, logger);
     if (what.lane) warnOfIdleLane(registration, what.lane, restClient, logger);
     const update = registration.update.bind(registration);
