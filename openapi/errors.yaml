@@ -43,8 +43,8 @@ Services:
 
 Configuration:
   CONFIG_REFUSED:
-    cause: A reader refused the change, its trial did harm, or a later change replaced it. Readers keep the promoted value.
-    remedy: Correct what the readers in the message object to. The member `rollout` has their answers. To overrule a refusal, send `force`.
+    cause: A reader refused the change, its trial did harm or lacked evidence, or a later change replaced it. Readers keep the promoted value.
+    remedy: Correct what the message names. The member `rollout` has their answers. To overrule a refusal, send `force`.
 
 Keys and transactions:
   EMPTY_KEY:

@@ -1850,6 +1850,7 @@ paths:
         - $ref: "#/components/parameters/changeForce"
         - $ref: "#/components/parameters/changeSteps"
         - $ref: "#/components/parameters/changeEvery"
+        - $ref: "#/components/parameters/changeMinCalls"
         - $ref: "#/components/parameters/changeDryRun"
         - $ref: "#/components/parameters/changePrefer"
         - $ref: "#/components/parameters/attemptId"
@@ -1995,6 +1996,7 @@ paths:
         - $ref: "#/components/parameters/changeForce"
         - $ref: "#/components/parameters/changeSteps"
         - $ref: "#/components/parameters/changeEvery"
+        - $ref: "#/components/parameters/changeMinCalls"
         - $ref: "#/components/parameters/changeDryRun"
         - $ref: "#/components/parameters/changePrefer"
         - $ref: "#/components/parameters/ifMatch"
@@ -2046,6 +2048,7 @@ paths:
         - $ref: "#/components/parameters/changeForce"
         - $ref: "#/components/parameters/changeSteps"
         - $ref: "#/components/parameters/changeEvery"
+        - $ref: "#/components/parameters/changeMinCalls"
         - $ref: "#/components/parameters/changeDryRun"
         - $ref: "#/components/parameters/changePrefer"
         - $ref: "#/components/parameters/ifMatch"
@@ -2297,6 +2300,7 @@ paths:
         - $ref: "#/components/parameters/changeForce"
         - $ref: "#/components/parameters/changeSteps"
         - $ref: "#/components/parameters/changeEvery"
+        - $ref: "#/components/parameters/changeMinCalls"
         - $ref: "#/components/parameters/changeDryRun"
         - $ref: "#/components/parameters/changePrefer"
         - $ref: "#/components/parameters/ifMatch"
@@ -2890,6 +2894,13 @@ components:
       in: query
       description: How long a step of the trial lasts. The default is `10s`.
       schema: { $ref: "#/components/schemas/SecondsText" }
+    changeMinCalls:
+      name: minCalls
+      in: query
+      description: >-
+        The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service
+        holds nothing, and with 0 neither does a busy one whose calls nobody counts.
+      schema: { type: integer, minimum: 0, maximum: 1000000000 }
     changeDryRun:
       name: dryRun
       in: query
@@ -4589,7 +4600,19 @@ components:
         trial:
           type: array
           items: { type: string }
-          description: The instances or readers that try the value.
+          description: The first 10 instances or readers that try the value.
+        tried:
+          type: integer
+          description: The number of instances that try the value.
+        instances:
+          type: integer
+          description: The number of instances whose value the change alters.
+        calls:
+          type: integer
+          description: The calls that were seen to reach the new value, in the steps that have been judged. It is absent until one has.
+        errors:
+          type: integer
+          description: How many of those calls were errors.
         reason:
           type: string
           description: What the comparison with the others has found.
@@ -4632,6 +4655,14 @@ components:
         reason:
           type: string
           description: What it waits for, or why it has ended.
+        held:
+          type: boolean
+          description: No reader has objected and no harm was seen, but it was `refused` or `rolled-back` because it lacked evidence.
+        evidence:
+          type: string
+          description: >-
+            What its promotion or rollback rests on, such as `tried by 1 of 8 instances, with 212 calls and no errors`.
+            It is absent if an operator or another change has ended it.
         by:
           type: string
           description: The login that made it.
@@ -4659,6 +4690,9 @@ components:
         every:
           type: number
           description: How long a step lasts, in seconds.
+        minCalls:
+          type: integer
+          description: The calls that its trial must see.
         replaces:
           type: array
           items: { type: string }

@@ -28,8 +28,8 @@ const POLL_MS = 200;
 const PAUSE_PER_READING = 20;
 /** The services start after this long, even if other readers still hold the first change up. */
 const START_MS = 15_000;
-/** Somebody who has saved a file waits for the result, and makes too few calls for a longer trial to help. */
-const TRIAL = '3s';
+/** Somebody who has saved a file waits for the result, and makes too few calls for a longer trial, or for metrics, to help. */
+const TRIAL = { every: '3s', minCalls: 0 };
 const FILES_SHOWN = 3;
 
 type File = ConfigFile & { readonly file: string };
@@ -143,7 +143,7 @@ export class ConfigPublisher {
     const apply = async (chosen: readonly File[], overwrite: boolean) => {
       const request = configs.apply(
         { files: [...chosen], overwrite },
-        { by: 'musterd up', every: TRIAL, wait: 0 },
+        { by: 'musterd up', ...TRIAL, wait: 0 },
       );
       return chosen.length > 0 ? (await send(await this.#connect(), request)).body : undefined;
     };

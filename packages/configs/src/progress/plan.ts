@@ -19,7 +19,9 @@ export type PlanOptions = {
   readonly steps?: readonly number[] | undefined;
   /** The duration of a step, in seconds or as in `2m`. */
   readonly every?: number | string | undefined;
-  /** Makes `now` the default, as for a rollback. `steps` and `every` still ask for a trial. */
+  /** The calls that the trial must see. */
+  readonly minCalls?: number | undefined;
+  /** Makes `now` the default, as for a rollback. `steps`, `every` and `minCalls` still ask for a trial. */
   readonly skipsTrial?: boolean | undefined;
 };
 
@@ -38,9 +40,10 @@ export function endProgress(
   return { ...progress, state, changedAtMs: wallMs, ...(reason !== undefined && { reason }) };
 }
 
-function parsePlan({ now, force, steps, every, skipsTrial }: PlanOptions): Plan {
-  const asksForTrial = steps !== undefined || every !== undefined;
-  if (now && asksForTrial) throw new FieldError('now', 'either now, or steps and every', 'query');
+function parsePlan({ now, force, steps, every, minCalls, skipsTrial }: PlanOptions): Plan {
+  const asksForTrial = (steps ?? every ?? minCalls) !== undefined;
+  if (now && asksForTrial)
+    throw new FieldError('now', 'either now, which skips the trial, or steps, every and minCalls', 'query');
 
   const overrules = force ? { force } : {};
   if (now || (skipsTrial && !asksForTrial)) return { steps: [], every: 0, now: true, ...overrules };
@@ -48,6 +51,7 @@ function parsePlan({ now, force, steps, every, skipsTrial }: PlanOptions): Plan 
   return {
     steps: parseSteps(steps ?? DEFAULTS.steps),
     every: parseEvery(every ?? DEFAULTS.every),
+    ...(minCalls !== undefined && { minCalls }),
     ...overrules,
   };
 }

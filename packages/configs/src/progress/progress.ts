@@ -11,6 +11,8 @@ export type Plan = {
   readonly steps: readonly number[];
   /** The seconds for which each step is watched. */
   readonly every: number;
+  /** The calls that the trial's instances must get together. With 0, even a busy service whose calls nobody counts holds nothing. */
+  readonly minCalls?: number;
   /** The change goes before the other changes that share its readers. */
   readonly now?: true;
   /** Refusals do not end the change. */
@@ -26,7 +28,15 @@ export type TrialGroup = {
   readonly readers: readonly string[];
   /** The ids of the first of their instances, or of the readers themselves, for people to read. */
   readonly names: readonly string[];
-  /** How often all of the group's trial readers have left, so that others had to try the change. */
+  /** The number of instances that try the change. Records of 1.0.0-rc.3 lack it, and the other figures. */
+  readonly tried?: number;
+  /** The number of instances whose value the change alters. */
+  readonly instances?: number;
+  /** The calls that were seen to reach the trial's instances, in the steps that have ended. */
+  readonly calls?: number;
+  /** How many of those calls were errors. */
+  readonly errors?: number;
+  /** How often others have had to take the place of all the group's trial readers in this step. */
   readonly repeats?: number;
   /** What the last comparison with the other instances has found. */
   readonly reason?: string;
@@ -44,12 +54,18 @@ export type Progress = {
   readonly step: number;
   /** The readers that have, or had, the value before its promotion. */
   readonly trial: readonly TrialGroup[];
+  /** The readers that were taken off the trial because they got no calls, each as `hashReader` of its id. */
+  readonly passedOver?: readonly string[];
   /** The services that were offered the change, each with a configuration of it that they read. */
   readonly affected?: readonly { readonly name: string; readonly ns: string; readonly service: string }[];
   /** The new fields that no reader has kept. */
   readonly ignored?: readonly string[];
   /** Why the change was refused, rolled back or replaced, or promoted in spite of something. */
   readonly reason?: string;
+  /** Nothing has objected to the value, and the change has ended because it lacked evidence. */
+  readonly held?: true;
+  /** What the end of the change rests on, in words. */
+  readonly evidence?: string;
   /** Nothing is left to wait for. Only a change in a final state can be done. */
   readonly done?: true;
   /** How the readers stood when the change was done. */
@@ -68,6 +84,15 @@ export function isNamed(progress: Progress, readerId: string): boolean {
   const named = trialReaders.get(progress) ?? new Set(progress.trial.flatMap(({ readers }) => readers));
   trialReaders.set(progress, named);
   return named.size > 0 && named.has(hashReader(readerId));
+}
+
+const passedOverReaders = new WeakMap<Progress, ReadonlySet<string>>();
+
+/** Returns whether a reader was taken off the trial, which does not choose it again. */
+export function isPassedOver(progress: Progress, readerId: string): boolean {
+  const hashes = passedOverReaders.get(progress) ?? new Set(progress.passedOver);
+  passedOverReaders.set(progress, hashes);
+  return hashes.size > 0 && hashes.has(hashReader(readerId));
 }
 
 /** Returns whether a reader is to use the change's value now, once it has accepted it. */

@@ -6,10 +6,11 @@ import { isNamed, type Progress } from '../progress/progress.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { decide, type Situation } from './decide.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
-import { listCandidates, listCohorts } from './trial.ts';
+import { listCandidates, listCohorts, toGroupKey } from './trial.ts';
 import { advanceTiming, listWaits, PATIENCE_MS, type Timing } from './waits.ts';
 
 const ROUND_MS = 250;
+const IDLE: TrialVerdict = { verdict: 'fine', reason: 'no calls', calls: 0, errors: 0 };
 const LAYERS = [{ name: 'orders', ns: 'default', fields: { added: ['a.b', 'c'], removed: [], changed: [] } }];
 
 function makeReader(id: string, facts: Partial<ReaderFacts> = {}): ReaderFacts {
@@ -74,7 +75,11 @@ class Scene {
   }
 
   #runRound(): Progress | undefined {
-    const { progress, verdicts } = this;
+    const { progress } = this;
+    const verdicts = new Map([
+      ...progress.trial.map((group) => [toGroupKey(group), IDLE] as const),
+      ...this.verdicts,
+    ]);
     const census = { readers: this.readers, ...this.gaps };
     const waits = listWaits(progress, census);
     const timing = advanceTiming(this.#timing, progress, waits, this.nowMs);
@@ -93,6 +98,7 @@ class Scene {
     return planMending(
       situation,
       rank((key) => decision.refill.includes(key)),
+      decision.passOver,
     );
   }
 }

@@ -1,16 +1,15 @@
 /** The life of a change: decides from its record and from its readers' answers what happens next. */
 
 import type { TrialVerdict } from '../harm/trial.ts';
-import { hashReader, isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
+import { isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { isConcerned } from '../readers/standing.ts';
+import { findBlindTrial, findHopelessDemand, findShortfall } from './evidence.ts';
 import { findLoss } from './losses.ts';
+import { findMending, findMove, findUntried, isOccupied } from './mending.ts';
 import * as reasons from './reasons.ts';
-import { type Cohort, hasAccepted, listCandidates, toGroupKey } from './trial.ts';
+import { type Cohort, hasAccepted, isEvaluated, listCandidates, toGroupKey } from './trial.ts';
 import { isOutOfTime, measureOvertimeMs, PATIENCE_MS, type Timing, type Waits } from './waits.ts';
-
-/** The trial of a service begins again at most this often, because all its trial readers have left. */
-const REPEATS_MAX = 2;
 
 export type Situation = {
   readonly progress: Progress;
@@ -22,17 +21,21 @@ export type Situation = {
   readonly verdicts: ReadonlyMap<string, TrialVerdict>;
 };
 
+export type Ending = {
+  readonly action: 'end';
+  readonly state: 'promoted' | 'refused' | 'rolled-back';
+  readonly reason?: string;
+  /** Nothing has objected to the value, but the change lacks evidence. */
+  readonly isHeld?: true;
+};
+
 export type Decision =
   | { readonly action: 'wait' }
   /** Chooses the readers of the next step. */
   | { readonly action: 'step' }
-  /** Drops the trial readers that have left, and chooses others for the groups in `refill`. */
-  | { readonly action: 'mend'; readonly refill: readonly string[] }
-  | {
-      readonly action: 'end';
-      readonly state: 'promoted' | 'refused' | 'rolled-back';
-      readonly reason?: string;
-    }
+  /** Drops the trial readers that have left and those whose hashes are in `passOver`, and chooses others for the groups in `refill`. */
+  | { readonly action: 'mend'; readonly refill: readonly string[]; readonly passOver: readonly string[] }
+  | Ending
   /** Marks the change as done. */
   | { readonly action: 'finish' };
 
@@ -50,11 +53,11 @@ function decideOffer(situation: Situation): Decision {
   if (refusal) return { action: 'end', state: 'refused', reason: refusal };
   if (isWaiting(situation)) return WAIT;
 
-  return goOn(situation);
+  return findHopelessDemand(situation) ?? goOn(situation);
 }
 
 function decideTrial(situation: Situation): Decision {
-  const { progress, waits, timing, verdicts } = situation;
+  const { progress, waits, timing } = situation;
   const harm = findHarm(situation) ?? findRefusal(situation) ?? findLoss(situation);
   if (harm) return { action: 'end', state: 'rolled-back', reason: harm };
 
@@ -66,17 +69,32 @@ function decideTrial(situation: Situation): Decision {
   if (mending) return mending;
 
   if (waits.readers.some(({ reader }) => isNamed(progress, reader.id))) return WAIT;
+
+  const move = findMove(situation);
+  if (move) return move;
+
   if (measureOvertimeMs(progress, timing) < 0) return WAIT;
-  if ([...verdicts.values()].some(({ verdict }) => verdict === 'wait')) return WAIT;
+  if (progress.trial.some((group) => lacksVerdict(situation, group))) return WAIT;
   if (isWaiting(situation)) return WAIT;
 
-  return goOn(situation);
+  return findUntried(situation) ?? findBlindTrial(situation) ?? goOn(situation);
+}
+
+function lacksVerdict(situation: Situation, group: TrialGroup): boolean {
+  if (!isEvaluated(group) || !isOccupied(situation, group)) return false;
+
+  const { verdict = 'wait' } = situation.verdicts.get(toGroupKey(group)) ?? {};
+  return verdict === 'wait';
 }
 
 /** Begins the next step, or promotes the change if there is no step left or nobody to try it. */
-function goOn({ progress, census, cohorts }: Situation): Decision {
+function goOn(situation: Situation): Decision {
+  const { progress, census, cohorts } = situation;
   const hasCandidates = [...cohorts.values()].some((cohort) => listCandidates(cohort).length > 0);
   if (progress.step < progress.plan.steps.length && hasCandidates) return { action: 'step' };
+
+  const shortfall = findShortfall(situation);
+  if (shortfall) return shortfall;
 
   const overruled = listRefusers(census);
   if (overruled.length === 0) return { action: 'end', state: 'promoted' };
@@ -102,28 +120,6 @@ function findHarm({ progress, census, verdicts }: Situation): string | undefined
     if (found?.verdict === 'harm') return `${reasons.nameGroup(group)}: ${found.reason}`;
   }
   return undefined;
-}
-
-/** Looks for trial readers that have left in order. A service that has none left needs others, or its trial would show nothing. */
-function findMending({ progress, census, cohorts }: Situation): Decision | undefined {
-  const staying = census.readers.filter((reader) => isConcerned(reader) && reader.proposed !== 'refused');
-  const hashes = new Set(staying.map(({ id }) => hashReader(id)));
-
-  const canRefill = (group: TrialGroup) => {
-    const cohort = cohorts.get(toGroupKey(group));
-    const isEmpty = !group.readers.some((hash) => hashes.has(hash));
-    return isEmpty && cohort !== undefined && listCandidates(cohort).length > 0;
-  };
-  const emptied = progress.trial.filter(canRefill);
-  const isWornOut = ({ repeats = 0 }: TrialGroup) => repeats >= REPEATS_MAX;
-
-  // Programs without a service may be jobs, which end all the time.
-  const drained = emptied.find((group) => isWornOut(group) && group.service !== undefined);
-  if (drained) return { action: 'end', state: 'rolled-back', reason: reasons.describeExodus(drained) };
-
-  const refill = emptied.filter((group) => !isWornOut(group)).map(toGroupKey);
-  const haveSomeLeft = progress.trial.some(({ readers }) => readers.some((hash) => !hashes.has(hash)));
-  return refill.length > 0 || haveSomeLeft ? { action: 'mend', refill } : undefined;
 }
 
 /** Returns whether an answer is outstanding that is still worth waiting for. */

@@ -10,13 +10,24 @@ import { describeWaits } from './reasons.ts';
 import { listWaits } from './waits.ts';
 
 export function describeChange(change: Change, summary: Summary): ConfigRollout {
-  const { state, done = false, reason, plan, step, ignored, trial, changedAtMs } = change.progress;
+  const {
+    state,
+    done = false,
+    reason,
+    held,
+    evidence,
+    plan,
+    step,
+    ignored,
+    trial,
+    changedAtMs,
+  } = change.progress;
 
   return {
     ...describeProposal(change),
     state,
     done,
-    ...(reason !== undefined && { reason }),
+    ...omitUndefined({ reason, held, evidence, minCalls: plan.minCalls }),
     changedAt: new Date(changedAtMs).toISOString(),
     ...(step > 0 && { step: step - 1 }),
     ...(plan.steps.length > 0 && { steps: [...plan.steps], every: plan.every }),
@@ -78,11 +89,7 @@ function describeLayer({ before, restores, deleted, secret, fields, ...layer }: 
   };
 }
 
-function describeGroup({ ns, service, names, reason }: TrialGroup): ConfigServiceTrial {
-  return {
-    ns,
-    ...(service !== undefined && { service }),
-    trial: [...names],
-    ...(reason !== undefined && { reason }),
-  };
+function describeGroup(group: TrialGroup): ConfigServiceTrial {
+  const { ns, service, names, tried, instances, calls, errors, reason } = group;
+  return { ns, trial: [...names], ...omitUndefined({ service, tried, instances, calls, errors, reason }) };
 }

@@ -1,20 +1,20 @@
 /** Carries one change through its life on the elected server: it gathers the facts, lets `decide` choose, and stores the result. */
 import { assertNever } from '@muster/base';
-import type { ServiceTrial, TrialEvaluator, TrialVerdict } from '../harm/trial.ts';
+import type { RankedInstance, ServiceTrial, TrialEvaluator, TrialVerdict } from '../harm/trial.ts';
 import { isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
 import type { Census } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';
 import { type Decision, decide, type Situation } from './decide.ts';
+import { findBlindOffer, preferSeen } from './evidence.ts';
 import { choosePauseMs, PAUSE_MS } from './pauses.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
-import { type Cohort, listCandidates, listCohorts, toGroupKey } from './trial.ts';
+import { type Cohort, isEvaluated, listCandidates, listCohorts, toGroupKey } from './trial.ts';
 import { advanceTiming, listWaits, measureOvertimeMs, type Timing } from './waits.ts';
 
-/** Callers report no calls to the instances in a lane. */
-const isEvaluated = (name: Cohort['name']): name is { ns: string; service: string } =>
-  name.service !== undefined && name.lane === undefined;
+/** The candidates of each group, the best first. */
+type Rankings = ReadonlyMap<string, readonly RankedInstance[]>;
 
 export type RolloutHost = Pick<StoreParts, 'store' | 'table'> & {
   readonly writer: Pick<StoreParts['writer'], 'advance'>;
@@ -78,11 +78,16 @@ export class Driver {
         return planEnd(situation, layers, decision, getWallMs());
       case 'step': {
         const rankings = await this.#rank(cohorts, [...cohorts.keys()], { isDeploying: false });
-        return this.#announce(change, cohorts, planStep(situation, layers, rankings, getWallMs()));
+        const hold = findBlindOffer(situation, rankings);
+        if (hold) return planEnd(situation, layers, hold, getWallMs());
+
+        const next = planStep(situation, layers, toOrders(cohorts, rankings), getWallMs());
+        return this.#announce(change, cohorts, next);
       }
       case 'mend': {
         const rankings = await this.#rank(cohorts, decision.refill, { isDeploying: true });
-        return this.#announce(change, cohorts, planMending(situation, rankings));
+        const next = planMending(situation, toOrders(cohorts, rankings), decision.passOver);
+        return this.#announce(change, cohorts, next);
       }
       default:
         return assertNever(decision, 'decision');
@@ -99,13 +104,13 @@ export class Driver {
     cohorts: Situation['cohorts'],
     keys: readonly string[],
     { isDeploying }: { isDeploying: boolean },
-  ): Promise<Map<string, string[]>> {
+  ): Promise<Rankings> {
     const rankings = keys.map(async (key) => {
       const cohort = cohorts.get(key) as Cohort;
       const candidates = listCandidates(cohort).sort();
       const ranked = isEvaluated(cohort.name)
-        ? (await this.#host.evaluator.rank(cohort.name, candidates, isDeploying)).map(({ id }) => id)
-        : candidates;
+        ? await this.#host.evaluator.rank(cohort.name, candidates, isDeploying)
+        : candidates.map((id) => ({ id, isSeen: false }));
       return [key, ranked] as const;
     });
     return new Map(await Promise.all(rankings));
@@ -134,6 +139,12 @@ export class Driver {
     const fields = { rollout: id, config: layers[0]?.name, state, step, reason };
     this.#host.store.session.context.log.info(fields, 'a change of a configuration has moved on');
   }
+}
+
+function toOrders(cohorts: Situation['cohorts'], rankings: Rankings): Map<string, string[]> {
+  return new Map(
+    [...rankings].map(([key, ranking]) => [key, preferSeen(cohorts.get(key) as Cohort, ranking)]),
+  );
 }
 
 /** Returns what the evaluator needs to know about a cohort, unless it has nothing to evaluate there. */

@@ -3,12 +3,13 @@ import { abridged, printable } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { Progress, TrialGroup } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
+import type { GroupName } from './trial.ts';
 import type { Wait, Waits } from './waits.ts';
 
 const NAMED_MAX = 3;
 const QUOTE_CHARS_MAX = 500;
 
-export function nameGroup({ ns, lane, service }: Pick<TrialGroup, 'ns' | 'lane' | 'service'>): string {
+export function nameGroup({ ns, lane, service }: GroupName): string {
   return `${service ?? 'the readers without a service'}${describeScope(ns, lane)}`;
 }
 
@@ -22,8 +23,14 @@ function describeScope(ns: string, lane: string | undefined): string {
   return ns === DEFAULT_NAMESPACE ? '' : ` in ${ns}`;
 }
 
-function nameReaders(readers: readonly ReaderFacts[]): string {
-  const names = [...new Set(readers.map(nameReader))].sort();
+const nameReaders = (readers: readonly ReaderFacts[]): string => abridgeNames(readers.map(nameReader));
+
+const nameGroups = (groups: readonly GroupName[]): string => abridgeNames(groups.map(nameGroup));
+
+const count = (number: number, noun: string): string => `${number || 'no'} ${noun}${number === 1 ? '' : 's'}`;
+
+function abridgeNames(all: readonly string[]): string {
+  const names = [...new Set(all)].sort();
   const named = names.slice(0, NAMED_MAX).join(', ');
   return names.length > NAMED_MAX ? `${named} and ${names.length - NAMED_MAX} more` : named;
 }
@@ -57,6 +64,47 @@ export const describeDisappearance = (group: TrialGroup) =>
 export const describeExodus = (group: TrialGroup) =>
   `${nameGroup(group)}: the instances that tried the new value kept stopping; if a deployment stopped them, repeat the change after it`;
 
+export const describeDesertion = (group: TrialGroup): string =>
+  `${nameGroup(group)}: the instances that tried the new value have stopped, and no other was there to try it; repeat the change when the service runs`;
+
+export const describeUnreached = (group: TrialGroup): string =>
+  `${nameGroup(group)}: no call reached the new value, although the service got calls; repeat the change when its readers get calls`;
+
+export const describeBlindness = (groups: readonly GroupName[]): string =>
+  `nothing counts the answers of ${nameGroups(groups)} to the requests that come in, so a trial cannot show whether the value does harm. ` +
+  'Give the program metrics (a Prometheus counter of requests by status), or let its health decide with `trial: health` in the service ' +
+  '(--trial health for musterd run), or skip the trial with --now';
+
+export const describeHopelessDemand = (minCalls: number): string =>
+  `the change demands ${count(minCalls, 'call')}, but no instance of a service is there to try it`;
+
+export const describeShortfall = (calls: number, minCalls: number): string =>
+  `the trial got ${calls} of the ${count(minCalls, 'call')} that the change demands; give it more time with --every, or more instances with --steps`;
+
+/** Says what the end of a change rests on, so that it completes "It was". */
+export function describeEvidence({ plan, trial }: Progress): string {
+  if (plan.steps.length === 0) return 'not tried, because the trial was skipped';
+  if (trial.length === 0) return 'not tried, because no running reader took another value';
+
+  const called = trial.filter(({ calls }) => calls);
+  const idle = trial.filter(({ calls }) => !calls);
+  if (called.length === 0)
+    return `on trial at ${describeShare(idle)}, but no instance got a call that could be counted, so no call has tried the value`;
+
+  const figures = `${count(addUp(called, 'calls'), 'call')} and ${count(addUp(called, 'errors'), 'error')}`;
+  const gaps = idle.length > 0 ? `, but no call has tried the value at ${nameGroups(idle)}` : '';
+  return `tried by ${describeShare(called)}, with ${figures}${gaps}`;
+}
+
+function addUp(groups: readonly TrialGroup[], figure: 'tried' | 'instances' | 'calls' | 'errors'): number {
+  return groups.reduce((sum, group) => sum + (group[figure] ?? 0), 0);
+}
+
+function describeShare(groups: readonly TrialGroup[]): string {
+  const noun = groups.every(({ service }) => service !== undefined) ? 'instance' : 'reader';
+  return `${addUp(groups, 'tried')} of ${count(addUp(groups, 'instances'), noun)}`;
+}
+
 export function describeEndByHand(
   state: 'promoted' | 'rolled-back',
   user: string | undefined,
@@ -76,7 +124,10 @@ export function describeWaits({ state, step, plan }: Progress, waits: Waits): st
 
   if (busy.length > 0) return `waiting for another change that ${nameReaders(busy)} must deal with first`;
   if (slow.length > 0) return `waiting for ${nameReaders(slow)} to check or take the value`;
-  if (state === 'trial') return `trying the value on up to ${plan.steps[step - 1]} % for ${plan.every} s`;
+  if (state === 'trial') {
+    const demand = plan.minCalls ? `, and the trial needs ${count(plan.minCalls, 'call')}` : '';
+    return `trying the value on up to ${plan.steps[step - 1]} % for ${plan.every} s${demand}`;
+  }
   if (silent.length > 0) return `waiting for ${nameReaders(silent)} to answer`;
   return waits.gaps.length > 0 ? `waiting for ${waits.gaps.join(', ')}` : undefined;
 }

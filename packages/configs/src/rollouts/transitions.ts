@@ -1,11 +1,14 @@
 /** Computes the progress that a change has after each decision. */
 
 import { endProgress } from '../progress/plan.ts';
-import type { Progress, TrialGroup } from '../progress/progress.ts';
+import type { Progress } from '../progress/progress.ts';
 import { hasLeft, isConcerned, summarize, summarizeFinally } from '../readers/standing.ts';
+import { omitUndefined } from '../store/history.ts';
 import { noteAffected } from './affected.ts';
-import type { Decision, Situation } from './decide.ts';
+import type { Ending, Situation } from './decide.ts';
+import { addUpSteps } from './evidence.ts';
 import { type Layer, listIgnored } from './ignored.ts';
+import { describeEvidence } from './reasons.ts';
 import { chooseTrial, hasAccepted, toGroupKey } from './trial.ts';
 
 type Layers = readonly Layer[];
@@ -15,13 +18,19 @@ type Rankings = ReadonlyMap<string, readonly string[]>;
 export function planStep(situation: Situation, layers: Layers, rankings: Rankings, wallMs: number): Progress {
   const { progress, cohorts } = situation;
   const step = progress.step + 1;
-  const trial = chooseTrial(progress, cohorts, step, rankings);
+  const earlier = new Map(addUpSteps(situation).map((group) => [toGroupKey(group), group]));
+
+  const trial = chooseTrial(progress, cohorts, step, rankings).map((group) => {
+    const { calls, errors } = earlier.get(toGroupKey(group)) ?? {};
+    return { ...group, ...omitUndefined({ calls, errors }) };
+  });
   return { ...noteReaders(situation, layers), state: 'trial', step, trial, changedAtMs: wallMs };
 }
 
 /** A group that has lost all its trial readers stays in the record, so that one that returns is tried. */
-export function planMending({ progress, cohorts }: Situation, rankings: Rankings): Progress {
-  const chosen = chooseTrial(progress, cohorts, progress.step, rankings);
+export function planMending(situation: Situation, rankings: Rankings, passOver: readonly string[]): Progress {
+  const progress = takeOffTrial(situation.progress, passOver);
+  const chosen = chooseTrial(progress, situation.cohorts, progress.step, rankings);
   const groups = new Map(chosen.map((group) => [toGroupKey(group), group]));
 
   for (const before of progress.trial) {
@@ -32,21 +41,31 @@ export function planMending({ progress, cohorts }: Situation, rankings: Rankings
   return { ...progress, trial: [...groups.values()] };
 }
 
+function takeOffTrial(progress: Progress, hashes: readonly string[]): Progress {
+  if (hashes.length === 0) return progress;
+
+  const passedOver = new Set([...(progress.passedOver ?? []), ...hashes]);
+  const trial = progress.trial.map((group) => ({
+    ...group,
+    readers: group.readers.filter((hash) => !passedOver.has(hash)),
+  }));
+  return { ...progress, trial, passedOver: [...passedOver] };
+}
+
 /** A change is done at once if no reader has to follow it. */
-export function planEnd(
-  situation: Situation,
-  layers: Layers,
-  { state, reason }: Extract<Decision, { action: 'end' }>,
-  wallMs: number,
-): Progress {
+export function planEnd(situation: Situation, layers: Layers, ending: Ending, wallMs: number): Progress {
   const { census, waits } = situation;
-  const ended = endProgress(noteReaders(situation, layers), state, reason, wallMs);
+  const { state, reason, isHeld } = ending;
+  const tried = { ...noteReaders(situation, layers), trial: addUpSteps(situation) };
+  const ended = {
+    ...endProgress(tried, state, reason, wallMs),
+    ...(isHeld && { held: isHeld }),
+    ...(state !== 'refused' && { evidence: describeEvidence(tried) }),
+  };
 
   const isUnread = state === 'promoted' && census.readers.every(hasLeft);
-  if (state === 'refused' || (isUnread && waits.missing.length === 0))
-    return { ...ended, done: true, outcome: summarize(census, layers) };
-
-  return { ...ended, trial: ended.trial.map((group) => noteVerdict(situation, group)) };
+  const isDone = state === 'refused' || (isUnread && waits.missing.length === 0);
+  return isDone ? { ...ended, done: true, outcome: summarize(census, layers) } : ended;
 }
 
 export function planFinish({ progress, census }: Situation, layers: Layers): Progress {
@@ -59,9 +78,4 @@ function noteReaders({ progress, census }: Situation, layers: Layers): Progress 
   const accepted = census.readers.filter((reader) => isConcerned(reader) && hasAccepted(reader));
   const ignored = accepted.length > 0 ? listIgnored(layers, accepted) : before;
   return ignored?.length ? { ...rest, ignored } : rest;
-}
-
-function noteVerdict({ verdicts }: Situation, group: TrialGroup): TrialGroup {
-  const reason = verdicts.get(toGroupKey(group))?.reason;
-  return reason ? { ...group, reason } : group;
 }

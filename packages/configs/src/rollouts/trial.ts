@@ -1,6 +1,6 @@
 /** Chooses the readers that try a change. */
 
-import { hashReader, isNamed, type Progress, type TrialGroup } from '../progress/progress.ts';
+import { hashReader, isNamed, isPassedOver, type Progress, type TrialGroup } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
 import { isConcerned } from '../readers/standing.ts';
 
@@ -8,7 +8,7 @@ import { isConcerned } from '../readers/standing.ts';
 const TRIAL_READERS_MAX = 4000;
 const NAMES_MAX = 10;
 
-type GroupName = Pick<TrialGroup, 'ns' | 'lane' | 'service'>;
+export type GroupName = Pick<TrialGroup, 'ns' | 'lane' | 'service'>;
 
 /** The connected readers of one service whose value a change alters. */
 export type Cohort = {
@@ -19,6 +19,10 @@ export type Cohort = {
 
 export const toGroupKey = ({ ns, lane = '', service = '' }: GroupName) => `${ns}/${lane}/${service}`;
 
+/** Only the calls to a service are counted, and none to the instances in a lane. */
+export const isEvaluated = (name: GroupName): name is { ns: string; service: string } =>
+  name.service !== undefined && name.lane === undefined;
+
 export const hasAccepted = ({ proposed }: ReaderFacts) =>
   proposed === 'accepted' || proposed === 'taking' || proposed === 'taken';
 
@@ -28,6 +32,10 @@ function listPlaces({ id, ns, lane, instances }: ReaderFacts): { name: GroupName
   if (instances.length === 0) return [{ name: scope, instance: id }];
 
   return instances.map(({ service, id: instance }) => ({ name: { ...scope, service }, instance }));
+}
+
+export function isMember(reader: ReaderFacts, group: GroupName): boolean {
+  return listPlaces(reader).some(({ name }) => toGroupKey(name) === toGroupKey(group));
 }
 
 /** Groups the readers by `toGroupKey`. A trial reader stays in its group while its connection is lost. */
@@ -55,8 +63,15 @@ export function listCandidates({ instances }: Cohort): string[] {
   return [...instances].filter(([, readers]) => readers.every(hasAccepted)).map(([instance]) => instance);
 }
 
+/** Returns the candidates of a cohort that have not had the value yet. */
+export function listSpares(progress: Progress, cohort: Cohort): string[] {
+  const isFresh = ({ id }: ReaderFacts): boolean => !isNamed(progress, id) && !isPassedOver(progress, id);
+  return listCandidates(cohort).filter((instance) => cohort.instances.get(instance)?.every(isFresh));
+}
+
 /** The readers of a trial while they are being chosen. One process can be an instance of several services, and counts in each. */
 export class Selection {
+  readonly #progress: Progress;
   readonly #cohorts: ReadonlyMap<string, Cohort>;
   readonly #percent: number;
   readonly #readers = new Set<string>();
@@ -65,6 +80,7 @@ export class Selection {
 
   /** Begins with the trial readers of `progress` that are still there. */
   constructor(progress: Progress, cohorts: ReadonlyMap<string, Cohort>, step: number) {
+    this.#progress = progress;
     this.#cohorts = cohorts;
     this.#percent = progress.plan.steps[step - 1] as number;
 
@@ -79,6 +95,7 @@ export class Selection {
       if (this.count(key) >= wanted || this.#readers.size >= TRIAL_READERS_MAX) return;
 
       const readers = this.#cohorts.get(key)?.instances.get(instance) ?? [];
+      if (readers.some(({ id }) => isPassedOver(this.#progress, id))) continue;
       if (this.#hasRoomFor(readers)) this.#add(readers);
     }
   }
@@ -94,7 +111,8 @@ export class Selection {
       const { name, instances } = this.#cohorts.get(key) as Cohort;
       const ids = [...tried].flatMap((instance) => instances.get(instance) ?? []).map(({ id }) => id);
       const readers = [...new Set(ids)].filter((id) => this.#readers.has(id)).map(hashReader);
-      return { ...name, readers, names: [...tried].slice(0, NAMES_MAX) };
+      const names = [...tried].slice(0, NAMES_MAX);
+      return { ...name, readers, names, tried: tried.size, instances: instances.size };
     });
   }
 

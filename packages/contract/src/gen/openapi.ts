@@ -2247,8 +2247,16 @@ export interface components {
             ns: string;
             /** @description The service. It is absent for the readers that are no instances. */
             service?: string;
-            /** @description The instances or readers that try the value. */
+            /** @description The first 10 instances or readers that try the value. */
             trial: string[];
+            /** @description The number of instances that try the value. */
+            tried?: number;
+            /** @description The number of instances whose value the change alters. */
+            instances?: number;
+            /** @description The calls that were seen to reach the new value, in the steps that have been judged. It is absent until one has. */
+            calls?: number;
+            /** @description How many of those calls were errors. */
+            errors?: number;
             /** @description What the comparison with the others has found. */
             reason?: string;
         };
@@ -2278,6 +2286,10 @@ export interface components {
             done: boolean;
             /** @description What it waits for, or why it has ended. */
             reason?: string;
+            /** @description No reader has objected and no harm was seen, but it was `refused` or `rolled-back` because it lacked evidence. */
+            held?: boolean;
+            /** @description What its promotion or rollback rests on, such as `tried by 1 of 8 instances, with 212 calls and no errors`. It is absent if an operator or another change has ended it. */
+            evidence?: string;
             /** @description The login that made it. */
             by?: string;
             /** @description For whom that login acted. */
@@ -2300,6 +2312,8 @@ export interface components {
             steps?: number[];
             /** @description How long a step lasts, in seconds. */
             every?: number;
+            /** @description The calls that its trial must see. */
+            minCalls?: number;
             /** @description The ids of the changes under way that it has ended. */
             replaces?: string[];
             /** @description The layers that it changes. */
@@ -2702,6 +2716,8 @@ export interface components {
         changeSteps: number[];
         /** @description How long a step of the trial lasts. The default is `10s`. */
         changeEvery: components["schemas"]["SecondsText"];
+        /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
+        changeMinCalls: number;
         /** @description Only says what readers would get, and changes nothing. */
         changeDryRun: boolean;
         /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
@@ -5332,6 +5348,8 @@ export interface operations {
                 steps?: components["parameters"]["changeSteps"];
                 /** @description How long a step of the trial lasts. The default is `10s`. */
                 every?: components["parameters"]["changeEvery"];
+                /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
+                minCalls?: components["parameters"]["changeMinCalls"];
                 /** @description Only says what readers would get, and changes nothing. */
                 dryRun?: components["parameters"]["changeDryRun"];
             };
@@ -5493,6 +5511,8 @@ export interface operations {
                 steps?: components["parameters"]["changeSteps"];
                 /** @description How long a step of the trial lasts. The default is `10s`. */
                 every?: components["parameters"]["changeEvery"];
+                /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
+                minCalls?: components["parameters"]["changeMinCalls"];
                 /** @description Only says what readers would get, and changes nothing. */
                 dryRun?: components["parameters"]["changeDryRun"];
             };
@@ -5566,6 +5586,8 @@ export interface operations {
                 steps?: components["parameters"]["changeSteps"];
                 /** @description How long a step of the trial lasts. The default is `10s`. */
                 every?: components["parameters"]["changeEvery"];
+                /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
+                minCalls?: components["parameters"]["changeMinCalls"];
                 /** @description Only says what readers would get, and changes nothing. */
                 dryRun?: components["parameters"]["changeDryRun"];
             };
@@ -5934,6 +5956,8 @@ export interface operations {
                 steps?: components["parameters"]["changeSteps"];
                 /** @description How long a step of the trial lasts. The default is `10s`. */
                 every?: components["parameters"]["changeEvery"];
+                /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
+                minCalls?: components["parameters"]["changeMinCalls"];
                 /** @description Only says what readers would get, and changes nothing. */
                 dryRun?: components["parameters"]["changeDryRun"];
             };

@@ -65,6 +65,8 @@ type ChangeOptions = {
   readonly steps?: readonly number[] | undefined;
   /** How long each step lasts, such as `1m`. Default: 10 s. */
   readonly every?: string | undefined;
+  /** The change is promoted only if its trial has seen this many calls. With 0, even a busy service without metrics holds nothing. Default: none. */
+  readonly minCalls?: number | undefined;
   /** Changes nothing, and says what readers would get. Default: false. */
   readonly dryRun?: boolean | undefined;
   /**
@@ -108,12 +110,12 @@ function poll<T>(request: ApiRequest<T>, { ifNoneMatch, wait }: Poll): ApiReques
 
 /** Adds to a write what all changes have in common. */
 function change(request: ApiRequest, options: ChangeOptions & Conditions): ApiRequest<ConfigRollout> {
-  const { note, by, now, force, steps, every, dryRun, wait, ifMatch, ifNoneMatch } = options;
+  const { note, by, now, force, steps, every, minCalls, dryRun, wait, ifMatch, ifNoneMatch } = options;
   const waitMs = wait === undefined ? undefined : durationMs(wait, 'wait');
   const prefer = waitMs ? `wait=${Math.ceil(waitMs / 1000)}` : 'respond-async';
   return {
     ...(request as ApiRequest<ConfigRollout>),
-    query: { ...request.query, note, by, now, force, steps: steps?.map(String), every, dryRun },
+    query: { ...request.query, note, by, now, force, steps: steps?.map(String), every, minCalls, dryRun },
     headers: { ...toConditions(ifMatch, ifNoneMatch), ...(wait !== undefined && { prefer }) },
     timeout: CONFIG_OFFER_TIMEOUT_MS + (waitMs ?? 0),
   };

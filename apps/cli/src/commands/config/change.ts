@@ -63,9 +63,10 @@ function listRemovals({ layers }: ConfigRollout): string[] {
   return layers.filter(({ deleted, fields }) => !deleted && fields.removed.some(Boolean)).map(describe);
 }
 
-function describeSuccess({ state, readers }: ConfigRollout): string[] {
+function describeSuccess({ state, readers, evidence }: ConfigRollout): string[] {
   if (state !== 'promoted') return [];
   return [
+    ...(evidence ? [`The change was ${evidence}`] : []),
     readers.total === 0
       ? 'Promoted. No reader was waiting for it'
       : `Promoted, and confirmed by ${count(readers.total, 'reader')}`,

@@ -2,7 +2,7 @@
 import { CONFIG_FORMATS } from '@muster/contract';
 import { NAME_FIELDS } from '@muster/services';
 import { createFieldFlags } from '../../flags/field-flags.ts';
-import { bool, type Flag, filePath, string, strings } from '../../flags/flag.ts';
+import { bool, type Flag, filePath, int, string, strings } from '../../flags/flag.ts';
 import { LANE_FIELD } from '../../flags/lane.ts';
 
 /** It is `undefined` unless it is given, because `--secret=false` makes a deleted secret public. */
@@ -30,6 +30,10 @@ export const TRIAL_FLAGS = {
     "The rising shares of each service's instances that try the change, in per cent (default: one small step)",
   ),
   every: string('How long a step lasts (default: 10s)', '', { placeholder: 'DURATION' }),
+  'min-calls': {
+    ...int('Promote the change only if its trial has seen this many calls'),
+    fallback: undefined,
+  } as Flag<number | undefined>,
 };
 
 export const SET_FLAGS = {

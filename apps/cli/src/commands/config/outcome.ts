@@ -10,6 +10,8 @@ const ENDINGS: Readonly<Partial<Record<ConfigRollout['state'], string>>> = {
   replaced: 'was replaced by a later change',
 };
 
+const HELD = 'was held back, so nothing has changed';
+
 const TROUBLES: Readonly<Partial<Record<ConfigReader['state'], string>>> = {
   refused: 'refuses it',
   silent: 'does not answer',
@@ -22,17 +24,18 @@ export function requireSuccess(rollout: ConfigRollout, goal?: 'rolled-back'): vo
   const status = toRolloutExitStatus(rollout, goal);
   if (status === Exit.SUCCESS) return;
 
-  const { state, reason, attention, readers, unknown = [] } = rollout;
-  const isExplained = state === 'refused' && attention.some((reader) => reader.reason);
+  const { state, reason, held, evidence, attention, readers, unknown = [] } = rollout;
+  const isExplained = state === 'refused' && !held && attention.some((reader) => reader.reason);
   const ending =
     status === Exit.ROLLED_BACK
-      ? `${ENDINGS[state]}${reason && !isExplained ? `: ${reason}` : ''}`
+      ? `${held && state === 'refused' ? HELD : ENDINGS[state]}${reason && !isExplained ? `: ${reason}` : ''}`
       : `${goal ? 'was rolled back' : 'stands'}, but not all readers have confirmed that (${describeCounts(readers)})`;
 
   const lines = [
     `${nameChange(rollout)} ${ending}`,
+    ...(evidence ? [`it was ${evidence}`] : []),
     ...attention.map(describeTrouble),
-    ...unknown.map((server) => `the readers of ${server} are unknown`),
+    ...unknown.map((readers) => `nothing is known of ${readers}`),
   ];
   // The indentation keeps a reader's own lines from passing for those of the command.
   throw new Failure(lines.map((line) => line.trimEnd().replace(/\r?\n/g, '\n    ')).join('\n  '), status);

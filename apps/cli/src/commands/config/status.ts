@@ -84,9 +84,10 @@ function summarize(layer: Layer, rollout: ConfigRollout | undefined, list: Confi
   const { counts, more, unknown = [] } = list;
   return [
     ...(rollout ? [describeLatest(layer, rollout)] : []),
+    ...(rollout?.evidence ? [`It was ${rollout.evidence}`] : []),
     `Readers of ${layer.name} in ${describeScope(layer)}: ${describeCounts(counts)}`,
     ...(more ? [`Warning: this lacks ${more} further readers`] : []),
-    ...unknown.map((server) => `Warning: this lacks the readers of ${server}`),
+    ...unknown.map((readers) => `Warning: this lacks ${readers}`),
   ];
 }
 
@@ -97,10 +98,10 @@ function describeBrokenWrite(newest: ConfigVersion | undefined): string[] {
 }
 
 function describeLatest({ name, ns, lane }: Layer, rollout: ConfigRollout): string {
-  const { layers, state, startedAt, reason } = rollout;
+  const { layers, state, startedAt, reason, held } = rollout;
   const own = layers.find((layer) => layer.name === name && layer.ns === ns && layer.lane === lane);
   const change = `version ${own?.version} by ${describeAuthor(rollout)} at ${startedAt}`;
-  return `Latest change: ${change}, ${describeOutcome(state, reason)}`;
+  return `Latest change: ${change}, ${describeOutcome(held && state === 'refused' ? 'held back' : state, reason)}`;
 }
 
 function toReaderRow(reader: ConfigReader): string[] {

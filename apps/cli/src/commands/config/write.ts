@@ -100,14 +100,17 @@ async function readChangeOptions(call: Call<typeof CHANGE_FLAGS>) {
 }
 
 async function readTrialOptions(call: Call<typeof TRIAL_FLAGS>) {
-  const { now, every } = call.flags;
+  const { now, every, 'min-calls': minCalls } = call.flags;
   const steps = call.flags.steps.map(Number);
   if (steps.some(Number.isNaN))
     throw badArgs(`--steps ${call.flags.steps}: expected numbers such as 5,25,50`);
   if (now && (steps.length > 0 || every !== ''))
     throw badArgs('--now skips the trial, so it takes neither --steps nor --every');
+  if (now && minCalls !== undefined)
+    throw badArgs('--now skips the trial, so it cannot demand calls with --min-calls');
+  if (minCalls !== undefined && minCalls < 0) throw badArgs(`--min-calls ${minCalls}: expected 0 or more`);
 
-  return { ...(await readChangeOptions(call)), steps, every: every || undefined };
+  return { ...(await readChangeOptions(call)), steps, every: every || undefined, minCalls };
 }
 
 /** Throws `error`, in the command line's terms if it is about the texts. */

@@ -43,6 +43,36 @@ function useNote() {
   return [{ by, note: note.trim() || undefined }, fields] as const;
 }
 
+/** Returns how a change is to be tried, or the mistake in that, and the fields that ask for it. */
+function useTrial() {
+  const [skipsTrial, setSkipsTrial] = useState(false);
+  const [minCalls, setMinCalls] = useState('');
+  const fields = (
+    <>
+      <Checkbox text="Skip the trial, as for a kill switch" isOn={skipsTrial} onChange={setSkipsTrial} />
+      {!skipsTrial && (
+        <Field
+          label="Calls that the trial must see"
+          name="minCalls"
+          inputMode="numeric"
+          placeholder="No minimum"
+          value={minCalls}
+          onText={setMinCalls}
+        />
+      )}
+    </>
+  );
+  return [readTrial(skipsTrial, minCalls.trim()), fields] as const;
+}
+
+function readTrial(skipsTrial: boolean, minCalls: string): { now?: true; minCalls?: number } | Error {
+  if (skipsTrial) return { now: true };
+  if (minCalls === '') return {};
+  return /^\d+$/.test(minCalls)
+    ? { minCalls: Number(minCalls) }
+    : new Error('The calls must be a whole number.');
+}
+
 /**
  * Returns the condition under which a write replaces only what the person has seen, and a notice if somebody else was faster.
  * `isDone` says that the layer is as the dialog would leave it.
@@ -72,7 +102,7 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
   const [draft, setDraft] = useState(() => createDraft(original));
   const [chosenFormat, setFormat] = useState(typeof now === 'object' ? now.format : undefined);
   const [secret, setSecret] = useState(false);
-  const [skipsTrial, setSkipsTrial] = useState(false);
+  const [trial, trialFields] = useTrial();
   const [said, noteFields] = useNote();
   const text = valueOfDraft(draft, original);
   const [condition, conflict] = useCondition(props, 'Save', getText(now) === text);
@@ -83,7 +113,8 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
   const request = () => {
     if (text instanceof Error) return text;
     if (text.trim() === '') return new Error('The text is empty.');
-    const options = { ...said, ...condition, now: skipsTrial || undefined };
+    if (trial instanceof Error) return trial;
+    const options = { ...said, ...condition, ...trial };
     return configs.set(layer, { text, format, secret: secret || undefined }, options);
   };
   return (
@@ -109,7 +140,7 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
       {conflict}
       {noteFields}
       {!known?.secret && <Checkbox text="Make it a secret" isOn={secret} onChange={setSecret} />}
-      <Checkbox text="Skip the trial, as for a kill switch" isOn={skipsTrial} onChange={setSkipsTrial} />
+      {trialFields}
     </ActionDialog>
   );
 }
@@ -117,18 +148,20 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
 export function DeleteLayer(props: WriteProps) {
   const { layer, now, onClose } = props;
   const [said, noteFields] = useNote();
+  const [trial, trialFields] = useTrial();
   const [condition, conflict] = useCondition(props, 'Delete', now === 'missing');
   return (
     <ActionDialog
       title={`Delete ${label(nameLayer(layer))}`}
       verb="Delete"
       isDangerous
-      request={configs.delete(layer, { ...said, ...condition })}
+      request={trial instanceof Error ? trial : configs.delete(layer, { ...said, ...condition, ...trial })}
       onClose={onClose}
     >
       <p>Readers check the value that is left without this layer, as for any change. Its versions stay.</p>
       {conflict}
       {noteFields}
+      {trialFields}
     </ActionDialog>
   );
 }

@@ -6,7 +6,7 @@ import { label, visible } from '../../api/raw-names.ts';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { ActionDialog } from '../../ui/action.tsx';
-import { count, duration } from '../../ui/format.ts';
+import { count, duration, number } from '../../ui/format.ts';
 import { Card, Facts } from '../../ui/layout.tsx';
 import { Loaded } from '../../ui/states.tsx';
 import { ifMissing, isSameLayer, type Layer, mayPublish, nameLayer } from './layer.ts';
@@ -40,7 +40,7 @@ export function RolloutCard({ layer }: { readonly layer: Layer }) {
     const mayEnd = isOpen(rollout) && mayPublish(layer);
     const aside = (
       <>
-        <StateBadge state={rollout.state} />
+        <StateBadge state={rollout.held && rollout.state === 'refused' ? 'held-back' : rollout.state} />
         {mayEnd && offer('promoted', rollout.id)}
         {mayEnd && offer('rolled-back', rollout.id)}
       </>
@@ -92,7 +92,7 @@ function Steps({ rollout: { state, step = 0, steps = [], every = 0 } }: { readon
 const listFields = (paths: readonly string[] = []) => paths.length > 0 && paths.map(label).join(', ');
 
 function Details({ layer, rollout }: { readonly layer: Layer; readonly rollout: ConfigRollout }) {
-  const { layers, by, note, reason, services = [] } = rollout;
+  const { layers, by, note, reason, evidence, minCalls, services = [] } = rollout;
   const own = layers.find((other) => other.name === layer.name && isSameLayer(other, layer));
   const others = layers.length > 1 ? `, together with ${count(layers.length - 1, 'other layer')}` : '';
   const isEverywhere = toRolloutExitStatus(rollout) === 0 && rollout.readers.total > 0;
@@ -113,6 +113,8 @@ function Details({ layer, rollout }: { readonly layer: Layer; readonly rollout: 
           isOpen(rollout) ? 'Progress' : 'Outcome',
           reason ? visible(reason) : isEverywhere && 'Every reader has it.',
         ],
+        ['Evidence', evidence && `It was ${visible(evidence)}.`],
+        ['Calls demanded', minCalls !== undefined && number(minCalls)],
         ['Readers', <Counts key="" counts={rollout.readers} />],
         ['Trial', trials.length > 0 && trials],
         ['Fields that are gone', listFields(own?.fields.removed)],

@@ -3,13 +3,14 @@ import type { ConfigReader, ConfigRolloutState, ConfigVersion, ReaderCounts } fr
 import { Badge, type Tone } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 
-type State = ConfigRolloutState | ConfigVersion['state'] | ConfigReader['state'];
+type State = ConfigRolloutState | ConfigVersion['state'] | ConfigReader['state'] | 'held-back';
 
 const TONES: Readonly<Record<State, Tone>> = {
   offered: 'warn',
   trial: 'warn',
   promoted: 'good',
   refused: 'bad',
+  'held-back': 'warn',
   'rolled-back': 'bad',
   replaced: 'neutral',
   invalid: 'bad',

@@ -63,7 +63,7 @@ export const CONFIG_CHANGE_HANDLERS = {
     const run = (options: Options) =>
       context.configs.rollback(id, request.query.version, { ...options, precondition }, request.call);
     // A rollback that ends a change under way answers with that change. Only one that asks for a trial can be rolled back itself.
-    const hasTrial = (request.query.steps ?? request.query.every) !== undefined;
+    const hasTrial = (request.query.steps ?? request.query.every ?? request.query.minCalls) !== undefined;
     const hasEndedChange = ({ state, layers }: ConfigRollout) =>
       state === 'rolled-back' && !(hasTrial && layers[0]?.restores);
     return write(context, request, run, (rollout) => hasFailed(rollout) && !hasEndedChange(rollout));
@@ -88,10 +88,10 @@ async function write(
   run: (options: Options) => Promise<ConfigRollout>,
   isFailure = hasFailed,
 ): Promise<Reply> {
-  const { note, by, now, force, steps, every, dryRun } = request.query;
+  const { note, by, now, force, steps, every, minCalls, dryRun } = request.query;
   const { until, ms } = parsePatience(request.header('prefer'));
   const written = await holdRequest(context, request, ms, (patience) =>
-    run({ note, for: by, now, force, steps, every, dryRun, wait: { until, ...patience } }),
+    run({ note, for: by, now, force, steps, every, minCalls, dryRun, wait: { until, ...patience } }),
   );
 
   const rollout = await context.configs.following.revealReasons(written, request.call);
@@ -104,8 +104,8 @@ async function write(
 const hasFailed = ({ state }: ConfigRollout) => FAILED_STATES.has(state);
 
 /** Names the state once, because the reason may begin with it. */
-function describeFailure({ state, reason }: ConfigRollout): string {
-  const ending = state.replace('-', ' ');
+function describeFailure({ state, reason, held }: ConfigRollout): string {
+  const ending = held && state === 'refused' ? 'held back' : state.replace('-', ' ');
   if (reason?.startsWith(`${ending} by `)) return `the change was ${reason}`;
   return `the change was ${ending}${reason ? `: ${reason}` : ''}`;
 }
